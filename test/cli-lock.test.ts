@@ -81,3 +81,8 @@ test("lease keeps a key for as long as a command runs", async () => {
   assert.equal((await lease.ended).code, 0);
   assert.equal(await client.call("GET", "workers/7"), null);
 });
+
+test("call takes a command that blocks", async () => {
+  await client.call("RPUSH", "jobs", "first");
+  assert.equal((await kvorum("call", "BLPOP", "jobs", "0").ended).stdout, "jobs\nfirst\n");
+});

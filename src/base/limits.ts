@@ -2,6 +2,7 @@ import { assert } from "./assert.ts";
 import { clientLimits } from "./limits/clients.ts";
 import { commandLimits } from "./limits/commands.ts";
 import { dataLimits } from "./limits/data.ts";
+import { lockLimits } from "./limits/locks.ts";
 import { memberLimits } from "./limits/members.ts";
 import { programLimits } from "./limits/programs.ts";
 import { storageLimits } from "./limits/storage.ts";
@@ -13,6 +14,7 @@ export const limits: typeof commandLimits &
   typeof writeLimits &
   typeof storageLimits &
   typeof clientLimits &
+  typeof lockLimits &
   typeof memberLimits &
   typeof programLimits = {
   ...commandLimits,
@@ -20,6 +22,7 @@ export const limits: typeof commandLimits &
   ...writeLimits,
   ...storageLimits,
   ...clientLimits,
+  ...lockLimits,
   ...memberLimits,
   ...programLimits,
 };

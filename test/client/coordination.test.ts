@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { after, before, test } from "node:test";
 import { z } from "zod";
 import { KvClient } from "../../src/client/api/client.ts";
@@ -155,4 +156,78 @@ test("a configuration is typed, checked and follows along", async () => {
     code: "ERR",
     message: /^the configuration/,
   });
+});
+
+test("a configuration and a list of instances show only whole transactions", async () => {
+  await client.setMany({ "pair/a": 1, "pair/b": 1, "services/db/old": '{"address":"old"}' });
+  const refused: Error[] = [];
+  const schema = z.object({ a: z.number(), b: z.number() }).refine(({ a, b }) => a === b);
+  await using config = await client.config("pair/", { schema, onRefused: (error) => refused.push(error) });
+  const changes = take(config.changes(), 1);
+  await other.setMany({ "pair/a": 2, "pair/b": 2 });
+  assert.deepEqual([await changes, refused], [[{ a: 2, b: 2 }], []]);
+
+  const lists = client.service("db").instances();
+  await lists.next();
+  await other.transaction().delete("services/db/old").set("services/db/new", '{"address":"new"}').commit();
+  assert.deepEqual(await take(lists, 1), [[{ address: "new" }]]);
+});
+
+test("a watch that goes on from its last bookmark loses no part of a transaction", async () => {
+  await client.set("marks/b", 0);
+  await client.set("marks/a", 0);
+  const [first, last] = await take(client.watch("marks/", { initial: true }), 2);
+  assert.equal(first!.bookmark, undefined);
+  assert.ok(last!.bookmark! >= first!.revision);
+  await client.setMany({ "marks/a": 1, "marks/b": 1 });
+  const changes = await take(client.watch("marks/", { since: last!.bookmark! }), 2);
+  assert.deepEqual(changes.map(shown), ["set marks/a 0 1", "set marks/b 0 1"]);
+  assert.deepEqual(
+    changes.map(({ bookmark }) => bookmark),
+    [undefined, changes[0]!.revision],
+  );
+});
+
+test("__proto__ is a name like any other in a configuration and a hash", async () => {
+  await client.setMany({ "odd/a": "{}", "odd/a/__proto__/isAdmin": "true" });
+  await using config = await client.config("odd/");
+  assert.equal("isAdmin" in {}, false);
+  assert.equal(JSON.stringify(config.current), '{"a":{"__proto__":{"isAdmin":true}}}');
+  await client.call("HSET", "odd", "__proto__", "x");
+  assert.deepEqual(Object.entries(await client.hash("odd").getAll()), [["__proto__", "x"]]);
+});
+
+test("a turn is over when its key is deleted, and announce does not bring the key back", async () => {
+  const election = client.election("deposed");
+  const term = await election.campaign("one");
+  await term.announce("two");
+  assert.equal(await election.leader(), "two");
+  await other.delete(term.key);
+  await assert.rejects(term.announce("three"), { code: "NOLEASE" });
+  assert.deepEqual([term.signal.aborted, await election.leader()], [true, null]);
+
+  const lock = await client.lock("broken");
+  await Promise.all([once(lock.signal, "abort"), other.delete(lock.key)]);
+  assert.match(lock.signal.reason.message, /lost its key broken\//);
+});
+
+test("a lock overwrites no key that lies below its name", async () => {
+  await using lease = await client.lease();
+  const keys = Array.from({ length: 20 }, (_, i) => `orders/${(lease.id + i).toString(16)}`);
+  await client.setMany(keys.map((key) => [key, "paid"] as const));
+  await assert.rejects(client.lock("orders"), { message: /holds other data/ });
+  assert.equal(await client.call("EXISTS", ...keys), keys.length);
+});
+
+test("call takes XREAD without BLOCK, whatever its streams are named", async () => {
+  assert.equal(await client.call("XREAD", "STREAMS", "block", 0), null);
+});
+
+test("a list that is followed from a new store on misses no first write", async () => {
+  await using empty = await SpawnedNode.start("--loglevel", "error");
+  await using early = new KvClient(`127.0.0.1:${empty.port}`);
+  const lists = early.service("db").instances(AbortSignal.timeout(30_000));
+  await lists.next();
+  await early.set("services/db/a", '{"address":"a"}');
+  assert.deepEqual(await take(lists, 1), [[{ address: "a" }]]);
 });

@@ -294,6 +294,10 @@ test("what holds a connection up is refused on one that others share", () =>
   having(leader(), async (client) => {
     for (const words of [
       ["WAIT", 1, 0],
+      ["BLPOP", "list", 0],
+      ["bzmpop", 0, 1, "scores", "MIN"],
+      ["XREAD", "COUNT", 1, "block", 0, "STREAMS", "events", "$"],
+      ["XREADGROUP", "GROUP", "streams", "me", "BLOCK", 0, "STREAMS", "events", ">"],
       ["waitaof", 1, 1, 0],
       ["CONSISTENCY", "AWAIT", 1, 0],
     ] as const)

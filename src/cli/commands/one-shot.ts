@@ -1,5 +1,5 @@
 import { type Command, Option } from "commander";
-import { isAboutKeys } from "../../client/api/call.ts";
+import { blocks, isAboutKeys } from "../../client/api/call.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import { commandNamed } from "../../protocol/spec/table.ts";
 import { callCluster, openClient } from "../cluster/cluster-client.ts";
@@ -65,7 +65,7 @@ export function addOneShotOptions(command: Command): Command {
 
 /**
  * Sends one command and prints its reply. An error reply goes to standard error. A command about keys may be sent to any member
- * of the cluster, any other goes to the first server that can be reached.
+ * of the cluster, any other, and one that blocks, goes to the first server that can be reached.
  */
 export async function callOnce(
   words: readonly string[],
@@ -74,7 +74,7 @@ export async function callOnce(
   refuseStreams(words.map((word) => Buffer.from(word)));
   const target = targetOf(options);
   const timeoutMs = timeoutMsOf(options.timeout);
-  const ask = isAboutKeys(words) ? askCluster : askServer;
+  const ask = isAboutKeys(words) && !blocks(words) ? askCluster : askServer;
   const reply = await ask(target, words, timeoutMs);
   if (!(reply instanceof ReplyError)) return printer(options.json === true)(reply);
   await write(process.stderr, `kvorum: ${visible(reply.message)}\n`);

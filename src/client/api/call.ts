@@ -1,6 +1,7 @@
 import type { Reply } from "../../protocol/reply.ts";
 import type { BulkForm } from "../../protocol/reply-decoder.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
+import type { Command as Row } from "../../protocol/spec/row.ts";
 import { mayBeNumbered } from "../../protocol/spec/session.ts";
 import { commandNamed } from "../../protocol/spec/table.ts";
 import { KvClientError } from "../errors.ts";
@@ -46,8 +47,7 @@ export function isRead(words: readonly RequestArgument[]): boolean {
 
 /** The kind of a command. An unknown one may write, so it is never sent again after an unclear outcome. */
 function kindOf(words: readonly RequestArgument[]): OperationKind {
-  const name = lower(words[0]);
-  const row = commandNamed(`${name}|${lower(words[1])}`) ?? commandNamed(name);
+  const row = rowOf(words);
   if (row?.route === "read") return "read";
   return row?.route === "write" && mayBeNumbered(row) ? "write" : "plain";
 }
@@ -66,14 +66,26 @@ const changingParts: ReadonlySet<string> = new Set(
 );
 
 /** Whether a command blocks its connection until something happens: all commands behind it would wait. */
-function blocks(words: readonly RequestArgument[]): boolean {
-  const name = lower(words[0]);
-  return (
-    name === "wait" ||
-    name === "waitaof" ||
-    name === "changes" ||
-    (name === "consistency" && lower(words[1]) === "await")
-  );
+export function blocks(words: readonly RequestArgument[]): boolean {
+  const row = rowOf(words);
+  if (row === undefined) return false;
+  const { name, flags, waitsWith, keysBehind, carriesAt } = row;
+  if (carriesAt !== undefined) return blocks(words.slice(carriesAt));
+  // Redis gives WAIT and WAITAOF no flag for it.
+  if (waitsWith === undefined) return flags.includes("blocking") || name === "wait" || name === "waitaof";
+  const keysWord = keysBehind?.word.toLowerCase();
+  for (let i = 1; i < words.length && lower(words[i]) !== keysWord; i++) {
+    if (lower(words[i]) === waitsWith) return true;
+    // A group and its consumer may have any names.
+    if (lower(words[i]) === "group") i += 2;
+  }
+  return false;
+}
+
+function rowOf(words: readonly RequestArgument[]): Row | undefined {
+  const top = commandNamed(lower(words[0]));
+  if (top === undefined || top.children.length === 0) return top;
+  return commandNamed(`${top.name}|${lower(words[1])}`) ?? top;
 }
 
 export function changesConnection(words: readonly RequestArgument[]): boolean {

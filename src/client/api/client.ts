@@ -74,7 +74,7 @@ export class KvClient extends Keyspace {
 
   /**
    * Sends any command, such as `client.call("GETRANGE", "key", 0, 9)`, and resolves with its reply. Rejects with ERR for commands
-   * that change their connection (MULTI, SELECT) or block it (WAIT): use `acquire` for them.
+   * that change their connection (MULTI, SELECT) or block it (BLPOP, WAIT): use `acquire` for them.
    */
   call(...words: readonly RequestArgument[]): Promise<Reply> {
     return this.send(words);

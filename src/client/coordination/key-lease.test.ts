@@ -25,3 +25,26 @@ test("a lease that cannot be renewed is given up before its keys can be deleted"
   const clusterMs = nowMs * (1 + limits.clusterTimeSlew);
   assert.ok(clusterMs <= 10_000 + 1, `given up after ${nowMs} ms, up to ${clusterMs} ms of cluster time`);
 });
+
+test("a lease outlives a renewal that times out", async () => {
+  let nowMs = 0;
+  const timers: { readonly timeMs: number; readonly ring: () => void }[] = [];
+  const until = (timeMs: number): Promise<void> => new Promise((ring) => timers.push({ timeMs, ring }));
+  let renewals = 0;
+  const client: Pick<Coordinator, "run" | "signal" | "until" | "monotonicMs"> = {
+    signal: new AbortController().signal,
+    monotonicMs: () => nowMs,
+    until,
+    run: async ({ words, convert }, options) => {
+      if (words[1] !== "RENEW" || renewals++ > 0) return convert(7);
+      await until(nowMs + options!.timeout!);
+      throw new KvClientError("TIMEOUT", "no reply in time");
+    },
+  };
+  const lease = await grantLease(client as Coordinator, { ttl: 9_000 });
+  for (; nowMs < 20_000; nowMs += 100) {
+    for (const { timeMs, ring } of timers) if (timeMs <= nowMs) ring();
+    await new Promise(setImmediate);
+  }
+  assert.equal(lease.signal.reason, undefined);
+});

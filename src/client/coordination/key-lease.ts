@@ -29,7 +29,7 @@ export class KeyLease implements AsyncDisposable {
     this.ttl = ttl;
     this.#safeUntilMs = grantedMs + surely(ttl);
     aborts.add(this.#closing, client.signal);
-    void this.#renew();
+    void this.#renew(grantedMs);
     void this.#guard();
   }
 
@@ -61,10 +61,12 @@ export class KeyLease implements AsyncDisposable {
     return this.release();
   }
 
-  async #renew(): Promise<void> {
+  /** Renews after each third of the life. A renewal that has failed is repeated soon, while the lease can still be saved. */
+  async #renew(grantedMs: number): Promise<void> {
     const { signal } = this;
+    let nextMs = grantedMs + this.ttl / 3;
     while (!signal.aborted) {
-      await this.#client.until(this.#client.monotonicMs() + this.ttl / 3, signal);
+      await this.#client.until(nextMs, signal);
       if (signal.aborted) return;
       const sentMs = this.#client.monotonicMs();
       const words = ["LEASE", "RENEW", this.id];
@@ -74,6 +76,7 @@ export class KeyLease implements AsyncDisposable {
         .catch(() => undefined);
       if (answer === 0) this.#lose("the lease has ended on the server, and its keys are deleted");
       else if (answer !== undefined) this.#safeUntilMs = sentMs + surely(this.ttl);
+      nextMs = sentMs + this.ttl / (answer === undefined ? 20 : 3);
     }
   }
 

@@ -36,7 +36,7 @@ export interface ConfigOptions<T> {
  * `burst` in `limits` of the prefix "app/". A value that is JSON is read as such; any other one is a text.
  */
 export class LiveConfig<T> implements AsyncDisposable {
-  /** The configuration now. Each change makes a new object. */
+  /** The configuration now. Each write or transaction makes a new object. */
   current: T;
   readonly #end = new AbortController();
   readonly #waiting = new Set<() => void>();
@@ -97,6 +97,7 @@ export class LiveConfig<T> implements AsyncDisposable {
       const { key, value, revision } = change;
       if (value === null) keys.delete(key);
       else keys.set(key, { key, value, created: revision, revision });
+      if (change.bookmark === undefined) continue;
       const entries = [...keys.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
       try {
         this.current = await configOf(prefix, { ...begin, entries }, schema);
@@ -142,11 +143,21 @@ interface Fields {
 function put(root: Fields, path: readonly string[], value: unknown): void {
   let fields = root;
   for (const name of path.slice(0, -1)) {
-    if (typeof fields[name] !== "object" || fields[name] === null) fields[name] = Object.create(null);
+    if (!hasObject(fields, name)) define(fields, name, Object.create(null));
     fields = fields[name] as Fields;
   }
   const last = path.at(-1)!;
-  if (typeof fields[last] !== "object" || fields[last] === null) fields[last] = value;
+  if (!hasObject(fields, last)) define(fields, last, value);
+}
+
+/** Objects from JSON inherit `__proto__`, which leads to what all objects of the program share: only own fields count. */
+function hasObject(fields: Fields, name: string): boolean {
+  return Object.hasOwn(fields, name) && typeof fields[name] === "object" && fields[name] !== null;
+}
+
+/** Makes a field of any name. An assignment to `__proto__` would replace the prototype. */
+function define(fields: Fields, name: string, value: unknown): void {
+  Object.defineProperty(fields, name, { value, enumerable: true, writable: true, configurable: true });
 }
 
 function parsed(text: string): unknown {

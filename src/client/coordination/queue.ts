@@ -1,4 +1,5 @@
-import type { Value } from "../api/commands.ts";
+import { limits } from "../../base/limits.ts";
+import { isSome, type Value } from "../api/commands.ts";
 import { KvClientError } from "../errors.ts";
 import { grantLease, type KeyLease, type LeaseOptions } from "./key-lease.ts";
 import { type Coordinator, either, type Reading, readKeys } from "./keys.ts";
@@ -27,22 +28,43 @@ export class Turn implements AsyncDisposable {
    * is over.
    */
   readonly key: string;
+  readonly #client: Coordinator;
   readonly #lease: KeyLease;
+  readonly #end = new AbortController();
 
-  constructor(lease: KeyLease, key: string, token: number) {
+  constructor(client: Coordinator, lease: KeyLease, key: string, token: number) {
+    this.#client = client;
     this.#lease = lease;
     this.key = key;
     this.token = token;
+    lease.signal.addEventListener("abort", () => this.#end.abort(lease.signal.reason), { once: true });
+    void this.#guardKey();
   }
 
-  /** Aborted when the turn is over: what the program does in its name must stop. */
+  /** Aborted when the turn is over: what the program does in its name must stop. A deleted key is noticed within about a second. */
   get signal(): AbortSignal {
-    return this.#lease.signal;
+    return this.#end.signal;
   }
 
-  /** Changes the value that others see. */
+  /** Changes the value that others see. Rejects with NOLEASE if the turn is over. */
   async announce(value: Value): Promise<void> {
-    await this.#lease.set(this.key, value);
+    const { key, token, signal } = this;
+    const { id } = this.#lease;
+    signal.throwIfAborted();
+    const [isHeld] = await this.#client.runAll(
+      [
+        {
+          kind: "read",
+          words: ["IF", key, "CREATED", "=", token, "AND", key, "LEASE", "=", id],
+          convert: isSome,
+        },
+        { kind: "write", words: ["LEASE", "SET", id, key, value], convert: () => {} },
+      ],
+      undefined,
+    );
+    if (isHeld === true) return;
+    this.#lose();
+    throw signal.reason;
   }
 
   /** Gives the turn to the next one. */
@@ -52,6 +74,28 @@ export class Turn implements AsyncDisposable {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.release();
+  }
+
+  /** Reads the key again and again. A watch would take a connection of the pool for each lock, and make the database keep a history. */
+  async #guardKey(): Promise<void> {
+    const { key, token, signal } = this;
+    const client = this.#client;
+    const everyMs = Math.min(this.#lease.ttl / 3, limits.lockCheckMsMax);
+    for (;;) {
+      await client.until(client.monotonicMs() + everyMs, signal);
+      if (signal.aborted) return;
+      const reading = await readKeys(client, key, { signal }, { limit: 1 }).catch(() => undefined);
+      // A stale read may be older than the key.
+      if (reading === undefined || reading.revision < token) continue;
+      const [entry] = reading.entries;
+      if (entry?.created !== token || entry.lease !== this.#lease.id) this.#lose();
+    }
+  }
+
+  #lose(): void {
+    const message = `the lease has ended or lost its key ${this.key}, so the next program has its turn`;
+    this.#end.abort(new KvClientError("NOLEASE", message));
+    this.release().catch(() => {});
   }
 }
 
@@ -69,11 +113,17 @@ export async function takeTurn(
   const prefix = `${name}/`;
   const key = prefix + lease.id.toString(16);
   try {
-    const token = await lease.set(key, value);
+    const token = await lease.set(key, value, { ifAbsent: true });
+    // A key that is overwritten keeps its age, and would stand in front of the holder.
+    if (token === null)
+      throw new KvClientError(
+        "ERR",
+        `the key ${key} holds other data: choose a name below which no keys lie`,
+      );
     const isFirst = await comesFirst(client, prefix, key, untilMs, either(signal, lease.signal));
     // The program was suspended or cut off for longer than the lease lasts: others are in front again.
     if (lease.signal.aborted) throw lease.signal.reason;
-    if (isFirst) return new Turn(lease, key, token);
+    if (isFirst) return new Turn(client, lease, key, token);
     if (signal?.aborted === true) throw new KvClientError("ABORTED", `the wait for ${name} was ended`);
   } catch (error) {
     await lease.release().catch(() => {});

@@ -44,10 +44,18 @@ export class Service<T extends Instance = Instance> {
     const present = new Map(begin.entries.map(({ key, value }) => [key, value]));
     yield listOf(present);
     const options = { initial: true, ...(signal && { signal }) };
-    for await (const { key, value } of watchKeys<string>(this.#client, this.#prefix, options, begin)) {
-      if (value === (present.get(key) ?? null)) continue;
+    let hasChanged = false;
+    for await (const { key, value, bookmark } of watchKeys<string>(
+      this.#client,
+      this.#prefix,
+      options,
+      begin,
+    )) {
+      hasChanged ||= value !== (present.get(key) ?? null);
       if (value === null) present.delete(key);
       else present.set(key, value);
+      if (bookmark === undefined || !hasChanged) continue;
+      hasChanged = false;
       yield listOf(present);
     }
   }

@@ -12,7 +12,7 @@ import {
 } from "./keys.ts";
 
 export interface WatchOptions extends As {
-  /** Tells the changes behind this revision. By default, those from now on. */
+  /** Tells the changes behind this revision, such as the `bookmark` of a change. By default, those from now on. */
   readonly since?: number;
   /**
    * First tells the keys that are there, and after a gap in the changes what has become different. So a program that follows along
@@ -31,8 +31,13 @@ export interface KeyChange<V = string> {
   readonly value: V | null;
   /** The value before; null if there was none, or if it is not known. */
   readonly previous: V | null;
-  /** The revision of the change. Keep it to go on from there later: `since`. */
+  /** The revision of the change. All changes of one transaction have the same one. */
   readonly revision: number;
+  /**
+   * Set on the last change of a transaction, and on the last key that `initial` tells: the program now knows a state that the store has
+   * had. Keep the latest bookmark to go on from there with `since`.
+   */
+  readonly bookmark?: number;
 }
 
 /**
@@ -57,16 +62,20 @@ export async function* watchKeys<V extends Bulk>(
     try {
       if (since === undefined) {
         const reading = await readKeys<V>(client, prefix, { as, signal }, initial ? {} : { limit: 1 });
-        if (initial) yield* differences(known, reading);
+        if (initial) yield* endingAt(reading.revision, [...differences(known, reading)]);
         since = reading.revision;
+      }
+      // For CHANGES, 0 means "from now on", which would miss a write since the reading. A new store is read until it has a revision.
+      if (initial && since === 0) {
+        since = undefined;
+        await client.pause(newStoreMs, signal);
+        continue;
       }
       const batch = await changesSince<V>(client, prefix, since, as, signal);
       hasBegun = true;
       failures = 0;
-      for (const change of batch.changes) {
-        if (initial) remember(known, change);
-        yield change.told;
-      }
+      if (initial) remember(known, batch.changes);
+      yield* withBookmarks(batch.changes);
       since = Math.max(since, batch.revision);
     } catch (error) {
       if (isOver()) return;
@@ -114,9 +123,23 @@ function changeOf<V extends Bulk>([revision, name, state, previous]: RawChange):
   return { told: { type: "set", key, value: entry.value, previous: before, revision }, entry };
 }
 
-function remember<V>(known: Map<string, KeyEntry<V>>, { told, entry }: Told<V>): void {
-  if (entry === undefined) known.delete(told.key);
-  else known.set(told.key, entry);
+/** Marks the last change of each revision. The server sends only whole revisions. */
+function withBookmarks<V>(changes: readonly Told<V>[]): KeyChange<V>[] {
+  return changes.map(({ told }, i) =>
+    changes[i + 1]?.told.revision === told.revision ? told : { ...told, bookmark: told.revision },
+  );
+}
+
+/** Marks the last of some changes that lead to the state of a revision only together. */
+function endingAt<V>(bookmark: number, changes: readonly KeyChange<V>[]): KeyChange<V>[] {
+  return changes.map((change, i) => (i === changes.length - 1 ? { ...change, bookmark } : change));
+}
+
+function remember<V>(known: Map<string, KeyEntry<V>>, changes: readonly Told<V>[]): void {
+  for (const { told, entry } of changes) {
+    if (entry === undefined) known.delete(told.key);
+    else known.set(told.key, entry);
+  }
 }
 
 /** What a program that knows some keys has to be told, so that it knows those of a reading. */
@@ -143,6 +166,7 @@ function* differences<V>(
 /** A member without changes answers after this long, so that a member that has vanished is noticed soon after. */
 const quietMs = 5_000;
 const patienceMs = 2_000;
+const newStoreMs = 100;
 /** Errors after which another member, or the same one a little later, may answer. */
 const passing: ReadonlySet<string> = new Set(
   "UNREACHABLE CLOSED TIMEOUT BROKEN BUSY REFUSED CLUSTERDOWN LOADING MASTERDOWN TRYAGAIN".split(" "),

@@ -151,7 +151,7 @@ const kept: ReadonlySet<string> = new Set(
 );
 
 /** Writes that may change keys which they do not name. */
-const changesOthers = /^(?:eval|fcall|flush|swapdb|lease|etcd|if)/i;
+const changesOthers = /^(?:eval|fcall|flush|swapdb|lease|lock|etcd|if)/i;
 
 function isSimple(reply: Reply): reply is string | number | null {
   return reply === null || typeof reply === "string" || typeof reply === "number";
