@@ -13,6 +13,8 @@ const debianPackages = {
   etcdctl: "etcd-client",
   ip: "iproute2",
   unshare: "util-linux",
+  setsid: "util-linux",
+  script: "bsdutils",
   chromium: "chromium",
   patroni: "patroni",
   pg_ctl: "postgresql",
