@@ -94,6 +94,8 @@ export interface ServerContext {
   usedBytes(): number;
   /** How many keys that clients read existed (hits), and how many did not (misses). */
   keyReads(): { readonly hits: number; readonly misses: number };
+  /** Whether a command that may need more memory has to be refused. */
+  isOverMemory(command: Command, args: Arguments): boolean;
   resetStats(): void;
   mustAuthenticate(state: ClientState): boolean;
   /** Takes a client, as the ports do. Other front ends bring theirs in here, with the rights and bounds of all clients. */

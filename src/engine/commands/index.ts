@@ -33,6 +33,7 @@ import { leaseCommands } from "./leases.ts";
 import { listEndCommands } from "./list-ends.ts";
 import { listWaitCommands } from "./list-waits.ts";
 import { listCommands } from "./lists.ts";
+import { lockCommands } from "./locks.ts";
 import { longArgumentCommands } from "./long-arguments.ts";
 import { memberSetCommands } from "./member-sets.ts";
 import { rangeCommands } from "./ranges.ts";
@@ -123,6 +124,7 @@ const engineCommands: EngineCommands = {
   ...since(broughtBy.history, { ...rangeCommands, ...leaseCommands, ...etcdCommands }),
   ...since(broughtBy.applications, {
     ...conditionCommands,
+    ...lockCommands,
     ...scriptCommands,
     ...functionCommands,
     ...scriptUserCommands,

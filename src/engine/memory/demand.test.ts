@@ -181,6 +181,8 @@ test("every write is known to demand something, or to add nothing", () => {
     "kvorum|unblock",
     "kvorum|used",
     "lease|revoke",
+    "lock|leave",
+    "lock|release",
     "script|flush",
     "session|close",
     "session|open",

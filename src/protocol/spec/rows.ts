@@ -12,6 +12,7 @@ import { hyperloglogRows } from "./hyperloglog.ts";
 import { introspectionRows } from "./introspection.ts";
 import { kvorumRows } from "./kvorum.ts";
 import { listRows } from "./list.ts";
+import { lockRows } from "./lock.ts";
 import { orderedRows } from "./ordered.ts";
 import { pubsubRows } from "./pubsub.ts";
 import type { CommandRow } from "./row.ts";
@@ -37,6 +38,7 @@ export const commandRows: readonly CommandRow[] = [
   ...streamRows,
   ...genericRows,
   ...orderedRows,
+  ...lockRows,
   ...transactionsRows,
   ...scriptingRows,
   ...sessionRows,

@@ -17,6 +17,7 @@ import { writeHelp } from "./help.ts";
 import { infoHandlers } from "./info.ts";
 import { kvorumHandlers } from "./kvorum.ts";
 import { latencyHandlers } from "./latency.ts";
+import { lockHandlers } from "./lock.ts";
 import { memoryHandlers } from "./memory.ts";
 import { nodeHandlers } from "./node.ts";
 import { persistenceHandlers } from "./persistence.ts";
@@ -78,6 +79,7 @@ export const localHandlers: LocalHandlers = {
   ...clusterHandlers,
   ...consistencyHandlers,
   ...changesHandlers,
+  ...lockHandlers,
   ...pubsubHandlers,
 };
 

@@ -1,0 +1,47 @@
+import { encodeArguments } from "../../engine/transaction.ts";
+import { type Reply, ReplyError } from "../../protocol/reply.ts";
+import { ReplyDecoder } from "../../protocol/reply-decoder.ts";
+import { ReplyWriter } from "../../protocol/reply-writer.ts";
+import type { Command } from "../../protocol/spec/row.ts";
+import { DONE, LATER } from "../../replica/contract.ts";
+import type { ClientContext } from "../context.ts";
+
+/**
+ * Returns a function that writes a command to the log as a step of a client's local command, and resolves with its reply. The writes have
+ * the database and the quorum that the client has now, and go on when the client is gone. Rights are not checked.
+ */
+export function writerFor({ server, state: { db }, request }: ClientContext): Write {
+  const { replica, pause } = server;
+  const chosen = { ...request, db };
+  return (command, words) =>
+    new Promise((resolve) => {
+      const args = encodeArguments([
+        ...command.fullName.split("|").map((word) => Buffer.from(word)),
+        ...words,
+      ]);
+      const out = new ReplyWriter();
+      const drain = (): void => server.clock.nextTurn(offer);
+      const origin = { out, isGone: false, isWaiting: false, perform() {}, progressed() {}, answered, drain };
+      offer();
+
+      function offer(): void {
+        const refusal = replica.trouble?.everything ?? replica.trouble?.everyWrite;
+        if (refusal !== undefined) resolve(new ReplyError(refusal));
+        else if (!pause.holds(origin, command, false)) {
+          const verdict = replica.submit({ ...chosen, command, args, origin });
+          origin.isWaiting = verdict === LATER;
+          if (verdict === DONE) answered();
+        }
+      }
+
+      function answered(): void {
+        origin.isWaiting = false;
+        const decoder = new ReplyDecoder("bytes");
+        decoder.push(out.buffer, out.length);
+        decoder.next();
+        resolve(decoder.value);
+      }
+    });
+}
+
+export type Write = (command: Command, words: readonly Buffer[]) => Promise<Reply>;
