@@ -30,6 +30,17 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations: { summary: "{{ $labels.instance }} cannot write snapshots, so its log grows" }
+      - alert: KvorumBackupFailed
+        expr: kvorum_backup_ok == 0
+        for: 15m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.instance }} cannot write backups" }
+      - alert: KvorumBackupIsOld
+        # Twice the default of backup-interval.
+        expr: time() - kvorum_backup_time_seconds > 2 * 86400
+        for: 1h
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.instance }} has no backup of the last two days" }
       - alert: KvorumDiskIsSlow
         expr: >-
           histogram_quantile(0.99, rate(kvorum_log_write_duration_seconds_bucket[5m])) > 0.05

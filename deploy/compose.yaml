@@ -20,17 +20,32 @@ x-environment: &environment
 services:
   n1:
     <<: *member
-    environment: { <<: *environment, KVORUM_ID: n1, KVORUM_ANNOUNCE: "n1:6379" }
+    environment:
+      <<: *environment
+      KVORUM_ID: n1
+      KVORUM_ANNOUNCE: "n1:6379"
+      KVORUM_ETCD_ANNOUNCE: "127.0.0.1:2379"
+      KVORUM_HTTP_ANNOUNCE: "127.0.0.1:8379"
     ports: ["127.0.0.1:6379:6379", "127.0.0.1:2379:2379", "127.0.0.1:8379:8379"]
     volumes: [n1:/data]
   n2:
     <<: *member
-    environment: { <<: *environment, KVORUM_ID: n2, KVORUM_ANNOUNCE: "n2:6379" }
+    environment:
+      <<: *environment
+      KVORUM_ID: n2
+      KVORUM_ANNOUNCE: "n2:6379"
+      KVORUM_ETCD_ANNOUNCE: "127.0.0.1:2380"
+      KVORUM_HTTP_ANNOUNCE: "127.0.0.1:8380"
     ports: ["127.0.0.1:6380:6379", "127.0.0.1:2380:2379", "127.0.0.1:8380:8379"]
     volumes: [n2:/data]
   n3:
     <<: *member
-    environment: { <<: *environment, KVORUM_ID: n3, KVORUM_ANNOUNCE: "n3:6379" }
+    environment:
+      <<: *environment
+      KVORUM_ID: n3
+      KVORUM_ANNOUNCE: "n3:6379"
+      KVORUM_ETCD_ANNOUNCE: "127.0.0.1:2381"
+      KVORUM_HTTP_ANNOUNCE: "127.0.0.1:8381"
     ports: ["127.0.0.1:6381:6379", "127.0.0.1:2381:2379", "127.0.0.1:8381:8379"]
     volumes: [n3:/data]
 

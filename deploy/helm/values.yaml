@@ -10,6 +10,7 @@ image:
 password: ""
 clusterSecret: ""
 # The name of a Secret of your own with the keys `password` and `cluster-secret`, instead of the two above.
+# With serviceMonitor it also needs the key `user`, with the value "default".
 existingSecret: ""
 
 # Settings of kvorum (docs/configuration.md), as in { maxmemory: 2gb, history-age: 600 }.

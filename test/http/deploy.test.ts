@@ -23,10 +23,46 @@ test("files for containers and services name settings that exist", () => {
   assert.deepEqual(unknown, []);
 });
 
+const texts = new Map(files);
+
+/** The first group of each match. */
+function found(text: string | undefined, pattern: RegExp): string[] {
+  const groups = [...text!.matchAll(pattern)].map(([, group]) => group!);
+  assert.notDeepEqual(groups, [], String(pattern));
+  return groups;
+}
+
+test("docs/operations.md has a row for each alert", () => {
+  const rows = found(readFileSync("docs/operations.md", "utf8"), /^\| `(Kvorum\w+)` \|/gm);
+  assert.deepEqual(rows, found(texts.get("alerts.yaml"), /alert: (\w+)/g));
+});
+
+test("the chart's monitor has the job of the alerts, and reads only secrets that values.yaml names", () => {
+  const monitor = texts.get("service-monitor.yaml");
+  const [label] = found(monitor, /jobLabel: (\S+)/g);
+  for (const job of found(texts.get("alerts.yaml"), /job="(\w+)"/g))
+    assert.ok(texts.get("_helpers.tpl")!.includes(`${label}: ${job}\n`), job);
+  for (const key of found(monitor, /key: ([\w-]+)/g))
+    assert.ok(texts.get("values.yaml")!.includes(`\`${key}\``), key);
+});
+
+test("members of the Compose file announce their published ports for etcd and HTTP", () => {
+  const text = texts.get("compose.yaml");
+  assert.deepEqual(found(text, /ETCD_ANNOUNCE: "(.*)"/g), found(text, /"([\d.]+:\d+):2379"/g));
+  assert.deepEqual(found(text, /HTTP_ANNOUNCE: "(.*)"/g), found(text, /"([\d.]+:\d+):8379"/g));
+});
+
 test("dashboard and alerts read figures that a leader gives", async () => {
   using folder = new TemporaryFolder();
   const port = await freePort();
-  await using node = await SpawnedNode.startIn(folder.path, "--http-listen", `127.0.0.1:${port}`);
+  using backups = new TemporaryFolder();
+  await using node = await SpawnedNode.startIn(
+    folder.path,
+    "--backup-dir",
+    backups.path,
+    "--http-listen",
+    `127.0.0.1:${port}`,
+  );
   await using client = await RawClient.connect(node.port);
   await client.call("SET", "key", "value");
   await client.call("INCR", "key").catch(() => {});

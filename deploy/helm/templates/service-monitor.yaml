@@ -5,6 +5,8 @@ metadata:
   name: {{ .Release.Name }}
   labels: {{- include "kvorum.labels" . | nindent 4 }}
 spec:
+  # Names the job "kvorum" for any release, as alerts.yaml expects.
+  jobLabel: app.kubernetes.io/name
   selector:
     matchLabels: {{- include "kvorum.labels" . | nindent 6 }}
   endpoints:
