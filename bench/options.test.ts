@@ -17,6 +17,10 @@ test("rows are picked by name", () => {
   assert.equal(options.json, "x.json");
 });
 
+test("the number of pairs can be chosen", () => {
+  assert.equal(readOptions(["--pairs", "3"], names).pairs, 3);
+});
+
 test("another server is named by its command", () => {
   const options = readOptions(["--ours", "redis-server  --port PORT", "--against", "other PORT"], names);
   assert.deepEqual(options.ours, ["redis-server", "--port", "PORT"]);
@@ -32,5 +36,6 @@ test("a mistake is told in one sentence", () => {
   refuses(["--only", "paus"], /no row is called paus: there are memory-p1, pause/);
   refuses(["--ours", "redis-server"], /--ours: .* must say PORT/);
   refuses(["--against", "redis-server"], /--against: .* must say PORT/);
+  refuses(["--pairs", "0"], /--pairs: give a number/);
   refuses(["--fast"], /--fast/);
 });

@@ -4,6 +4,8 @@ export interface Options {
   /** Names of rows; empty: all of them. */
   readonly only: readonly string[];
   readonly isQuick: boolean;
+  /** Pairs of runs; undefined: as usual. */
+  readonly pairs: number | undefined;
   /** Where the results go besides bench-results/. */
   readonly json: string | undefined;
   /** Results to make the page of, instead of measuring. */
@@ -22,6 +24,7 @@ export const usage = `npm run bench -- [options]
 
   --only NAME[,NAME]   only these rows
   --quick              two pairs and small sizes: shows that everything works
+  --pairs N            so many pairs of runs instead of five
   --json FILE          write the results there too
   --from FILE          make the page of results that were written before
   --against "COMMAND"  measure beside another server than Redis; PORT stands for its port,
@@ -40,12 +43,20 @@ export function readOptions(args: readonly string[], rowNames: readonly string[]
   return {
     only,
     isQuick: values.quick ?? false,
+    pairs: pairsOf(values.pairs),
     json: values.json,
     from: values.from,
     ours: commandOf("--ours", values.ours),
     against: commandOf("--against", values.against),
     help: values.help ?? false,
   };
+}
+
+function pairsOf(text: string | undefined): number | undefined {
+  if (text === undefined) return undefined;
+  if (!/^[1-9]\d{0,2}$/.test(text))
+    throw new UsageError(`--pairs: give a number from 1 to 999, not "${text}"`);
+  return Number(text);
 }
 
 function commandOf(option: string, text: string | undefined): string[] | undefined {
@@ -58,6 +69,7 @@ function commandOf(option: string, text: string | undefined): string[] | undefin
 interface Values {
   readonly only?: string;
   readonly quick?: boolean;
+  readonly pairs?: string;
   readonly json?: string;
   readonly from?: string;
   readonly ours?: string;
@@ -72,6 +84,7 @@ function parse(args: readonly string[]): Values {
       options: {
         only: { type: "string" },
         quick: { type: "boolean" },
+        pairs: { type: "string" },
         json: { type: "string" },
         from: { type: "string" },
         ours: { type: "string" },

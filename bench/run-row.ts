@@ -11,6 +11,7 @@ import type { Bench, Row, Start } from "./row.ts";
 
 export interface RunOptions {
   readonly isQuick: boolean;
+  readonly pairs: number | undefined;
   readonly ours: readonly string[] | undefined;
   readonly against: readonly string[] | undefined;
   readonly note: (text: string) => void;
@@ -55,7 +56,7 @@ function benchOf(row: Row, options: RunOptions, commands: Set<string>, folders: 
       return server;
     };
   };
-  const pairsOfRow = isQuick ? quickPairs : pairs;
+  const pairsOfRow = options.pairs ?? (isQuick ? quickPairs : pairs);
   return {
     isQuick,
     pairs: pairsOfRow,

@@ -1,5 +1,6 @@
 import type { Row } from "../row.ts";
 import { asynchronous } from "./async.ts";
+import { cache } from "./cache.ts";
 import { client } from "./client.ts";
 import { collectionsP1, collectionsP16 } from "./collections.ts";
 import { commandCost } from "./command-cost.ts";
@@ -14,6 +15,7 @@ import { jobs } from "./jobs.ts";
 import { memoryP1 } from "./memory-p1.ts";
 import { memoryP16 } from "./memory-p16.ts";
 import { memoryP64 } from "./memory-p64.ts";
+import { memoryPerElement } from "./memory-per-element.ts";
 import { memoryPerKey } from "./memory-per-key.ts";
 import { neighbours } from "./neighbours.ts";
 import { pause } from "./pause.ts";
@@ -39,6 +41,8 @@ export const rows: readonly Row[] = [
   queues,
   rateLimiter,
   memoryPerKey,
+  memoryPerElement,
+  cache,
   durable,
   recovery,
   pause,

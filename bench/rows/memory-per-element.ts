@@ -1,0 +1,108 @@
+import assert from "node:assert/strict";
+import { Pipeline } from "../load/pipeline.ts";
+import { memoryOf } from "../measure/memory.ts";
+import type { Figure, Findings } from "../results.ts";
+import type { Bench, Row, Start } from "../row.ts";
+import { words } from "../words.ts";
+
+interface Kind {
+  readonly name: string;
+  readonly command: string;
+  /** The arguments that add the element with this number. */
+  readonly element: (index: number) => string[];
+}
+
+/** So many elements in all, in collections of `size`. */
+interface Case {
+  readonly kind: Kind;
+  readonly elements: number;
+  readonly size: number;
+}
+
+const nameOf = (index: number): string => `m:${100_000_000 + index}`;
+const sortedSet: Kind = { name: "sorted set", command: "ZADD", element: (i) => [String(i), nameOf(i)] };
+const kinds: readonly Kind[] = [
+  { name: "hash", command: "HSET", element: (i) => [nameOf(i), nameOf(i)] },
+  { name: "list", command: "RPUSH", element: (i) => [nameOf(i)] },
+  { name: "set", command: "SADD", element: (i) => [nameOf(i)] },
+  sortedSet,
+];
+
+const smallSize = 10;
+const elementsPerCommand = 500;
+const elementsPerCall = 5_000;
+const warmUpElements = 200_000;
+
+export const memoryPerElement: Row = {
+  name: "memory-per-element",
+  work: `Elements of ${nameOf(0).length} B, in collections of ${smallSize} and in a single one: growth of resident memory, over the elements`,
+  peer: "Redis without persistence",
+  run: measure,
+};
+
+async function measure(bench: Bench): Promise<Findings> {
+  const [elements, largest] = bench.isQuick ? [500_000, 500_000] : [1_000_000, 10_000_000];
+  const cases = kinds.flatMap((kind): Case[] => {
+    const size = kind === sortedSet ? largest : elements;
+    return [
+      { kind, elements, size: smallSize },
+      { kind, elements: size, size },
+    ];
+  });
+  const figures: Figure[] = [];
+  for (const each of cases) {
+    const name = `${each.kind.name} of ${words.count(each.size)}`;
+    // Memory hardly depends on who else uses the machine: one pair.
+    const bytes = await bench.inPairs(
+      name,
+      () => bytesOf(bench.startKvorum, each),
+      () => bytesOf(bench.startPeer, each),
+      1,
+    );
+    figures.push({ name, unit: "B/element", better: "lower", ...bytes, goal: { on: "ratio", limit: 1 } });
+  }
+  const groups = figures.map(({ name, ours, peer }) => ({ label: name, ours, peer }));
+  return {
+    figures,
+    charts: [{ kind: "bars", title: "Memory per element", unit: "B/element", groups }],
+    remarks: [
+      "A field of a hash has a value of the same length. Scores are whole numbers, added in rising order. The count and 100 ranks of the large sorted set are checked.",
+      `Each server first takes ${words.count(warmUpElements)} elements in other keys, so that compiled code and buffers do not count.`,
+    ],
+  };
+}
+
+async function bytesOf(start: Start, each: Case): Promise<number> {
+  await using server = await start();
+  using pipeline = await Pipeline.open(server.port);
+  await add(pipeline, "warm", { ...each, elements: warmUpElements });
+  const before = memoryOf(server.pids[0]!).residentBytes;
+  await add(pipeline, "key", each);
+  const bytes = memoryOf(server.pids[0]!).residentBytes - before;
+  if (each.kind === sortedSet) await checkRanks(pipeline, each.size);
+  return bytes / each.elements;
+}
+
+async function add(pipeline: Pipeline, prefix: string, { kind, elements, size }: Case): Promise<void> {
+  const perCommand = Math.min(size, elementsPerCommand);
+  for (let from = 0; from < elements; from += elementsPerCall) {
+    const commands: string[][] = [];
+    for (let i = from; i < from + elementsPerCall; i++) {
+      if (i % perCommand === 0) commands.push([kind.command, `${prefix}:${Math.floor(i / size)}`]);
+      commands.at(-1)!.push(...kind.element(i));
+    }
+    await pipeline.call(commands);
+  }
+}
+
+async function checkRanks(pipeline: Pipeline, size: number): Promise<void> {
+  for (let step = 0; step < 100; step++) {
+    const rank = Math.floor(((size - 1) * step) / 99);
+    const replies = await pipeline.call([
+      ["ZCARD", "key:0"],
+      ["ZRANK", "key:0", nameOf(rank)],
+      ["ZRANGE", "key:0", String(rank), String(rank)],
+    ]);
+    assert.deepEqual(replies, [size, rank, [nameOf(rank)]]);
+  }
+}
