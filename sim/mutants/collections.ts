@@ -46,10 +46,10 @@ export const collections: readonly Mutant[] = [
   {
     name: "members-evict-by-own-choice",
     bug: "The log says how many keys make room, and each member draws which ones.",
-    rule: "The leader chooses which keys go, and all members remove them (src/engine/eviction/eviction.ts).",
+    rule: "One member chooses which keys go, and all members remove them (src/engine/eviction/eviction.ts).",
     foundBy: ["simulator"],
     file: "engine/commands/eviction.js",
-    right: "const handle = findKey(x, i);",
+    right: "const handle = peekKey(x, i);",
     wrong: `let handle = 0;
         x.keyspace.sample(false, Math.imul(x.engine.evictedKeys + i, 0x9e3779b1) >>> 1, 1, (one) => {
             handle = one;

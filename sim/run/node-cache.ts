@@ -16,22 +16,25 @@ export const outOfMemory = "OOM command not allowed when used memory > 'maxmemor
 
 /** Keeps a node's data below a limit, as src/server does. */
 export class NodeCache {
-  readonly #limit: number;
   readonly #evictor: Evictor;
 
   constructor(replica: Replica, engine: Engine, clock: Clock, { bytes, policy }: CacheOptions) {
-    this.#limit = bytes;
     const settings = {
       ...{ maxmemoryBytes: bytes, maxmemoryPolicy: policy, maxmemorySamples: 5 },
       ...{ lfuLogFactor: 10, lfuDecayMinutes: 1, onChange: () => {} },
     };
     // A page has room for all that a run writes, so what counts is what is in the pages.
-    this.#evictor = new Evictor(replica, settings, () => engine.recordBytes);
+    this.#evictor = new Evictor(
+      replica,
+      clock,
+      settings,
+      () => engine.recordBytes + engine.eviction.looseBytes,
+    );
     clock.every(tickMs, () => this.#evictor.tick());
   }
 
   /** Makes room for a command that may take memory. False: there is none, and the command is refused. */
   hasRoomFor({ denyOom }: Command): boolean {
-    return !denyOom || this.#evictor.countedBytes <= this.#limit || this.#evictor.makeRoom();
+    return !denyOom || this.#evictor.admits(0, false);
   }
 }

@@ -28,7 +28,7 @@ export function isLongRead(engine: Engine, command: Command, args: Arguments, db
     keyCount === undefined ? lastKey + (lastKey < 0 ? args.count : 0) : keyCount + keysAfter(args, keyCount);
   const counts: number[] = [];
   for (let key = first; key <= last; key++) {
-    const handle = keyspace.find(args.bytes, args.start[key]!, args.end[key]!);
+    const handle = keyspace.peek(args.bytes, args.start[key]!, args.end[key]!);
     counts.push(handle !== 0 && isTree(keyspace.arena, handle) ? countOf(keyspace.arena, handle) : 0);
   }
   return isLong(counts, args) > limits.elementsAtOnce;

@@ -7,6 +7,7 @@ import type { Subscriber, TopicKind } from "./contract.ts";
 import { Notices } from "./notices.ts";
 import { OtherMembers } from "./other-members.ts";
 import { hearsNotices, Patterns } from "./patterns.ts";
+import { SharedSettings } from "./shared-settings.ts";
 import { type Topic, Topics } from "./topic.ts";
 
 export interface MessageHubParts {
@@ -30,6 +31,7 @@ export class MessageHub {
 
   /** Tells subscribers what becomes of keys. */
   readonly notices: Notices;
+  readonly settings: SharedSettings = new SharedSettings();
 
   constructor({ clock, relay, events, isLoading }: MessageHubParts) {
     this.#clock = clock;
@@ -46,13 +48,14 @@ export class MessageHub {
         if (!isShared && receivers > 0) this.#others?.publish("channel", channel, message);
       },
     });
+    this.settings.follow(noticesSetting, (classes) => void this.notices.choose(classes));
     this.#others =
       relay &&
       new OtherMembers({
         relay,
         clock,
         topics: this.topics,
-        notices: this.notices,
+        settings: this.settings,
         deliver: (kind, channel, message) => void this.#deliver(kind, channel, message),
       });
   }
@@ -106,9 +109,14 @@ export class MessageHub {
 
   /** Sets of which events subscribers are told, at all members: `notify-keyspace-events`. Returns an error, or "". */
   chooseNotices(classes: string): string {
-    const problem = this.notices.choose(classes, this.#clock.wallMs());
-    if (problem === "") this.#others?.noticesChosen();
+    const problem = this.notices.choose(classes);
+    if (problem === "") this.share(noticesSetting, this.notices.classes);
     return problem;
+  }
+
+  /** Tells the other members of a setting that a client has changed here, also those that start later. */
+  share(name: string, value: string): void {
+    this.#others?.share(this.settings.changed(name, value, this.#clock.wallMs()));
   }
 
   /** Sends to the other members what was published in this turn. */
@@ -131,6 +139,8 @@ export class MessageHub {
     return receivers;
   }
 }
+
+const noticesSetting = "notify-keyspace-events";
 
 /** A message that waits until the transaction is carried out in which it was published. */
 export interface Prepared {

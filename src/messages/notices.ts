@@ -16,8 +16,6 @@ export interface NoticesParts {
 export class Notices {
   readonly #parts: NoticesParts;
   #classes: ReadonlySet<string> = new Set();
-  /** When the classes were set, in ms since 1970; 0: at the start. Of two members that differ, the later setting wins. */
-  setAtMs = 0;
   /** Subscriptions of this member's clients that may hear notices. */
   #subscriptions = 0;
   #stop: (() => void) | undefined;
@@ -32,11 +30,10 @@ export class Notices {
   }
 
   /** Sets the classes, or returns an error. */
-  choose(text: string, setAtMs: number): string {
+  choose(text: string): string {
     const classes = readClasses(text);
     if (classes === undefined) return unknownClass;
     this.#classes = classes;
-    this.setAtMs = setAtMs;
     this.#listen();
     return "";
   }

@@ -3,7 +3,7 @@ import { FieldReader, FrameDamage } from "../peers/fields.ts";
 import type { Clock } from "../platform/clock.ts";
 import type { NodeId } from "../raft/types.ts";
 import type { TopicKind } from "./contract.ts";
-import type { Notices } from "./notices.ts";
+import type { SharedSetting, SharedSettings } from "./shared-settings.ts";
 import type { Topic, Topics } from "./topic.ts";
 import { type RelayedWords, readWords, WordWriter } from "./words.ts";
 
@@ -11,7 +11,7 @@ export interface OtherMembersParts {
   readonly relay: Relay;
   readonly clock: Clock;
   readonly topics: Readonly<Record<TopicKind, Topics>>;
-  readonly notices: Notices;
+  readonly settings: SharedSettings;
   /** Gives a message of another member's client to the subscribers here. */
   deliver(kind: "channel" | "shard", channel: Buffer, message: Buffer): void;
 }
@@ -50,10 +50,9 @@ export class OtherMembers implements RelayListener {
     this.#flushSoon();
   }
 
-  /** A client has set of which events subscribers are told. */
-  noticesChosen(): void {
-    const { notices } = this.#parts;
-    this.#unsent.notifies(notices.classes, notices.setAtMs);
+  /** A client has changed a setting that holds at all members. */
+  share(setting: SharedSetting): void {
+    this.#unsent.sets(setting);
     this.#flushSoon();
   }
 
@@ -66,10 +65,9 @@ export class OtherMembers implements RelayListener {
   }
 
   opened(id: NodeId): void {
-    const { notices } = this.#parts;
     const writer = new WordWriter();
     writer.begins();
-    if (notices.setAtMs > 0) writer.notifies(notices.classes, notices.setAtMs);
+    for (const setting of this.#parts.settings.all) writer.sets(setting);
     const { channel, pattern, shard } = this.#parts.topics;
     this.#tell(
       id,
@@ -113,10 +111,7 @@ export class OtherMembers implements RelayListener {
     return {
       begins: () => this.silent(from),
       counts: (kind, name, count) => this.#heard(from, kind, name, count),
-      notifies: (classes, setAtMs) => {
-        const { notices } = this.#parts;
-        if (setAtMs > notices.setAtMs) notices.choose(classes, setAtMs);
-      },
+      sets: (setting) => this.#parts.settings.heard(setting),
       publishes: (kind, channel, message) => this.#parts.deliver(kind, channel, message),
     };
   }

@@ -1,6 +1,7 @@
 import { limits } from "../base/limits.ts";
 import { type FieldReader, FieldWriter, FrameDamage } from "../peers/fields.ts";
 import type { TopicKind } from "./contract.ts";
+import type { SharedSetting } from "./shared-settings.ts";
 
 /** What members tell each other about messages and subscribers. */
 export interface RelayedWords {
@@ -8,8 +9,8 @@ export interface RelayedWords {
   begins(): void;
   /** How many clients of the sender have subscribed to a topic. `name` is latin1 text. */
   counts(kind: TopicKind, name: string, count: number): void;
-  /** A client has set of which events subscribers are told, at this time in ms since 1970. */
-  notifies(classes: string, setAtMs: number): void;
+  /** A client has changed a setting that holds at all members. */
+  sets(setting: SharedSetting): void;
   /** A client of the sender has published a message. */
   publishes(kind: "channel" | "shard", channel: Buffer, message: Buffer): void;
 }
@@ -17,7 +18,7 @@ export interface RelayedWords {
 const begin = 0;
 const count = 1;
 const publish = 2;
-const notify = 3;
+const set = 3;
 const kinds: readonly TopicKind[] = ["channel", "pattern", "shard"];
 
 /** Writes words one behind the other, for members that take relayed messages of format 1 (peers/hello.ts). */
@@ -43,9 +44,10 @@ export class WordWriter implements RelayedWords {
     this.#fields.u32(subscribers);
   }
 
-  notifies(classes: string, setAtMs: number): void {
-    this.#fields.u8(notify);
-    this.#fields.text(Buffer.from(classes, "latin1"));
+  sets({ name, value, setAtMs }: SharedSetting): void {
+    this.#fields.u8(set);
+    this.#fields.text(Buffer.from(name, "latin1"));
+    this.#fields.text(Buffer.from(value, "latin1"));
     this.#fields.u48(setAtMs);
   }
 
@@ -64,7 +66,7 @@ export class WordWriter implements RelayedWords {
   }
 }
 
-const classesBytesMax = 64;
+const settingBytesMax = 256;
 
 /** Reads the words of another member. Throws FrameDamage if they are not valid. */
 export function readWords(fields: FieldReader, to: RelayedWords): void {
@@ -74,8 +76,9 @@ export function readWords(fields: FieldReader, to: RelayedWords): void {
       to.begins();
       continue;
     }
-    if (word === notify) {
-      to.notifies(fields.text(classesBytesMax).toString("latin1"), fields.u48());
+    if (word === set) {
+      const text = (): string => fields.text(settingBytesMax).toString("latin1");
+      to.sets({ name: text(), value: text(), setAtMs: fields.u48() });
       continue;
     }
     const kind = kinds[fields.u8()];

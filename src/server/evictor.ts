@@ -1,8 +1,7 @@
 import { limits } from "../base/limits.ts";
-import type { Command } from "../protocol/spec/row.ts";
-import { commandNamed } from "../protocol/spec/table.ts";
+import type { Clock } from "../platform/clock.ts";
 import type { Replica } from "../replica/contract.ts";
-import { OwnCommands } from "./own-commands.ts";
+import { EvictionLine } from "./eviction-line.ts";
 import type { Settings } from "./settings.ts";
 
 /** The settings that decide how much memory there is, and which keys make room. */
@@ -11,69 +10,206 @@ type MemorySettings = Pick<
   "maxmemoryBytes" | "maxmemoryPolicy" | "maxmemorySamples" | "lfuLogFactor" | "lfuDecayMinutes" | "onChange"
 >;
 
+/** A client whose write waits for eviction. */
+interface Held {
+  drain(): void;
+}
+
 /**
- * Keeps the data below maxmemory by removing keys that are not used, if the setting `maxmemory-policy` allows it. The leader
- * chooses them and offers a command to the replica, as a client would. So the log carries the removal, and all members remove
- * the same keys:
+ * Keeps the data below maxmemory by removing keys that are not used, if the setting `maxmemory-policy` allows it. The member that
+ * takes a write makes room for it: it chooses keys and offers their removal to the replica, in front of the write. So the log carries
+ * the removal, all members remove the same keys, and eviction keeps pace at whichever member clients write:
  *
- *     a write, memory is full ─► makeRoom ─► Eviction.choose ─► KVORUM EVICT key … ─► log ─► all members
+ *     a write ─► admits ─► Eviction.choose ─► KVORUM EVICT key …, the write ─► log ─► all members
  *
- * The write itself does not wait. Members also tell each other which keys they read, so that the leader keeps those.
+ * A member cannot see what the others have on the way. So each has a window, a small part of the limit. Its clients' writes wait
+ * while more than that is on its way, or while the data is over the limit by more than that.
  */
 export class Evictor {
+  /** Writes that may take memory have to wait: see `hold`. */
+  isBehind = false;
   readonly #replica: Replica;
+  readonly #clock: Clock;
   readonly #settings: MemorySettings;
   readonly #residentBytes: () => number;
-  readonly #own: OwnCommands;
-  #policyName = "";
+  readonly #line: EvictionLine;
+  readonly #held = new Set<Held>();
+  /** Bytes of writes that are admitted before memory is added up again. */
+  #creditBytes = 0;
+  /** By how much the data is over a limit that was lowered. Writes do not wait until all that is evicted. */
+  #backlogBytes = 0;
+  #members = 1;
+  /** The last search found no key that may go. */
+  #isExhausted = false;
+  #isPlanned = false;
+  #isOpen = true;
 
-  /** `residentBytes` gives the memory that counts towards maxmemory. */
-  constructor(replica: Replica, settings: MemorySettings, residentBytes: () => number) {
+  /** `residentBytes` gives the memory of the process and its store. */
+  constructor(replica: Replica, clock: Clock, settings: MemorySettings, residentBytes: () => number) {
     this.#replica = replica;
+    this.#clock = clock;
     this.#settings = settings;
     this.#residentBytes = residentBytes;
-    this.#own = new OwnCommands(replica);
+    this.#line = new EvictionLine(replica, () => this.#goOnSoon());
     this.#followSettings();
-    settings.onChange = () => this.#followSettings();
+    settings.onChange = () => {
+      this.#followSettings();
+      this.#creditBytes = 0;
+      this.#backlogBytes = this.isOn ? Math.max(0, this.#overBytes) : 0;
+      this.#tighten();
+      this.#release();
+    };
+  }
+
+  /** Whether there is a limit, and a policy that evicts. */
+  get isOn(): boolean {
+    return this.#isOpen && this.#settings.maxmemoryBytes > 0 && this.#replica.eviction.policy !== undefined;
   }
 
   /**
-   * Bytes that count towards maxmemory. Under a policy, gaps that removed keys have left do not count, since new keys take them;
-   * only gaps beyond a small part of the limit do.
+   * Makes room for a write. Returns false if the data is over the limit and no key can go: then the write is refused. `isBounded`:
+   * the write stores no more than its request.
    */
-  get countedBytes(): number {
-    const bytes = this.#residentBytes();
-    const { eviction } = this.#replica;
-    if (eviction.policy === undefined) return bytes;
-    const { gapBytes } = eviction;
-    return bytes - Math.min(gapBytes, this.#settings.maxmemoryBytes * gapsAllowed);
+  admits(requestBytes: number, isBounded: boolean): boolean {
+    const bytes = requestBytes + recordOverheadBytes;
+    const line = this.#line;
+    if (bytes > this.#creditBytes || (!isBounded && this.#isFarOver)) {
+      this.#makeRoom();
+      const isStuck = (this.#isExhausted && line.goingBytes === 0) || line.outcome === "refused";
+      if (isStuck && this.#overBytes > 0) {
+        this.#creditBytes = 0;
+        return false;
+      }
+      this.#pace(bytes);
+      this.#goOnSoon();
+    }
+    this.#creditBytes -= bytes;
+    line.unmarkedBytes += bytes;
+    return true;
   }
 
-  /** Begins to remove keys, since the data is over maxmemory. Returns false if none may go: then writes are refused. */
-  makeRoom(): boolean {
-    const { eviction, leads } = this.#replica;
-    if (eviction.policy === undefined) return false;
-    if (this.#own.isWaiting || !leads) return true;
-    const { maxmemoryBytes } = this.#settings;
-    const over = this.countedBytes - maxmemoryBytes;
-    if (over < 0) return true;
-    const spare = Math.min(maxmemoryBytes * spareShare, spareBytesMax);
-    const victims = eviction.choose(over + spare, limits.evictedPerCommand);
-    for (const { db, keys } of victims) this.#own.offer(evict, db, keys);
-    return victims.length > 0;
+  /** Calls `drain` of a client when `isBehind` has ended. */
+  hold(client: Held): void {
+    this.#held.add(client);
   }
 
-  /** Does what no write asks for: follows a lower limit, and tells other members which keys are read here. */
+  /** Does what no write asks for: follows a lower limit, gives memory back, and tells other members which keys are read here. */
   tick(): void {
-    const { eviction, leads, status } = this.#replica;
-    const { maxmemoryBytes } = this.#settings;
-    if (eviction.policy === undefined || maxmemoryBytes === 0) return;
-    eviction.fit();
-    eviction.isTight = this.#residentBytes() > maxmemoryBytes * (1 - gapsAllowed);
-    if (leads && this.countedBytes > maxmemoryBytes) this.makeRoom();
-    if (status === undefined || status.configuration.members.length < 2 || this.#own.isWaiting) return;
+    if (!this.isOn || this.#replica.trouble?.everything !== undefined) return;
+    const { eviction, status } = this.#replica;
+    this.#members = Math.max(1, status?.configuration.members.length ?? 1);
+    this.#creditBytes = 0;
+    this.#backlogBytes = Math.max(0, Math.min(this.#backlogBytes, this.#overBytes));
+    this.#tighten();
+    if (status !== undefined && status.leaderId === undefined) return;
+    const line = this.#line;
+    // After a failure, an empty command finds out whether the log takes commands again.
+    const isInDoubt = line.outcome !== "applied";
+    if (line.isFull || (isInDoubt && line.isWaiting)) return;
     const news = eviction.accesses.takeNews();
-    if (news.length > 0) this.#own.offer(used, 0, [news]);
+    if (isInDoubt || (this.#members > 1 && news.length > 0)) line.offer("used", 0, [news], 0);
+    this.#goOn();
+  }
+
+  close(): void {
+    this.#isOpen = false;
+  }
+
+  /** By how much the data is over the limit. Gaps do not count, since evicting would only add to them. */
+  get #overBytes(): number {
+    return this.#residentBytes() - this.#replica.eviction.looseBytes - this.#settings.maxmemoryBytes;
+  }
+
+  get #windowBytes(): number {
+    return (this.#settings.maxmemoryBytes * limits.cacheWritesShare) / Math.max(2, this.#members);
+  }
+
+  get #isFarOver(): boolean {
+    return this.#overBytes > this.#backlogBytes + this.#windowBytes;
+  }
+
+  /** Evicts for the writes on their way and for some to come, and gives those their credit. */
+  #makeRoom(): void {
+    const { comingBytes, goingBytes } = this.#line;
+    const lackingBytes = this.#overBytes + Math.min(comingBytes, this.#windowBytes) - goingBytes;
+    const freedBytes = lackingBytes > 0 ? this.#evict(lackingBytes) : 0;
+    // While room is lacking, writes get half of what is freed.
+    this.#creditBytes = Math.min(Math.max(freedBytes - lackingBytes, freedBytes / 2), this.#windowBytes / 4);
+  }
+
+  /** Does one short step towards freeing so many bytes. Returns the bytes of the keys that it has chosen. */
+  #evict(bytes: number): number {
+    const { eviction } = this.#replica;
+    this.#isExhausted = false;
+    if (this.#line.isFull) return 0;
+    // A large collection is freed bit by bit. Evicting for its memory meanwhile would empty the cache.
+    if (eviction.hasGarbage) eviction.tidy();
+    if (eviction.hasGarbage) return 0;
+    this.#tighten();
+    const wanted = Math.min(bytes + this.#windowBytes / 4, this.#windowBytes, stepBytesMax);
+    const victims = eviction.choose(wanted, limits.evictedPerCommand);
+    const scope = Buffer.from(eviction.policy?.isVolatile ? "VOLATILE" : "ALLKEYS");
+    for (const each of victims) this.#line.offer("evict", each.db, [scope, ...each.keys], each.bytes);
+    const freedBytes = victims.reduce((sum, each) => sum + each.bytes, 0);
+    this.#isExhausted = victims.length === 0;
+    this.#backlogBytes = Math.max(0, this.#backlogBytes - freedBytes / 2);
+    return freedBytes;
+  }
+
+  /** Decides whether writes wait, behind one of `nextBytes` that is not offered yet. */
+  #pace(nextBytes: number): void {
+    const line = this.#line;
+    if (line.unmarkedBytes > this.#windowBytes / 2) line.offer("used", 0, [Buffer.alloc(0)], 0);
+    const isEvicting = this.#isFarOver && (!this.#isExhausted || line.isWaiting);
+    const isBehind = line.isFull || line.comingBytes + nextBytes > this.#windowBytes || isEvicting;
+    // While the log takes nothing, writes go on to get its error.
+    if (isBehind && line.outcome === "applied") this.isBehind = true;
+    else this.#release();
+  }
+
+  #release(): void {
+    this.isBehind = false;
+    const held = [...this.#held];
+    this.#held.clear();
+    for (const client of held) client.drain();
+  }
+
+  /** Evicts a little in each turn while the data is over the limit, and lets writes go on that need not wait any more. */
+  #goOn(): void {
+    const { leads, trouble } = this.#replica;
+    const line = this.#line;
+    if (
+      !this.isOn ||
+      line.outcome !== "applied" ||
+      (trouble?.everything ?? trouble?.everyWrite) !== undefined
+    ) {
+      this.#release();
+      return;
+    }
+    // A small excess is left to the leader, or all members would evict for it.
+    const lackingBytes = this.#overBytes - line.goingBytes - (leads ? 0 : this.#windowBytes);
+    if (lackingBytes > 0 && line.goingBytes < this.#windowBytes && !line.isFull) {
+      this.#evict(lackingBytes);
+      if (!this.#isExhausted) this.#goOnSoon();
+    }
+    this.#pace(0);
+  }
+
+  #goOnSoon(): void {
+    if (this.#isPlanned) return;
+    this.#isPlanned = true;
+    this.#clock.nextTurn(() => {
+      this.#isPlanned = false;
+      this.#goOn();
+    });
+  }
+
+  /** Near the limit, has gaps closed sooner. Over the limit, gives empty memory back. */
+  #tighten(): void {
+    const { eviction } = this.#replica;
+    const share = this.isOn ? this.#residentBytes() / this.#settings.maxmemoryBytes : 0;
+    eviction.isTight = share > tightShare;
+    if (share > 1 + limits.cacheWritesShare) eviction.dropSpares();
   }
 
   #followSettings(): void {
@@ -82,16 +218,13 @@ export class Evictor {
     eviction.samples = maxmemorySamples;
     eviction.accesses.logFactor = lfuLogFactor;
     eviction.accesses.decayMinutes = lfuDecayMinutes;
-    if (maxmemoryPolicy === this.#policyName) return;
-    this.#policyName = maxmemoryPolicy;
     eviction.setPolicy(maxmemoryPolicy);
   }
 }
 
-const evict: Command = commandNamed("kvorum|evict")!;
-const used: Command = commandNamed("kvorum|used")!;
-/** The part of maxmemory that gaps between records may take without being counted. */
-const gapsAllowed = 1 / 64;
-/** Removed beyond what is needed, so that not each write has to make room: a part of maxmemory, and at most so many bytes. */
-const spareShare = 0.005;
-const spareBytesMax = 262_144;
+/** Added to the length of each request: a record has a header and an entry in the index. */
+const recordOverheadBytes = 16;
+/** Bytes that one step evicts at most, beside its last key: closing their gaps may move many times as much. */
+const stepBytesMax = 262_144;
+/** The part of maxmemory from which on memory is tight. */
+const tightShare = 0.9;

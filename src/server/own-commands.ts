@@ -5,7 +5,7 @@ import type { Command } from "../protocol/spec/row.ts";
 import { DONE, LATER, type Origin, type Replica } from "../replica/contract.ts";
 
 /**
- * Commands that the node itself writes to the log, as a client would: keys to evict, histories to begin or to shorten. Replies
+ * Commands that the node itself writes to the log, as a client would: histories to begin or to shorten. Replies
  * that come later are not read. If the replica is too busy to take a command, the caller tries again with its next tick.
  */
 export class OwnCommands implements Origin {

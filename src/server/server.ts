@@ -18,6 +18,7 @@ import { AccessControl } from "./access/access-control.ts";
 import { Newcomers } from "./access/newcomers.ts";
 import { Backups } from "./backups.ts";
 import { endTracking } from "./commands/client-tracking.ts";
+import { followCacheSettings } from "./commands/config-cache.ts";
 import { localHandlers, promptHandlers, queueableCommands } from "./commands/index.ts";
 import type { ClientState } from "./connection/client-state.ts";
 import { Connection } from "./connection/connection.ts";
@@ -30,7 +31,7 @@ import { Pause } from "./pause.ts";
 import { type ServerSettings, Settings } from "./settings.ts";
 import { ClientMemory } from "./stats/client-memory.ts";
 import { LatencyMonitor } from "./stats/latency.ts";
-import { MemoryLimit } from "./stats/memory-limit.ts";
+import { growsWithRequest, MemoryLimit } from "./stats/memory-limit.ts";
 import { SlowLog } from "./stats/slowlog.ts";
 import { Stats } from "./stats/stats.ts";
 
@@ -74,8 +75,8 @@ export class Server implements ServerContext {
   readonly slowClients: Set<Connection> = new Set();
   readonly #own: OwnCommands;
   readonly #newcomers: Newcomers;
-  readonly #evictor: Evictor;
-  readonly #memoryLimit = new MemoryLimit(() => this.#evictor.countedBytes);
+  readonly evictor: Evictor;
+  readonly #memoryLimit = new MemoryLimit(() => this.countedBytes());
   readonly #toFlush: Connection[] = [];
   /** Subscribers with messages to send. A message for all of them takes several turns, so that others are answered in between. */
   readonly #toTell: Connection[] = [];
@@ -99,7 +100,7 @@ export class Server implements ServerContext {
         `maxclients has been reduced from ${settings.maxclients} to ${this.settings.maxclients}: this process may have ${openFilesMax} open files; for more clients increase 'ulimit -n'`,
       );
     }
-    this.#evictor = new Evictor(this.replica, this.settings, () => this.countedBytes());
+    this.evictor = new Evictor(this.replica, this.clock, this.settings, () => this.countedBytes());
     this.#own = new OwnCommands(this.replica);
     this.access = new AccessControl(this);
     const hasLeader = (): boolean =>
@@ -123,7 +124,8 @@ export class Server implements ServerContext {
       hasLeader,
       keysMax: () => this.settings.trackedKeysMax,
     });
-    this.messages.notices.choose(settings.notifyClasses, 0);
+    this.messages.notices.choose(settings.notifyClasses);
+    followCacheSettings(this);
     this.pause = new Pause(parts.clock);
     this.stats = new Stats(parts.clock);
     this.#newcomers = new Newcomers(this.settings);
@@ -168,6 +170,7 @@ export class Server implements ServerContext {
     await this.#untilNoClients();
     for (const connection of this.clients.values()) connection.stream.destroy();
     this.#ticks.cancel();
+    this.evictor.close();
     this.loop.stop();
     await this.backups.close();
     await this.replica.close();
@@ -251,12 +254,13 @@ export class Server implements ServerContext {
     return !state.isAuthenticated && this.access.needsPassword;
   }
 
-  /** Whether memory is over maxmemory, so that a command that may take more is refused. */
+  /** Whether memory is over maxmemory, so that a command that may take more is refused. A cache makes room for it instead. */
   isOverMemory(command: Command, args: Arguments): boolean {
     const { maxmemoryBytes } = this.settings;
     if (this.replica.isFull) return true;
-    if (maxmemoryBytes === 0 || !this.#memoryLimit.isPassed(maxmemoryBytes, command, args)) return false;
-    return !this.#evictor.makeRoom();
+    if (maxmemoryBytes === 0) return false;
+    if (this.evictor.isOn) return !this.evictor.admits(args.to - args.from, growsWithRequest(command));
+    return this.#memoryLimit.isPassed(maxmemoryBytes, command, args);
   }
 
   /** Bytes in use, for INFO: by the empty process, the store and the clients. */
@@ -336,7 +340,7 @@ export class Server implements ServerContext {
     this.stats.sample(this.coarseMs, this.usedBytes());
     this.clientMemory.enforce();
     for (const connection of this.slowClients) connection.checkOutput();
-    this.#evictor.tick();
+    this.evictor.tick();
     this.watches.tick();
     this.tracking.tick();
     this.access.enforce();

@@ -183,3 +183,15 @@ test("words of a faulty member are dropped, with its counts", () => {
   setting.relays[0]!.listener.relayed("n2", Buffer.from([9, 9, 9]));
   assert.equal(hub!.topics.channel.find("a"), undefined);
 });
+
+test("members agree on a setting that is changed several times in one millisecond", () => {
+  const setting = new Setting(1);
+  const classes = (): string[] => setting.hubs.map(({ notices }) => notices.classes);
+  setting.hubs[0]!.chooseNotices("g");
+  setting.hubs[1]!.chooseNotices("x");
+  setting.rest();
+  assert.deepEqual(classes(), ["x", "x", "x"]);
+  setting.hubs[2]!.chooseNotices("e");
+  setting.rest();
+  assert.deepEqual(classes(), ["e", "e", "e"]);
+});

@@ -1,15 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
+import { info, shareOfLimit } from "./cache-load.ts";
 import { LiveServer } from "./live-server.ts";
 import { RawClient } from "./raw-client.ts";
 
 const value = "v".repeat(1_000);
-
-async function info(client: RawClient, field: string): Promise<number> {
-  const text = String(await client.call("INFO"));
-  return Number(new RegExp(`^${field}:(\\d+)`, "m").exec(text)![1]);
-}
 
 /** Sets as many keys, a few in one turn. Returns the first error. */
 async function fill(
@@ -87,4 +83,55 @@ test("an LFU policy keeps what is used often, and OBJECT tells what is noted", a
   await limit(client, "allkeys-lfu");
   assert.equal(await fill(client, "once", 20_000), undefined);
   assert.equal(await client.call("GET", "k"), "v");
+});
+
+test("a lowered limit evicts no more than it has to", async () => {
+  await using live = await LiveServer.start();
+  using client = await RawClient.connect(live.port);
+  await fill(client, "before", 16_000);
+  await client.call("CONFIG", "SET", "maxmemory", "8000000", "maxmemory-policy", "allkeys-lru");
+  assert.equal(await fill(client, "after", 1_000), undefined);
+  while ((await shareOfLimit(client)) > 1.3 && (await client.call("DBSIZE")) !== 0);
+  const left = Number(await client.call("DBSIZE"));
+  assert.ok(left > 6_500, `${left} keys have room in 8 MB`);
+});
+
+test("asking about a key is no use of it, nor is any command but TOUCH after CLIENT NO-TOUCH", async () => {
+  await using live = await LiveServer.start();
+  using client = await RawClient.connect(live.port);
+  using other = await RawClient.connect(live.port);
+  await client.call(
+    "CONFIG",
+    "SET",
+    "maxmemory-policy",
+    "allkeys-lfu",
+    "lfu-log-factor",
+    "0",
+    "lfu-decay-time",
+    "0",
+  );
+  await client.call("SET", "k", "v");
+  const usesBy = async (who: RawClient, line: string): Promise<number> => {
+    const before = Number(await client.call("OBJECT", "FREQ", "k"));
+    assert.doesNotMatch(String(await who.call(...line.split(" "), "k")), /^-[A-Z]/);
+    return Number(await client.call("OBJECT", "FREQ", "k")) - before;
+  };
+  const asking = [
+    "EXISTS",
+    "TYPE",
+    "TTL",
+    "PTTL",
+    "EXPIRETIME",
+    "OBJECT ENCODING",
+    "OBJECT REFCOUNT",
+    "MEMORY USAGE",
+  ];
+  for (const line of asking) assert.equal(await usesBy(client, line), 0, line);
+  await client.call("CLIENT", "NO-TOUCH", "ON");
+  for (const line of ["GET", "SET k", "EVAL redis.call('GET',KEYS[1]) 1"])
+    assert.equal(await usesBy(client, line), 0, line);
+  assert.equal(await usesBy(client, "TOUCH"), 1);
+  assert.equal(await usesBy(other, "GET"), 1);
+  await client.call("RESET");
+  assert.equal(await usesBy(client, "GET"), 1);
 });

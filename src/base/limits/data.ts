@@ -79,6 +79,11 @@ export const dataLimits = {
 
   /** The most that maxmemory-samples may be: more samples would make an eviction long. */
   evictionSamplesMax: 64,
-  /** Keys that one command removes because memory is full: choosing them takes 1 ms. */
-  evictedPerCommand: 500,
+  /** Keys that one command removes because memory is full: under 1 ms. */
+  evictedPerCommand: 128,
+  /** Keys among which those are chosen, whatever maxmemory-samples is: under 1 ms. */
+  evictionCandidatesMax: 2_048,
+  /** The part of maxmemory that the writes on their way may take in a cache, at all members together: half of the 2 % by which
+   * a cache may pass its limit. The other half is for gaps between records. */
+  cacheWritesShare: 0.01,
 } as const;

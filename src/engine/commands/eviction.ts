@@ -1,10 +1,10 @@
-import { viewOf } from "../../base/words.ts";
 import { eviction } from "../changes.ts";
 import type { EngineCommands, Execution } from "../execution.ts";
 import { broughtBy } from "../version.ts";
-import { findKey, removeRecord } from "./access.ts";
+import { removeRecord } from "./access.ts";
+import { peekKey } from "./peek.ts";
 
-/** Commands that the leader and the members write to the log by themselves, for caches that are full. */
+/** Commands that members write to the log by themselves, for caches that are full. */
 export const evictionCommands: EngineCommands = {
   "kvorum|evict": {
     run: evict,
@@ -15,25 +15,31 @@ export const evictionCommands: EngineCommands = {
   "kvorum|used": { run: used, room: "none", changes: "nothing", since: broughtBy.collections },
 };
 
+/**
+ * KVORUM EVICT [ALLKEYS | VOLATILE] key … The keys were chosen before the entries in front of this one were applied. A key stays
+ * that has got a lease since, or with VOLATILE has lost its deadline.
+ */
 function evict(x: Execution): void {
-  const { count } = x.args;
+  const { args, engine, keyspace } = x;
+  const isVolatile = args.is(2, "volatile");
   let removed = 0;
-  for (let i = 2; i < count; i++) {
-    const handle = findKey(x, i);
-    if (handle === 0) continue;
+  for (let i = isVolatile || args.is(2, "allkeys") ? 3 : 2; i < args.count; i++) {
+    const handle = peekKey(x, i);
+    if (handle === 0 || !engine.eviction.mayGo(keyspace, handle, isVolatile)) continue;
+    engine.eviction.goes(keyspace, handle);
     removeRecord(x, handle);
     removed++;
   }
-  x.engine.evictedKeys += removed;
+  if (!engine.isInTransaction) for (let i = 0; i < removed * tidyStepsPerKey; i++) keyspace.tidy();
+  engine.evictedKeys += removed;
   x.out.integer(removed);
 }
 
-/** Notes that keys were read on other members: the argument has their hashes, 4 bytes each. */
-function used(x: Execution): void {
-  const { bytes, start, end } = x.args;
-  const { accesses } = x.engine;
-  if (accesses.kind !== undefined)
-    for (let at = start[2]!; at + 4 <= end[2]!; at += 4)
-      accesses.used(viewOf(bytes).getInt32(at, true), x.now);
-  x.out.ok();
+/** New keys of another size cannot take the gaps that evicted keys leave. Closing one gap in nearly full pages takes many moves. */
+const tidyStepsPerKey = 12;
+
+/** Notes which keys were read at a member. */
+function used({ args, engine, out, now }: Execution): void {
+  engine.accesses.heard(engine.keyspaces, args.bytes.subarray(args.start[2], args.end[2]), now);
+  out.ok();
 }

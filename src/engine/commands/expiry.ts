@@ -2,7 +2,8 @@ import { limits } from "../../base/limits.ts";
 import type { EngineCommands, Execution } from "../execution.ts";
 import { calendarDeadline, isLater, wallTimeOf } from "../keys/deadline.ts";
 import { deadlineOf } from "../memory/record.ts";
-import { clearDeadline, findKey, readInteger, readKey, setDeadline } from "./access.ts";
+import { clearDeadline, findKey, readInteger, setDeadline } from "./access.ts";
+import { inspectKey } from "./peek.ts";
 import { refuseTime } from "./string-options.ts";
 
 /** Commands that set, read or remove the deadline of a key. */
@@ -97,7 +98,7 @@ const secondsMin = -9_223_372_036_854_775n;
 
 /** Answers the wall time from `sinceMs` to the key's deadline. Seconds are rounded to the nearest. */
 function replyTime(x: Execution, sinceMs: number, unitMs: number): void {
-  const handle = readKey(x, 1);
+  const handle = inspectKey(x, 1);
   const deadline = handle === 0 ? 0 : deadlineOf(x.keyspace.arena, handle);
   if (handle === 0) x.out.integer(-2);
   else if (deadline === 0) x.out.integer(-1);

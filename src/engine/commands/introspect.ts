@@ -18,7 +18,8 @@ import {
 } from "../memory/record.ts";
 import { placeBytes } from "../memory/size-classes.ts";
 import { rowBytesOf } from "../streams/size.ts";
-import { findKey, readInteger, readKey, syntaxError } from "./access.ts";
+import { readInteger, syntaxError } from "./access.ts";
+import { inspectKey, peekKey } from "./peek.ts";
 
 /** Commands that tell how a value is stored, as Redis would store it. */
 export const introspectCommands: EngineCommands = {
@@ -38,7 +39,7 @@ const sharedCount = 2 ** 31 - 1;
 
 function encoding(x: Execution): void {
   const { engine, keyspace } = x;
-  const handle = readKey(x, 2);
+  const handle = inspectKey(x, 2);
   if (handle === 0) x.out.null();
   else x.out.bulkText(encodingOf(keyspace, handle, engine.isInTransaction ? usualForms : engine.forms));
 }
@@ -57,10 +58,10 @@ export function encodingOf(keyspace: Keyspace, handle: number, forms: Readonly<F
 /** OBJECT FREQ. Only an LFU policy counts accesses. In a transaction no member may answer by what it alone knows. */
 function freq(x: Execution): void {
   const { accesses } = x.engine;
-  const handle = peekKey(x, 2);
+  const handle = inspectKey(x, 2);
   if (handle === 0) x.out.null();
   else if (accesses.kind !== "lfu" || x.engine.isInTransaction) x.out.error(notTracked);
-  else x.out.integer(accesses.frequency(x.keyspace.hashOf(handle), x.now));
+  else x.out.integer(accesses.frequency(x.keyspace, x.keyspace.hashOf(handle), x.now));
 }
 
 const notTracked =
@@ -70,14 +71,14 @@ const notTracked =
 /** OBJECT IDLETIME. Only an LRU policy notes reads; without one, the last write counts. In a transaction it is 0, as for FREQ. */
 function idletime(x: Execution): void {
   const { accesses, writeTimes } = x.engine;
-  const handle = peekKey(x, 2);
+  const handle = inspectKey(x, 2);
   if (handle === 0) x.out.null();
   else if (x.engine.isInTransaction) x.out.integer(0);
   else if (accesses.kind === "lfu") x.out.error(isTracked);
   else {
     const idleMs =
       accesses.kind === "lru"
-        ? accesses.idleMs(x.keyspace.hashOf(handle), x.now)
+        ? accesses.idleMs(x.keyspace, x.keyspace.hashOf(handle), x.now)
         : x.now - writeTimes.timeOf(modifiedOf(x.keyspace.arena, handle), x.now);
     x.out.integer(Math.floor(Math.max(0, idleMs) / 1000));
   }
@@ -87,17 +88,8 @@ const isTracked =
   "ERR An LFU maxmemory policy is selected, idle time not tracked. Please note that when switching between policies " +
   "at runtime LRU and LFU data will take some time to adjust.";
 
-/** Finds a key as `readKey` does, but without counting that as a use of the key. */
-function peekKey({ args, keyspace, out }: Execution, index: number): number {
-  const handle = keyspace.locate(args.bytes, args.start[index]!, args.end[index]!);
-  const isThere = handle !== 0 && keyspace.isLive(handle);
-  if (isThere) out.hits++;
-  else out.misses++;
-  return isThere ? handle : 0;
-}
-
 function refcount(x: Execution): void {
-  const handle = readKey(x, 2);
+  const handle = inspectKey(x, 2);
   if (handle === 0) {
     x.out.null();
     return;
@@ -124,7 +116,7 @@ function memoryUsage(x: Execution): void {
       return;
     }
   }
-  const handle = findKey(x, 2);
+  const handle = peekKey(x, 2);
   if (handle === 0) x.out.null();
   else x.out.integer(bytesTakenBy(x, handle));
 }

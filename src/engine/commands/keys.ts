@@ -1,13 +1,14 @@
 import { kindNames, kindOf } from "../collections/head.ts";
 import type { EngineCommands, Execution } from "../execution.ts";
 import { findKey, readKey, removeRecord, renameRecord, sameArguments } from "./access.ts";
+import { inspectKey } from "./peek.ts";
 
 /** Commands on whole keys, whatever the type of their values. */
 export const keyCommands: EngineCommands = {
   del: { run: del, room: "none", changes: "del" },
   unlink: { run: del, room: "none", changes: "del" },
   exists: { run: exists, room: "none", changes: "nothing" },
-  touch: { run: exists, room: "none", changes: "nothing" },
+  touch: { run: touch, room: "none", changes: "nothing" },
   type: { run: type, room: "none", changes: "nothing" },
   rename: { run: rename, room: "value", changes: { set: "rename_to", removed: "rename_from" } },
   renamenx: { run: renamenx, room: "value", changes: { set: "rename_to", removed: "rename_from" } },
@@ -25,16 +26,29 @@ function del(x: Execution): void {
   x.out.integer(removed);
 }
 
-/** EXISTS and TOUCH. A key that is named twice counts twice. */
 function exists(x: Execution): void {
+  countKeys(x, inspectKey);
+}
+
+/** TOUCH counts as a use also after CLIENT NO-TOUCH. */
+function touch(x: Execution): void {
+  const { accesses } = x.engine;
+  const { isMuted } = accesses;
+  accesses.isMuted = false;
+  countKeys(x, readKey);
+  accesses.isMuted = isMuted;
+}
+
+/** Answers how many of the keys exist. A key that is named twice counts twice. */
+function countKeys(x: Execution, find: typeof readKey): void {
   const { count } = x.args;
   let found = 0;
-  for (let i = 1; i < count; i++) if (readKey(x, i) !== 0) found++;
+  for (let i = 1; i < count; i++) if (find(x, i) !== 0) found++;
   x.out.integer(found);
 }
 
 function type(x: Execution): void {
-  const handle = readKey(x, 1);
+  const handle = inspectKey(x, 1);
   x.out.simple(handle === 0 ? "none" : kindNames[kindOf(x.keyspace.arena, handle)]!);
 }
 

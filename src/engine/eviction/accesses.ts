@@ -1,14 +1,24 @@
-import { viewOf } from "../../base/words.ts";
+/** One cell of 32 bits for each key, found by the key's hash. 0: nothing is noted. */
+export interface Uses {
+  useOf(hash: number): number;
+  setUse(hash: number, use: number): void;
+  forgetUses(): void;
+}
+
+/** The keys of one database. */
+interface Keys {
+  readonly db: number;
+  readonly uses: Uses;
+}
 
 /**
- * Remembers when keys were used last, or how often, while a policy needs that. One table of 32-bit cells stands for all keys:
- * the hash of a key names its cell. Two keys may share one, and then a cold key may stay because of a hot one. A cell in each
- * record would cost every key 4 bytes, also without a policy.
+ * Remembers when keys were used last, or how often, while a policy needs that. The cell of a key stands beside its entry in the
+ * index, and takes no memory without such a policy.
  *
  *     lru   time of the last use, in steps of 16 ms
  *     lfu   counter 8 bits | minute of the last use 24 bits: Redis' logarithmic counter, which falls while a key rests
  *
- * The table belongs to this node alone: it is no part of the state, and differs between members.
+ * The cells belong to this node alone: they are no part of the state, and differ between members.
  */
 export class Accesses {
   /** What is remembered; undefined: nothing. */
@@ -20,71 +30,75 @@ export class Accesses {
 
   /** Whether uses are noted for other members: while this one carries out reads, which the others do not see. */
   isShared = false;
+  /** Whether uses are ignored: while a command of a client with CLIENT NO-TOUCH runs. */
+  isMuted = false;
 
-  #cells = new Uint32Array(0);
-  /** Hashes of keys whose use is news to the other members. */
-  readonly #news = Buffer.alloc(newsMax * 4);
+  /** The database of the key that was used last. */
+  #last: Keys | undefined;
+  /** Uses that are news to the other members: hash 4 bytes, database 1 byte, counter of `lfu` 1 byte. */
+  readonly #news = Buffer.alloc(newsMax * newsItemBytes);
   #newsBytes = 0;
   /** Time from which steps and minutes count. -Infinity: no time is known yet, so the first one decides. */
   #sinceMs = Number.NEGATIVE_INFINITY;
   #draw = 0x9e3779b9;
 
   get residentBytes(): number {
-    return this.#cells.byteLength;
+    return this.kind === undefined ? 0 : this.#news.length;
   }
 
   /**
-   * Begins to remember another thing, or nothing, with room for so many keys. A node sets its policy before it has loaded its
+   * Begins to remember another thing, or nothing; the caller clears the cells. A node sets its policy before it has loaded its
    * data; then `nowMs` is -Infinity.
    */
-  begin(kind: "lru" | "lfu" | undefined, keys: number, nowMs: number): void {
-    if (kind === this.kind) return;
+  begin(kind: "lru" | "lfu" | undefined, _keys: number, nowMs: number): void {
     this.kind = kind;
     this.#sinceMs = nowMs - memoryMs;
-    this.#cells = new Uint32Array(kind === undefined ? 0 : cellsMin);
-    // What is not known to be older counts as used now.
-    if (kind === "lru") this.#cells.fill(this.#step(nowMs));
-    this.fit(keys);
+    this.#newsBytes = 0;
   }
 
-  /** Makes room for so many keys. */
-  fit(keys: number): void {
+  /** The key with this hash is new. */
+  created({ uses }: Keys, hash: number, nowMs: number): void {
+    uses.setUse(hash, this.#cell(counterFirst, nowMs));
+  }
+
+  /** The key with this hash was read or written. */
+  used(keys: Keys, hash: number, nowMs: number): void {
+    this.#last = keys;
+    if (this.isMuted) return;
+    const before = this.#cellOf(keys, hash);
+    const counter = this.kind === "lru" ? 0 : this.#counted(before, nowMs);
+    const cell = this.#cell(counter, nowMs);
+    if (cell === before) return;
+    keys.uses.setUse(hash, cell);
+    if (!this.isShared || this.#newsBytes === this.#news.length) return;
+    if (this.kind === "lru" && cell >>> newsStepBits === before >>> newsStepBits) return;
+    this.#news.writeInt32LE(hash, this.#newsBytes);
+    this.#news[this.#newsBytes + 4] = keys.db;
+    this.#news[this.#newsBytes + 5] = counter;
+    this.#newsBytes += newsItemBytes;
+  }
+
+  /** Notes for how long the key that was just found had rested before it came here, or how often it was used: -1 for unknown. */
+  brought(hash: number, idleMs: number, frequency: number, nowMs: number): void {
+    const uses = this.#last?.uses;
+    if (this.kind === "lru" && idleMs >= 0)
+      uses?.setUse(hash, Math.max(1, this.#step(nowMs) - Math.ceil(idleMs / stepMs)));
+    if (this.kind === "lfu" && frequency >= 0) uses?.setUse(hash, this.#cell(frequency, nowMs));
+  }
+
+  /** Notes what `takeNews` has given at any member. */
+  heard(databases: readonly Keys[], news: Buffer, nowMs: number): void {
     if (this.kind === undefined) return;
-    while (this.#cells.length < keys && this.#cells.length < cellsMax) {
-      // The cell of a hash is its lowest bits, so each cell goes to both places where its keys may belong now.
-      const grown = new Uint32Array(this.#cells.length * 2);
-      grown.set(this.#cells);
-      grown.set(this.#cells, this.#cells.length);
-      this.#cells = grown;
+    for (let at = 0; at + newsItemBytes <= news.length; at += newsItemBytes) {
+      const hash = news.readInt32LE(at);
+      const keys = databases[news[at + 4]!];
+      if (keys === undefined || hash < 0) continue;
+      const counter = this.kind === "lru" ? 0 : Math.max(news[at + 5]!, this.frequency(keys, hash, nowMs));
+      keys.uses.setUse(hash, this.#cell(counter, nowMs));
     }
   }
 
-  /** A key with this hash was read or written. */
-  used(hash: number, nowMs: number): void {
-    const at = hash & (this.#cells.length - 1);
-    const before = this.#cells[at]!;
-    const cell =
-      this.kind === "lru"
-        ? this.#step(nowMs)
-        : (this.#counted(before, nowMs) << 24) | (this.#minute(nowMs) & minuteMask);
-    this.#cells[at] = cell;
-    if (!this.isShared || this.#newsBytes === this.#news.length) return;
-    const isNews = this.kind === "lru" ? cell - before > newsSteps : cell >>> 24 !== before >>> 24;
-    if (!isNews) return;
-    viewOf(this.#news).setInt32(this.#newsBytes, hash, true);
-    this.#newsBytes += 4;
-  }
-
-  /** Notes for how long a key with this hash was not used before it came here, or how often it was: -1 for what is unknown. */
-  brought(hash: number, idleMs: number, frequency: number, nowMs: number): void {
-    const at = hash & (this.#cells.length - 1);
-    if (this.kind === "lru" && idleMs >= 0)
-      this.#cells[at] = Math.max(1, this.#step(nowMs) - Math.ceil(idleMs / stepMs));
-    if (this.kind === "lfu" && frequency >= 0)
-      this.#cells[at] = (frequency << 24) | (this.#minute(nowMs) & minuteMask);
-  }
-
-  /** Takes the hashes that other members should hear of, 4 bytes each. */
+  /** Takes the uses that other members should hear of. */
   takeNews(): Buffer {
     const news = Buffer.from(this.#news.subarray(0, this.#newsBytes));
     this.#newsBytes = 0;
@@ -92,19 +106,30 @@ export class Accesses {
   }
 
   /** How much sooner than others a key with this hash should go: more for a longer rest, or for less use. */
-  coldness(hash: number, nowMs: number): number {
-    const cell = this.#cells[hash & (this.#cells.length - 1)]!;
+  coldness(keys: Keys, hash: number, nowMs: number): number {
+    const cell = this.#cellOf(keys, hash);
     return this.kind === "lru" ? this.#step(nowMs) - cell : 255 - this.#decayed(cell, nowMs);
   }
 
   /** Milliseconds since a key with this hash was used, for OBJECT IDLETIME. */
-  idleMs(hash: number, nowMs: number): number {
-    return this.coldness(hash, nowMs) * stepMs;
+  idleMs(keys: Keys, hash: number, nowMs: number): number {
+    return this.coldness(keys, hash, nowMs) * stepMs;
   }
 
   /** The counter of a key with this hash, for OBJECT FREQ. */
-  frequency(hash: number, nowMs: number): number {
-    return 255 - this.coldness(hash, nowMs);
+  frequency(keys: Keys, hash: number, nowMs: number): number {
+    return 255 - this.coldness(keys, hash, nowMs);
+  }
+
+  /** The cell of a key. A key without one counts as made when the policy began. */
+  #cellOf({ uses }: Keys, hash: number): number {
+    return uses.useOf(hash) || this.#cell(counterFirst, Number.NEGATIVE_INFINITY);
+  }
+
+  /** The cell for a use at this time. */
+  #cell(counter: number, nowMs: number): number {
+    if (this.kind === "lru") return this.#step(nowMs);
+    return ((counter << 24) | (this.#minute(nowMs) & minuteMask)) >>> 0;
   }
 
   #step(nowMs: number): number {
@@ -123,7 +148,6 @@ export class Accesses {
 
   /** The counter after one more use: the higher it is, the less likely it grows. */
   #counted(cell: number, nowMs: number): number {
-    if (cell === 0) return counterFirst;
     const counter = this.#decayed(cell, nowMs);
     if (counter === 255) return 255;
     const above = Math.max(0, counter - counterFirst);
@@ -133,7 +157,8 @@ export class Accesses {
   #decayed(cell: number, nowMs: number): number {
     const counter = cell >>> 24;
     if (this.decayMinutes === 0) return counter;
-    const minutes = (this.#minute(nowMs) - cell) & minuteMask;
+    // A read goes by an estimate of the time, so its minute may be ahead of the log's.
+    const minutes = Math.max(0, this.#minute(nowMs) - (cell & minuteMask));
     return Math.max(0, counter - Math.floor(minutes / this.decayMinutes));
   }
 
@@ -150,12 +175,10 @@ const stepMs = 16;
 /** How long before `begin` a key that RESTORE brings may have been used last: 30 days. */
 const memoryMs = 2_592_000_000;
 /** Other members hear that a key is in use about once a second. */
-const newsSteps = 64;
+const newsStepBits = 6;
+const newsItemBytes = 6;
 /** Keys that one message to the other members names. */
 const newsMax = 4_096;
 const minuteMask = 0xffffff;
 /** The counter of a new key, so that it does not go before it had a chance: as in Redis. */
 const counterFirst = 5;
-const cellsMin = 1 << 12;
-/** 1 GiB of cells: then several keys share one. */
-const cellsMax = 1 << 28;

@@ -4,19 +4,22 @@ import { Span } from "../collections/item.ts";
 import type { Engine } from "../engine.ts";
 import { clusterTimeOf } from "../keys/deadline.ts";
 import type { Keyspace } from "../keys/keyspace.ts";
-import { bytesOf, deadlineOf, keyLength, keyStart, recordLength } from "../memory/record.ts";
+import { bytesOf, createdOf, deadlineOf, keyLength, keyStart, recordLength } from "../memory/record.ts";
 import { readKeyOf } from "../memory/record-key.ts";
+import type { Image } from "../snapshot/image.ts";
 import type { Accesses } from "./accesses.ts";
 import { type EvictionPolicy, policyNamed } from "./policy.ts";
 
 /** Keys of one database that are to be removed. */
 export interface Victims {
   readonly db: number;
-  readonly keys: readonly Buffer[];
+  readonly keys: Buffer[];
+  /** About the memory that these keys take. */
+  bytes: number;
 }
 
 /**
- * Chooses keys that make room when memory is full. Only the leader asks, and brings the removal into the log, so that all
+ * Chooses keys that make room when memory is full. The member that asks brings the removal into the log, so that all
  * members remove the same keys. Choosing changes nothing.
  */
 export class Eviction {
@@ -26,6 +29,8 @@ export class Eviction {
   readonly accesses: Accesses;
   readonly #engine: Engine;
   #draw = 1;
+  /** Bytes of evicted collections that stay in memory until the image has ended which is being taken. */
+  readonly #lingering = new WeakMap<Image, number>();
 
   constructor(engine: Engine, accesses: Accesses) {
     this.#engine = engine;
@@ -36,21 +41,46 @@ export class Eviction {
   setPolicy(name: string): void {
     this.policy = policyNamed(name);
     const by = this.policy?.by;
-    this.accesses.begin(by === "lru" || by === "lfu" ? by : undefined, this.#records, this.#engine.now);
+    const kind = by === "lru" || by === "lfu" ? by : undefined;
+    if (kind === this.accesses.kind) return;
+    for (const { uses } of this.#engine.keyspaces) uses.forgetUses();
+    this.accesses.begin(kind, 0, this.#engine.now);
   }
 
-  /** Follows the number of keys. The caller does this now and then. */
-  fit(): void {
-    this.accesses.fit(this.#records);
+  /** Bytes of memory that no eviction would lessen: gaps between records, and what only a snapshot needs. */
+  get looseBytes(): number {
+    const { gapBytes, image } = this.#engine;
+    return image === undefined
+      ? gapBytes
+      : gapBytes + image.residentBytes + (this.#lingering.get(image) ?? 0);
   }
 
-  get #records(): number {
-    return this.#engine.keyspaces.reduce((sum, { records }) => sum + records, 0);
+  /** Whether a key may be evicted. One with a lease stays: a lock would be gone, and its owner would not know. */
+  mayGo({ arena, leases, db }: Keyspace, handle: number, isVolatile: boolean): boolean {
+    if (isVolatile && deadlineOf(arena, handle) === 0) return false;
+    return !leases.hasKeys || !leases.has(db, readKeyOf(arena, handle, sampledKey));
   }
 
-  /** Bytes of memory that are free between records. */
-  get gapBytes(): number {
-    return this.#engine.gapBytes;
+  /** A key is about to be evicted. */
+  goes({ arena, saver }: Keyspace, handle: number): void {
+    const { image } = this.#engine;
+    if (image === undefined || saver === undefined || createdOf(arena, handle) > saver.revision) return;
+    this.#lingering.set(image, (this.#lingering.get(image) ?? 0) + treeBytesOf(arena, handle));
+  }
+
+  /** Whether elements of removed collections wait to be freed. */
+  get hasGarbage(): boolean {
+    return this.#engine.keyspaces.some(({ nodes }) => nodes.hasGarbage);
+  }
+
+  /** Frees some of that garbage, and closes some gaps. */
+  tidy(): void {
+    this.#engine.tidy();
+  }
+
+  /** Gives back the empty memory that is kept for reuse. */
+  dropSpares(): void {
+    this.#engine.keyspaces[0]!.dropSpares();
   }
 
   /** Whether memory is nearly used up, so that gaps are closed sooner. */
@@ -62,59 +92,57 @@ export class Eviction {
   choose(bytes: number, most: number): Victims[] {
     const { policy } = this;
     if (policy === undefined) return [];
-    const found = this.#sample(policy, bytes, most * this.samples * samplesFactor);
-    found.sort((a, b) => b.coldness - a.coldness);
-    const chosen = new Map<number, Buffer[]>();
+    const { keyspaces, recordBytes, revision } = this.#engine;
+    // Members that drew the same numbers would choose the same keys.
+    this.#draw ^= Math.imul(revision, 0x9e3779b1) ^ bytes;
+    const records = keyspaces.reduce((sum, keyspace) => sum + keyspace.records, 0);
+    if (records === 0) return [];
+    const perKey = this.samples * samplesFactor;
+    const needed = Math.ceil(bytes / (recordBytes / records + entryBytes));
+    const count = Math.min(needed, most, Math.floor(limits.evictionCandidatesMax / perKey));
+    const found = this.#sample(policy, Math.max(candidatesMin, count * perKey));
+    const chosen = new Map<number, Victims>();
     let left = bytes;
-    for (const { keyspace, handle, size } of found.slice(0, most)) {
+    for (const { keyspace, handle } of coldest(found, count)) {
       if (left <= 0) break;
+      const { arena, db } = keyspace;
+      const size = recordLength(arena, handle) + treeBytesOf(arena, handle) + entryBytes;
+      const victims = chosen.get(db) ?? { db, keys: [], bytes: 0 };
+      chosen.set(db, victims);
+      const start = keyStart(arena, handle);
+      victims.keys.push(
+        Buffer.from(bytesOf(arena, handle).subarray(start, start + keyLength(arena, handle))),
+      );
+      victims.bytes += size;
       left -= size;
-      const keys = chosen.get(keyspace.db) ?? [];
-      chosen.set(keyspace.db, keys);
-      const start = keyStart(keyspace.arena, handle);
-      const key = bytesOf(keyspace.arena, handle).subarray(start, start + keyLength(keyspace.arena, handle));
-      keys.push(Buffer.from(key));
     }
-    return [...chosen].map(([db, keys]) => ({ db, keys }));
+    return [...chosen.values()];
   }
 
-  /** Looks at random keys: at several times the bytes that are wanted, so that only cold ones of them go. */
-  #sample(policy: EvictionPolicy, bytes: number, most: number): Candidate[] {
+  /** Finds about `wanted` random keys that may go. */
+  #sample(policy: EvictionPolicy, wanted: number): Candidate[] {
     const found: Candidate[] = [];
     const seen = new Set<number>();
     const total = this.#engine.keyspaces.reduce((sum, keyspace) => sum + sizeOf(keyspace, policy), 0);
     if (total === 0) return found;
-    const wanted = bytes * this.samples * samplesFactor;
-    let sampled = 0;
-    for (
-      let rounds = most / perRound;
-      rounds > 0 && (sampled < wanted || found.length < candidatesMin);
-      rounds--
-    ) {
+    for (let rounds = roundsMax; rounds > 0 && found.length < wanted; rounds--) {
       const keyspace = this.#drawKeyspace(policy, total);
       keyspace.sample(policy.isVolatile, this.#random(2 ** 31), perRound, (handle, hash) => {
         const id = handle * limits.databases + keyspace.db;
         if (seen.has(id)) return;
         seen.add(id);
-        // A lock or a registration would be gone, and its owner would not know.
-        if (
-          keyspace.leases.hasKeys &&
-          keyspace.leases.has(keyspace.db, readKeyOf(keyspace.arena, handle, sampledKey))
-        )
-          return;
-        const size = recordLength(keyspace.arena, handle) + treeBytesOf(keyspace.arena, handle) + entryBytes;
-        sampled += size;
-        found.push({ keyspace, handle, size, coldness: this.#coldness(policy, keyspace, handle, hash) });
+        if (this.mayGo(keyspace, handle, policy.isVolatile))
+          found.push({ keyspace, handle, coldness: this.#coldness(policy, keyspace, handle, hash) });
       });
       if (seen.size >= total) break;
     }
     return found;
   }
 
-  #coldness({ by }: EvictionPolicy, { arena }: Keyspace, handle: number, hash: number): number {
+  #coldness({ by }: EvictionPolicy, keyspace: Keyspace, handle: number, hash: number): number {
     if (by === "random") return this.#random(2 ** 31);
-    if (by === "ttl") return -clusterTimeOf(deadlineOf(arena, handle), this.#engine.wallAheadMs);
-    return this.accesses.coldness(hash, this.#engine.now);
+    if (by === "ttl") return -clusterTimeOf(deadlineOf(keyspace.arena, handle), this.#engine.wallAheadMs);
+    return this.accesses.coldness(keyspace, hash, this.#engine.now);
   }
 
   /** Draws a database, those with more keys more often. */
@@ -139,9 +167,17 @@ export class Eviction {
 interface Candidate {
   readonly keyspace: Keyspace;
   readonly handle: number;
-  readonly size: number;
   /** The higher, the sooner the key goes. */
   readonly coldness: number;
+}
+
+/** The `count` coldest candidates, coldest first. Sorting plain numbers to find the bound is faster than sorting all candidates. */
+function coldest(found: readonly Candidate[], count: number): Candidate[] {
+  const bound = new Float64Array(found.map(({ coldness }) => coldness)).sort()[
+    Math.max(0, found.length - count)
+  ]!;
+  const colder = found.filter(({ coldness }) => coldness > bound).sort((a, b) => b.coldness - a.coldness);
+  return colder.concat(found.filter(({ coldness }) => coldness === bound)).slice(0, count);
 }
 
 function sizeOf({ records, recordsWithDeadline }: Keyspace, { isVolatile }: EvictionPolicy): number {
@@ -150,11 +186,13 @@ function sizeOf({ records, recordsWithDeadline }: Keyspace, { isVolatile }: Evic
 
 /** Neighbours that are looked at from each random place. Their names have nothing in common, only their hashes. */
 const perRound = 8;
+/** Twice the rounds of the largest sample: some keys are met again, or have a lease. */
+const roundsMax = (2 * limits.evictionCandidatesMax) / perRound;
 const candidatesMin = 32;
 /** Redis keeps the best candidates of earlier samples. Here each sample is larger instead. */
 const samplesFactor = 2;
-/** Bytes of the index for a key. */
-const entryBytes = 10;
+/** Bytes of the index for a key, with the cell for its use. */
+const entryBytes = 15;
 
 /** The key of a record that is looked at. */
 const sampledKey: Span = new Span();

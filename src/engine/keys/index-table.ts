@@ -18,6 +18,8 @@ export class IndexTable {
   readonly capacity: number;
   /** Slots in pieces of one size, so that memory can be given back while the table is still being emptied. */
   readonly #segments: (Int32Array | undefined)[] = [];
+  /** For each slot, how its key is used (../eviction/accesses.ts). One piece serves two segments. Undefined: nothing is noted. */
+  #uses: (Int32Array | undefined)[] | undefined = undefined;
   readonly #scale: number;
   readonly #pool: SegmentPool;
   readonly #isBefore: HandleOrder;
@@ -73,6 +75,25 @@ export class IndexTable {
     this.#segments[slot >> segmentBits]![((slot & segmentMask) << 1) | 1] = handle;
   }
 
+  get hasUses(): boolean {
+    return this.#uses !== undefined;
+  }
+
+  /** What is noted about the use of the key in a slot; 0: nothing. */
+  useAt(slot: number): number {
+    return this.#uses?.[slot >> useBits]?.[slot & useMask] ?? 0;
+  }
+
+  setUse(slot: number, use: number): void {
+    const piece = this.#uses?.[slot >> useBits] ?? this.#addUses(slot >> useBits);
+    piece[slot & useMask] = use;
+  }
+
+  forgetUses(): void {
+    for (let i = 0; i < (this.#uses?.length ?? 0); i++) this.#releaseUses(i);
+    this.#uses = undefined;
+  }
+
   /** Inserts an entry in order, and moves the entries after it by one slot, up to the next gap. */
   insert(hash: number, handle: number): void {
     let slot = this.home(hash);
@@ -85,6 +106,7 @@ export class IndexTable {
       if (there === 0) {
         segment[at] = movingHash;
         segment[at | 1] = moving;
+        if (this.#uses !== undefined) this.#pushUses(slot, handle);
         return;
       }
       const thereHash = segment[at]!;
@@ -99,6 +121,13 @@ export class IndexTable {
       }
       slot++;
     }
+  }
+
+  /** Lets the uses follow the entries that a new one has pushed, the last of them into `lastSlot`. */
+  #pushUses(lastSlot: number, inserted: number): void {
+    let slot = lastSlot;
+    for (; this.handleAt(slot) !== inserted; slot--) this.setUse(slot, this.useAt(slot - 1));
+    this.setUse(slot, 0);
   }
 
   /** Removes the entry of a slot. Entries after it that stand behind their homes move back by one. */
@@ -117,6 +146,7 @@ export class IndexTable {
       gap = next;
     }
     this.setHandle(gap, 0);
+    if (this.#uses !== undefined) for (let at = slot; at < gap; at++) this.setUse(at, this.useAt(at + 1));
   }
 
   /** Gives back the memory of all slots before the segment of `slot`. */
@@ -125,6 +155,7 @@ export class IndexTable {
   }
 
   releaseAll(): void {
+    this.forgetUses();
     for (let i = 0; i < this.#segments.length; i++) if (this.#segments[i] !== undefined) this.#release(i);
   }
 
@@ -132,6 +163,23 @@ export class IndexTable {
     this.#pool.give(this.#segments[i]!);
     this.#segments[i] = undefined;
     this.#live--;
+    if (i % 2 === 1) this.#releaseUses(i >> 1);
+  }
+
+  #releaseUses(i: number): void {
+    const piece = this.#uses?.[i];
+    if (piece === undefined) return;
+    this.#pool.give(piece);
+    this.#uses![i] = undefined;
+    this.#live--;
+  }
+
+  #addUses(i: number): Int32Array {
+    const piece = this.#pool.take();
+    this.#uses ??= Array.from({ length: (this.#segments.length + 1) >> 1 }, () => undefined);
+    this.#uses[i] = piece;
+    this.#live++;
+    return piece;
   }
 
   #addSegment(i: number): Int32Array {
@@ -156,6 +204,10 @@ export class SegmentPool {
     if (this.#spares.length < sparesMax) this.#spares.push(segment);
   }
 
+  dropSpares(): void {
+    this.#spares.length = 0;
+  }
+
   get spareBytes(): number {
     return this.#spares.length * segmentBytes;
   }
@@ -164,6 +216,8 @@ export class SegmentPool {
 const segmentBits = 13;
 const segmentSlots = 1 << segmentBits;
 const segmentMask = segmentSlots - 1;
+const useBits = segmentBits + 1;
+const useMask = (1 << useBits) - 1;
 const segmentBytes = segmentSlots * 8;
 /** Up to 4 MiB of segments are kept for the next table. */
 const sparesMax = 64;

@@ -77,6 +77,25 @@ export class Index {
     }
   }
 
+  /** What is noted about the use of the key with this hash; 0: nothing. Keys with the same hash share the note of the first. */
+  useOf(hash: number): number {
+    const table = this.tableOf(hash);
+    const slot = table.seek(table.home(hash), hash);
+    return slot < 0 ? 0 : table.useAt(slot) >>> 0;
+  }
+
+  /** Notes the use of the key with this hash, if there is one. */
+  setUse(hash: number, use: number): void {
+    const table = this.tableOf(hash);
+    const slot = table.seek(table.home(hash), hash);
+    if (slot >= 0) table.setUse(slot, use);
+  }
+
+  forgetUses(): void {
+    this.#current.forgetUses();
+    this.#next?.forgetUses();
+  }
+
   /** Replaces the handle of a record that was moved in memory. */
   relink(hash: number, from: number, to: number): void {
     const table = this.tableOf(hash);
@@ -161,6 +180,7 @@ export class Index {
         return;
       }
       to.insert(hash, handle);
+      if (from.hasUses) to.setUse(this.#slotOf(to, hash, handle), from.useAt(slot));
       last = hash;
       moved++;
     }

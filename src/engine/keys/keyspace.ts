@@ -5,7 +5,7 @@ import { ExpiringHashes } from "../collections/expiring-hashes.ts";
 import { removeExpiredFields } from "../collections/field-expiry.ts";
 import { dropNodes, mayExpireInPart } from "../collections/head.ts";
 import { Nodes } from "../collections/nodes.ts";
-import type { Accesses } from "../eviction/accesses.ts";
+import type { Accesses, Uses } from "../eviction/accesses.ts";
 import { Arena } from "../memory/arena.ts";
 import { pagesAmple } from "../memory/demand.ts";
 import type { PagePool } from "../memory/pages.ts";
@@ -45,6 +45,7 @@ import { clusterTimeOf } from "./deadline.ts";
 import { Deadlines } from "./deadlines.ts";
 import { Followers } from "./followers.ts";
 import type { Index } from "./index.ts";
+import type { SegmentPool } from "./index-table.ts";
 import { KeyFinder } from "./key-finder.ts";
 import { KeyOrder } from "./key-order.ts";
 import type { Moment, RecordFacts, Saver, Shared } from "./shared.ts";
@@ -77,6 +78,7 @@ export class Keyspace {
   readonly #tidier: Tidier;
   readonly moment: Moment;
   readonly #pages: PagePool;
+  readonly #segments: SegmentPool;
   readonly leases: Leases;
   readonly #followers: Followers;
   readonly #accesses: Accesses;
@@ -91,6 +93,7 @@ export class Keyspace {
     this.#followers = new Followers(this, shared);
     this.#accesses = shared.accesses;
     this.#pages = shared.pages;
+    this.#segments = shared.segments;
     this.arena = new Arena(shared.pages);
     this.#finder = new KeyFinder(this.arena, shared.segments, shared.hashKey);
     this.#index = this.#finder.index;
@@ -172,8 +175,26 @@ export class Keyspace {
     const hash = this.#finder.hash(bytes, start, end);
     const handle = this.#finder.locate(hash, bytes, start, end);
     if (handle === 0 || !this.isLive(handle)) return 0;
-    if (this.#accesses.kind !== undefined) this.#accesses.used(hash, this.moment.estimate);
+    if (this.#accesses.kind !== undefined) this.#accesses.used(this, hash, this.moment.estimate);
     return handle;
+  }
+
+  /** Finds a key as `find` does, without counting that as a use of the key. */
+  peek(bytes: Buffer, start: number, end: number): number {
+    if (end - start > limits.keyBytesMax) return 0;
+    const handle = this.locate(bytes, start, end);
+    return handle !== 0 && this.isLive(handle) ? handle : 0;
+  }
+
+  /** How the keys are used, by their hashes. */
+  get uses(): Uses {
+    return this.#index;
+  }
+
+  /** Gives back the empty memory that all keyspaces keep for reuse. */
+  dropSpares(): void {
+    this.#pages.dropSpares();
+    this.#segments.dropSpares();
   }
 
   /**
@@ -241,10 +262,10 @@ export class Keyspace {
       return handle;
     }
     handle = this.#unlessExpired(handle);
-    if (this.#accesses.kind !== undefined) this.#accesses.used(hash, this.moment.now);
     if (handle === 0) {
       handle = this.#create(hash, key, keyFrom, keyTo, size, deadline);
     } else {
+      this.#noteWrite(hash);
       if (isCollection(this.arena, handle)) this.#dropReplaced(handle);
       handle = this.#touch(handle, deadline, 0, size, 0);
       this.#followers.leavesLease(handle);
@@ -268,7 +289,7 @@ export class Keyspace {
     const { arena, moment } = this;
     const hash = this.#finder.hash(key, keyFrom, keyTo);
     const before = this.#liveOrRemoved(hash, key, keyFrom, keyTo);
-    if (this.#accesses.kind !== undefined) this.#accesses.used(hash, moment.now);
+    if (before !== 0) this.#noteWrite(hash);
     const shape = (before === 0 ? 0 : historyFlag) | (deadline === 0 ? 0 : deadlineFlag);
     const keyAt = valueFrom - (keyTo - keyFrom);
     const handle = arena.adopt(value.subarray(keyAt - headerBytes(shape)));
@@ -295,6 +316,10 @@ export class Keyspace {
   /** The record of a key that is about to be set; 0 where there is none. One that has expired is removed. */
   #liveOrRemoved(hash: number, key: Buffer, keyFrom: number, keyTo: number): number {
     return this.#unlessExpired(this.#finder.locate(hash, key, keyFrom, keyTo));
+  }
+
+  #noteWrite(hash: number): void {
+    if (this.#accesses.kind !== undefined) this.#accesses.used(this, hash, this.moment.now);
   }
 
   #unlessExpired(handle: number): number {
@@ -361,6 +386,7 @@ export class Keyspace {
     let handle: number;
     if (before === 0) handle = this.#create(hash, key, keyFrom, keyTo, Math.max(size, room), deadline);
     else {
+      this.#noteWrite(hash);
       if (isCollection(this.arena, before)) dropNodes(this, before);
       handle = this.#touch(before, deadline, collectionFlag, size, 0, room);
       this.#followers.leavesLease(handle);
@@ -660,6 +686,7 @@ export class Keyspace {
   #enter(hash: number, handle: number, deadline: number): void {
     if (this.moment.isUndoable) this.#added.push(hash);
     this.#index.insert(hash, handle);
+    if (this.#accesses.kind !== undefined) this.#accesses.created(this, hash, this.moment.now);
     if (deadline !== 0) this.#deadlines.add(handle, deadline);
   }
 

@@ -72,6 +72,11 @@ export class PagePool {
     if (this.#spares.length < sparesMax) this.#spares.push(page);
   }
 
+  /** Leaves the empty pages to the garbage collector. */
+  dropSpares(): void {
+    this.#spares.length = 0;
+  }
+
   get spareBytes(): number {
     return this.#spares.length * pageBytes;
   }

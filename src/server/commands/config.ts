@@ -2,6 +2,7 @@ import { Glob } from "../../base/glob.ts";
 import { limits } from "../../base/limits.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { ClientContext, LocalHandler, ServerContext } from "../context.ts";
+import { shareCacheSettings } from "./config-cache.ts";
 import { type Parameter, parameterNamed, parameters } from "./config-parameters.ts";
 import { syntaxError } from "./reading.ts";
 
@@ -53,8 +54,10 @@ function set({ out, server }: ClientContext, args: Arguments): void {
     out.error(changes);
     return;
   }
+  const { maxmemoryPolicy } = server.settings;
   for (const change of changes) change();
   server.settings.onChange();
+  shareCacheSettings(server, args, maxmemoryPolicy);
   out.ok();
 }
 

@@ -62,6 +62,7 @@ function reset(connection: ClientContext): void {
   endTracking(connection);
   server.monitors.remove(connection);
   state.db = 0;
+  state.noTouch = false;
   state.name = "";
   state.isAuthenticated = !server.access.needsPassword;
   state.user = defaultUser;

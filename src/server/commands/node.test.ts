@@ -7,6 +7,7 @@ import { commands } from "../../protocol/spec/table.ts";
 import { localHandlers } from "./index.ts";
 
 testBesideRedis({
+  "PFSELFTEST takes no argument": ["pfselftest x"],
   "ROLE, and WAIT for nobody": [
     "role",
     "role x",
@@ -119,4 +120,9 @@ test("SAVE and BGSAVE tell that a node in memory has no disk", async () => {
     assert.match(String(await client.call(...words)), /^-ERR there is no disk to save to/);
   }
   assert.equal(await client.call("bgsave", "now"), "-ERR syntax error");
+});
+
+test("PFSELFTEST finds no fault, and leaves no key", async () => {
+  await using node = await LiveServer.start();
+  assert.equal(await converse(node.port, ["pfselftest", "dbsize"]), "+OK\r\n:0\r\n+OK\r\n");
 });

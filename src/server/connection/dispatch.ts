@@ -63,6 +63,11 @@ function dispatchByRules(
 ): boolean {
   const { state, request } = connection;
   const command = subcommandOf(top, args);
+  if (server.evictor.isBehind && command !== undefined && mayTakeMemory(state, command)) {
+    server.evictor.hold(connection);
+    connection.waitForDrain();
+    return false;
+  }
   const refusal = refusalOf(server, connection, top, command, args);
   if (refusal !== "" || command === undefined) {
     if (connection.isWaiting) return false;
@@ -115,7 +120,7 @@ function isShort(server: Server, command: Command, args: Arguments): boolean {
     args.to - args.from <= limits.keyBytesMax &&
     args.count <= limits.quickArgumentsMax &&
     arityFits(command, args.count) &&
-    !(command.denyOom && server.isOverMemory(command, args))
+    !(command.denyOom && (server.evictor.isBehind || server.isOverMemory(command, args)))
   );
 }
 
@@ -135,6 +140,16 @@ function queueBehindWrites(connection: Connection, command: Command, args: Argum
 /** The subcommand that the client named, or the command itself if it has none. Undefined for an unknown subcommand. */
 function subcommandOf(top: Command | undefined, args: Arguments): Command | undefined {
   return top !== undefined && top.children.length > 0 && args.count > 1 ? findSubcommand(top, args) : top;
+}
+
+/** Whether a command may take memory, or carries out others that may. */
+function mayTakeMemory({ transaction }: ClientState, command: Command): boolean {
+  if (command === committing) return transaction?.mayWrite === true;
+  return command.denyOom || command.carriesAt !== undefined || isScript(command);
+}
+
+function isScript({ group, becomesItem }: Command): boolean {
+  return group === "scripting" && becomesItem;
 }
 
 function isQueued({ insideMulti }: Command): boolean {
@@ -179,6 +194,8 @@ function refusalOf(
   const { transaction } = connection.state;
   const mayGrow = transaction === undefined ? command.denyOom : !mayAlwaysEnd(transaction, command);
   if (mayGrow && server.isOverMemory(command, args)) return outOfMemory;
+  // A script may only read or delete, so it is not refused. A cache makes room for it all the same.
+  if (!mayGrow && isScript(command) && server.evictor.isOn) server.evictor.admits(args.to - args.from, false);
   return connection.state.isSubscribed ? refusalOfSubscriber(connection, command) : "";
 }
 

@@ -23,6 +23,8 @@ export class ClientReplies extends ReplyWriter {
   /** Bytes that local commands such as INFO have answered in the transaction that is carried out. */
   ownReplyBytes = 0;
   #isInTransaction = false;
+  /** The running command does not count as a use of its keys: CLIENT NO-TOUCH. */
+  #mutesUses = false;
   /** Commands that are being carried out, one within the other: their replies may be unfinished. */
   #depth = 0;
   /** A long read writes its reply in slices. Short commands of the same client may be carried out in between. */
@@ -98,7 +100,8 @@ export class ClientReplies extends ReplyWriter {
 
   override begins(command: Command, args: Arguments): void {
     this.#depth++;
-    const { tracker } = this.#connection.state;
+    const { tracker, noTouch } = this.#connection.state;
+    if (noTouch) this.#muteUses(true);
     if (tracker?.isOn) this.#server.tracking.reads(tracker, command, args);
     this.#errorsBefore = this.errors;
     this.#timing = this.#server.timingOf(command, args);
@@ -108,6 +111,7 @@ export class ClientReplies extends ReplyWriter {
   override ends(command: Command, args: Arguments): void {
     this.#count(command);
     this.#depth--;
+    if (this.#mutesUses) this.#muteUses(false);
     if (this.#monitors.areThere) this.#show(command, args);
     if (this.#timing > 0) {
       const spentMs = this.#server.clock.monotonicMs() - this.#startMs;
@@ -124,6 +128,7 @@ export class ClientReplies extends ReplyWriter {
     const { clock } = this.#server;
     const kept = args.copy();
     this.#depth--;
+    if (this.#mutesUses) this.#muteUses(false);
     this.#isInSlices = true;
     let spentMs = clock.monotonicMs() - this.#startMs;
     return (isGone) => {
@@ -147,6 +152,7 @@ export class ClientReplies extends ReplyWriter {
   endsLater(command: Command, args: Arguments): () => void {
     const kept = args.copy();
     this.#depth--;
+    if (this.#mutesUses) this.#muteUses(false);
     return () => {
       this.#depth++;
       this.ends(command, kept);
@@ -179,6 +185,12 @@ export class ClientReplies extends ReplyWriter {
     this.#note(committing, item, this.#server.clock.monotonicMs() - this.#transactionStartMs);
     this.#show(committing, execAlone);
     if (this.#held.length > 0) this.#release();
+  }
+
+  #muteUses(isMuted: boolean): void {
+    // A script goes on after each of its commands.
+    this.#mutesUses = isMuted || this.#depth > 0;
+    this.#server.replica.eviction.accesses.isMuted = this.#mutesUses;
   }
 
   #show(command: Command, args: Arguments): void {

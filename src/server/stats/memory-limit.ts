@@ -49,6 +49,6 @@ const growthMax = 4;
  * Whether the length of a request bounds the memory that the command takes. Not so for COPY, which stores a value that is
  * already there, and for EXEC, which carries out other commands.
  */
-function growsWithRequest({ id }: Command): boolean {
+export function growsWithRequest({ id }: Command): boolean {
   return commandsById[id]?.room === "request";
 }
