@@ -24,8 +24,8 @@ export interface Execution {
   readonly now: number;
   /** Collects items whose number must stand before them in the reply. A handler empties it before use. */
   readonly scratch: ReplyWriter;
-  /** Whether the command may answer in slices: false inside a transaction. */
-  readonly maySlice: boolean;
+  /** Whether the command may answer in slices: false inside a transaction, and from the start of a script on. */
+  maySlice: boolean;
   /**
    * Number of random draws so far, from which the next one is made; the handler that draws adds one. Inside a transaction
    * the count starts from the revision, so that every member draws the same.
@@ -36,7 +36,7 @@ export interface Execution {
    * keys adds their steps. The bytes and keys of the request are counted by the engine.
    */
   work: number;
-  /** Steps of work that the command may take, in a transaction or as a read. Only scripts look at it. */
+  /** Steps of work that the command may take, in a transaction or as a read. Scripts and walks stop beyond it. */
   readonly workLeft: number;
   /** Set by a handler that changed something: then the command takes a revision. */
   changed: boolean;

@@ -52,6 +52,8 @@ export class Elements {
   #key = 0;
   #encoding = 0;
   #isTouched = false;
+  /** Set while changes of the trees are kept from the key's record: `openAside`. */
+  #aside: "unchanged" | "changed" | undefined = undefined;
   /** Bytes of elements that the command is about to add. */
   #expected = 0;
   /** The deadline that the key gets if the first element creates it. */
@@ -85,6 +87,28 @@ export class Elements {
   openNew(x: Execution, key: number, deadline: number = 0): void {
     this.openAt(x, x.keyspace, 0, key);
     this.#deadline = deadline;
+  }
+
+  /**
+   * Opens the large collection that another object has open, for a write in slices. Such a write is a transaction, so the trees
+   * change copies of their nodes. The key's record leads readers to the old nodes until `putInPlace`. Not for hashes.
+   */
+  openAside(x: Writer, other: Elements): void {
+    this.openAt(x, other.keyspace, other.#handle, other.#key);
+    this.#aside = "unchanged";
+  }
+
+  /** Gives the key what was changed since `openAside`. */
+  putInPlace(): void {
+    const aside = this.#aside;
+    if (aside === undefined) return;
+    this.#aside = undefined;
+    // The record may have moved before the first slice.
+    const { args } = this.#x;
+    this.#handle = this.keyspace.locate(args.bytes, args.start[this.#key]!, args.end[this.#key]!);
+    if (aside === "unchanged") return;
+    this.touch();
+    this.#keepTree();
   }
 
   /** Opens the collection of a record to read it. */
@@ -282,6 +306,7 @@ export class Elements {
 
   /** Removes all elements with the key, as a command that changes the collection: listeners hear of the change and of the end. */
   empty(): void {
+    this.putInPlace();
     this.touch();
     this.clear();
   }
@@ -315,7 +340,9 @@ export class Elements {
 
   /** Before the first change of a command: the key gets its next version, and listeners hear of it. */
   touch(): void {
-    if (!this.#isTouched) this.#resize(valueLength(this.keyspace.arena, this.#handle));
+    if (this.#isTouched) return;
+    if (this.#aside !== undefined) this.#aside = "changed";
+    else this.#resize(valueLength(this.keyspace.arena, this.#handle));
   }
 
   /** Gives the record a value of this length, and opens the small collection in its new place. */
@@ -397,6 +424,7 @@ export class Elements {
   #keepTree(): void {
     const tree = this.#tree;
     this.count = tree.count;
+    if (this.#aside !== undefined) return;
     writeTrees(this.keyspace.arena, this.#handle, this.kind, tree, this.members);
     if (tree.count === 0) this.clear();
   }

@@ -50,14 +50,6 @@ export class List {
     return length === element.length && pack.compareKey(pack.at, element) === 0;
   }
 
-  /** The number of elements before the first one that is equal to another one; -1 if there is none. */
-  find(element: Span): number {
-    const { elements } = this;
-    elements.seekRank(0);
-    for (; elements.isAtElement; elements.forward()) if (this.isAt(element)) return elements.rank;
-    return -1;
-  }
-
   /** Writes an element in the place of another one. */
   set(rank: number, element: Span): void {
     const { elements } = this;

@@ -10,14 +10,11 @@ import {
   kinds,
   mayExpireInPart,
   openTree,
-  savedTreeBytes,
-  secondShapes,
   treeHeadBytes,
   treeShapes,
 } from "./head.ts";
-import type { Shape } from "./item.ts";
 import { Pack } from "./pack.ts";
-import { copyTree, Tree } from "./tree.ts";
+import { Tree } from "./tree.ts";
 
 /**
  * Walks through the leaves of a large collection as it was when the walk began. The caller makes sure that no node changes or
@@ -46,29 +43,6 @@ export class TreeWalk {
     const { leaf } = this.#tree;
     leaf.toSlot(leaf.count);
     return this.#tree.settle();
-  }
-}
-
-/**
- * Gives a record its own nodes, after the value of a large collection was copied to it from a key of another keyspace, or of
- * the same one. Returns the number of elements that were copied: 0 where the record itself has all of them.
- */
-export function copyTrees(from: Keyspace, to: Keyspace, copy: number): number {
-  const { arena } = to;
-  if (!isTree(arena, copy)) return 0;
-  const kind = kindOf(arena, copy);
-  const view = viewOfPage(arena, copy);
-  const start = valueStart(arena, copy);
-  copyTreeAt(start + savedTreeBytes(kind), treeShapes[kind]!);
-  const second = secondShapes[kind];
-  if (second !== undefined) copyTreeAt(start + 10, second);
-  return view.getUint32(start + 1, true);
-
-  /** Height and root stand here. */
-  function copyTreeAt(at: number, shape: Shape): void {
-    const root = view.getUint32(at + 1, true);
-    if (root === 0) return;
-    view.setUint32(at + 1, copyTree(from.nodes, to.nodes, shape, root, view.getUint8(at)), true);
   }
 }
 

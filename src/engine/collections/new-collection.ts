@@ -30,13 +30,20 @@ export class NewCollection {
   }
 
   /** Puts the collection under the key that an argument names. It has one element at least. */
-  put(x: Execution, key: number, encoding: number): void {
+  put(x: Execution, key: number, encoding: number, deadline: number = 0): void {
     const { args, keyspace } = x;
     const { arena } = keyspace;
     const bytes = treeHeadBytes(this.#kind);
     this.elements.end();
     if (this.members.count > 0) this.members.end();
-    const handle = keyspace.putCollection(args.bytes, args.start[key]!, args.end[key]!, bytes, bytes, 0);
+    const handle = keyspace.putCollection(
+      args.bytes,
+      args.start[key]!,
+      args.end[key]!,
+      bytes,
+      bytes,
+      deadline,
+    );
     viewOfPage(arena, handle).setUint8(
       valueStart(arena, handle),
       this.#kind | treeBit | (encoding << encodingShift),

@@ -3,7 +3,7 @@ import { limits } from "../../base/limits.ts";
 import { usualRemoval } from "../changes.ts";
 import { mayExpireInPart } from "../collections/head.ts";
 import { Span } from "../collections/item.ts";
-import { copyTrees } from "../collections/load.ts";
+import type { TreeCopy } from "../collections/tree-copy.ts";
 import type { Execution } from "../execution.ts";
 import { clusterTimeOf } from "../keys/deadline.ts";
 import type { Keyspace } from "../keys/keyspace.ts";
@@ -21,7 +21,6 @@ import {
 import { fitsRecord } from "../parted/joined-command.ts";
 import type { Stream } from "../streams/stream.ts";
 import type { LeaseId } from "../tables/leases.ts";
-import { stepsPerElement } from "../work.ts";
 
 export const syntaxError = "ERR syntax error";
 export const notAnInteger = "ERR value is not an integer or out of range";
@@ -249,10 +248,16 @@ export function readDatabase(x: Execution, index: number): Keyspace | undefined 
   return keyspace;
 }
 
-/** Copies a key's value and deadline to the key that argument `key` names, in this or another database. */
-export function copyRecord(x: Execution, handle: number, target: Keyspace, key: number): void {
+/** Copies a key's value and deadline to the key that argument `key` names, in this or another database. `trees` are copied already. */
+export function copyRecord(
+  x: Execution,
+  handle: number,
+  target: Keyspace,
+  key: number,
+  trees: TreeCopy,
+): void {
   const copy = copyValue(x, handle, target, key);
-  x.work += copyTrees(x.keyspace, target, copy) * stepsPerElement;
+  trees.giveTo(copy);
   if (mayExpireInPart(target.arena, copy)) target.expiring.enter(copy);
 }
 

@@ -1,8 +1,11 @@
 import { parseInt64 } from "../../base/int64.ts";
 import { limits } from "../../base/limits.ts";
+import { countOf, isTree } from "../collections/head.ts";
 import { Span } from "../collections/item.ts";
+import { TreeCopy } from "../collections/tree-copy.ts";
 import type { EngineCommands, Execution } from "../execution.ts";
 import type { Keyspace } from "../keys/keyspace.ts";
+import { stepsPerElement } from "../work.ts";
 import {
   copyRecord,
   databaseOutOfRange,
@@ -16,6 +19,8 @@ import {
   sameObjects,
   syntaxError,
 } from "./access.ts";
+import { givesUp } from "./long-walk.ts";
+import { KeptExecution } from "./long-work.ts";
 
 /** Commands on whole databases, or on keys in two of them. */
 export const databaseCommands: EngineCommands = {
@@ -53,8 +58,13 @@ function copyTo(x: Execution, target: Keyspace, replaces: boolean): void {
   }
   const source = readKey(x, 1);
   const allowed = source !== 0 && (replaces || !holds(x, target, 2));
-  if (allowed) copyRecord(x, source, target, 2);
-  x.out.integer(allowed ? 1 : 0);
+  if (allowed) copyTrees(x, source, target, finishCopy);
+  else x.out.integer(0);
+}
+
+function finishCopy(x: Execution, source: number, target: Keyspace, trees: TreeCopy): void {
+  copyRecord(x, source, target, 2, trees);
+  x.out.integer(1);
 }
 
 function move(x: Execution): void {
@@ -66,13 +76,37 @@ function move(x: Execution): void {
   }
   const source = findKey(x, 1);
   const allowed = source !== 0 && !holds(x, target, 1);
-  if (allowed) {
-    copyRecord(x, source, target, 1);
-    const owner = leaseOf(x);
-    removeRecord(x, source);
-    if (owner !== undefined) target.leases.attach(target.db, readArgument(x, 1, moved), owner);
+  if (allowed) copyTrees(x, source, target, finishMove);
+  else x.out.integer(0);
+}
+
+function finishMove(x: Execution, source: number, target: Keyspace, trees: TreeCopy): void {
+  copyRecord(x, source, target, 1, trees);
+  const owner = leaseOf(x);
+  removeRecord(x, source);
+  if (owner !== undefined) target.leases.attach(target.db, readArgument(x, 1, moved), owner);
+  x.out.integer(1);
+}
+
+/** Copies the trees of the first key, large ones in slices. Then `finish` changes the keys and answers. */
+function copyTrees(x: Execution, source: number, target: Keyspace, finish: typeof finishCopy): void {
+  const { keyspace } = x;
+  const count = isTree(keyspace.arena, source) ? countOf(keyspace.arena, source) : 0;
+  x.work += count * stepsPerElement;
+  if (count > 0 && givesUp(x)) return;
+  const trees = new TreeCopy(keyspace, source, target);
+  const steps = trees.steps();
+  if (!x.maySlice || (count <= limits.elementsAtOnce && !trees.isHigh)) {
+    while (steps.next().done !== true);
+    finish(x, source, target, trees);
+    return;
   }
-  x.out.integer(allowed ? 1 : 0);
+  const own = new KeptExecution(x);
+  x.slice = x.engine.sliceOfWrite(own, () => {
+    if (steps.next().done !== true) return false;
+    finish(own, findKey(own, 1), target, trees);
+    return true;
+  });
 }
 
 function holds(x: Execution, keyspace: Keyspace, key: number): boolean {

@@ -10,6 +10,8 @@ import { broughtBy } from "../version.ts";
 import { findKey, hasPassed, readInteger, readKey, removeRecord, syntaxError } from "./access.ts";
 import { putStream, takeStream, writeStream } from "./dumped-stream.ts";
 import { DumpSize, dumpBytesMaxOf, giveValue, hasFieldDeadlines } from "./dumped-value.ts";
+import { GatheredValue } from "./gathered-value.ts";
+import { KeptExecution, type Steps } from "./long-work.ts";
 import { RestoredValue, ValueCheck } from "./restored-value.ts";
 import { refuseTime } from "./string-options.ts";
 
@@ -96,13 +98,36 @@ function restore(x: Execution): void {
   } finally {
     check.forget();
   }
+  putChecked(x, old, deadline);
+}
+
+/** Puts the value that was just checked in the place of the record `old`; 0: the key is absent. */
+function putChecked(x: Execution, old: number, deadline: number): void {
+  const { args } = x;
   if (deadline === 0 || !hasPassed(x, deadline)) {
+    if (x.maySlice && check.elements > limits.elementsAtOnce && !check.hasDeadlines) {
+      const own = new KeptExecution(x);
+      const steps = putInSlices(own, deadline, { ...options });
+      x.slice = x.engine.sliceOfWrite(own, () => steps.next().done === true);
+      return;
+    }
     restored.begins(x, deadline);
-    decodeDump(args.bytes, from, to, restored);
+    decodeDump(args.bytes, args.start[3]!, args.end[3]!, restored);
   }
   // No value has come where the time to live is over already, or that of all fields of a hash.
   if (!x.changed && old !== 0) removeRecord(x, old);
   if (x.changed) noteUse(x);
+  x.out.ok();
+}
+
+function* putInSlices(x: Execution, deadline: number, given: typeof options): Steps {
+  const { args } = x;
+  // The first slice shares its turn with the check of the payload.
+  yield "reading";
+  const value = new GatheredValue(x);
+  decodeDump(args.bytes, args.start[3]!, args.end[3]!, value);
+  yield* value.store(deadline);
+  noteUse(x, given);
   x.out.ok();
 }
 
@@ -166,9 +191,8 @@ function readDeadline(x: Execution): number | undefined {
 }
 
 /** Remembers how the key was used where it comes from, for a policy that evicts by that. */
-function noteUse(x: Execution): void {
+function noteUse(x: Execution, { idleSeconds, frequency }: typeof options = options): void {
   const { accesses } = x.engine;
-  const { idleSeconds, frequency } = options;
   if (accesses.kind === undefined || (idleSeconds < 0 && frequency < 0)) return;
   const handle = findKey(x, 1);
   if (handle !== 0) accesses.brought(x.keyspace.hashOf(handle), idleSeconds * 1_000, frequency, x.now);

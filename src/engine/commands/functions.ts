@@ -47,6 +47,8 @@ function call(x: Execution, mayWrite: boolean): void {
   for (let i = 3; i < args.count; i++) (i < 3 + count ? keys : argv).push(args.text(i));
   const name = known.facts.name;
   const program = engine.functions.programOf(known.library);
+  // Also in a read, Lua needs the reply of each command at once.
+  x.maySlice = false;
   runScript(x, { name, keys, argv, mayWrite: !isReadOnly, body: () => program.call(name.toLowerCase()) });
 }
 

@@ -15,7 +15,6 @@ import {
   writeKey,
   writeValue as writeValueOf,
 } from "./long-listing.ts";
-import { drawBelow, drawDifferent, readDraws } from "./random.ts";
 import { readCursor, readScanOptions } from "./scan-options.ts";
 
 /** Commands that answer fields of a hash which the request does not name. */
@@ -23,7 +22,6 @@ export const hashListingCommands: EngineCommands = {
   hgetall: { run: hgetall, room: "none", changes: "nothing", isLong: all },
   hkeys: { run: (x) => list(x, writeField, writeKey), room: "none", changes: "nothing", isLong: all },
   hvals: { run: (x) => list(x, writeValue, writeValueOf), room: "none", changes: "nothing", isLong: all },
-  hrandfield: { run: hrandfield, room: "none", changes: "nothing" },
   hscan: { run: hscan, room: "none", changes: "nothing" },
 };
 
@@ -147,73 +145,3 @@ function hscan(x: Execution): void {
 }
 
 const noOptions = { glob: undefined, count: 1, kind: undefined, hasValues: true };
-
-function hrandfield(x: Execution): void {
-  if (x.args.count > 2) {
-    drawSeveral(x);
-    return;
-  }
-  if (!openToRead(x, hash)) return;
-  if (hash.count === 0) {
-    x.out.null();
-    return;
-  }
-  goToAny(x);
-  writeField(x.out);
-}
-
-/** Goes to a field that is drawn at random. */
-function goToAny(x: Execution): void {
-  const { elements } = hash;
-  for (let tries = 0; tries < triesMax; tries++) {
-    elements.seekRank(drawBelow(x, elements.count));
-    if (hash.isLive) return;
-  }
-  // Nearly all fields have expired and are about to be removed: take the next one that has not.
-  if (!hash.next()) hash.first();
-}
-
-const triesMax = 100;
-
-/** Draws different fields at random, and returns their ranks. */
-function drawRanks(x: Execution, count: number): ArrayLike<number> {
-  const { elements } = hash;
-  const expired = elements.count - hash.count;
-  const ranks = drawDifferent(x, count + expired, elements.count);
-  if (expired === 0) return ranks;
-  const live = [...ranks].filter((rank) => {
-    elements.seekRank(rank);
-    return hash.isLive;
-  });
-  while (live.length > count) {
-    const last = live.pop()!;
-    const dropped = drawBelow(x, live.length + 1);
-    if (dropped < live.length) live[dropped] = last;
-  }
-  return live;
-}
-
-/** HRANDFIELD key count [WITHVALUES]. */
-function drawSeveral(x: Execution): void {
-  const count = readDraws(x, "withvalues");
-  if (count === undefined || !openToRead(x, hash)) return;
-  if (hash.count > 0 && -count > limits.drawsMax) {
-    x.out.error(`TOO_LARGE HRANDFIELD draws ${limits.drawsMax} fields at a time, use several calls`);
-    return;
-  }
-  const hasValues = x.args.count === 4;
-  const drawn = hash.count === 0 ? 0 : count < 0 ? -count : Math.min(count, hash.count);
-  const start = x.out.length;
-  const isNested = hasValues && x.out.protocol > 2;
-  x.out.array(hasValues && !isNested ? drawn * 2 : drawn);
-  if (drawn === 0) return;
-  const ranks = count > 0 ? drawRanks(x, drawn) : undefined;
-  for (let i = 0; i < drawn; i++) {
-    if (ranks === undefined) goToAny(x);
-    else hash.elements.seekRank(ranks[i]!);
-    if (isNested) x.out.array(2);
-    writeField(x.out);
-    if (hasValues) writeValue(x.out);
-    if (isTooLong(x, start)) return;
-  }
-}

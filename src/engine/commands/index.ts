@@ -21,6 +21,7 @@ import { functionCommands } from "./functions.ts";
 import { geoCommands } from "./geo.ts";
 import { geoSearchCommands } from "./geo-search.ts";
 import { hashCounterCommands } from "./hash-counters.ts";
+import { hashDrawCommands } from "./hash-draws.ts";
 import { hashListingCommands } from "./hash-listing.ts";
 import { hashCommands } from "./hashes.ts";
 import { hyperloglogCommands } from "./hyperloglog.ts";
@@ -31,6 +32,7 @@ import { keyCommands } from "./keys.ts";
 import { lcsCommands } from "./lcs.ts";
 import { leaseCommands } from "./leases.ts";
 import { listEndCommands } from "./list-ends.ts";
+import { listSearchCommands } from "./list-searches.ts";
 import { listWaitCommands } from "./list-waits.ts";
 import { listCommands } from "./lists.ts";
 import { lockCommands } from "./locks.ts";
@@ -94,10 +96,12 @@ const engineCommands: EngineCommands = {
     ...hashCommands,
     ...hashCounterCommands,
     ...hashListingCommands,
+    ...hashDrawCommands,
     ...fieldDeadlineCommands,
     ...fieldValueCommands,
     ...listCommands,
     ...listEndCommands,
+    ...listSearchCommands,
     ...memberSetCommands,
     ...setAlgebraCommands,
     ...setDrawCommands,

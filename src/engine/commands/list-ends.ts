@@ -12,6 +12,8 @@ import {
   wrongType,
 } from "./access.ts";
 import { ElementReply } from "./element-reply.ts";
+import { type Paused, pausesAfter, walk } from "./long-walk.ts";
+import { removeElements } from "./range-removal.ts";
 
 /** Commands that add elements at an end of a list, take them out there, or both. */
 export const listEndCommands: EngineCommands = {
@@ -32,7 +34,6 @@ const list = new List();
 /** The list that LMOVE adds to. */
 const target = new List();
 const element = new Span();
-const reply = new ElementReply("take fewer elements at a time");
 
 /** Adds the elements of a request one after the other, so that LPUSH turns their order round. */
 function push(x: Execution, end: End, creates: boolean): void {
@@ -63,10 +64,7 @@ function pop(x: Execution, end: End): void {
     replySpan(x, list.readAt(rank, element));
     x.work += element.length;
     list.remove(rank, 1);
-  } else {
-    reply.begin(x);
-    take(end, most, x);
-  }
+  } else take(x, end, most, 0);
 }
 
 /** The number of elements before the one at an end of the open list. */
@@ -75,20 +73,34 @@ function rankAt(end: End): number {
 }
 
 /**
- * Takes up to `most` elements out of the open list, and answers them as an array, beginning with the one at the end. The
- * caller has begun `reply`. If it would be too long, an error takes its place, and the elements stay.
+ * Takes up to `most` elements out of the open list, and answers them as an array, beginning with the one at the end. Unless `key` is
+ * 0, that argument stands in front of them. If the reply would be too long, an error takes its place, and the elements stay.
  */
-function take(end: End, most: number, { out }: Execution): void {
+function take(x: Execution, end: End, most: number, key: number): void {
   const count = Math.min(most, list.count);
-  out.array(count);
-  if (count === 0) return;
-  list.elements.seekRank(rankAt(end));
-  for (let left = count; left > 0; left--) {
-    if (!reply.write(list.read(element))) return;
-    if (end === "left") list.next();
-    else list.elements.back();
+  walk(x, list, {
+    elements: count,
+    event: end === "left" ? "lpop" : "rpop",
+    steps: (own, opened) => answerAndRemove(own, opened, end, count, key),
+  });
+}
+
+function* answerAndRemove(x: Execution, opened: List, end: End, count: number, key: number): Paused {
+  const reply = new ElementReply("take fewer elements at a time");
+  reply.begin(x);
+  if (key > 0) {
+    x.out.array(2);
+    replySpan(x, readArgument(x, key, element));
   }
-  list.remove(end === "left" ? 0 : list.count - count, count);
+  x.out.array(count);
+  opened.elements.seekRank(end === "left" ? 0 : opened.count - 1);
+  for (let done = 0; done < count; done++) {
+    if (pausesAfter(done)) yield;
+    if (!reply.write(opened.read(element))) return;
+    if (end === "left") opened.next();
+    else opened.elements.back();
+  }
+  yield* removeElements(opened, end === "left" ? 0 : opened.count - count, count);
 }
 
 function lmpop(x: Execution): void {
@@ -138,11 +150,7 @@ export function popFirst(x: Execution, { firstKey, endKey, end, most }: ListPop)
       return true;
     }
     if (list.count === 0) continue;
-    nameChanges(x, end === "left" ? "lpop" : "rpop");
-    reply.begin(x);
-    x.out.array(2);
-    replySpan(x, readArgument(x, key, element));
-    take(end, most, x);
+    take(x, end, most, key);
     return true;
   }
   return false;

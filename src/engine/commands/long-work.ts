@@ -100,7 +100,7 @@ export function mayTake(x: Execution, elements: number): boolean {
 }
 
 /** The execution of a command that goes on in slices. The engine uses its own one for the commands in between. */
-class KeptExecution implements Execution {
+export class KeptExecution implements Execution {
   readonly engine: Engine;
   readonly command: Command;
   readonly args: Arguments;
@@ -125,7 +125,8 @@ class KeptExecution implements Execution {
   /** Grows with each new beginning, so that a read ends although its keys change all the time. */
   #elementsPerSlice: number = limits.elementsPerSlice;
 
-  constructor({ engine, command, args, out, scratch, db, keyspace }: Execution) {
+  constructor(x: Execution, out: ReplyWriter = x.out) {
+    const { engine, command, args, scratch, db, keyspace } = x;
     this.engine = engine;
     this.command = command;
     this.args = args.copy();

@@ -15,6 +15,10 @@ import { MemberTable } from "./member-table.ts";
 
 /** Checks a value that a client wants restored: its size, and that no field or member comes twice. Throws KvorumError. */
 export class ValueCheck implements ValueSink {
+  /** The number of elements of the value. */
+  elements = 0;
+  /** Whether the value is a hash of which fields may expire. */
+  hasDeadlines = false;
   readonly #size = new DumpSize();
   readonly #names = new MemberTable();
   readonly #name = new Span();
@@ -32,8 +36,10 @@ export class ValueCheck implements ValueSink {
     this.#names.clear();
   }
 
-  begin(kind: ValueKind): void {
+  begin(kind: ValueKind, _count: number, hasDeadlines: boolean): void {
     this.#kind = kind;
+    this.elements = 0;
+    this.hasDeadlines = hasDeadlines;
   }
 
   item(bytes: Buffer, from: number, to: number): void {
@@ -67,6 +73,7 @@ export class ValueCheck implements ValueSink {
     if (bytes > most)
       throw new KvorumError("TOO_LARGE", `a value may have ${most} bytes, this one has ${bytes}`);
     this.#size.add(bytes + more);
+    this.elements++;
   }
 
   #enter(bytes: Buffer, from: number, to: number): void {

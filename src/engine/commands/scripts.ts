@@ -53,6 +53,8 @@ function run(x: Execution, name: string, program: Program, keyCount: number, may
   const argv: string[] = [];
   for (let i = 3; i < args.count; i++) (i < 3 + keyCount ? keys : argv).push(args.text(i));
   const isReadOnly = !mayWrite || program.flags.has("no-writes");
+  // Also in a read, Lua needs the reply of each command at once.
+  x.maySlice = false;
   runScript(x, { name, keys, argv, mayWrite: !isReadOnly, body: program.run });
 }
 

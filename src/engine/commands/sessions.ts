@@ -110,7 +110,7 @@ function carryOut(x: Execution, session: Session, sequence: number): void {
   }
   x.slice = () => {
     const isDone = slice();
-    if (isDone) keepReply(engine.sessions, session, sequence, kept, out);
+    if (isDone) keepReply(engine.sessions, session, sequence, kept, out, writeLong);
     return isDone;
   };
 }
@@ -122,6 +122,7 @@ export function keepReply(
   sequence: number,
   from: KeptReplyWriter,
   out: ReplyWriter,
+  write: typeof writeKept = writeKept,
 ): void {
   const { buffer, length, overflowed, hits, misses } = from;
   const isKept = !overflowed && length <= limits.sessionReplyBytesMax;
@@ -130,8 +131,15 @@ export function keepReply(
   out.misses += misses;
   // The reply is longer than any client may get: the connection is closed.
   if (overflowed) out.overflowed = true;
-  else writeKept(out, buffer, length);
+  else write(out, buffer, length);
   from.clear();
+}
+
+/** Answers a write that went on in slices. A long reply of such a write has elements alone, whose kept form is plain RESP3. */
+function writeLong(out: ReplyWriter, bytes: Buffer, length: number): void {
+  if (length > limits.sessionReplyBytesMax && (out.muted || out.protocol === 3))
+    out.raw(bytes.subarray(0, length));
+  else writeKept(out, bytes, length);
 }
 
 function repeat(x: Execution, reply: string | undefined): void {

@@ -5,6 +5,7 @@ import type { EngineCommands, Execution } from "../execution.ts";
 import { stepsPerElement } from "../work.ts";
 import { openToRead, openToWrite, readCount, readInteger, replySpan, syntaxError } from "./access.ts";
 import { ElementReply } from "./element-reply.ts";
+import { type Paused, pausesAfter, walk } from "./long-walk.ts";
 import { drawBelow, drawDifferent, seedWrite } from "./random.ts";
 
 /** Commands that choose members of a set at random. */
@@ -15,7 +16,6 @@ export const setDrawCommands: EngineCommands = {
 
 const set = new MemberSet();
 const member = new Span();
-const reply = new ElementReply("use a smaller count");
 
 function spop(x: Execution): void {
   const { args, out } = x;
@@ -33,20 +33,35 @@ function spop(x: Execution): void {
   }
   const drawn = Math.min(wanted, count);
   if (drawn < count && isTooMany(x, drawn)) return;
+  walk(x, set, { elements: drawn, steps: (own, opened) => answerAndRemove(own, opened, drawn) });
+}
+
+function* answerAndRemove(x: Execution, opened: MemberSet, drawn: number): Paused {
+  const { elements, count } = opened;
   seedWrite(x);
-  reply.begin(x);
-  if (!isOne) out.set(drawn);
+  const reply = beginReply(x);
+  if (x.args.count > 2) x.out.set(drawn);
   if (drawn === count) {
-    if (replyAll() && count > 0) set.elements.empty();
+    if ((yield* replyAll(opened, reply)) && count > 0) elements.empty();
     return;
   }
-  const ranks = drawDifferent(x, drawn, count);
-  for (const rank of ranks) if (!reply.write(set.readAt(rank, member))) return;
-  // From the last to the first, so that the others keep their ranks.
-  for (const rank of ranks.reverse()) {
-    set.elements.seekRank(rank);
-    set.elements.remove();
+  const ranks = yield* drawDifferent(x, drawn, count);
+  for (let i = 0; i < drawn; i++) {
+    if (pausesAfter(i)) yield;
+    if (!reply.write(opened.readAt(ranks[i]!, member))) return;
   }
+  // From the last to the first, so that the others keep their ranks.
+  for (let i = drawn - 1; i >= 0; i--) {
+    if (pausesAfter(i)) yield;
+    elements.seekRank(ranks[i]!);
+    elements.remove();
+  }
+}
+
+function beginReply(x: Execution): ElementReply {
+  const reply = new ElementReply("use a smaller count");
+  reply.begin(x);
+  return reply;
 }
 
 function srandmember(x: Execution): void {
@@ -77,22 +92,30 @@ function drawSeveral(x: Execution): void {
   const drawn = count === 0 ? 0 : given < 0 ? wanted : Math.min(wanted, count);
   const isAll = given > 0 && drawn === count;
   if (!isAll && isTooMany(x, drawn)) return;
-  reply.begin(x);
+  walk(x, set, { elements: drawn, steps: (own, opened) => answerDrawn(own, opened, drawn, given > 0) });
+}
+
+function* answerDrawn(x: Execution, opened: MemberSet, drawn: number, areDifferent: boolean): Paused {
+  const { count } = opened;
+  const reply = beginReply(x);
   x.out.array(drawn);
-  if (drawn === 0) return;
-  if (isAll) replyAll();
-  else if (given > 0) {
-    for (const rank of drawDifferent(x, drawn, count)) if (!reply.write(set.readAt(rank, member))) return;
-  } else {
-    for (let left = drawn; left > 0; left--)
-      if (!reply.write(set.readAt(drawBelow(x, count), member))) return;
+  if (areDifferent && drawn === count) {
+    yield* replyAll(opened, reply);
+    return;
+  }
+  const ranks = areDifferent ? yield* drawDifferent(x, drawn, count) : undefined;
+  for (let i = 0; i < drawn; i++) {
+    if (pausesAfter(i)) yield;
+    if (!reply.write(opened.readAt(ranks?.[i] ?? drawBelow(x, count), member))) return;
   }
 }
 
 /** Writes all members. Returns false if they are too long for a reply. */
-function replyAll(): boolean {
-  for (let isThere = set.first(); isThere; isThere = set.next())
-    if (!reply.write(set.read(member))) return false;
+function* replyAll(opened: MemberSet, reply: ElementReply): Paused<boolean> {
+  for (let isThere = opened.first(), passed = 0; isThere; isThere = opened.next(), passed++) {
+    if (pausesAfter(passed)) yield;
+    if (!reply.write(opened.read(member))) return false;
+  }
   return true;
 }
 

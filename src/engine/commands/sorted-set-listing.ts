@@ -5,6 +5,7 @@ import { SortedSet } from "../collections/sorted-set.ts";
 import type { EngineCommands, Execution } from "../execution.ts";
 import { openToRead, replySpan } from "./access.ts";
 import { type Scanned, scanElements } from "./element-scan.ts";
+import { type Paused, pausesAfter, walk } from "./long-walk.ts";
 import { MemberReply } from "./member-reply.ts";
 import { drawBelow, drawDifferent, readDraws } from "./random.ts";
 import { readCursor, readScanOptions, type ScanOptions } from "./scan-options.ts";
@@ -17,7 +18,6 @@ export const sortedSetListingCommands: EngineCommands = {
 
 const zset = new SortedSet();
 const member = new Span();
-const reply = new MemberReply();
 
 /** ZRANDMEMBER key [count [WITHSCORES]]. */
 function zrandmember(x: Execution): void {
@@ -42,13 +42,19 @@ function drawSeveral(x: Execution): void {
     return;
   }
   const drawn = zset.count === 0 ? 0 : count < 0 ? -count : Math.min(count, zset.count);
+  walk(x, zset, { elements: drawn, steps: (own, opened) => answerDrawn(own, opened, drawn, count > 0) });
+}
+
+function* answerDrawn(x: Execution, opened: SortedSet, drawn: number, areDifferent: boolean): Paused {
+  const reply = new MemberReply();
   reply.begin(x, drawn, x.args.count === 4);
-  const ranks = count > 0 ? drawDifferent(x, drawn, zset.count) : undefined;
+  const ranks = areDifferent ? yield* drawDifferent(x, drawn, opened.count) : undefined;
   for (let i = 0; i < drawn; i++) {
-    zset.elements.seekRank(ranks?.[i] ?? drawBelow(x, zset.count));
-    zset.readMember(member);
-    zset.readScore();
-    if (!reply.write(member, zset.score)) return;
+    if (pausesAfter(i)) yield;
+    opened.elements.seekRank(ranks?.[i] ?? drawBelow(x, opened.count));
+    opened.readMember(member);
+    opened.readScore();
+    if (!reply.write(member, opened.score)) return;
   }
 }
 

@@ -1,21 +1,21 @@
-import { type ChangeNames, usualRemoval } from "../changes.ts";
+import { limits } from "../../base/limits.ts";
 import { Span } from "../collections/item.ts";
 import { SortedSet } from "../collections/sorted-set.ts";
 import type { EngineCommands, Execution } from "../execution.ts";
-import { stepsPerChange } from "../work.ts";
 import { openToWrite, readArgument, readCount, replySpan, syntaxError, wrongType } from "./access.ts";
+import { type Paused, walk } from "./long-walk.ts";
 import { MemberReply } from "./member-reply.ts";
+import { removeMembers } from "./range-removal.ts";
 
 /** Commands that take members with the lowest or the highest scores out of a sorted set. */
 export const sortedSetPopCommands: EngineCommands = {
-  zpopmin: { run: (x) => pop(x, false), room: "elements", changes: "zpopmin" },
-  zpopmax: { run: (x) => pop(x, true), room: "elements", changes: "zpopmax" },
-  zmpop: { run: zmpop, room: "elements", changes: "zpopmin" },
+  zpopmin: { run: (x) => pop(x, false), room: "result", changes: "zpopmin" },
+  zpopmax: { run: (x) => pop(x, true), room: "result", changes: "zpopmax" },
+  zmpop: { run: zmpop, room: "result", changes: "zpopmin" },
 };
 
 const zset = new SortedSet();
 const member = new Span();
-const reply = new MemberReply();
 
 /** ZPOPMIN and ZPOPMAX key [count]. */
 function pop(x: Execution, isMax: boolean): void {
@@ -27,7 +27,7 @@ function pop(x: Execution, isMax: boolean): void {
   const hasCount = args.count === 3;
   const count = hasCount ? readCount(x, 2, 0, "ERR value is out of range, must be positive") : 1;
   if (count !== undefined && openToWrite(x, zset))
-    take(x, count, isMax, hasCount && out.protocol > 2, out.length);
+    take(x, { most: count, isMax, isNested: hasCount && out.protocol > 2, key: 0 });
 }
 
 /** ZMPOP numkeys key [key ...] <MIN | MAX> [COUNT count]. */
@@ -75,36 +75,49 @@ function refuse({ out }: Execution): undefined {
  * nothing, if none has members.
  */
 export function popMembers(x: Execution, { firstKey, endKey, isMax, most }: MemberPop): boolean {
-  const { out } = x;
   for (let key = firstKey; key < endKey; key++) {
     if (!zset.open(x, key)) {
       wrongType(x);
       return true;
     }
     if (zset.count === 0) continue;
-    if (isMax && x.engine.changes.isHeard) x.engine.changes.namedBy(popMax);
-    const start = out.length;
-    out.array(2);
-    replySpan(x, readArgument(x, key, member));
-    take(x, most, isMax, true, start);
+    take(x, { most, isMax, isNested: true, key });
     return true;
   }
   return false;
 }
 
-const popMax: ChangeNames = { set: "zpopmax", removed: usualRemoval };
+/** What is taken out of one sorted set, and how it is answered. */
+interface Taking extends Pick<MemberPop, "most" | "isMax"> {
+  /** Each member is an array with its score. */
+  readonly isNested: boolean;
+  /** The argument with the key, which stands in front of the members; 0: the members stand alone. */
+  readonly key: number;
+}
 
-/** Takes members out of the sorted set that is open, and answers them with their scores. The reply began at `start`. */
-function take(x: Execution, most: number, isMax: boolean, isNested: boolean, start: number): void {
-  const count = Math.min(most, zset.count);
-  const first = isMax ? zset.count - count : 0;
-  let isWritten = true;
-  reply.begin(x, count, true, isNested, start);
-  zset.forEach(first, first + count, isMax, (popped, score) => {
-    isWritten = reply.write(popped, score);
-    return isWritten;
+/** Takes members out of the sorted set that is open, and answers them with their scores. */
+function take(x: Execution, taking: Taking): void {
+  walk(x, zset, {
+    elements: Math.min(taking.most, zset.count),
+    event: taking.isMax ? "zpopmax" : "zpopmin",
+    steps: (own, opened) => answerAndRemove(own, opened, taking),
   });
-  if (!isWritten) return;
-  zset.removeRange(first, count);
-  x.work += count * stepsPerChange;
+}
+
+function* answerAndRemove(x: Execution, opened: SortedSet, { most, isMax, isNested, key }: Taking): Paused {
+  const count = Math.min(most, opened.count);
+  const start = x.out.length;
+  if (key > 0) {
+    x.out.array(2);
+    replySpan(x, readArgument(x, key, member));
+  }
+  const reply = new MemberReply();
+  reply.begin(x, count, true, isNested, start);
+  for (let done = 0; done < count; done += limits.elementsPerSlice) {
+    if (done > 0) yield;
+    const some = Math.min(count - done, limits.elementsPerSlice);
+    const from = isMax ? opened.count - done - some : done;
+    if (!opened.forEach(from, from + some, isMax, (popped, score) => reply.write(popped, score))) return;
+  }
+  yield* removeMembers(x, opened, isMax ? opened.count - count : 0, count);
 }

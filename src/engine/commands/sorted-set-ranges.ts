@@ -1,11 +1,12 @@
 import type { Int64 } from "../../base/int64.ts";
 import { SortedSet } from "../collections/sorted-set.ts";
 import type { EngineCommands, Execution } from "../execution.ts";
-import { stepsPerChange } from "../work.ts";
 import { openToRead, openToWrite, readInteger, syntaxError, wrongType } from "./access.ts";
 import { countBetweenRanks, isLongListing } from "./long-listing.ts";
+import { type Paused, walk } from "./long-walk.ts";
 import { carryOut, type LongWork, type Steps } from "./long-work.ts";
 import { answerMembersInSlices, MemberReply } from "./member-reply.ts";
+import { removeMembers } from "./range-removal.ts";
 import { ScoredMembers } from "./scored-members.ts";
 import { type Bounds, type Part, readMembers, readRanks, readScores } from "./sorted-set-bounds.ts";
 import { storeSortedSet } from "./stored-members.ts";
@@ -33,17 +34,17 @@ export const sortedSetRangeCommands: EngineCommands = {
   zlexcount: { run: (x) => count(x, readMembers(x, 2, 3)), room: "none", changes: "nothing" },
   zremrangebyrank: {
     run: (x) => remove(x, readRanks(x, 2, false)),
-    room: "elements",
+    room: "result",
     changes: "zremrangebyrank",
   },
   zremrangebyscore: {
     run: (x) => remove(x, readScores(x, 2, 3)),
-    room: "elements",
+    room: "result",
     changes: "zremrangebyscore",
   },
   zremrangebylex: {
     run: (x) => remove(x, readMembers(x, 2, 3)),
-    room: "elements",
+    room: "result",
     changes: "zremrangebylex",
   },
 };
@@ -60,8 +61,12 @@ function count(x: Execution, bounds: Bounds | undefined): void {
 function remove(x: Execution, bounds: Bounds | undefined): void {
   if (bounds === undefined || !openToWrite(x, zset)) return;
   const { from, to } = bounds(zset);
-  zset.removeRange(from, to - from);
-  x.work += (to - from) * stepsPerChange;
+  const elements = to - from === zset.count ? 0 : to - from;
+  walk(x, zset, { elements, steps: (own, opened) => removeBetween(own, opened, from, to) });
+}
+
+function* removeBetween(x: Execution, opened: SortedSet, from: number, to: number): Paused {
+  yield* removeMembers(x, opened, from, to - from);
   x.out.integer(to - from);
 }
 

@@ -17,7 +17,13 @@ import type { ScoredMembers } from "./scored-members.ts";
  * key goes. A few are added one by one. Many are built up aside, with a pause after each `most`, and take their place at the end.
  */
 
-export function* storeSet(x: Execution, key: number, members: GatheredMembers, most: number): Steps {
+export function* storeSet(
+  x: Execution,
+  key: number,
+  members: GatheredMembers,
+  most: number,
+  deadline: number = 0,
+): Steps {
   const { count, hashes } = members;
   if (count > few) {
     const order = yield* members.orderByHash(most);
@@ -28,14 +34,20 @@ export function* storeSet(x: Execution, key: number, members: GatheredMembers, m
       item.high = hashes[index]!;
       made.elements.add(item);
     });
-    made.put(x, key, encodings.set);
-  } else if (begins(x, key, set, count)) {
+    made.put(x, key, encodings.set, deadline);
+  } else if (begins(x, key, set, count, deadline)) {
     set.elements.expect(members.bytes + count);
     for (let i = 0; i < count; i++) set.add(members.read(i, member));
   }
 }
 
-export function* storeSortedSet(x: Execution, key: number, members: ScoredMembers, most: number): Steps {
+export function* storeSortedSet(
+  x: Execution,
+  key: number,
+  members: ScoredMembers,
+  most: number,
+  deadline: number = 0,
+): Steps {
   const { count, scores, hashes } = members;
   const order = yield* members.order(most);
   if (count > few) {
@@ -57,11 +69,33 @@ export function* storeSortedSet(x: Execution, key: number, members: ScoredMember
       item.high = hashes[index]!;
       made.members.add(item);
     });
-    made.put(x, key, encodings.zset);
-  } else if (begins(x, key, sorted, count)) {
+    made.put(x, key, encodings.zset, deadline);
+  } else if (begins(x, key, sorted, count, deadline)) {
     sorted.elements.expect(members.bytes + count * 9);
     for (const i of order) sorted.append(members.read(i, member), scores[i]!);
   }
+}
+
+/** Stores a hash that is too large for the small form. */
+export function* storeHash(
+  x: Execution,
+  key: number,
+  fields: GatheredMembers,
+  values: GatheredMembers,
+  most: number,
+  deadline: number,
+): Steps {
+  const order = yield* fields.orderByHash(most);
+  const made = new NewCollection(x.keyspace, kinds.hash);
+  const pair = new Item();
+  yield* forEachBelow(fields.count, most, (i) => {
+    const index = order[i]!;
+    fields.read(index, pair.key);
+    values.read(index, pair.value);
+    pair.high = fields.hashes[index]!;
+    made.elements.add(pair);
+  });
+  made.put(x, key, encodings.hash, deadline);
 }
 
 /** `read` gives the element with so many before it. */
@@ -71,6 +105,7 @@ export function* storeList(
   count: number,
   read: (index: number, into: Span) => void,
   most: number,
+  deadline: number = 0,
 ): Steps {
   if (count > few) {
     const made = new NewCollection(x.keyspace, kinds.list);
@@ -78,8 +113,8 @@ export function* storeList(
       read(i, item.key);
       made.elements.add(item);
     });
-    made.put(x, key, encodings.list);
-  } else if (begins(x, key, list, count)) {
+    made.put(x, key, encodings.list, deadline);
+  } else if (begins(x, key, list, count, deadline)) {
     for (let i = 0; i < count; i++) {
       read(i, member);
       list.insert(i, member);
@@ -93,17 +128,18 @@ function begins(
   key: number,
   { elements }: List | MemberSet | SortedSet,
   count: number,
+  deadline: number,
 ): boolean {
   const old = count === 0 ? findKey(x, key) : 0;
   if (old !== 0) removeRecord(x, old);
-  if (count > 0) elements.openNew(x, key);
+  if (count > 0) elements.openNew(x, key, deadline);
   return count > 0;
 }
 
 /** Up to so many elements a result may have a small form, as Redis keeps sets of numbers. */
 const few = 512;
 /** What OBJECT ENCODING answers for collections with more elements: head.ts. */
-const encodings = { list: 0, set: 2, zset: 1 } as const;
+const encodings = { list: 0, set: 2, hash: 1, zset: 1 } as const;
 
 // Used within one step each.
 const set: MemberSet = new MemberSet();
