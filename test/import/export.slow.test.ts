@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { limits } from "../../src/base/limits.ts";
 import { type Ending, runKvorum } from "../command-line.ts";
 import { redis, startRedis } from "../redis-server.ts";
 import { LiveServer } from "../server/live-server.ts";
@@ -90,4 +91,43 @@ test("streams with groups go into a file that Redis 7 loads, and come back from 
     await client.xack("s", "g", "1-1");
     assert.match((await importFrom(source, origin.port, "--verify")).stderr, /another value/);
   }
+});
+
+test("a large list that a client turns round is exported as it was at one moment, or not at all", async (context) => {
+  // The server runs in this process: a few thousand elements are too many for its DUMP then.
+  const usual = { ...limits };
+  context.after(() => Object.assign(limits, usual));
+  Object.assign(limits, { dumpElementsMax: 1_000 });
+  using folder = new TemporaryFolder();
+  const file = join(folder.path, "dump.rdb");
+  await using origin = await LiveServer.start();
+  await using client = connect(origin.port);
+  const numbers = Array.from({ length: 30_000 }, (_, i) => i);
+  await client.rpush("queue", ...numbers);
+
+  async function exportWhileTurning(): Promise<Ending> {
+    let isOver = false;
+    const ended = exportTo(file, origin.port, "--force").finally(() => {
+      isOver = true;
+    });
+    while (!isOver) await client.lmove("queue", "queue", "LEFT", "RIGHT");
+    return ended;
+  }
+
+  assert.equal((await exportWhileTurning()).stderr, "");
+  assert.equal((await importFrom(file, origin.port)).stderr, "");
+  const found = (await client.lrange("queue", 0, -1)).map(Number);
+  assert.equal(found.length, numbers.length);
+  assert.equal(
+    found.findIndex((number, i) => number !== (found[0]! + i) % numbers.length),
+    -1,
+  );
+
+  Object.assign(limits, { listingBytesMax: 250_000 });
+  assert.match(
+    (await exportWhileTurning()).stderr,
+    /^kvorum: queue cannot be exported: .* changed while it was read/,
+  );
+  assert.equal((await exportTo(file, origin.port, "--force")).stderr, "");
+  assert.equal((await importFrom(file, origin.port, "--verify")).stdout, "1 keys are the same\n");
 });

@@ -70,8 +70,10 @@ export class Fingerprint implements ValueSink {
     this.#words("stream", value.lastId);
     for (const { name, lastId, consumers } of value.groups) {
       this.#words("group", name, lastId);
-      for (const { name: consumer, pending } of consumers)
-        this.#words("consumer", consumer, ...pending.flatMap(({ id, deliveries }) => [id, deliveries]));
+      for (const { name: consumer, pending } of consumers) {
+        this.#words("consumer", consumer);
+        for (const { id, deliveries } of pending) this.#words(id, deliveries);
+      }
     }
     this.end();
   }

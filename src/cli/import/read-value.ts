@@ -50,26 +50,54 @@ async function readInParts(
   sink: ValueSink,
   onPage: () => Promise<void>,
 ): Promise<void> {
-  const type = String(await ask(["TYPE", key]));
+  const type = String(valid(await ask(["TYPE", key])));
   if (type === "string") await readString(ask, key, sink);
   else if (type === "list") await readList(ask, key, sink, onPage);
   else if (type === "set" || type === "hash" || type === "zset")
     await readByCursor(type, ask, key, sink, onPage);
-  else if (type !== "none") sink.unknown(type === "stream" ? "a stream" : `a value of the type ${type}`);
+  else if (type === "stream") await readStream(ask, key, sink);
+  else if (type !== "none") sink.unknown(`a value of the type ${type}`);
+}
+
+/** A stream is read whole, since only its payload has all that groups and consumers know. */
+async function readStream(ask: Ask, key: Buffer, sink: ValueSink): Promise<void> {
+  const { dumpElementsMax, dumpBytesMax } = limits;
+  const entries = Number(valid(await ask(["XLEN", key])));
+  // The memory that a server tells is an estimate. Only what is far too large is refused by that.
+  const isHuge = Number(await ask(["MEMORY", "USAGE", key, "SAMPLES", 0])) > 4 * dumpBytesMax;
+  const dump = entries > dumpElementsMax || isHuge ? tooLarge : await ask(["DUMP", key]);
+  if (isTooLarge(dump))
+    return sink.unknown(`a stream of more than ${dumpElementsMax} entries or ${dumpBytesMax} bytes`);
+  valid(dump);
+  if (!Buffer.isBuffer(dump)) return;
+  if (isKnown(dump)) decodeDump(dump, 0, dump.length, sink);
+  else sink.unknown(`a stream in a format after version ${newestVersion}`);
+}
+
+/** Throws KvorumError for an error, which must not be taken for the end of a value. */
+function valid(reply: Reply): Reply {
+  if (reply instanceof ReplyError) throw new KvorumError("ERR", reply.message);
+  return reply;
 }
 
 async function readString(ask: Ask, key: Buffer, sink: ValueSink): Promise<void> {
   const { valueBytesMax } = limits;
   if (Number(await ask(["STRLEN", key])) > valueBytesMax)
     return sink.unknown(`a string of more than ${valueBytesMax} bytes`);
-  const text = await ask(["GET", key]);
+  const text = valid(await ask(["GET", key]));
   if (!Buffer.isBuffer(text)) return;
   sink.begin("string", 1, false);
   sink.item(text, 0, text.length);
   sink.end();
 }
 
-async function readList(ask: Ask, key: Buffer, sink: ValueSink, onPage: () => Promise<void>): Promise<void> {
+/** Reads a list by indexes. Elements are skipped or come twice if a client shifts them between two pages. */
+export async function readList(
+  ask: Ask,
+  key: Buffer,
+  sink: ValueSink,
+  onPage: () => Promise<void>,
+): Promise<void> {
   sink.begin("list", -1, false);
   let elements = pageElementsFirst;
   for (let from = 0; ; ) {
@@ -94,7 +122,7 @@ async function readByCursor(
   let elements = pageElementsFirst;
   let cursor = "0";
   do {
-    const [next, page] = (await ask([scans[type], key, cursor, "COUNT", elements])) as [Buffer, Reply];
+    const [next, page] = valid(await ask([scans[type], key, cursor, "COUNT", elements])) as [Buffer, Reply];
     const texts = textsOf(page);
     if (texts.length > 0) elements = nextPage(elements, texts);
     if (type === "set") for (const text of texts) sink.item(text, 0, text.length);
@@ -123,8 +151,8 @@ async function giveFields(ask: Ask, key: Buffer, texts: readonly Buffer[], sink:
 }
 
 /** The bulks of a reply, which RESP3 may nest. Scores are numbers there. */
-function textsOf(reply: Reply): Buffer[] {
-  if (!Array.isArray(reply)) return [];
+export function textsOf(reply: Reply): Buffer[] {
+  if (!Array.isArray(valid(reply))) return [];
   return (reply as readonly Reply[])
     .flat()
     .map((item) => (Buffer.isBuffer(item) ? item : Buffer.from(String(item))));

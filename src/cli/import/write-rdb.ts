@@ -4,12 +4,13 @@ import type { DiskFile } from "../../platform/disk/disk.ts";
 import { decodeDump, isStreamDump } from "../../rdb/dump.ts";
 import { RdbWriter } from "../../rdb/write-file.ts";
 import type { Ask, ClusterKeys } from "./cluster-keys.ts";
-import { type Found, findKeys, isAbsent } from "./compare.ts";
+import { type Found, findKeys, isAbsent, problemOf } from "./compare.ts";
 import { groupsOf, pagesOf } from "./key-pages.ts";
 import { librariesOf } from "./libraries.ts";
 import { readValue } from "./read-value.ts";
 import { Spool } from "./spool.ts";
 import { SpooledValue } from "./spooled-value.ts";
+import { readSteadyList } from "./steady-list.ts";
 
 /** Bytes that are written to the file at a time. */
 const pieceBytes = 1_048_576; // 1 MiB
@@ -75,6 +76,18 @@ async function* foundAhead(
   for (const { keys, found } of ahead) yield [keys, await found];
 }
 
+/** Reads a value that DUMP has refused. Rejects with a KvorumError that names the key. */
+async function readLarge({ dump }: Found, ask: Ask, key: Buffer, value: SpooledValue): Promise<void> {
+  try {
+    if (String(await ask(["TYPE", key])) === "list") await readSteadyList(ask, key, value);
+    else await readValue(dump, ask, key, value, () => value.settle());
+    if (value.unknownKind !== "") throw new KvorumError("ERR", `it is ${value.unknownKind}`);
+  } catch (error) {
+    throw new KvorumError("ERR", `${String(key)} cannot be exported: ${problemOf(error)}`);
+  }
+  await value.settle();
+}
+
 class FileOfKeys {
   keys = 0;
   /** Only Redis 7.0 and later read them as they are written. */
@@ -103,13 +116,7 @@ class FileOfKeys {
     const spool = await Spool.create();
     try {
       const value = new SpooledValue(spool);
-      await readValue(dump, ask, key, value, () => value.settle());
-      await value.settle();
-      if (value.unknownKind !== "")
-        throw new KvorumError(
-          "ERR",
-          `${String(key)} cannot be exported: it is ${value.unknownKind} that is too large`,
-        );
+      await readLarge(found, ask, key, value);
       if (value.isEmpty) return;
       await value.give(this.#writer.key(db, deadline, key, 0, key.length), () => this.#settle());
       this.keys++;
