@@ -184,3 +184,30 @@ test("a member that is cut off ends its watches, and says from where to go on", 
   assert.deepEqual(follower.end, { reason: "cut-off", next: setting.client.engine.revision + 1 });
   assert.equal(setting.hub.size, 0);
 });
+
+test("ten thousand watchers of a prefix share one reading of each change", (t) => {
+  const setting = new Setting();
+  setting.client.run("ETCD", "KEEP", "");
+  const told = new Map<ChangeBatch, number>();
+  const changed = (batch: ChangeBatch): boolean => {
+    told.set(batch, (told.get(batch) ?? 0) + 1);
+    return true;
+  };
+  for (let i = 0; i < 10_000; i++) {
+    const from = Buffer.from("flags/");
+    setting.hub.watch({ db: 0, from, to: prefixEnd(from) }, 0, {
+      begun() {},
+      changed,
+      ended: () => assert.fail(),
+    });
+  }
+  setting.run();
+  const { mock: readings } = t.mock.method(ChangeReader.prototype, "read");
+  for (const key of ["flags/a", "other", "flags/b"]) {
+    setting.client.run("SET", key, "on");
+    setting.run();
+  }
+  const counts = [...told].map(([{ changes }, count]) => `${changes.map(({ key }) => key)} ${count}`);
+  assert.deepEqual(counts, ["flags/a 10000", "flags/b 10000"]);
+  assert.equal(readings.callCount(), 3);
+});

@@ -1,10 +1,17 @@
-import { equal, ok } from "node:assert/strict";
+import { equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
+import { setTimeout } from "node:timers/promises";
 import { limits } from "../../src/base/limits.ts";
 import { ProtobufWriter } from "../../src/base/protobuf.ts";
+import { Span } from "../../src/engine/collections/item.ts";
 import { decode, encode } from "../../src/etcd/messages/codec.ts";
 import type { Draft, Message } from "../../src/etcd/messages/schema.ts";
+import { encodeRequest } from "../../src/protocol/request-encoder.ts";
+import { longestTurnMs } from "../durable/longest-turn.ts";
 import { type EngineClient, newestClient } from "../engine-harness.ts";
+import { ClusterRun, patientRaft, until } from "../replica/cluster-run.ts";
+import { RawClient } from "../server/raw-client.ts";
+import { SpawnedNode } from "../server/spawned-node.ts";
 
 /** While a node does something for one client, all others wait. */
 const pauseMsMax = 10;
@@ -104,4 +111,54 @@ test("leases that end in the same second do so in parts, and none is a pause", (
   // Some parts have garbage to collect.
   const usualMs = parts.sort((a, b) => a - b)[Math.floor(parts.length * 0.9)]!;
   ok(usualMs < pauseMsMax, `${usualMs} ms`);
+});
+
+test("leases that end all at once cause no election", async (t) => {
+  const cluster = await ClusterRun.start(["n1", "n2", "n3"], {}, patientRaft);
+  t.after(() => cluster.close());
+  const nodes = [...cluster.nodes.values()];
+  const client = cluster.nodes.get(await cluster.leader())!.client();
+  match(await client.call("LEASE", "GRANT", "600000"), /^:/);
+  await cluster.settled();
+  // Granted through the log, the leases would end as far apart as the machine is slow.
+  for (let i = 0; i < leases; i++) {
+    if (i % 100 === 0) await new Promise(setImmediate);
+    const key = Buffer.from(keyOf(i));
+    const id = key.subarray(-8);
+    for (const { engine } of nodes) {
+      engine.leases.grant(id, 1);
+      // Hides the end from the member until all leases are there.
+      engine.leases.earliest = Number.POSITIVE_INFINITY;
+      engine.keyspaces[0]!.put(key, 0, key.length, key, 0, 0, 0);
+      engine.leases.attach(0, new Span().set(key, 0, key.length), id);
+    }
+  }
+  const terms = (): string => nodes.map(({ durable }) => durable.member.status!.term).join();
+  const before = terms();
+  for (const { engine } of nodes) engine.leases.reload();
+  equal(nodes[0]!.engine.keyspaces[0]!.records, leases);
+  const turnMs = await longestTurnMs(() =>
+    until(() => nodes.every(({ engine }) => engine.keyspaces[0]!.records === 0)),
+  );
+  equal(terms(), before);
+  // These members are patient, and pause together. The processor time shows that usual ones would have heard their leader too.
+  const electionMs = 500;
+  ok(turnMs < electionMs, `${turnMs} ms`);
+});
+
+test("changes are forgotten after history-age", { timeout: 60_000 }, async () => {
+  await using node = await SpawnedNode.start("--history-age", "1");
+  using client = await RawClient.connect(node.port);
+  await client.call("ETCD", "KEEP", "");
+  // Fewer changes are not worth an entry that forgets them.
+  const writes = 2_000;
+  client.send(Buffer.concat(Array(writes).fill(encodeRequest(["INCR", "count"]))));
+  await client.replies(writes);
+  const read = (revision: number): Promise<unknown> =>
+    client.call("RANGE", "PREFIX", "count", "AT", revision);
+  while (Array.isArray(await read(10))) {
+    await client.call("INCR", "count");
+    await setTimeout(20);
+  }
+  match(String(await read(10)), /^-COMPACTED/);
 });

@@ -77,6 +77,42 @@ test("the page goes on when the leader dies that has served it", program, async 
   }
 });
 
+test("a member is added, promoted and removed on the page", program, async () => {
+  await using cluster = await startCluster("n1");
+  const hosts = ["n1", "n2"].map((id) => `${cluster.hostOf(id)}:${httpPort}`);
+  const faults: string[] = [];
+  const browser = await browse();
+  try {
+    const page = await open(browser, `http://${hosts[0]}/`, hosts, faults);
+    const confirm = (name: string) => page.getByRole("dialog").getByRole("button", { name });
+    const card = page.getByRole("listitem").filter({ has: page.getByRole("heading", { name: "n2" }) });
+    await page.getByRole("button", { name: "Add a member" }).click(patience);
+    await page.getByLabel("Where its clients will connect").fill(cluster.clientsOf("n2"));
+    await page.getByLabel("It votes").uncheck();
+    const command = await page.getByRole("dialog").locator("pre").textContent();
+    await confirm("Keep a place for it").click();
+    await card.getByText("awaited").waitFor(patience);
+    cluster.start("n2", ...command!.split(" ").slice(-2), "--http-listen", hosts[1]!);
+    await cluster.serving("n2");
+    await card.getByText("follows, without a vote").waitFor(patience);
+
+    await card.getByRole("button", { name: "Let it vote" }).click(patience);
+    await confirm("Let it vote").click();
+    await card.getByText("follows", { exact: true }).waitFor(patience);
+
+    await card.getByRole("button", { name: "Remove" }).click(patience);
+    assert.ok(await confirm("Remove").isDisabled());
+    await page.getByLabel("Type n2 to confirm").fill("n2");
+    await confirm("Remove").click();
+    await card.waitFor({ ...patience, state: "detached" });
+    await cluster.ended("n2");
+    assert.equal(await cluster.call("n1", "SET", "alone", "again"), "OK");
+    assert.deepEqual(faults, []);
+  } finally {
+    await browser.close();
+  }
+});
+
 test("keys are seen and changed after the login, and what they hold stays text", program, async () => {
   const port = await freePort();
   const http = ["--http-listen", `127.0.0.1:${port}`];
