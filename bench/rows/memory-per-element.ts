@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { Pipeline } from "../load/pipeline.ts";
-import { memoryOf } from "../measure/memory.ts";
+import { infoNumber } from "../peers/ask.ts";
 import type { Figure, Findings } from "../results.ts";
 import type { Bench, Row, Start } from "../row.ts";
 import { words } from "../words.ts";
@@ -31,17 +31,16 @@ const kinds: readonly Kind[] = [
 const smallSize = 10;
 const elementsPerCommand = 500;
 const elementsPerCall = 5_000;
-const warmUpElements = 200_000;
 
 export const memoryPerElement: Row = {
   name: "memory-per-element",
-  work: `Elements of ${nameOf(0).length} B, in collections of ${smallSize} and in a single one: growth of resident memory, over the elements`,
+  work: `Elements of ${nameOf(0).length} B, in collections of ${smallSize} and in a single one: growth of used_memory, over the elements`,
   peer: "Redis without persistence",
   run: measure,
 };
 
 async function measure(bench: Bench): Promise<Findings> {
-  const [elements, largest] = bench.isQuick ? [500_000, 500_000] : [1_000_000, 10_000_000];
+  const [elements, largest] = bench.isQuick ? [200_000, 200_000] : [1_000_000, 10_000_000];
   const cases = kinds.flatMap((kind): Case[] => {
     const size = kind === sortedSet ? largest : elements;
     return [
@@ -67,7 +66,7 @@ async function measure(bench: Bench): Promise<Findings> {
     charts: [{ kind: "bars", title: "Memory per element", unit: "B/element", groups }],
     remarks: [
       "A field of a hash has a value of the same length. Scores are whole numbers, added in rising order. The count and 100 ranks of the large sorted set are checked.",
-      `Each server first takes ${words.count(warmUpElements)} elements in other keys, so that compiled code and buffers do not count.`,
+      "used_memory has the gaps between kvorum's records, but not Redis' fragmentation. Resident memory of Node.js swings by more than a small case takes.",
     ],
   };
 }
@@ -75,20 +74,20 @@ async function measure(bench: Bench): Promise<Findings> {
 async function bytesOf(start: Start, each: Case): Promise<number> {
   await using server = await start();
   using pipeline = await Pipeline.open(server.port);
-  await add(pipeline, "warm", { ...each, elements: warmUpElements });
-  const before = memoryOf(server.pids[0]!).residentBytes;
-  await add(pipeline, "key", each);
-  const bytes = memoryOf(server.pids[0]!).residentBytes - before;
+  const usedBytes = async (): Promise<number> => (await infoNumber(server.port, "used_memory"))!;
+  const before = await usedBytes();
+  await add(pipeline, each);
+  const bytes = (await usedBytes()) - before;
   if (each.kind === sortedSet) await checkRanks(pipeline, each.size);
   return bytes / each.elements;
 }
 
-async function add(pipeline: Pipeline, prefix: string, { kind, elements, size }: Case): Promise<void> {
+async function add(pipeline: Pipeline, { kind, elements, size }: Case): Promise<void> {
   const perCommand = Math.min(size, elementsPerCommand);
   for (let from = 0; from < elements; from += elementsPerCall) {
     const commands: string[][] = [];
     for (let i = from; i < from + elementsPerCall; i++) {
-      if (i % perCommand === 0) commands.push([kind.command, `${prefix}:${Math.floor(i / size)}`]);
+      if (i % perCommand === 0) commands.push([kind.command, `key:${Math.floor(i / size)}`]);
       commands.at(-1)!.push(...kind.element(i));
     }
     await pipeline.call(commands);
