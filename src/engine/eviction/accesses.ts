@@ -1,3 +1,5 @@
+import { viewOf } from "../../base/words.ts";
+
 /** One cell of 32 bits for each key, found by the key's hash. 0: nothing is noted. */
 export interface Uses {
   useOf(hash: number): number;
@@ -72,7 +74,7 @@ export class Accesses {
     keys.uses.setUse(hash, cell);
     if (!this.isShared || this.#newsBytes === this.#news.length) return;
     if (this.kind === "lru" && cell >>> newsStepBits === before >>> newsStepBits) return;
-    this.#news.writeInt32LE(hash, this.#newsBytes);
+    viewOf(this.#news).setInt32(this.#newsBytes, hash, true);
     this.#news[this.#newsBytes + 4] = keys.db;
     this.#news[this.#newsBytes + 5] = counter;
     this.#newsBytes += newsItemBytes;
@@ -90,7 +92,7 @@ export class Accesses {
   heard(databases: readonly Keys[], news: Buffer, nowMs: number): void {
     if (this.kind === undefined) return;
     for (let at = 0; at + newsItemBytes <= news.length; at += newsItemBytes) {
-      const hash = news.readInt32LE(at);
+      const hash = viewOf(news).getInt32(at, true);
       const keys = databases[news[at + 4]!];
       if (keys === undefined || hash < 0) continue;
       const counter = this.kind === "lru" ? 0 : Math.max(news[at + 5]!, this.frequency(keys, hash, nowMs));
