@@ -4,6 +4,9 @@ import { categories, categoriesOf } from "../../protocol/spec/categories.ts";
 import { keyPositions, keySpecsOf } from "../../protocol/spec/keys.ts";
 import type { Command, KeyUse } from "../../protocol/spec/row.ts";
 import { commandNamed, commands } from "../../protocol/spec/table.ts";
+import { KeyPatterns } from "./key-patterns.ts";
+import type { LeasedKeys } from "./leased-keys.ts";
+import { reachedKeyChecks } from "./reached-keys.ts";
 import { READ, type SelectorRules, WRITE } from "./selector-rules.ts";
 
 /** Why a command is denied. The reasons that come later are nearer to being allowed: ACL LOG and errors name the latest one. */
@@ -16,7 +19,6 @@ export interface Denial {
 interface Pattern {
   readonly glob: Glob;
   readonly text: string;
-  readonly rights: number;
 }
 
 /**
@@ -30,15 +32,17 @@ export class Permissions {
   readonly #allowed: Uint8Array = new Uint8Array(commands.length);
   /** First arguments with which a command is allowed that is denied otherwise, by its id: SELECT 0. */
   readonly #firstArguments: Map<number, string[]> = new Map();
-  readonly #keys: readonly Pattern[];
+  readonly #keys: KeyPatterns;
+  readonly #leased: LeasedKeys;
   readonly #channels: readonly Pattern[];
 
-  constructor(rules: SelectorRules) {
+  constructor(rules: SelectorRules, leased: LeasedKeys) {
+    this.#leased = leased;
     this.#rules = rules;
     if (rules.allowsCommands) this.#allowed.fill(1);
     for (const rule of rules.commands) this.#apply(rule);
-    this.#keys = [...rules.keys].map(([text, rights]) => patternOf(text, rights));
-    this.#channels = [...rules.channels].map((text) => patternOf(text, 0));
+    this.#keys = new KeyPatterns(rules.keys);
+    this.#channels = [...rules.channels].map(patternOf);
     this.isAll =
       rules.allowsKeys && rules.allowsChannels && this.#allowed.every((isAllowed) => isAllowed === 1);
   }
@@ -68,42 +72,36 @@ export class Permissions {
     }
   }
 
-  /** Returns why the command at argument `from` is denied; undefined: it is allowed. */
-  check(command: Command, args: Arguments, from: number = 0): Denial | undefined {
+  /** Returns why a command is denied; undefined: it is allowed. */
+  check(command: Command, args: Arguments): Denial | undefined {
     if (this.isAll || command.flags.includes("no_auth")) return undefined;
-    if (!this.#allowsCommand(command, args, from)) return { reason: "command", at: 0 };
-    return this.#deniedKey(command, args, from) ?? this.#deniedChannel(command, args, from);
+    if (!this.#allowsCommand(command, args)) return { reason: "command", at: 0 };
+    return this.#deniedKey(command, args) ?? this.#deniedChannel(command, args);
   }
 
-  #allowsCommand({ id }: Command, args: Arguments, from: number): boolean {
+  #allowsCommand({ id }: Command, args: Arguments): boolean {
     if (this.#allowed[id] === 1) return true;
     const words = this.#firstArguments.get(id);
-    return words !== undefined && from + 1 < args.count && words.some((word) => args.is(from + 1, word));
+    return words !== undefined && args.count > 1 && words.some((word) => args.is(1, word));
   }
 
-  #deniedKey(command: Command, args: Arguments, from: number): Denial | undefined {
+  #deniedKey(command: Command, args: Arguments): Denial | undefined {
     if (this.#rules.allowsKeys) return undefined;
     for (const spec of keySpecsOf(command)) {
       const rights = rightsFor(spec.use);
       if (spec.use === "not_key") continue;
-      for (const at of keyPositions(spec, args, from) ?? [])
-        if (!this.allowsKey(args, from + at, rights)) return { reason: "key", at: from + at };
+      for (const at of keyPositions(spec, args, 0) ?? [])
+        if (!this.#keys.allowsKey(args.bytes, args.start[at]!, args.end[at]!, rights))
+          return { reason: "key", at };
     }
-    return undefined;
+    const at = reachedKeyChecks[command.id]?.(args, this.#keys, this.#leased);
+    return at === undefined ? undefined : { reason: "key", at };
   }
 
-  /** Whether the key that an argument names may be used so. */
-  allowsKey({ bytes, start, end }: Arguments, at: number, rights: number): boolean {
-    if (this.#rules.allowsKeys) return true;
-    return this.#keys.some(
-      (pattern) => (pattern.rights & rights) === rights && matches(pattern.glob, bytes, start[at]!, end[at]!),
-    );
-  }
-
-  #deniedChannel({ name }: Command, args: Arguments, from: number): Denial | undefined {
+  #deniedChannel({ name }: Command, args: Arguments): Denial | undefined {
     const count = this.#rules.allowsChannels ? 0 : (channelsOf[name] ?? 0);
-    const end = count < 0 ? args.count : from + 1 + count;
-    for (let at = from + 1; at < end; at++)
+    const end = count < 0 ? args.count : 1 + count;
+    for (let at = 1; at < end; at++)
       if (!this.allowsChannel(args.text(at), name === "psubscribe")) return { reason: "channel", at };
     return undefined;
   }
@@ -113,7 +111,7 @@ export class Permissions {
     if (this.#rules.allowsChannels) return true;
     if (isPattern) return this.#channels.some(({ text }) => text === name);
     const bytes = Buffer.from(name, "latin1");
-    return this.#channels.some(({ glob }) => matches(glob, bytes, 0, bytes.length));
+    return this.#channels.some(({ glob }) => glob.matches(bytes, 0, bytes.length));
   }
 }
 
@@ -154,10 +152,6 @@ function rightsFor(use: KeyUse): number {
 
 const rightsByUse: Map<KeyUse, number> = new Map();
 
-function patternOf(text: string, rights: number): Pattern {
-  return { glob: new Glob(Buffer.from(text, "latin1")), text, rights };
-}
-
-function matches(glob: Glob, bytes: Uint8Array, from: number, to: number): boolean {
-  return glob.matches(bytes, from, to) && !glob.gaveUp;
+function patternOf(text: string): Pattern {
+  return { glob: new Glob(Buffer.from(text, "latin1")), text };
 }

@@ -1,5 +1,6 @@
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/spec/row.ts";
+import type { LeasedKeys } from "./leased-keys.ts";
 import { type Denial, Permissions } from "./permissions.ts";
 import { UserRules } from "./user-rules.ts";
 
@@ -12,22 +13,17 @@ export interface User {
   readonly isAll: boolean;
 }
 
-export function userOf(name: string, text: string): User {
+export function userOf(name: string, text: string, leased: LeasedKeys): User {
   const rules = UserRules.from(text);
-  const permissions = rules.selectors.map((selector) => new Permissions(selector));
+  const permissions = rules.selectors.map((selector) => new Permissions(selector, leased));
   return { name, rules, permissions, isAll: permissions.some(({ isAll }) => isAll) };
 }
 
-/** Why a user may not carry out the command at argument `from`. Of several selectors, the one counts that is nearest to allowing it. */
-export function denialOf(
-  user: User,
-  command: Command,
-  args: Arguments,
-  from: number = 0,
-): Denial | undefined {
+/** Why a user may not carry out a command. Of several selectors, the one counts that is nearest to allowing it. */
+export function denialOf(user: User, command: Command, args: Arguments): Denial | undefined {
   let nearest: Denial = noUser;
   for (const permissions of user.permissions) {
-    const denial = permissions.check(command, args, from);
+    const denial = permissions.check(command, args);
     if (denial === undefined) return undefined;
     const nearer = reasons.indexOf(denial.reason) - reasons.indexOf(nearest.reason);
     if (nearer > 0 || (nearer === 0 && denial.at > nearest.at)) nearest = denial;

@@ -2,6 +2,7 @@ import type { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { Span } from "../collections/item.ts";
 import { RowKey } from "../tables/row-key.ts";
 import { Rows, type Tables, tables } from "../tables/tables.ts";
+import { LeasedKeys } from "./leased-keys.ts";
 import type { Denial } from "./permissions.ts";
 import { type User, userOf } from "./rights.ts";
 
@@ -29,10 +30,12 @@ export class Users {
   #readySince = 0;
   readonly #tables: Tables;
   readonly #rows: Rows;
+  readonly leasedKeys: LeasedKeys;
 
   constructor(tablesOfEngine: Tables) {
     this.#tables = tablesOfEngine;
     this.#rows = new Rows(tablesOfEngine);
+    this.leasedKeys = new LeasedKeys(tablesOfEngine);
   }
 
   /** The rules of a user; undefined: there is no such user. Names and rules are latin1 text. */
@@ -48,7 +51,7 @@ export class Users {
     const ready = this.#ready.get(name);
     if (ready !== undefined) return ready;
     const rules = this.find(name) ?? (name === defaultUser ? defaultRules : undefined);
-    const user = userOf(name, rules ?? "");
+    const user = userOf(name, rules ?? "", this.leasedKeys);
     if (rules !== undefined) this.#ready.set(name, user);
     return user;
   }

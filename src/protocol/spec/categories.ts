@@ -9,7 +9,7 @@ type Rule = readonly [category: string, holds: (command: Command) => boolean];
 
 const rules: readonly Rule[] = [
   ["keyspace", isOfKeyspace],
-  ["read", (c) => c.flags.includes("readonly") && c.group !== "scripting"],
+  ["read", (c) => (c.flags.includes("readonly") && c.group !== "scripting") || isDeclared(c, "read")],
   ["write", (c) => c.flags.includes("write")],
   ["set", (c) => c.group === "set" || isDeclared(c, "set")],
   ["sortedset", (c) => c.group === "sorted-set" || isDeclared(c, "sortedset")],

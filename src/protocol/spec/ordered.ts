@@ -18,6 +18,7 @@ export const orderedRows: readonly CommandRow[] = [
   {
     ...own,
     name: "changes",
+    categories: ["read"],
     arity: -5,
     flags: ["blocking", "noscript", "no_multi"],
     summary: "Waits for changes of keys behind a revision, and gives them in order",
@@ -28,6 +29,7 @@ export const orderedRows: readonly CommandRow[] = [
   {
     ...own,
     name: "watchkeys",
+    categories: ["read"],
     arity: -3,
     flags: ["noscript", "no_multi"],
     summary:
@@ -39,6 +41,7 @@ export const orderedRows: readonly CommandRow[] = [
   {
     ...own,
     name: "unwatchkeys",
+    categories: ["read"],
     arity: 2,
     flags: ["noscript", "no_multi", "fast"],
     summary: "Ends a watch of WATCHKEYS; 0: there is none with this number",

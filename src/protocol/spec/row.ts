@@ -109,7 +109,7 @@ export type CommandGroup =
   | "server"
   | "cluster";
 
-export type AclCategory = "admin" | "dangerous" | "connection" | "list" | "set" | "sortedset";
+export type AclCategory = "read" | "admin" | "dangerous" | "connection" | "list" | "set" | "sortedset";
 
 /** How a command uses a key: reads (RO), changes (RW), overwrites (OW) or removes it (RM), and what it does with the value. */
 export type KeyUse =

@@ -6,6 +6,8 @@ import type { Denial } from "../../engine/users/permissions.ts";
 import { denialOf, noUser, type User, userOf } from "../../engine/users/rights.ts";
 import { UserRules } from "../../engine/users/user-rules.ts";
 import { defaultRules, defaultUser, roleMark } from "../../engine/users/users.ts";
+import { pause } from "../../platform/clock.ts";
+import type { Stream } from "../../platform/net/net.ts";
 import { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/spec/row.ts";
 import { commandOf, findCommand } from "../../protocol/spec/table.ts";
@@ -36,6 +38,8 @@ export class AccessControl {
   #isOpen = true;
   /** Clients may be connected whose user has lost rights. */
   #mustEnforce = false;
+  /** Users whose rights have changed since `enforce`, and are less than all. */
+  readonly #restricted: Set<string> = new Set();
 
   constructor(server: ServerContext) {
     this.#server = server;
@@ -65,10 +69,16 @@ export class AccessControl {
         rows.filter(isRole).map(([name, rules]) => [name.slice(roleMark.length), UserRules.from(rules)]),
       );
       const all = new Map(
-        rows.filter((row) => !isRole(row)).map(([name, rules]) => [name, userOf(name, rules)]),
+        rows
+          .filter((row) => !isRole(row))
+          .map(([name, rules]) => [name, userOf(name, rules, users.leasedKeys)]),
       );
       this.#isDefaultChanged = all.has(defaultUser);
-      if (!all.has(defaultUser)) all.set(defaultUser, userOf(defaultUser, defaultRules));
+      if (!all.has(defaultUser)) all.set(defaultUser, userOf(defaultUser, defaultRules, users.leasedKeys));
+      for (const [name, before] of this.#users) {
+        const user = all.get(name);
+        if (user?.isAll === false && selectorsOf(user) !== selectorsOf(before)) this.#restricted.add(name);
+      }
       this.#users = new Map([...all].sort(([a], [b]) => (a < b ? -1 : 1)));
       this.#isOpen = [...all.values()].every(({ isAll }) => isAll);
       this.#mustEnforce = true;
@@ -107,9 +117,39 @@ export class AccessControl {
     return this.passwords.find(password, user.rules.passwords).then((hash) => hash !== undefined);
   }
 
-  /** Logs a client in whose certificate names a user. Any other name in a certificate means nothing. */
+  /**
+   * Checks a password that has come to another port than that of Redis. A wrong one is noted for ACL LOG, with `port` as its object,
+   * and answered late, as by AUTH.
+   */
+  async checkLogin(
+    port: "etcd" | "http" | "sentinel",
+    { remoteAddress, localAddress }: Stream,
+    name: string,
+    password: Buffer,
+  ): Promise<boolean> {
+    const { clock, settings } = this.#server;
+    if (await this.mayLogIn(name, password)) {
+      this.failedLogins.succeeded(remoteAddress);
+      return true;
+    }
+    const atMs = clock.monotonicMs();
+    const client = `addr=${remoteAddress} laddr=${localAddress}`;
+    this.log.add(
+      { reason: "auth", context: "toplevel", object: port, user: name, atMs, client },
+      settings.acllogMaxLen,
+    );
+    await pause(clock, this.failedLogins.failed(remoteAddress, atMs));
+    return false;
+  }
+
+  /** Whether the name in a certificate is that of a user who may log in. Any other name means nothing. */
+  isCertified(name: string | undefined): name is string {
+    return name !== undefined && this.users.get(name)?.rules.isOn === true;
+  }
+
+  /** Logs a client in whose certificate names a user. */
   logInCertified(state: ClientState, name: string | undefined): void {
-    if (name === undefined || this.users.get(name)?.rules.isOn !== true) return;
+    if (!this.isCertified(name)) return;
     state.user = name;
     state.isAuthenticated = true;
   }
@@ -177,7 +217,10 @@ export class AccessControl {
     this.log.add({ ...entry, client: describeClient(client).trimEnd() }, this.#server.settings.acllogMaxLen);
   }
 
-  /** Disconnects clients whose user is gone, and subscribers that may no longer hear a channel. */
+  /**
+   * Disconnects clients whose user is gone, subscribers that may no longer hear a channel, and watchers of keys whose rights have
+   * changed: these are checked when they ask again.
+   */
   enforce(): void {
     const { users } = this;
     if (!this.#mustEnforce) return;
@@ -185,8 +228,18 @@ export class AccessControl {
     for (const client of this.#server.clients.values()) {
       const user = users.get(client.state.user);
       if (user === undefined || !mayHearAll(user, client)) client.kill();
+      else if (this.#restricted.has(user.name) && watchesKeys(client)) client.kill();
     }
+    this.#restricted.clear();
   }
+}
+
+function selectorsOf({ rules }: User): string {
+  return rules.selectors.map(({ text }) => text).join("\n");
+}
+
+function watchesKeys({ state, late }: ClientContext): boolean {
+  return (state.keyWatches?.size ?? 0) > 0 || (late.isBlocked && state.lastCommand === "changes");
 }
 
 function digest(bytes: Buffer): Buffer {
