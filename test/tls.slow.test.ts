@@ -1,12 +1,19 @@
 import assert from "node:assert/strict";
-import { copyFileSync } from "node:fs";
+import { execFile } from "node:child_process";
+import { once } from "node:events";
+import { copyFileSync, mkdirSync, writeFileSync } from "node:fs";
+import { get } from "node:https";
 import { join } from "node:path";
 import { test } from "node:test";
 import { connect, type TLSSocket } from "node:tls";
+import { promisify } from "node:util";
+import { makeAuthority, makeCertificate } from "../src/cli/certificates/certificate.ts";
 import { KvClient } from "../src/client/index.ts";
 import { systemFiles } from "../src/platform/disk/files.ts";
 import { Cluster } from "./cluster/cluster.ts";
 import { runKvorum } from "./command-line.ts";
+import { requireProgram } from "./programs.ts";
+import { freePort } from "./redis-server.ts";
 import { RawClient } from "./server/raw-client.ts";
 import { SpawnedNode } from "./server/spawned-node.ts";
 import { TemporaryFolder } from "./temporary-folder.ts";
@@ -82,10 +89,14 @@ test("clients without TLS, or without a certificate, are refused where they must
   const plain = await RawClient.connect(node.port);
   plain.send("PING\r\n");
   assert.match((await plain.rest()).text, /this port takes only connections with TLS/);
+  const rude = await RawClient.connect(node.port);
+  rude.socket.once("data", () => rude.socket.resetAndDestroy()).write("PING\r\n");
+  await rude.rest();
   const ca = read(made, "ca.crt");
   const client = new KvClient({ addresses: `127.0.0.1:${node.port}`, tls: { ca }, timeout: 1_000 });
   await assert.rejects(client.get("a"));
   await client.close();
+  assert.equal(node.lastWords(), "");
 });
 
 test("renewed certificates are in force without a restart", async () => {
@@ -115,4 +126,79 @@ test("members talk with TLS, and one after the other takes it up", async () => {
       assert.equal(await cluster.call(other, "INCR", "written"), ++written);
       assert.equal(await cluster.call(id, "GET", "written"), String(written));
     }
+});
+
+test("a certificate of the authority makes a member only with a member's name", async () => {
+  using temporary = new TemporaryFolder();
+  const authority = makeAuthority("authority", 1);
+  const named = (name: string, host: string, ...more: readonly string[]): string[] => {
+    const folder = join(temporary.path, name);
+    mkdirSync(folder, { recursive: true });
+    const { certificate, key } = makeCertificate(authority, name, [host], 1);
+    const files = { "ca.crt": authority.certificate, "node.crt": certificate, "node.key": key };
+    for (const [file, text] of Object.entries(files)) writeFileSync(join(folder, file), text);
+    return settings(folder, "--tls-cluster", "yes", ...more);
+  };
+  await using cluster = new Cluster(["n1"]);
+  const joining = ["--join", cluster.peersOf("n1")];
+  const members = ["--tls-member-names", "first, *.db.example"];
+  cluster.start("n1", "--cluster", cluster.list, ...named("first", "localhost", ...members));
+  await cluster.serving("n1");
+  cluster.start("n2", ...joining, ...named("joe", "localhost", ...members));
+  // Without a list, a node connects only to members with its own name.
+  cluster.start("n3", ...joining, ...named("third", "n3.db.example"));
+  cluster.start("n4", ...joining, ...named("fourth", "n4.db.example", ...members));
+  await cluster.logs("n1", /the certificate named \W+joe\W+ is not a member's/);
+  await cluster.logs("n3", /the certificate named \W+first\W+ is not a member's/);
+  assert.equal(await cluster.call("n4", "SET", "a", "1"), "OK");
+  assert.doesNotMatch(String(await cluster.call("n1", "KVORUM", "STATUS")), /\bn[23]\b/);
+});
+
+const etcdctl = requireProgram("etcdctl");
+
+test(
+  "browsers and gRPC each get their protocol, and a certificate logs in at etcd's port",
+  etcdctl,
+  async () => {
+    using temporary = new TemporaryFolder();
+    const made = await makeCertificates(join(temporary.path, "made"));
+    const [etcd, http] = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`];
+    await using _ = await SpawnedNode.start(
+      ...settings(made, "--tls-auth-clients", "optional", "--requirepass", "secret"),
+      ...["--etcd-listen", etcd, "--http-listen", http],
+    );
+    const browser = { ca: read(made, "ca.crt"), ALPNProtocols: ["h2", "http/1.1"], agent: false };
+    for (const address of [etcd, http]) {
+      const [response] = await once(get(`https://${address}/readyz`, browser), "response");
+      assert.deepEqual([response.socket.alpnProtocol, response.statusCode], ["http/1.1", 200]);
+      response.resume();
+    }
+    const list = async (...options: readonly string[]): Promise<string> =>
+      (await promisify(execFile)(etcdctl.path, [...options, "member", "list"])).stdout;
+    const secure = ["--endpoints", `https://${etcd}`, "--cacert", join(made, "ca.crt")];
+    const showing = (name: string): string[] => [
+      "--cert",
+      join(made, `${name}.crt`),
+      "--key",
+      join(made, `${name}.key`),
+    ];
+    assert.ok((await list(...secure, ...showing("client"))).includes(`https://${etcd}`));
+    await assert.rejects(list(...secure, ...showing("node")), /user name is empty/);
+    assert.ok((await list("--endpoints", etcd, "--user", "root:secret")).includes(`http://${etcd}`));
+  },
+);
+
+test("connections that never finish their opening are counted, and closed", async () => {
+  using temporary = new TemporaryFolder();
+  const made = await makeCertificates(join(temporary.path, "made"));
+  await using node = await SpawnedNode.start(
+    ...settings(made, "--requirepass", "secret", "--login-timeout", "1", "--clients-per-address", "2"),
+  );
+  using silent = await RawClient.connect(node.port);
+  using halfway = await RawClient.connect(node.port);
+  using third = await RawClient.connect(node.port);
+  halfway.send("\x16");
+  third.send("PING\r\n");
+  await Promise.all([silent.rest(), halfway.rest(), third.rest()]);
+  assert.equal(third.bytesReceived, 0);
 });

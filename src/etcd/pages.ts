@@ -1,4 +1,5 @@
 import { MetricsText } from "../base/metrics-text.ts";
+import { accessOf, loginChallenge } from "../server/access/http-login.ts";
 import { noLeader, unreadiness } from "../server/cluster/readiness.ts";
 import { standingOf } from "../server/cluster/standing.ts";
 import type { ServerContext } from "../server/context.ts";
@@ -21,9 +22,20 @@ export function pagesOf(server: ServerContext): Pages {
       const text = reason === "" ? "ok\n" : `${reason}\n`;
       return { status: reason === "" ? 200 : 503, type: "text/plain; charset=utf-8", text };
     },
-    "/metrics": () => ({ type: "text/plain; version=0.0.4; charset=utf-8", text: metrics(server) }),
+    "/metrics": async (request, client) => {
+      const access = await accessOf(server, request, client.stream!);
+      if (access !== "allowed") return { ...noFigures, status: access === "unknown" ? 401 : 403 };
+      client.isStranger = false;
+      return { type: "text/plain; version=0.0.4; charset=utf-8", text: metrics(server) };
+    },
   };
 }
+
+const noFigures: Page = {
+  type: "text/plain; charset=utf-8",
+  text: "log in as a user who may use INFO\n",
+  headers: loginChallenge,
+};
 
 function json(status: number, value: object): Page {
   return { status, type: "application/json", text: JSON.stringify(value) };

@@ -5,6 +5,7 @@ import type { Listener, Stream, StreamHandler } from "../platform/net/net.ts";
 import type { Random } from "../platform/random.ts";
 import { OutputPool } from "../protocol/reply-writer.ts";
 import type { MemberChanges } from "../replica/contract.ts";
+import { PortGuard } from "../server/access/port-guard.ts";
 import { standingOf } from "../server/cluster/standing.ts";
 import type { ServerContext } from "../server/context.ts";
 import type { Watches } from "../watches/contract.ts";
@@ -12,6 +13,7 @@ import { Answers } from "./calls/answers.ts";
 import type { Call, CallHost, Method } from "./calls/call.ts";
 import { Client } from "./calls/client.ts";
 import type { Store } from "./calls/lane.ts";
+import type { Pass } from "./calls/pass.ts";
 import { codes, EtcdError, noLeader, stopped } from "./calls/status.ts";
 import { FirstRanges } from "./first-ranges.ts";
 import { Gateway } from "./gateway/gateway.ts";
@@ -34,11 +36,13 @@ export interface ClusterOfEtcd {
   readonly secret: string;
   /** Changes of members and leader; undefined while the node starts, and in memory. */
   readonly changes: () => MemberChanges | undefined;
+  /** Members talk to each other with TLS alone. */
+  readonly hasPeerTls?: boolean;
 }
 
 const alone: ClusterOfEtcd = { secret: "", changes: () => undefined };
 
-/** How often the node's identity and term are looked up for the headers of answers. */
+/** How often the node's identity and term are looked up for the headers of answers, and logins are enforced. */
 const lookMs = 100;
 
 /** Serves etcd's API: gRPC and JSON on one port. */
@@ -53,6 +57,7 @@ export class EtcdServer implements CallHost {
   readonly #ownClient: Client;
   readonly #services: Services;
   readonly #firstRanges: FirstRanges;
+  readonly #guard: PortGuard;
   readonly #gateway: Gateway;
   readonly #outputPool = new OutputPool(limits.outputSpareBytes);
   readonly #open = new Map<Stream, Opening>();
@@ -63,16 +68,23 @@ export class EtcdServer implements CallHost {
   #listener: Listener | undefined;
   #isClosing = false;
   #keepsHistory = false;
+  /** The count of changes of users when all long calls were last reviewed. */
+  #reviewedAt = -1;
 
-  constructor(server: EtcdNode, random: Random, { secret, changes }: ClusterOfEtcd = alone) {
+  constructor(
+    server: EtcdNode,
+    random: Random,
+    { secret, changes, hasPeerTls = false }: ClusterOfEtcd = alone,
+  ) {
     this.#server = server;
+    this.#guard = new PortGuard(server);
     this.#ownClient = new Client(server, this.#outputPool);
     this.#services = new Services({
       ...{ server, random, watches: server.watches },
       answers: this.answers,
       ownClient: this.#ownClient,
       address: () => this.address,
-      ...{ secret, changes },
+      ...{ secret, changes, hasPeerTls },
     });
     this.#firstRanges = new FirstRanges(server.replica.changes, server.watches);
     this.#gateway = new Gateway(this, pagesOf(server));
@@ -84,6 +96,8 @@ export class EtcdServer implements CallHost {
   async listen({ host, port }: Address, announced: Address | undefined): Promise<number> {
     this.#listener = await this.#server.parts.net.listen({
       ...{ host, port, flag: "--etcd-listen" },
+      // HTTP/2 serves only gRPC, whose clients offer nothing else. Browsers and curl offer both.
+      protocols: ["http/1.1", "h2", "http/1.0"],
       keepAliveMs: this.#server.settings.tcpKeepAliveMs,
       accept: (stream) => this.#accept(stream),
     });
@@ -110,14 +124,32 @@ export class EtcdServer implements CallHost {
     this.#services.close();
   }
 
-  admit(client: Client, path: string, token: string, needsLeader: boolean): Method {
+  admit(client: Client, pass: Pass, needsLeader: boolean): Method {
+    const { path } = pass;
     const found = this.#services.methods.get(path);
     if (found === undefined) throw unknownMethod(path);
-    const rights = this.#services.auth.check(client, path, token);
+    const rights = this.#services.auth.check(client, pass);
+    pass.rights = rights;
+    pass.checkedAt = this.#server.replica.users.changes;
     const method = rights === undefined ? found : limited(found, rights);
-    if (!this.#keepsHistory) this.#keepHistory();
+    if (!this.#keepsHistory && !client.isStranger) this.#keepHistory();
     if (needsLeader && standingOf(this.#server)?.leader === undefined) throw noLeader;
     return path === "/etcdserverpb.KV/Range" ? this.#firstRanges.behindHistory(method) : method;
+  }
+
+  review(call: Call): void {
+    const { pass } = call;
+    const { changes } = this.#server.replica.users;
+    if (pass.checkedAt === changes || call.isOver) return;
+    pass.checkedAt = changes;
+    try {
+      const before = pass.rights;
+      pass.rights = this.#services.auth.check(call.client, pass);
+      if (pass.rights === undefined || (before !== undefined && pass.rights.include(before))) return;
+    } catch (error) {
+      if (!(error instanceof EtcdError)) throw error;
+    }
+    call.refused(rightsChanged);
   }
 
   /**
@@ -133,22 +165,25 @@ export class EtcdServer implements CallHost {
   }
 
   #accept(stream: Stream): StreamHandler {
-    const client = new Client(this.#server, this.#outputPool);
+    const client = new Client(this.#server, this.#outputPool, stream);
     const closed = (): void => {
       this.#open.delete(stream);
+      this.#guard.leave(stream);
       client.close();
     };
     const opening = new Opening(closed, (isHttp2) =>
       isHttp2 ? this.#acceptGrpc(stream, client) : this.#gateway.accept(stream, client),
     );
     this.#open.set(stream, opening);
-    if (this.#open.size > this.#server.settings.maxclients || this.#isClosing) stream.destroy();
+    const refusal = this.#guard.enter(stream, () => this.#services.auth.isAwaited(client));
+    if (refusal !== "" || this.#isClosing) stream.destroy();
     return opening;
   }
 
   #acceptGrpc(stream: Stream, client: Client): Http2Connection {
     const connection = new Http2Connection(stream, {
       outputPool: this.#outputPool,
+      isStranger: () => client.isStranger,
       accept: (call) => new GrpcCall(call, client, this),
       flushSoon: (one) => this.#flushSoon(one),
       failed: (one) => void this.#server.clock.after(limits.shutdownMsMax, () => one.destroy()),
@@ -178,8 +213,18 @@ export class EtcdServer implements CallHost {
 
   #look(): void {
     this.answers.identify(identityOf(this.#server, standingOf(this.#server)));
+    this.#guard.enforce();
+    const { changes } = this.#server.replica.users;
+    if (changes !== this.#reviewedAt) for (const call of this.longCalls) this.review(call);
+    this.#reviewedAt = changes;
   }
 }
+
+/** After this code clients call again by themselves, and go on with what they may still do. */
+const rightsChanged = new EtcdError(
+  codes.unavailable,
+  "etcdserver: the rights of the user have changed: call again",
+);
 
 /** gRPC's own words for a path that names no method. */
 function unknownMethod(path: string): EtcdError {

@@ -3,12 +3,13 @@ import { limits } from "../base/limits.ts";
 import type { Stream } from "../platform/net/net.ts";
 import { type Reply, ReplyError } from "../protocol/reply.ts";
 import type { RequestArgument } from "../protocol/request-encoder.ts";
+import { loginOf, senderOf } from "../server/access/http-login.ts";
 import type { ServerContext } from "../server/context.ts";
 import type { CommandsAnswer, CommandsRequest, FollowLine, Text } from "./api.ts";
 import { InnerClient } from "./inner-client.ts";
 import { bytesOf, isObject, isText, jsonOf } from "./json.ts";
 import { Refused } from "./refused.ts";
-import { isAtHome, loginOf } from "./visitor.ts";
+import { isAtHome } from "./visitor.ts";
 
 /** Carries out the commands of a request by HTTP. Rejects with Refused. */
 export async function answerCommands(
@@ -16,7 +17,7 @@ export async function answerCommands(
   request: IncomingMessage,
   stream: Stream,
 ): Promise<CommandsAnswer> {
-  const { db = 0, commands } = await wishIn(request);
+  const { db = 0, commands } = await wishIn(server, request, stream);
   const client = new InnerClient(server, stream, () => client.close(pushes));
   const tooLate = server.clock.after(limits.httpCommandMsMax, () => client.close(late));
   const left = (): void => client.close();
@@ -38,7 +39,7 @@ export async function follow(
   response: ServerResponse,
   stream: Stream,
 ): Promise<void> {
-  const { db = 0, commands } = await wishIn(request);
+  const { db = 0, commands } = await wishIn(server, request, stream);
   const tell = (line: FollowLine): void => {
     response.write(`${JSON.stringify(line)}\n`);
     // The page may follow again from where it was.
@@ -70,7 +71,7 @@ async function logIn(
   const { access } = server;
   const login = loginOf(request);
   const isProven = login !== undefined && access.isSecured(login.user);
-  const isCertified = access.users.get(stream.certifiedName ?? "")?.rules.isOn === true;
+  const isCertified = access.isCertified(stream.certifiedName);
   if (!isProven && !isCertified && !access.needsPassword && !isAtHome(request, stream)) throw notAtHome;
   const words = login && ["AUTH", Buffer.from(login.user, "latin1"), login.password];
   const [hello, select] = await client.call([
@@ -86,8 +87,14 @@ async function logIn(
 }
 
 /** Reads the body of a request. Only pages of this node can send this type without asking first. */
-async function wishIn(request: IncomingMessage): Promise<CommandsRequest> {
+async function wishIn(
+  server: ServerContext,
+  request: IncomingMessage,
+  stream: Stream,
+): Promise<CommandsRequest> {
   if (!/^application\/json\b/i.test(request.headers["content-type"] ?? "")) throw noJson;
+  const isShort = Number(request.headers["content-length"]) <= limits.strangerRequestBytesMax;
+  if (!isShort && (await senderOf(server, request, stream)) === undefined) throw unknown;
   const parts: Buffer[] = [];
   let length = 0;
   for await (const part of request as AsyncIterable<Buffer>) {

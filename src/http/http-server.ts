@@ -3,10 +3,11 @@ import { type Address, isEverywhere } from "../base/address.ts";
 import { limits } from "../base/limits.ts";
 import { Bridge } from "../platform/net/bridge.ts";
 import type { Listener, Stream, StreamHandler } from "../platform/net/net.ts";
+import { hostOf } from "../server/access/host.ts";
+import { type Access, accessOf, loginChallenge } from "../server/access/http-login.ts";
 import { unreadiness } from "../server/cluster/readiness.ts";
 import type { ServerContext } from "../server/context.ts";
 import { answerCommands, follow } from "./commands.ts";
-import { type Access, accessOf } from "./login.ts";
 import { metricsOf } from "./metrics.ts";
 import { Observer } from "./observer.ts";
 import { pageFile, pageHeaders } from "./page-files.ts";
@@ -49,6 +50,7 @@ export class HttpServer {
   async listen({ host, port }: Address, announced: Address | undefined): Promise<number> {
     this.#listener = await this.#server.parts.net.listen({
       ...{ host, port, flag: "--http-listen" },
+      protocols: ["http/1.1", "http/1.0"],
       keepAliveMs: this.#server.settings.tcpKeepAliveMs,
       accept: (stream) => this.#accept(stream),
     });
@@ -69,9 +71,25 @@ export class HttpServer {
     const { duplex } = bridge;
     this.#streams.set(duplex, stream);
     duplex.on("close", () => this.#streams.delete(duplex));
-    if (this.#streams.size > limits.httpConnectionsMax) stream.destroy();
-    else this.#http.emit("connection", duplex);
+    if (this.#streams.size > limits.httpConnectionsMax) this.#makeRoom();
+    this.#http.emit("connection", duplex);
     return bridge;
+  }
+
+  /** Closes the oldest connection of the host that has the most. If the newest were refused, one host could make all probes fail. */
+  #makeRoom(): void {
+    const counts = new Map<string, number>();
+    for (const { remoteAddress } of this.#streams.values()) {
+      const host = hostOf(remoteAddress);
+      counts.set(host, (counts.get(host) ?? 0) + 1);
+    }
+    const most = Math.max(...counts.values());
+    for (const [duplex, stream] of this.#streams) {
+      if (counts.get(hostOf(stream.remoteAddress)) !== most) continue;
+      this.#streams.delete(duplex);
+      stream.destroy();
+      return;
+    }
   }
 
   async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -160,9 +178,9 @@ export class HttpServer {
     return reason === "" ? { status: 200, text: "ok\n" } : { status: 503, text: `${reason}\n` };
   }
 
-  #accessOf(request: IncomingMessage): Promise<Access> {
+  async #accessOf(request: IncomingMessage): Promise<Access> {
     const stream = this.#streams.get(request.socket);
-    return accessOf(this.#server, request, stream?.remoteAddress ?? "", stream?.certifiedName);
+    return stream === undefined ? "unknown" : accessOf(this.#server, request, stream);
   }
 }
 
@@ -191,7 +209,7 @@ const denials: Readonly<Record<Access, Answer | undefined>> = {
   allowed: undefined,
   unknown: {
     ...{ status: 401, text: `${deniedTexts.unknown}\n` },
-    headers: { "www-authenticate": 'Basic realm="kvorum", charset="UTF-8"' },
+    headers: loginChallenge,
   },
   forbidden: { status: 403, text: `${deniedTexts.forbidden}\n` },
 };

@@ -1,24 +1,8 @@
 import type { IncomingMessage } from "node:http";
 import { type Address, isLoopback, parseAddress } from "../base/address.ts";
-import { defaultUser } from "../engine/users/users.ts";
 import type { Stream } from "../platform/net/net.ts";
 import { standingOf } from "../server/cluster/standing.ts";
 import type { ServerContext } from "../server/context.ts";
-
-/** A name with its password, as HTTP's Basic authentication brings them. */
-export interface Login {
-  readonly user: string;
-  readonly password: Buffer;
-}
-
-export function loginOf({ headers }: IncomingMessage): Login | undefined {
-  const [, encoded] = /^Basic +([\w+/=]+)$/i.exec(headers.authorization ?? "") ?? [];
-  if (encoded === undefined) return undefined;
-  // One character for each byte, as in the names of users.
-  const text = Buffer.from(encoded, "base64").toString("latin1");
-  const [name = "", ...rest] = text.split(":");
-  return { user: name === "" ? defaultUser : name, password: Buffer.from(rest.join(":"), "latin1") };
-}
 
 /**
  * Whether a page may send this request: only the page of this node and of the other members may. A browser names in `Origin` where the

@@ -73,6 +73,7 @@ export interface SettingValues {
   readonly "tls-auth-clients": "no" | "optional" | "yes";
   readonly "tls-plain": "yes" | "local" | "no";
   readonly "tls-cluster": "no" | "optional" | "yes";
+  readonly "tls-member-names": string;
   readonly insecure: boolean;
   readonly maxclients: number;
   readonly "clients-per-address": number;
@@ -292,6 +293,11 @@ const shape: Shape = {
     initial: "no",
     placeholder: "WHETHER",
     help: "whether members talk to each other with TLS, each with its certificate; optional: where the other one can",
+  }),
+  "tls-member-names": setting(text(/^[^\0]{0,4096}$/, "names, separated by commas"), {
+    initial: "",
+    placeholder: "NAMES",
+    help: "the names (CN or DNS) in the certificates of members, separated by commas, where * is any text; empty: the CN of this node's own",
   }),
   insecure: setting(yesOrNo, { initial: false, help: "allow other machines to connect without a password" }),
   maxclients: setting(wholeNumber(1, limits.clientsConfiguredMax), {

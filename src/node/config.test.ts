@@ -402,3 +402,22 @@ function problems(input: Partial<ConfigInput>): readonly string[] {
   }
   return [];
 }
+
+test("ports on all addresses are announced at the host of announce", () => {
+  const flags = {
+    announce: "db1:6379",
+    requirepass: "secret",
+    "etcd-listen": "0.0.0.0:2379",
+    "http-listen": "[::]:8379",
+    "sentinel-listen": "127.0.0.1:26379",
+  };
+  const { etcdAnnounce, httpAnnounce, sentinelAnnounce } = read({ flags }).config;
+  assert.deepEqual(
+    [etcdAnnounce, httpAnnounce, sentinelAnnounce],
+    [{ host: "db1", port: 2379 }, { host: "db1", port: 8379 }, undefined],
+  );
+  assert.deepEqual(read({ flags: { ...flags, "etcd-announce": "other:1" } }).config.etcdAnnounce, {
+    host: "other",
+    port: 1,
+  });
+});

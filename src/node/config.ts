@@ -188,11 +188,11 @@ function toConfig(
     announce: values.announce || undefined,
     peerAnnounce: values["peer-announce"] || ownPublished(values),
     etcdListen: values["etcd-listen"] || undefined,
-    etcdAnnounce: values["etcd-announce"] || undefined,
+    etcdAnnounce: announcedOf(values, "etcd"),
     httpListen: values["http-listen"] || undefined,
-    httpAnnounce: values["http-announce"] || undefined,
+    httpAnnounce: announcedOf(values, "http"),
     sentinelListen: values["sentinel-listen"] || undefined,
-    sentinelAnnounce: values["sentinel-announce"] || undefined,
+    sentinelAnnounce: announcedOf(values, "sentinel"),
     sentinelName: values["sentinel-name"],
     place: {
       listed: readNodeList(values.cluster)!,
@@ -247,6 +247,15 @@ function toConfig(
   };
 }
 
+/** Where clients reach another port. One that listens on all addresses is by default at the host of `announce`. */
+function announcedOf(values: SettingValues, service: "etcd" | "http" | "sentinel"): Address | undefined {
+  const { announce } = values;
+  const [listen, given] = [values[`${service}-listen`], values[`${service}-announce`]];
+  if (given !== "") return given;
+  if (announce === "" || listen === "" || listen.port === 0 || !isEverywhere(listen.host)) return undefined;
+  return { host: announce.host, port: listen.port };
+}
+
 function tlsOf(values: SettingValues): TlsConfig | undefined {
   if (values["tls-cert-file"] === "") return undefined;
   const [cert, key, ca] = [values["tls-cert-file"], values["tls-key-file"], values["tls-ca-cert-file"]];
@@ -255,6 +264,10 @@ function tlsOf(values: SettingValues): TlsConfig | undefined {
     clients: values["tls-auth-clients"],
     plain: values["tls-plain"],
     cluster: values["tls-cluster"],
+    memberNames: values["tls-member-names"]
+      .split(",")
+      .map((name) => name.trim())
+      .filter((name) => name !== ""),
   };
 }
 
@@ -332,7 +345,14 @@ function refusalsOf(config: NodeConfig): string[] {
 function tlsRefusalsOf({ tls, sources }: NodeConfig): string[] {
   if (tls === undefined) {
     const given = (
-      ["tls-key-file", "tls-ca-cert-file", "tls-auth-clients", "tls-plain", "tls-cluster"] as const
+      [
+        "tls-key-file",
+        "tls-ca-cert-file",
+        "tls-auth-clients",
+        "tls-plain",
+        "tls-cluster",
+        "tls-member-names",
+      ] as const
     ).find((name) => sources[name] !== "default");
     return given === undefined ? [] : [`${given} (${sources[given]}): there is no TLS without tls-cert-file`];
   }

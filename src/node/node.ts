@@ -57,7 +57,7 @@ export async function startNode(
   const emptyProcessBytes = platform.process.residentBytes();
   // A failed disk call is tried again after a timer. No socket is open yet that would keep the process alive until then.
   const opening = stayAwake();
-  const tls = config.tls && new NodeTls(config.tls, platform, logger);
+  const tls = config.tls && new NodeTls(config.tls, config.server, platform, logger);
   const opened = config.memory
     ? inMemory(platform, logger)
     : durable(config, logger, { ...platform, ...tls?.members }, (ending) => void stop(false, ending));
@@ -87,7 +87,11 @@ export async function startNode(
   if (config.isCache) server.settings.maxmemoryBytes += emptyProcessBytes;
   const etcd =
     config.etcdListen &&
-    new EtcdServer(server, platform.random, { secret: config.place.secret, changes: store.changes });
+    new EtcdServer(server, platform.random, {
+      secret: config.place.secret,
+      changes: store.changes,
+      hasPeerTls: config.tls?.cluster === "yes",
+    });
   const http = config.httpListen && new HttpServer(server);
   const sentinel =
     config.sentinelListen &&

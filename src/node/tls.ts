@@ -1,11 +1,14 @@
 import { formatAddress } from "../base/address.ts";
+import { limits } from "../base/limits.ts";
 import type { Timer } from "../platform/clock.ts";
 import type { Logger } from "../platform/logger.ts";
 import { type CertificateFiles, Certificates } from "../platform/net/certificates.ts";
+import { MemberNames } from "../platform/net/member-names.ts";
 import type { Net } from "../platform/net/net.ts";
 import type { ConnectHandler, ConnectOptions, Dialer, DialledStream } from "../platform/net/net-connect.ts";
 import type { TlsTerms } from "../platform/net/tls-port.ts";
 import type { Platform } from "../platform/platform.ts";
+import type { ServerSettings } from "../server/settings.ts";
 
 /** The settings for TLS of a node that has a certificate. */
 export interface TlsConfig {
@@ -16,6 +19,8 @@ export interface TlsConfig {
   readonly plain: TlsTerms["plain"];
   /** Whether members talk to each other with TLS; "optional": where the other one can. */
   readonly cluster: "no" | "optional" | "yes";
+  /** Patterns for the names in the certificates of members; none: the name in this node's own. */
+  readonly memberNames: readonly string[];
 }
 
 /** Renewed certificates are in force after this long at most. */
@@ -31,19 +36,40 @@ export class NodeTls {
 
   /** Throws KvorumError if the certificate cannot be used. */
   constructor(
-    { files, clients, plain, cluster }: TlsConfig,
+    { files, clients, plain, cluster, memberNames }: TlsConfig,
+    { loginMsMax, maxclientsPerAddress }: Pick<ServerSettings, "loginMsMax" | "maxclientsPerAddress">,
     { net, dialer, clock }: Platform,
     logger: Logger,
   ) {
     const certificates = new Certificates(files);
-    this.net = withTls(net, { certificates, clients, plain });
-    this.members =
-      cluster === "no"
-        ? { net, dialer }
-        : {
-            net: withTls(net, { certificates, clients: "yes", plain: cluster === "yes" ? "no" : "yes" }),
-            dialer: new MemberDialer(dialer, certificates, cluster === "optional"),
-          };
+    const handshakeMsMax = limits.tlsHandshakeMsMax;
+    this.net = withTls(net, {
+      certificates,
+      clients,
+      plain,
+      handshakeMsMax: Math.min(handshakeMsMax, loginMsMax || handshakeMsMax),
+      openingPerHostMax: maxclientsPerAddress,
+    });
+    if (cluster === "no") this.members = { net, dialer };
+    else {
+      const names = new MemberNames(certificates, memberNames);
+      const check: MemberCheck = (certificate) => {
+        const refusal = names.refusalOf(certificate);
+        if (refusal !== undefined) logger.error(refusal.message);
+        return refusal;
+      };
+      this.members = {
+        net: withTls(net, {
+          certificates,
+          clients: "yes",
+          plain: cluster === "yes" ? "no" : "yes",
+          handshakeMsMax,
+          openingPerHostMax: 0,
+          admits: (certificate) => check(certificate) === undefined,
+        }),
+        dialer: new MemberDialer(dialer, certificates, check, cluster === "optional"),
+      };
+    }
     this.#timer = clock.every(refreshMs, () => {
       try {
         if (certificates.refresh()) logger.info("the certificates for TLS have changed and are in force");
@@ -61,18 +87,22 @@ export class NodeTls {
 }
 
 function withTls(net: Net, tls: TlsTerms): Net {
-  return { listen: (options) => net.listen({ ...options, tls }) };
+  return { listen: (options) => net.listen({ ...options, tls: { ...tls, protocols: options.protocols } }) };
 }
 
-/** Connects to other members with TLS. What counts is the authority that has signed their certificates, since members may move. */
+type MemberCheck = MemberNames["refusalOf"];
+
+/** Connects to other members with TLS. Their certificates need not name their addresses, since members may move. */
 class MemberDialer implements Dialer {
   readonly #dialer: Dialer;
   readonly #certificates: Certificates;
+  readonly #check: MemberCheck;
   readonly #isOptional: boolean;
   /** Members that did not take TLS the last time, and are tried without it once. */
   readonly #withoutTls: Set<string> = new Set();
 
-  constructor(dialer: Dialer, certificates: Certificates, isOptional: boolean) {
+  constructor(dialer: Dialer, certificates: Certificates, check: MemberCheck, isOptional: boolean) {
+    this.#check = check;
     this.#dialer = dialer;
     this.#certificates = certificates;
     this.#isOptional = isOptional;
@@ -81,7 +111,10 @@ class MemberDialer implements Dialer {
   connect(options: ConnectOptions): DialledStream {
     const place = formatAddress(options);
     if (this.#withoutTls.delete(place)) return this.#dialer.connect(options);
-    const tls = { ...this.#certificates.options, checkServerIdentity: () => undefined };
+    const tls: ConnectOptions["tls"] = {
+      ...this.#certificates.options,
+      checkServerIdentity: (_host, certificate) => this.#check(certificate),
+    };
     if (!this.#isOptional) return this.#dialer.connect({ ...options, tls });
     const handler = new Attempt(options.handler, () => this.#withoutTls.add(place));
     return this.#dialer.connect({ ...options, tls, handler });

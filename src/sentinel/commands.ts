@@ -2,7 +2,7 @@ import { version } from "../base/version.ts";
 import { defaultUser } from "../engine/users/users.ts";
 import type { Arguments } from "../protocol/arguments.ts";
 import { nameProblem } from "../server/commands/client-names.ts";
-import { noPassword, redisVersion, wrongPassword } from "../server/commands/hello.ts";
+import { noPassword, redisVersion } from "../server/commands/hello.ts";
 import { unknownCommand } from "../server/connection/dispatch.ts";
 import type { SentinelConnection } from "./connection.ts";
 import type { SentinelHost } from "./server.ts";
@@ -55,6 +55,7 @@ export function carryOut(
     else out.error(refusal);
   } else if (!fits(command.arity, args.count))
     out.error(`ERR wrong number of arguments for '${name}' command`);
+  else if (connection.isStranger && !ofStrangers.includes(name)) out.error(notLoggedIn);
   else if (out.protocol === 2 && connection.subscriptions.size > 0 && !ofSubscribers.includes(name))
     out.error(
       `ERR Can't execute '${name}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context`,
@@ -66,6 +67,8 @@ function fits(arity: number, count: number): boolean {
   return arity >= 0 ? count === arity : count >= -arity;
 }
 
+const ofStrangers: readonly string[] = ["auth", "hello", "quit"];
+const notLoggedIn = "NOAUTH Authentication required.";
 const ofSubscribers: readonly string[] = [
   ...["subscribe", "psubscribe", "unsubscribe", "punsubscribe"],
   ...["ping", "quit"],
@@ -94,19 +97,17 @@ function ping(_host: SentinelHost, { out, subscriptions }: SentinelConnection, a
 }
 
 /** HELLO [protover [AUTH username password] [SETNAME name]]: a Sentinel has no role. */
-function hello(_host: SentinelHost, connection: SentinelConnection, args: Arguments): void {
+async function hello(_host: SentinelHost, connection: SentinelConnection, args: Arguments): Promise<void> {
   const { out } = connection;
   const wanted = args.count > 1 ? args.text(1) : String(out.protocol);
   if (wanted !== "2" && wanted !== "3") {
     out.error("NOPROTO unsupported protocol version");
     return;
   }
+  let login: [name: string, password: Buffer] | undefined;
   for (let i = 2; i < args.count; i++) {
     if (args.is(i, "auth") && i + 2 < args.count) {
-      if (!args.is(i + 1, defaultUser)) {
-        out.error(wrongPassword);
-        return;
-      }
+      login = [args.text(i + 1), args.copyOf(i + 2)];
       i += 2;
     } else if (args.is(i, "setname") && i + 1 < args.count) connection.name = args.text(++i);
     else {
@@ -114,13 +115,19 @@ function hello(_host: SentinelHost, connection: SentinelConnection, args: Argume
       return;
     }
   }
-  out.protocol = Number(wanted);
+  if (login !== undefined && !(await connection.logIn(...login))) return;
+  if (connection.isStranger) out.error(notLoggedIn);
+  else introduce(connection, Number(wanted));
+}
+
+function introduce({ out, id }: SentinelConnection, protocol: number): void {
+  out.protocol = protocol;
   out.map(6);
   for (const [name, value] of [
     ["server", "redis"],
     ["version", redisVersion],
     ["proto", out.protocol],
-    ["id", connection.id],
+    ["id", id],
     ["mode", "sentinel"],
   ] as const) {
     out.bulkText(name);
@@ -131,14 +138,17 @@ function hello(_host: SentinelHost, connection: SentinelConnection, args: Argume
   out.array(0);
 }
 
-/**
- * AUTH: this port tells addresses and nothing else, and has no password, since most programs send none to a Sentinel. As with a Redis
- * without one, the default user may log in with any.
- */
-function auth(_host: SentinelHost, { out }: SentinelConnection, args: Arguments): void {
-  if (args.count === 2) out.error(noPassword);
-  else if (args.count === 3 && args.is(1, defaultUser)) out.ok();
-  else out.error(wrongPassword);
+/** AUTH [username] password: every user of the cluster may ask here, whatever its rights are. */
+async function auth(
+  { server }: SentinelHost,
+  connection: SentinelConnection,
+  args: Arguments,
+): Promise<void> {
+  const { out } = connection;
+  const name = args.count === 2 ? defaultUser : args.text(1);
+  if (args.count > 3) out.error("ERR syntax error");
+  else if (args.count === 2 && !server.access.needsPassword) out.error(noPassword);
+  else if (await connection.logIn(name, args.copyOf(args.count - 1))) out.ok();
 }
 
 function role({ name }: SentinelHost, { out }: SentinelConnection): void {

@@ -1,4 +1,6 @@
+import { KvorumError } from "../base/errors.ts";
 import { limits } from "../base/limits.ts";
+import { defaultUser } from "../engine/users/users.ts";
 import type { Subscriber } from "../messages/contract.ts";
 import type { MessageHub } from "../messages/hub.ts";
 import { Subscriptions } from "../messages/subscriptions.ts";
@@ -7,6 +9,8 @@ import type { Arguments } from "../protocol/arguments.ts";
 import type { PushMessage } from "../protocol/push-message.ts";
 import { ReplyWriter } from "../protocol/reply-writer.ts";
 import { BROKEN, COMMAND, PARTIAL, RequestDecoder } from "../protocol/request-decoder.ts";
+import type { AccessControl } from "../server/access/access-control.ts";
+import { wrongPassword } from "../server/commands/hello.ts";
 import { KeptBytes } from "../server/connection/kept-bytes.ts";
 
 /** Carries out one command. The arguments are good until it returns; a promise holds up the commands behind it. */
@@ -19,10 +23,13 @@ export class SentinelConnection implements StreamHandler, Subscriber {
   readonly subscriptions: Subscriptions;
   readonly remoteAddress: string;
   name = "";
+  /** Undefined until the client has logged in. */
+  user: string | undefined;
+  readonly #access: AccessControl;
   readonly #stream: Stream;
   readonly #perform: Perform;
   readonly #closed: () => void;
-  readonly #decoder = new RequestDecoder();
+  readonly #decoder = new RequestDecoder(() => this.isStranger);
   readonly #kept = new KeptBytes();
   /** A command is not answered yet. */
   #isBusy = false;
@@ -30,13 +37,41 @@ export class SentinelConnection implements StreamHandler, Subscriber {
   #hasEnded = false;
   #isClosing = false;
 
-  constructor(stream: Stream, id: number, hub: MessageHub, perform: Perform, closed: () => void) {
+  constructor(
+    stream: Stream,
+    id: number,
+    hub: MessageHub,
+    access: AccessControl,
+    perform: Perform,
+    closed: () => void,
+  ) {
     this.#stream = stream;
     this.id = id;
     this.remoteAddress = stream.remoteAddress;
     this.subscriptions = new Subscriptions(hub, this);
     this.#perform = perform;
     this.#closed = closed;
+    this.#access = access;
+    if (access.isCertified(stream.certifiedName)) this.user = stream.certifiedName;
+    else if (!access.needsPassword) this.user = defaultUser;
+  }
+
+  /** The client has to log in before it learns anything. */
+  get isStranger(): boolean {
+    return this.user === undefined && this.#access.needsPassword;
+  }
+
+  /** Logs the client in. If that fails, writes the error and resolves with false. */
+  async logIn(name: string, password: Buffer): Promise<boolean> {
+    try {
+      const isRight = await this.#access.checkLogin("sentinel", this.#stream, name, password);
+      if (isRight) this.user = name;
+      else this.out.error(wrongPassword);
+      return isRight;
+    } catch (error) {
+      this.out.error(`${error instanceof KvorumError ? error.code : "ERR"} ${(error as Error).message}`);
+      return false;
+    }
   }
 
   received(buffer: Buffer, length: number): boolean {

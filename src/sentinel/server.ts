@@ -5,6 +5,8 @@ import { MessageHub } from "../messages/hub.ts";
 import type { Timer } from "../platform/clock.ts";
 import type { Listener, Stream } from "../platform/net/net.ts";
 import type { PushMessage } from "../protocol/push-message.ts";
+import { hostOf } from "../server/access/host.ts";
+import { PortGuard } from "../server/access/port-guard.ts";
 import type { ServerContext } from "../server/context.ts";
 import { ClusterView } from "./cluster-view.ts";
 import { carryOut } from "./commands.ts";
@@ -53,6 +55,7 @@ export class SentinelServer implements SentinelHost {
    * it loses the lead.
    */
   readonly #askers = new Map<string, number>();
+  readonly #guard: PortGuard;
   readonly #looks: Timer;
   #listener: Listener | undefined;
   #nextId = 1;
@@ -60,9 +63,11 @@ export class SentinelServer implements SentinelHost {
   #newLeaderMs: number | undefined;
   #seen: Sight | undefined;
   #led = false;
+  #enforcedUsers: unknown;
 
   constructor(server: ServerContext, { name, electionTimeoutMs, isUp }: SentinelOptions) {
     this.server = server;
+    this.#guard = new PortGuard(server);
     this.name = name;
     this.downMs = electionTimeoutMs;
     this.view = new ClusterView(server, isUp);
@@ -113,24 +118,39 @@ export class SentinelServer implements SentinelHost {
   }
 
   #accept(stream: Stream): SentinelConnection {
-    const { settings } = this.server;
     const connection: SentinelConnection = new SentinelConnection(
       stream,
       this.#nextId++,
       this.hub,
+      this.server.access,
       (client, args) => carryOut(this, client, args),
-      () => this.#connections.delete(connection),
+      () => {
+        this.#connections.delete(connection);
+        this.#guard.leave(stream);
+      },
     );
     this.#connections.add(connection);
-    if (this.#connections.size > settings.maxclients) {
-      connection.out.error("ERR max number of clients reached");
+    const refusal = this.#guard.enter(stream, () => connection.isStranger);
+    if (refusal !== "") {
+      connection.out.error(refusal);
       connection.closeWhenSent();
     }
     return connection;
   }
 
+  /** Disconnects clients that have not logged in in time, and those whose user was removed. */
+  #enforce(): void {
+    this.#guard.enforce();
+    const { users } = this.server.access;
+    if (users === this.#enforcedUsers) return;
+    this.#enforcedUsers = users;
+    for (const connection of this.#connections)
+      if (connection.user !== undefined && !users.has(connection.user)) connection.closeWhenSent();
+  }
+
   /** Looks what has changed, and tells it. */
   #look(): void {
+    this.#enforce();
     const { leads } = this.server.replica;
     if (this.#led && !leads) this.#sendAway();
     this.#led = leads;
@@ -176,11 +196,6 @@ export class SentinelServer implements SentinelHost {
 const askedChannel = "__sentinel__:hello";
 /** Members that have started since then do not know a host yet. */
 const toldAgainMs = 1_000;
-
-/** "10.0.0.5" of "10.0.0.5:41234". */
-function hostOf(address: string): string {
-  return address.slice(0, address.lastIndexOf(":"));
-}
 
 /** How often this member looks for news. */
 const lookMs = 25;

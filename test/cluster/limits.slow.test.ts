@@ -1,13 +1,17 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { connect, type Socket } from "node:net";
 import { after, before, test } from "node:test";
+import { Redis } from "ioredis";
 import { limits } from "../../src/base/limits.ts";
 import type { Reply } from "../../src/protocol/reply.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
-import type { RawClient } from "../server/raw-client.ts";
+import { RawClient } from "../server/raw-client.ts";
 import { Cluster } from "./cluster.ts";
 
 /** Each limit of a cluster's leader, exceeded once: it goes on leading, and another client goes on being served. */
 const password = "sesame";
+const ports = { redis: 6379, etcd: 22_379, sentinel: 26_379, http: 28_379 } as const;
 const mib = 1_048_576;
 
 let cluster: Cluster;
@@ -21,12 +25,21 @@ before(async () => {
   const secrets = ["--requirepass", password, "--cluster-secret", "a secret of members"];
   // On a busy machine everybody is slow. A leader that one client keeps from its members for so long is still found.
   const patience = ["--election-timeout", "2000"];
-  cluster = await Cluster.startWith([...bounds, ...memory, ...secrets, ...patience], "n1", "n2", "n3");
+  const ids = ["n1", "n2", "n3"];
+  cluster = new Cluster(ids);
+  for (const id of ids) {
+    const others = (["etcd", "sentinel", "http"] as const).flatMap((name) => [
+      `--${name}-listen`,
+      `${cluster.hostOf(id)}:${ports[name]}`,
+    ]);
+    cluster.start(id, "--cluster", cluster.list, ...others, ...bounds, ...memory, ...secrets, ...patience);
+  }
+  for (const id of ids) await cluster.serving(id);
   using asking = await loggedIn("n1");
   let found: string | undefined;
   while (found === undefined) {
     const address = await statusOf(asking, "leader");
-    found = ["n1", "n2", "n3"].find((id) => [id, cluster.clientsOf(id)].includes(address));
+    found = ids.find((id) => [id, cluster.clientsOf(id)].includes(address));
   }
   leader = found;
   neighbour = await loggedIn(leader);
@@ -54,6 +67,8 @@ async function statusOf(client: RawClient, field: string): Promise<string> {
 /** A test during and after which the leader leads on, and the neighbour is served. */
 function excess(name: string, play: () => Promise<void>): void {
   test(name, async () => {
+    // Clients of the test before may still have their places.
+    while (!/^connected_clients:1\r/m.test(String(await neighbour.call("INFO", "clients"))));
     let isPlaying = true;
     const playing = play().finally(() => {
       isPlaying = false;
@@ -84,12 +99,91 @@ excess("more connections from one address than it may have", async () => {
   leave(clients);
 });
 
+/** Connections to one port of the leader, from addresses of this machine. */
+class Crowd implements AsyncDisposable {
+  readonly #port: number;
+  readonly #sockets: Socket[] = [];
+
+  constructor(port: number) {
+    this.#port = port;
+  }
+
+  /** Sends a request on a new connection. Resolves with the beginning of the answer; "" if the node closes without one. */
+  ask(localAddress: string, request: string): Promise<string> {
+    const socket = connect({ host: cluster.hostOf(leader), port: this.#port, localAddress });
+    this.#sockets.push(socket);
+    socket.on("error", () => {}).write(request);
+    return new Promise((resolve) =>
+      socket.on("data", (bytes) => resolve(String(bytes))).on("close", () => resolve("")),
+    );
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.allSettled(
+      this.#sockets.filter(({ destroyed }) => !destroyed).map((socket) => once(socket.end(), "close")),
+    );
+  }
+}
+
+const auth = String(encodeRequest(["AUTH", password]));
+const metrics = `GET /metrics HTTP/1.1\r\nHost: node\r\nAuthorization: Basic ${btoa(`:${password}`)}\r\n\r\n`;
+
+for (const name of ["sentinel", "etcd", "redis"] as const)
+  excess(`more connections than maxclients at the port for ${name}`, async () => {
+    await using crowd = new Crowd(ports[name]);
+    const takenFrom = async (host: string): Promise<number> => {
+      let taken = 0;
+      while (taken < 70 && /OK/.test(await crowd.ask(host, name === "etcd" ? metrics : auth))) taken++;
+      return taken;
+    };
+    assert.equal(await takenFrom("127.0.0.2"), 50);
+    // The neighbour has one place at the port for Redis.
+    assert.equal(await takenFrom("127.0.0.3"), name === "redis" ? 9 : 10);
+  });
+
+excess("one host that takes all connections for HTTP, and a long request of a stranger", async () => {
+  await using crowd = new Crowd(ports.http);
+  const probe = "GET /healthz HTTP/1.1\r\nHost: node\r\n\r\n";
+  for (let i = 0; i < limits.httpConnectionsMax; i++) await crowd.ask("127.0.0.2", probe);
+  for (const host of ["127.0.0.3", "127.0.0.2"]) assert.match(await crowd.ask(host, probe), /^HTTP\/1.1 200/);
+  const long = `POST /api/commands HTTP/1.1\r\nHost: node\r\nContent-Type: application/json\r\nContent-Length: ${mib}\r\n\r\n`;
+  assert.match(await crowd.ask("127.0.0.3", long), /^HTTP\/1.1 401/);
+});
+
+excess("a stranger at the port for Sentinel", async () => {
+  const sentinel = { host: cluster.hostOf(leader), port: ports.sentinel };
+  using stranger = await RawClient.connect(sentinel.port, sentinel.host);
+  const refused = [
+    "SENTINEL MASTERS",
+    "INFO",
+    "HELLO 3",
+    "PSUBSCRIBE *",
+    "AUTH wrong",
+    "HELLO 3 AUTH default wrong",
+  ];
+  stranger.send(
+    `${refused.map((line) => encodeRequest(line.split(" "))).join("")}*2\r\n$4\r\nAUTH\r\n$${mib}\r\n`,
+  );
+  assert.match(
+    (await stranger.rest()).replies.join("\n"),
+    /^(-NOAUTH.*\n){4}(-WRONGPASS.*\n){2}.*unauthenticated bulk length$/,
+  );
+  const client = new Redis({ sentinels: [sentinel], name: "mymaster", password, sentinelPassword: password });
+  try {
+    assert.match(String(await client.acl("LOG")), /count,2,reason,auth,.*object,sentinel/);
+  } finally {
+    client.disconnect();
+  }
+});
+
 excess("a storm of connections that come and go", async () => {
   for (let wave = 0; wave < 20; wave++) leave(await connected(100));
 });
 
 excess("strangers that do not log in, and one that sends a byte now and then", async () => {
   const clients = await connected(10);
+  for (const port of [ports.etcd, ports.sentinel])
+    clients.push(await RawClient.connect(port, cluster.hostOf(leader)));
   const slow = clients[0]!;
   const bytes = encodeRequest(["AUTH", password]);
   let at = 0;

@@ -108,6 +108,7 @@ test("with a password, strangers learn whether the node works, and no more", asy
 
   await using client = await RawClient.connect(monitored.node.port);
   await client.call("AUTH", "secret");
+  assert.match(String(await client.call("ACL", "LOG", "1")), /reason,auth,.*object,http,username,nobody,/);
   await client.call("ACL", "SETUSER", "reader", "on", ">own:word", "+info");
   await client.call("ACL", "SETUSER", "writer", "on", ">own:word", "+set", "~*");
   await monitored.metrics("reader:own:word");

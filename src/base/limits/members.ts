@@ -26,7 +26,7 @@ export const memberLimits = {
   certificateBytesMax: 4_194_304,
   /** How long `kvorum cert` lets certificates be good: ten years. */
   certificateDaysMax: 3_650,
-  /** Time for a TLS handshake, and for its first byte where plain connections are not allowed. */
+  /** Time for a TLS handshake, and for its first byte. */
   tlsHandshakeMsMax: 10_000,
   /** Connections for monitoring: each program has one or two, and the rest is left to clients. */
   httpConnectionsMax: 100,

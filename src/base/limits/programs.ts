@@ -30,6 +30,10 @@ export const programLimits = {
   etcdJsonBytesMax: 4_194_304, // 4 MiB
   /** Bytes of requests whose rest has not come, on one connection: dozens of the largest ones that are sent side by side. */
   etcdPartBytesMax: 67_108_864, // 64 MiB
+  /** Bytes of unfinished requests by gRPC or HTTP on a connection that has not logged in: enough for a name and a password. */
+  strangerRequestBytesMax: 16_384, // 16 KiB
+  /** Open calls of such a connection. A client needs one to log in, and each holds a header of up to http2HeaderBytesMax. */
+  strangerCallsMax: 16,
   /** Clients for whom a node hashes its store at the same time: each takes a good part of the processor. */
   etcdHashesMax: 4,
   /** Watches in one call: a proxy has one for each of its clients. */

@@ -15,6 +15,9 @@ export interface Authority extends Certified {
 }
 
 const day = 86_400_000;
+/** What a certificate may be used for. */
+const forServers = "1.3.6.1.5.5.7.3.1";
+const forClients = "1.3.6.1.5.5.7.3.2";
 
 /** Makes a new authority. */
 export function makeAuthority(name: string, days: number): Authority {
@@ -38,7 +41,10 @@ export function makeCertificate(
   const extensions = [
     extension("2.5.29.19", sequence(), true),
     extension("2.5.29.15", bits(Buffer.from([0b1000_0000]), 7), true),
-    extension("2.5.29.37", sequence(objectId("1.3.6.1.5.5.7.3.1"), objectId("1.3.6.1.5.5.7.3.2"))),
+    extension(
+      "2.5.29.37",
+      sequence(...(hosts.length === 0 ? [] : [objectId(forServers)]), objectId(forClients)),
+    ),
     ...(hosts.length === 0 ? [] : [extension("2.5.29.17", sequence(...hosts.map(alternativeName)))]),
   ];
   return {

@@ -14,6 +14,9 @@ interface CertOptions {
   readonly days: string;
 }
 
+/** Members know each other by this name in their certificate. */
+const memberName = "kvorum node";
+
 export function addCertCommand(program: Command): void {
   program
     .command("cert <directory>")
@@ -45,11 +48,13 @@ async function makeCertificates(
     throw new UsageError(
       `--days: expected a number from 1 to ${limits.certificateDaysMax}, got "${written}"`,
     );
+  if (user === memberName)
+    throw new UsageError(`--user: "${user}" is the name of members; choose another one`);
   const authority = makeAuthority("kvorum authority", days);
   const hosts = host.split(",").map((name) => name.trim().replace(/^\[(.*)\]$/, "$1"));
   const files: readonly (readonly [name: string, of: Certified])[] = [
     ["ca", authority],
-    ["node", makeCertificate(authority, "kvorum node", hosts, days)],
+    ["node", makeCertificate(authority, memberName, hosts, days)],
     ["client", makeCertificate(authority, user, [], days)],
   ];
   await systemDisk.makeDirectory(directory);

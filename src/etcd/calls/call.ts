@@ -2,6 +2,7 @@ import type { MessageName } from "../messages/schema.ts";
 import type { Answers } from "./answers.ts";
 import type { Client } from "./client.ts";
 import type { Asker } from "./lane.ts";
+import type { Pass } from "./pass.ts";
 import type { EtcdError } from "./status.ts";
 
 /**
@@ -11,6 +12,7 @@ import type { EtcdError } from "./status.ts";
  */
 export interface Call extends Asker {
   readonly client: Client;
+  readonly pass: Pass;
   /** The client wants no answer from a member without a leader. */
   readonly needsLeader: boolean;
   /** Whether the call is answered, or the client has given it up. */
@@ -20,8 +22,6 @@ export interface Call extends Asker {
   /** Ends the call, behind what was sent. */
   end(): void;
   refused(error: EtcdError): void;
-  /** Whether the client may read the keys that a watch wants; undefined: it may read all. */
-  mayRead: ((key: Buffer, end: Buffer) => boolean) | undefined;
   /** Called when the client has taken everything that waited after a `send` that returned false. */
   onDrained: () => void;
   /** Called when the call is over, in whatever way. */
@@ -33,8 +33,10 @@ export interface CallHost {
   readonly answers: Answers;
   /** Calls that do not end by themselves, which the node ends when it stops. */
   readonly longCalls: Set<Call>;
-  /** Finds a method by its path, such as /etcdserverpb.KV/Put. Throws EtcdError if there is none, or the client may not use it. */
-  admit(client: Client, path: string, token: string, needsLeader: boolean): Method;
+  /** Finds the method that a pass names, and notes the caller's rights there. Throws EtcdError if there is none, or the client may not use it. */
+  admit(client: Client, pass: Pass, needsLeader: boolean): Method;
+  /** Ends a call whose user has lost rights since it was admitted. */
+  review(call: Call): void;
 }
 
 /** Takes the messages of a client that may send many. */
@@ -52,6 +54,8 @@ export interface Method {
   readonly isMany?: true;
   /** The answer may take as long as the client likes to wait. */
   readonly isLong?: true;
+  /** A user needs no role for it. */
+  readonly isForAllUsers?: true;
   /** Answers a request, bytes[from, to), which are valid until this returns. Absent: the client may send many. */
   readonly answer?: (call: Call, bytes: Buffer, from: number, to: number) => void;
   readonly open?: (call: Call) => Inbox;

@@ -1,4 +1,5 @@
 import { ProtobufWriter } from "../../base/protobuf.ts";
+import type { Stream } from "../../platform/net/net.ts";
 import type { OutputPool } from "../../protocol/reply-writer.ts";
 import type { Command } from "../../protocol/spec/row.ts";
 import { commandNamed } from "../../protocol/spec/table.ts";
@@ -34,6 +35,15 @@ export interface Replied<W extends Word> {
 
 /** The requests of one connection. Writes, reads and stale reads wait only for their like. */
 export class Client {
+  /** Undefined for the node's own requests. */
+  readonly stream: Stream | undefined;
+  /** No call of this connection has shown a user yet. */
+  isStranger = true;
+  /** The connection speaks HTTP/1.1. */
+  usesGateway = false;
+  /** Logins that are not answered yet, and the end of the last one. */
+  loginsWaiting = 0;
+  lastLogin: Promise<unknown> = Promise.resolve();
   /** The token that was last found to be right, with its password, so that it is not checked for each call. */
   proven = "";
   /** The users of that time. */
@@ -44,7 +54,8 @@ export class Client {
   readonly #reads: Lane;
   readonly #staleReads: Lane;
 
-  constructor(store: Store, pool: OutputPool) {
+  constructor(store: Store, pool: OutputPool, stream?: Stream) {
+    this.stream = stream;
     this.#writes = new Lane(store, "linearizable", pool);
     this.#reads = new Lane(store, "linearizable", pool);
     this.#staleReads = new Lane(store, "stale", pool);

@@ -2,9 +2,10 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { limits } from "../../base/limits.ts";
 import { Bridge } from "../../platform/net/bridge.ts";
 import type { Stream, StreamHandler } from "../../platform/net/net.ts";
-import type { CallHost } from "../calls/call.ts";
+import type { CallHost, Method } from "../calls/call.ts";
 import type { Client } from "../calls/client.ts";
-import { EtcdError } from "../calls/status.ts";
+import { Pass } from "../calls/pass.ts";
+import { errorOf } from "../calls/status.ts";
 import { JsonCall } from "./json-call.ts";
 import { methodPaths } from "./paths.ts";
 
@@ -12,10 +13,13 @@ export interface Page {
   readonly status?: number;
   readonly type: string;
   readonly text: string;
+  readonly headers?: Readonly<Record<string, string>>;
 }
 
 /** Pages by their paths. */
-export type Pages = Readonly<Record<string, () => Page>>;
+export type Pages = Readonly<
+  Record<string, (request: IncomingMessage, client: Client) => Page | Promise<Page>>
+>;
 
 /** Serves HTTP/1.1 beside gRPC: etcd's methods as JSON, and pages that tell how the node is. */
 export class Gateway {
@@ -35,6 +39,7 @@ export class Gateway {
 
   /** Takes a connection. */
   accept(stream: Stream, client: Client): StreamHandler {
+    client.usesGateway = true;
     const bridge = new Bridge(stream);
     this.#clients.set(bridge.duplex, client);
     this.#http.emit("connection", bridge.duplex);
@@ -52,18 +57,34 @@ export class Gateway {
     const method = methodPaths.get(path.replace(/^\/v3(?:alpha|beta)?\//, ""));
     // A page of a stranger, open in the browser of this machine, could otherwise write here without being asked.
     if (request.headers["sec-fetch-site"] === "cross-site") plain(response, 403, "Forbidden");
-    else if (page !== undefined) show(response, page());
+    else if (page !== undefined)
+      Promise.resolve(page(request, this.#clients.get(request.socket)!)).then(
+        (found) => show(response, found),
+        (error: unknown) => JsonCall.refuse(response, errorOf(error)),
+      );
     else if (method === undefined || !path.startsWith("/v3")) plain(response, 404, "Not Found");
     else if (request.method !== "POST") plain(response, 405, "Method Not Allowed");
     else this.#call(request, response, method);
   }
 
   #call(request: IncomingMessage, response: ServerResponse, path: string): void {
+    const client = this.#clients.get(request.socket)!;
+    const pass = new Pass();
+    pass.path = path;
+    pass.token = request.headers.authorization ?? "";
+    let method: Method;
+    try {
+      method = this.#host.admit(client, pass, false);
+    } catch (error) {
+      JsonCall.refuse(response, errorOf(error));
+      return;
+    }
+    const bytesMax = client.isStranger ? limits.strangerRequestBytesMax : limits.etcdJsonBytesMax;
     const parts: Buffer[] = [];
     let bytes = 0;
     request.on("data", (part: Buffer) => {
       bytes += part.length;
-      if (bytes <= limits.etcdJsonBytesMax) parts.push(part);
+      if (bytes <= bytesMax) parts.push(part);
       else if (!response.headersSent) {
         response.setHeader("connection", "close");
         plain(response, 413, "Request Entity Too Large");
@@ -71,21 +92,15 @@ export class Gateway {
     });
     request.on("end", () => {
       if (response.headersSent) return;
-      const client = this.#clients.get(request.socket)!;
-      const token = request.headers.authorization ?? "";
-      try {
-        const method = this.#host.admit(client, path, token, false);
-        new JsonCall(client, response, method, this.#host).take(Buffer.concat(parts).toString());
-      } catch (error) {
-        if (!(error instanceof EtcdError)) throw error;
-        JsonCall.refuse(response, error);
-      }
+      const call = new JsonCall(client, pass, response, method, this.#host);
+      this.#host.review(call);
+      if (!call.isOver) call.take(Buffer.concat(parts).toString());
     });
   }
 }
 
-function show(response: ServerResponse, { status = 200, type, text }: Page): void {
-  response.writeHead(status, { "content-type": type, "content-length": Buffer.byteLength(text) });
+function show(response: ServerResponse, { status = 200, type, text, headers }: Page): void {
+  response.writeHead(status, { "content-type": type, "content-length": Buffer.byteLength(text), ...headers });
   response.end(text);
 }
 

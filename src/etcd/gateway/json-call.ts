@@ -2,6 +2,7 @@ import type { ServerResponse } from "node:http";
 import { ProtobufWriter } from "../../base/protobuf.ts";
 import type { Call, CallHost, Method } from "../calls/call.ts";
 import type { Client } from "../calls/client.ts";
+import type { Pass } from "../calls/pass.ts";
 import { codes, EtcdError, errorOf } from "../calls/status.ts";
 import { decode, encode } from "../messages/codec.ts";
 import { fromJson, JsonError, toJson } from "../messages/json.ts";
@@ -17,15 +18,16 @@ export class JsonCall implements Call {
   isOver = false;
   /** The answer of a method that has one. */
   #only = "";
-  mayRead: Call["mayRead"];
+  readonly pass: Pass;
   onDrained: () => void = ignore;
   onOver: () => void = ignore;
   readonly #response: ServerResponse;
   readonly #method: Method;
   readonly #host: CallHost;
 
-  constructor(client: Client, response: ServerResponse, method: Method, host: CallHost) {
+  constructor(client: Client, pass: Pass, response: ServerResponse, method: Method, host: CallHost) {
     this.client = client;
+    this.pass = pass;
     this.#response = response;
     this.#method = method;
     this.#host = host;
@@ -61,6 +63,7 @@ export class JsonCall implements Call {
   }
 
   send(frames: Buffer, from: number, to: number): boolean {
+    if (this.#method.isMany) this.#host.review(this);
     if (this.isOver) return true;
     const { response } = this.#method;
     let text = "";

@@ -1,6 +1,7 @@
 import { limits } from "../../base/limits.ts";
 import type { Call, CallHost, Inbox, Method } from "../calls/call.ts";
 import type { Client } from "../calls/client.ts";
+import { Pass } from "../calls/pass.ts";
 import { codes, EtcdError, errorOf } from "../calls/status.ts";
 import type { Header } from "../http2/known-fields.ts";
 import type { Http2Stream, StreamHandler } from "../http2/stream.ts";
@@ -16,14 +17,12 @@ export class GrpcCall implements StreamHandler, Call {
   readonly client: Client;
   needsLeader = false;
   isOver = false;
-  mayRead: Call["mayRead"];
+  readonly pass: Pass = new Pass();
   onDrained: () => void = ignore;
   onOver: () => void = ignore;
 
   readonly #host: CallHost;
   readonly #stream: Http2Stream;
-  #path = "";
-  #token = "";
   #method: Method | undefined;
   #inbox: Inbox | undefined;
   /** What came of a message, or of a request that is not at its end. */
@@ -40,14 +39,14 @@ export class GrpcCall implements StreamHandler, Call {
   }
 
   field(name: string, value: string): void {
-    if (name === ":path") this.#path = value;
-    else if (name === "token" || name === "authorization") this.#token = value;
+    if (name === ":path") this.pass.path = value;
+    else if (name === "token" || name === "authorization") this.pass.token = value;
     else if (name === "hasleader") this.needsLeader = value === "true";
   }
 
   opened(): void {
     try {
-      this.#method = this.#host.admit(this.client, this.#path, this.#token, this.needsLeader);
+      this.#method = this.#host.admit(this.client, this.pass, this.needsLeader);
       if (this.#method.isMany || this.#method.isLong) this.#host.longCalls.add(this);
       this.#inbox = this.#method.open?.(this);
     } catch (error) {
@@ -56,6 +55,7 @@ export class GrpcCall implements StreamHandler, Call {
   }
 
   received(bytes: Buffer, from: number, to: number, isLast: boolean): void {
+    this.#host.review(this);
     if (this.isOver) return;
     const isWanted = this.#inbox === undefined ? isLast : this.#parts.bytes + to - from >= this.#wantedBytes;
     if (this.#parts.bytes > 0 || !isWanted) {
@@ -85,6 +85,7 @@ export class GrpcCall implements StreamHandler, Call {
   }
 
   send(frames: Buffer, from: number, to: number, isLasting: boolean): boolean {
+    if (this.#method?.isMany) this.#host.review(this);
     if (this.isOver) return true;
     if (!this.#hasBegun) {
       this.#hasBegun = true;

@@ -13,11 +13,13 @@ export class Parts {
 
   /** Adds a copy of bytes[from, to). Returns false if the client sends too much at once. */
   add(bytes: Buffer, from: number, to: number): boolean {
+    if (from === to) return true;
     this.#list ??= [];
     this.#list.push(Buffer.from(bytes.subarray(from, to)));
     this.bytes += to - from;
     this.#client.partBytes += to - from;
-    return this.#client.partBytes <= limits.etcdPartBytesMax;
+    const { partBytes, isStranger } = this.#client;
+    return partBytes <= (isStranger ? limits.strangerRequestBytesMax : limits.etcdPartBytesMax);
   }
 
   /** Returns all parts as one, and begins anew. */

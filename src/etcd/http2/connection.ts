@@ -12,6 +12,8 @@ import { Http2Stream, nobody, type StreamHandler } from "./stream.ts";
 /** What a connection needs around it. */
 export interface Http2Host {
   readonly outputPool: OutputPool;
+  /** Whether the client still has to log in: until then the connection holds little for it. Absent: no. */
+  isStranger?(): boolean;
   /** Returns who takes a new stream of the client. */
   accept(stream: Http2Stream): StreamHandler;
   /** Calls `flush` of the connection at the end of this turn. */
@@ -97,8 +99,9 @@ export class Http2Connection implements SocketHandler, FrameTaker {
     if (this.#isGone) return;
     this.#outlet.flush();
     const { unsentBytes, waitingBytes } = this.#outlet;
+    const unsentMax = this.#host.isStranger?.() ? limits.outputHighWaterBytes : limits.http2UnsentBytesMax;
     // Bodies wait for room. So what is unsent beyond it answers pings, settings and refused streams, and the client reads none.
-    if (unsentBytes > limits.http2UnsentBytesMax) this.destroy();
+    if (unsentBytes > unsentMax) this.destroy();
     else if (waitingBytes > limits.outputBytesMax)
       this.#fail(new FrameError(errorCodes.calm, "answers are not read"));
     else if (this.#isClosing && this.#streams.size === 0 && unsentBytes === 0) {
@@ -140,7 +143,8 @@ export class Http2Connection implements SocketHandler, FrameTaker {
     }
     if (id % 2 === 0) throw new FrameError(errorCodes.protocol, "a stream with a number of the server");
     this.#lastId = id;
-    if (this.#isClosing || this.#streams.size >= limits.http2StreamsMax) {
+    const streamsMax = this.#host.isStranger?.() ? limits.strangerCallsMax : limits.http2StreamsMax;
+    if (this.#isClosing || this.#streams.size >= streamsMax) {
       this.#fields.decode(bytes, from, to, nobody);
       this.#outlet.number(frameTypes.reset, id, errorCodes.refused);
       return;

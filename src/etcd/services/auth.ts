@@ -1,22 +1,20 @@
+import { limits } from "../../base/limits.ts";
 import type { User } from "../../engine/users/rights.ts";
 import { defaultRules, defaultUser } from "../../engine/users/users.ts";
-import { hmac, isSameDigest } from "../../platform/hmac.ts";
 import type { Random } from "../../platform/random.ts";
 import { changeUser, removeUser } from "../../server/commands/acl.ts";
 import type { ServerContext } from "../../server/context.ts";
-import type { Method } from "../calls/call.ts";
+import type { Call, Method } from "../calls/call.ts";
 import type { Client } from "../calls/client.ts";
-import { codes, EtcdError } from "../calls/status.ts";
-import type { Rights } from "./rights.ts";
+import type { Pass } from "../calls/pass.ts";
+import { noRights, type Rights } from "../calls/rights.ts";
+import { codes, EtcdError, tooManyRequests } from "../calls/status.ts";
 import { latin1, notGranted, Roles, root, rootIsNeeded } from "./roles.ts";
-import { type Answering, change, unary } from "./unary.ts";
+import { Tokens } from "./tokens.ts";
+import { type Answering, change, forAllUsers, unary } from "./unary.ts";
 
-/** Methods that clients call before they log in. */
-const open: ReadonlySet<string> = new Set([
-  "/etcdserverpb.Auth/Authenticate",
-  "/etcdserverpb.Cluster/MemberList",
-  "/etcdserverpb.Maintenance/Status",
-]);
+const authenticate = "/etcdserverpb.Auth/Authenticate";
+const memberList = "/etcdserverpb.Cluster/MemberList";
 
 /**
  * Logs clients in by the users of ACL. Those with all rights have the role "root"; to others roles open ranges of keys. A token
@@ -25,23 +23,25 @@ const open: ReadonlySet<string> = new Set([
 export class Auth {
   readonly methods: Readonly<Record<string, Method>>;
   readonly #server: ServerContext;
-  readonly #random: Random;
   readonly #roles: Roles;
-  /** Signs tokens, beside the password of the user. It is not in the store, so whoever has a backup cannot make a token. */
-  readonly #secret: string;
+  readonly #tokens: Tokens;
 
-  /** `secret`: what all members know and clients do not. If it is "", a token is good at this member alone. */
+  /** `secret`: what all members know and clients do not; "" if there is nothing. */
   constructor(host: Answering, server: ServerContext, random: Random, secret: string) {
     this.#server = server;
-    this.#secret = secret || random.bytes(32).toString("hex");
-    this.#random = random;
+    this.#tokens = new Tokens(server, random, secret);
     this.#roles = new Roles(host, server);
     this.methods = {
       ...this.#roles.methods,
-      Authenticate: unary(host, "AuthenticateRequest", "AuthenticateResponse", async (request) => ({
-        response: { token: await this.#logIn(request.name, request.password) },
-        revision: host.revision,
-      })),
+      Authenticate: forAllUsers(
+        host,
+        "AuthenticateRequest",
+        "AuthenticateResponse",
+        async (request, call) => ({
+          response: { token: await this.#logInInTurn(call, request.name, request.password) },
+          revision: host.revision,
+        }),
+      ),
       AuthStatus: unary(host, "Nothing", "AuthStatusResponse", async () => ({
         ...{ revision: host.revision, response: { enabled: this.#isOn, authRevision: 1n } },
       })),
@@ -91,21 +91,40 @@ export class Auth {
   /**
    * Throws EtcdError if the client must log in before it calls a method. Returns what its user may do; undefined: everything.
    */
-  check(client: Client, path: string, token: string): Rights | undefined {
-    if (open.has(path) || !this.#isOn) return undefined;
-    if (token === "") throw noName;
+  check(client: Client, { path, token }: Pass): Rights | undefined {
+    if (!this.#isOn) {
+      client.isStranger = false;
+      return undefined;
+    }
+    if (path === authenticate) return noRights;
     const { access, settings } = this.#server;
     const { users } = access;
     // What the token was proven by: a changed user or password makes the client log in again.
     const proven = `${token} ${settings.requirepass}`;
     if (client.proven === proven && client.provenBy === users) return undefined;
-    const [encoded = "", nonce = "", proof = ""] = token.split(".");
-    const user = this.#userNamed(Buffer.from(encoded, "base64url").toString());
-    if (!user?.rules.isOn || !isSameDigest(proof, hmac(this.#secretOf(user), nonce))) throw wrongToken;
+    const user =
+      token === "" ? this.#certified(client) : this.#tokens.ownerOf(token, (name) => this.#userNamed(name));
+    if (user === undefined) {
+      // Patroni asks the gateway for the addresses of members before it logs in.
+      if (path === memberList && client.usesGateway) return noRights;
+      throw token === "" ? noName : wrongToken;
+    }
+    client.isStranger = false;
     if (!user.isAll) return this.#roles.rightsOf(user);
     client.proven = proven;
     client.provenBy = users;
     return undefined;
+  }
+
+  /** Whether a connection still has to show a user. */
+  isAwaited(client: Client): boolean {
+    return client.isStranger && this.#isOn && this.#certified(client) === undefined;
+  }
+
+  /** The user whom the certificate of a client names. */
+  #certified({ stream }: Client): User | undefined {
+    const user = stream?.certifiedName === undefined ? undefined : this.#userNamed(stream.certifiedName);
+    return user?.rules.isOn ? user : undefined;
   }
 
   /** Whether clients have to log in: without that they would have the rights of the user "default". */
@@ -140,20 +159,31 @@ export class Auth {
     await changeUser(this.#server, defaultUser, "off");
   }
 
-  /** What all members know of a user's password, and clients do not. */
-  #secretOf({ name, rules }: User): string {
-    const { access, settings } = this.#server;
-    if (name === defaultUser && !access.isDefaultChanged) return settings.requirepass;
-    return [settings.requirepass || this.#secret, name, ...rules.passwords].join(" ");
+  /** The logins of a connection wait for each other: a late answer would not slow down guesses that are sent side by side. */
+  async #logInInTurn(call: Call, name: string, password: string): Promise<string> {
+    const { client } = call;
+    if (!this.#isOn) throw notOn;
+    if (name.length + password.length > limits.strangerRequestBytesMax) throw wrongPassword;
+    if (client.loginsWaiting >= (client.isStranger ? limits.strangerCallsMax : limits.loginsWaitingMax))
+      throw tooManyRequests;
+    client.loginsWaiting++;
+    const token = client.lastLogin.then(() => (call.isOver ? "" : this.#logIn(client, name, password)));
+    client.lastLogin = token.catch(() => {}).then(() => client.loginsWaiting--);
+    return token;
   }
 
-  async #logIn(name: string, password: string): Promise<string> {
-    if (!this.#isOn) throw notOn;
+  async #logIn(client: Client, name: string, password: string): Promise<string> {
+    const { access } = this.#server;
     const user = this.#userNamed(name);
-    if (user === undefined || !(await this.#server.access.mayLogIn(user.name, Buffer.from(password))))
-      throw wrongPassword;
-    const nonce = this.#random.bytes(16).toString("hex");
-    return `${Buffer.from(name).toString("base64url")}.${nonce}.${hmac(this.#secretOf(user), nonce)}`;
+    const isRight = await access.checkLogin(
+      "etcd",
+      client.stream!,
+      user?.name ?? latin1(name),
+      Buffer.from(password),
+    );
+    if (user === undefined || !isRight) throw wrongPassword;
+    client.isStranger = false;
+    return this.#tokens.make(name, user);
   }
 }
 

@@ -1,15 +1,17 @@
 import { type Address, formatAddress, parseAddress } from "../../base/address.ts";
 import { KvorumError } from "../../base/errors.ts";
 import { encodeAbout } from "../../peers/about.ts";
+import { isEncrypted } from "../../platform/net/tls-port.ts";
 import type { Change } from "../../raft/configuration.ts";
 import type { MemberChanges } from "../../replica/contract.ts";
 import { type MemberStanding, standingOf } from "../../server/cluster/standing.ts";
 import type { ServerContext } from "../../server/context.ts";
-import type { Method } from "../calls/call.ts";
+import type { Call, Method } from "../calls/call.ts";
+import { noRights } from "../calls/rights.ts";
 import { codes, EtcdError } from "../calls/status.ts";
 import { numberOf } from "../identity.ts";
 import type { Draft } from "../messages/schema.ts";
-import { type Answering, unary } from "./unary.ts";
+import { type Answering, forAllUsers, unary } from "./unary.ts";
 
 export interface Changing extends Answering {
   /** Undefined while the node starts, and in memory. */
@@ -21,24 +23,26 @@ export function clusterService(
   host: Changing,
   server: ServerContext,
   ownAddress: () => Address | undefined,
+  hasPeerTls: boolean,
 ): Readonly<Record<string, Method>> {
   const members = (): readonly MemberStanding[] => {
     const { self, members: all = [] } = standingOf(server) ?? {};
     // A node that has always been alone has told nobody where it is.
     return all.map((member) => (member === self ? { ...member, etcd: member.etcd ?? ownAddress() } : member));
   };
-  const list = (): Draft<"Member">[] => members().map(memberOf);
+  const list = (call: Call): Draft<"Member">[] =>
+    members().map((member) => memberOf(member, call, hasPeerTls));
   const named = (id: bigint): MemberStanding => {
     const member = members().find(({ name }) => numberOf(name) === id);
     if (member === undefined) throw new EtcdError(codes.notFound, "etcdserver: member not found");
     return member;
   };
   return {
-    MemberList: unary(host, "MemberListRequest", "MemberListResponse", async () => ({
+    MemberList: forAllUsers(host, "MemberListRequest", "MemberListResponse", async (_, call) => ({
       revision: 0,
-      response: { members: list() },
+      response: { members: list(call) },
     })),
-    MemberAdd: unary(host, "MemberAddRequest", "MemberAddResponse", async ({ peerURLs, isLearner }) => {
+    MemberAdd: unary(host, "MemberAddRequest", "MemberAddResponse", async ({ peerURLs, isLearner }, call) => {
       const peer = addressIn(peerURLs[0] ?? "");
       const id = freeId(members().map((member) => member.id));
       const about = encodeAbout({
@@ -46,33 +50,51 @@ export function clusterService(
         ...(isLearner ? {} : { wantsVote: true as const }),
       });
       await change(host, { type: "addLearner", id, about });
-      const known = list();
+      const known = list(call);
       return { revision: 0, response: { member: known.find(({ name }) => name === id), members: known } };
     }),
-    MemberRemove: unary(host, "MemberRemoveRequest", "MemberRemoveResponse", async ({ ID }) => {
+    MemberRemove: unary(host, "MemberRemoveRequest", "MemberRemoveResponse", async ({ ID }, call) => {
       await change(host, { type: "remove", id: named(ID).id });
-      return { revision: 0, response: { members: list() } };
+      return { revision: 0, response: { members: list(call) } };
     }),
-    MemberUpdate: unary(host, "MemberUpdateRequest", "MemberUpdateResponse", async ({ ID, peerURLs }) => {
-      const { peerURLs: own } = memberOf(named(ID));
-      if (String(own) !== String(peerURLs)) throw tellsItself;
-      return { revision: 0, response: { members: list() } };
-    }),
-    MemberPromote: unary(host, "MemberPromoteRequest", "MemberPromoteResponse", async ({ ID }) => {
+    MemberUpdate: unary(
+      host,
+      "MemberUpdateRequest",
+      "MemberUpdateResponse",
+      async ({ ID, peerURLs }, call) => {
+        const { peerURLs: own } = memberOf(named(ID), call, hasPeerTls);
+        if (String(own) !== String(peerURLs)) throw tellsItself;
+        return { revision: 0, response: { members: list(call) } };
+      },
+    ),
+    MemberPromote: unary(host, "MemberPromoteRequest", "MemberPromoteResponse", async ({ ID }, call) => {
       const { id, isVoter } = named(ID);
       if (isVoter) throw notLearner;
       await change(host, { type: "promote", id });
-      return { revision: 0, response: { members: list() } };
+      return { revision: 0, response: { members: list(call) } };
     }),
   };
 }
 
-function memberOf({ id, name, isVoter, etcd, peer }: MemberStanding): Draft<"Member"> {
+/** A client is told to reach other members as it has reached this one: with TLS or without. A stranger learns nothing more. */
+function memberOf(
+  { id, name, isVoter, etcd, peer }: MemberStanding,
+  { client, pass }: Call,
+  hasPeerTls: boolean,
+): Draft<"Member"> {
+  const clientURLs = urlsOf(etcd, isEncrypted(client.stream!));
+  if (pass.rights === noRights) return { clientURLs };
   return {
-    ...{ ID: numberOf(name), name: id, isLearner: !isVoter },
-    peerURLs: peer === undefined ? [] : [`http://${formatAddress(peer)}`],
-    clientURLs: etcd === undefined ? [] : [`http://${formatAddress(etcd)}`],
+    ID: numberOf(name),
+    name: id,
+    isLearner: !isVoter,
+    peerURLs: urlsOf(peer, hasPeerTls),
+    clientURLs,
   };
+}
+
+function urlsOf(address: Address | undefined, hasTls: boolean): string[] {
+  return address === undefined ? [] : [`${hasTls ? "https" : "http"}://${formatAddress(address)}`];
 }
 
 /** Changes of members and leader, which any member takes. */

@@ -29,6 +29,8 @@ export interface ServiceParts {
   readonly changes: () => MemberChanges | undefined;
   /** What all members know and clients do not; "" if there is nothing. */
   readonly secret: string;
+  /** Members talk to each other with TLS alone. */
+  readonly hasPeerTls: boolean;
   /** Where clients of etcd reach this node. */
   readonly address: () => Address | undefined;
 }
@@ -58,7 +60,7 @@ export class Services implements Answering, LineHost {
       "etcdserverpb.Lease": leaseService(this),
       "v3lockpb.Lock": lockService(this),
       "v3electionpb.Election": electionService(this),
-      "etcdserverpb.Cluster": clusterService(this, server, parts.address),
+      "etcdserverpb.Cluster": clusterService(this, server, parts.address, parts.hasPeerTls),
       "etcdserverpb.Maintenance": maintenanceService(this, server),
       "etcdserverpb.Auth": this.auth.methods,
     };

@@ -9,7 +9,7 @@ import { etcdVersion } from "../version.ts";
 import { type Changing, changesOf } from "./cluster.ts";
 import { Hasher } from "./hash.ts";
 import { SnapshotSender, sendSnapshot } from "./snapshot.ts";
-import { unary } from "./unary.ts";
+import { forAllUsers, unary } from "./unary.ts";
 
 /** Tells how the node is, and takes snapshots. What etcd needs an operator for happens here by itself. */
 export function maintenanceService(
@@ -23,7 +23,7 @@ export function maintenanceService(
     Alarm: unary(host, "AlarmRequest", "AlarmResponse", async () => ({
       ...{ revision: host.revision, response: { alarms: alarmsOf(server) } },
     })),
-    Status: unary(host, "Nothing", "StatusResponse", async () => ({
+    Status: forAllUsers(host, "Nothing", "StatusResponse", async () => ({
       ...{ revision: host.revision, response: statusOf(server) },
     })),
     // Freed room is used again at once, so there is nothing to do.

@@ -1,59 +1,10 @@
-import type { KeyRange } from "../../watches/contract.ts";
+import { ProtobufWriter } from "../../base/protobuf.ts";
 import type { Call, Method } from "../calls/call.ts";
+import type { Rights } from "../calls/rights.ts";
 import { codes, EtcdError, errorOf } from "../calls/status.ts";
-import { decode } from "../messages/codec.ts";
-import type { Message, MessageName } from "../messages/schema.ts";
-import { rangeOf } from "../watch/key-watch.ts";
+import { decode, encode } from "../messages/codec.ts";
+import type { Draft, Message, MessageName } from "../messages/schema.ts";
 import { endOfPrefix } from "./prefix.ts";
-
-const READ = 1;
-const WRITE = 2;
-
-/** Keys that a role opens, and what for: READ, WRITE or both. */
-interface Opened {
-  readonly range: KeyRange;
-  readonly rights: number;
-}
-
-/** What a user without the role "root" may do. */
-export class Rights {
-  readonly user: string;
-  readonly roles: readonly string[];
-  readonly #readable: readonly KeyRange[];
-  readonly #writable: readonly KeyRange[];
-
-  /** `user` is the name of the user, and `roles` are its roles. */
-  constructor(user: string, roles: readonly string[], opened: readonly Opened[]) {
-    this.user = user;
-    this.roles = roles;
-    const sorted = [...opened].sort((a, b) => a.range.from.compare(b.range.from));
-    const rangesFor = (right: number): KeyRange[] =>
-      sorted.filter(({ rights }) => (rights & right) !== 0).map(({ range }) => range);
-    this.#readable = rangesFor(READ);
-    this.#writable = rangesFor(WRITE);
-  }
-
-  reads(key: Buffer, end: Buffer = none): boolean {
-    return covers(this.#readable, rangeOf({ key, range_end: end }));
-  }
-
-  writes(key: Buffer, end: Buffer = none): boolean {
-    return covers(this.#writable, rangeOf({ key, range_end: end }));
-  }
-}
-
-/** Whether ranges, in the order of their beginnings, have all keys of another one between them. */
-function covers(ranges: readonly KeyRange[], wanted: KeyRange | undefined): boolean {
-  if (wanted === undefined) return true;
-  let covered = wanted.from;
-  for (const { from, to } of ranges) {
-    if (from.compare(covered) > 0) return false;
-    if (to === undefined) return true;
-    if (to.compare(covered) > 0) covered = to;
-    if (wanted.to !== undefined && covered.compare(wanted.to) >= 0) return true;
-  }
-  return false;
-}
 
 type Rule<Name extends MessageName> = (request: Message<Name>, rights: Rights) => boolean;
 
@@ -81,30 +32,30 @@ const rules: { readonly [Name in MessageName]?: Rule<Name> } = {
 
 /** Has a method answer only what a user may ask. */
 export function limited(method: Method, rights: Rights): Method {
-  const { answer, open, request } = method;
+  if (method.isForAllUsers) return method;
+  const { answer, request } = method;
   const rule = rules[request] as Rule<MessageName> | undefined;
   if (rule === undefined) throw denied;
-  if (answer === undefined)
-    return {
-      ...method,
-      open(call) {
-        call.mayRead = (key, end) => rights.reads(key, end);
-        return open!(call);
-      },
-    };
+  // Each watch is checked when it is created.
+  if (answer === undefined) return method;
   return {
     ...method,
     answer(call, bytes, from, to) {
       const message = decode(request, bytes, from, to);
       if (!rule(message, rights)) throw denied;
-      const lease = leaseOf(request, message);
-      if (lease === undefined) {
-        answer(call, bytes, from, to);
+      // The store gets what was checked. Of a field that a client sends twice, it might read the other one.
+      const writer = new ProtobufWriter();
+      encode(request, message as Draft<MessageName>, writer);
+      const checked = writer.take();
+      const leases = new Set(leasesOf(request, message).filter((id) => id !== 0n));
+      if (leases.size === 0) {
+        answer(call, checked, 0, checked.length);
         return;
       }
-      const copy = Buffer.from(bytes.subarray(from, to));
-      mayUseLease(call, lease, rights)
-        .then(() => answer(call, copy, 0, copy.length))
+      mayUseLeases(call, leases, (key) =>
+        request === "LeaseTimeToLiveRequest" ? rights.reads(key) : rights.writes(key),
+      )
+        .then(() => answer(call, checked, 0, checked.length))
         .catch((error: unknown) => call.refused(errorOf(error)));
     },
   };
@@ -145,29 +96,43 @@ function lineOf(name: Buffer): [key: Buffer, end: Buffer] {
   return [prefix, endOfPrefix(prefix)];
 }
 
-/** The lease whose keys matter for a request, and what a user must be allowed to do with them. */
-interface LeaseUse {
-  readonly id: bigint;
-  readonly right: "reads" | "writes";
-}
-
-function leaseOf(name: MessageName, message: unknown): LeaseUse | undefined {
-  if (name === "PutRequest") {
-    const { lease } = message as Message<"PutRequest">;
-    return lease === 0n ? undefined : { id: lease, right: "writes" };
+/** The leases whose keys matter for a request; 0 stands for none. */
+function leasesOf(name: MessageName, message: unknown): bigint[] {
+  switch (name) {
+    case "PutRequest":
+    case "LockRequest":
+    case "CampaignRequest":
+      return [(message as Message<typeof name>).lease];
+    case "ProclaimRequest":
+      return [(message as Message<typeof name>).leader?.lease ?? 0n];
+    case "TxnRequest": {
+      const { success, failure } = message as Message<typeof name>;
+      return [...success, ...failure].flatMap(({ request_put, request_txn }) => [
+        request_put?.lease ?? 0n,
+        ...(request_txn === undefined ? [] : leasesOf(name, request_txn)),
+      ]);
+    }
+    case "LeaseRevokeRequest":
+      return [(message as Message<typeof name>).ID];
+    case "LeaseTimeToLiveRequest": {
+      const { ID, keys } = message as Message<typeof name>;
+      return keys ? [ID] : [];
+    }
+    default:
+      return [];
   }
-  if (name === "LeaseRevokeRequest")
-    return { id: (message as Message<"LeaseRevokeRequest">).ID, right: "writes" };
-  if (name !== "LeaseTimeToLiveRequest") return undefined;
-  const { ID, keys } = message as Message<"LeaseTimeToLiveRequest">;
-  return keys ? { id: ID, right: "reads" } : undefined;
 }
 
 /** Rejects if a lease has keys that the user may not change, or not see: they go with it. */
-async function mayUseLease({ client }: Call, { id, right }: LeaseUse, rights: Rights): Promise<void> {
-  const { response } = await client.request("leasetimetolive", { ID: id, keys: true });
-  if (!response.keys.every((key) => rights[right](key))) throw denied;
+async function mayUseLeases(
+  { client }: Call,
+  ids: Iterable<bigint>,
+  mayUse: (key: Buffer) => boolean,
+): Promise<void> {
+  for (const ID of ids) {
+    const { response } = await client.request("leasetimetolive", { ID, keys: true });
+    if (!response.keys.every(mayUse)) throw denied;
+  }
 }
 
 const denied = new EtcdError(codes.permissionDenied, "etcdserver: permission denied");
-const none: Buffer = Buffer.alloc(0);

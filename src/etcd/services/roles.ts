@@ -4,10 +4,10 @@ import { roleMark } from "../../engine/users/users.ts";
 import { changeUser, removeUser } from "../../server/commands/acl.ts";
 import type { ServerContext } from "../../server/context.ts";
 import type { Method } from "../calls/call.ts";
+import { Rights } from "../calls/rights.ts";
 import { codes, EtcdError } from "../calls/status.ts";
 import type { Draft, Message } from "../messages/schema.ts";
 import { rangeOf } from "../watch/key-watch.ts";
-import { Rights } from "./rights.ts";
 import { type Answering, change, unary } from "./unary.ts";
 
 /** The role with all rights, which is always there. */

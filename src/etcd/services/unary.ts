@@ -57,3 +57,10 @@ export function change<Request extends MessageName>(
     return { revision: host.revision, response: {} };
   });
 }
+
+/** A method for which a user needs no role. */
+export function forAllUsers<Request extends MessageName, Response extends MessageName>(
+  ...given: Parameters<typeof unary<Request, Response>>
+): Method {
+  return { ...unary(...given), isForAllUsers: true };
+}

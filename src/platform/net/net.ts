@@ -53,6 +53,8 @@ export interface ListenOptions {
   readonly flag?: string;
   /** Takes connections with TLS as well; absent: only plain ones. */
   readonly tls?: TlsTerms | undefined;
+  /** What the port speaks, by the names of TLS' ALPN, the preferred one first; absent: none is agreed on. */
+  readonly protocols?: readonly string[];
   /** Returns the handler for a new stream. */
   accept(stream: Stream): StreamHandler;
 }

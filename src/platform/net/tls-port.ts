@@ -1,7 +1,6 @@
 import type { Socket } from "node:net";
-import { createServer, type Server, type TLSSocket } from "node:tls";
-import { isLoopback } from "../../base/address.ts";
-import { limits } from "../../base/limits.ts";
+import { createServer, type PeerCertificate, type Server, type TLSSocket } from "node:tls";
+import { formatSocketEnd, isLoopback } from "../../base/address.ts";
 import { systemClock } from "../clock.ts";
 import type { Certificates } from "./certificates.ts";
 
@@ -12,6 +11,14 @@ export interface TlsTerms {
   readonly clients: "no" | "optional" | "yes";
   /** Who may still connect without TLS: all, clients on this machine, or none. */
   readonly plain: "yes" | "local" | "no";
+  /** Time for the first byte, and again for the handshake. */
+  readonly handshakeMsMax: number;
+  /** Connections from one host whose first byte or handshake is awaited; 0: any number. */
+  readonly openingPerHostMax: number;
+  /** Names for ALPN, the preferred one first. */
+  readonly protocols?: readonly string[] | undefined;
+  /** Whether the owner of a rightly signed certificate may connect; absent: all may. */
+  readonly admits?: (certificate: PeerCertificate) => boolean;
 }
 
 /** The first byte of a connection with TLS. No command of Redis, no line of text and no request of HTTP begins with it. */
@@ -24,6 +31,8 @@ const handshakeByte = 0x16;
 export class TlsPort {
   readonly #terms: TlsTerms;
   readonly #server: Server;
+  /** The ports of connections whose first byte or handshake is awaited, by host. */
+  readonly #opening = new Map<string, Set<number>>();
   readonly #stop: () => void;
   readonly #secured: (socket: TLSSocket) => void;
   readonly #plain: (socket: Socket, first: Buffer) => void;
@@ -37,47 +46,72 @@ export class TlsPort {
     this.#terms = terms;
     this.#secured = secured;
     this.#plain = plain;
-    const { certificates, clients } = terms;
+    const { certificates, clients, protocols } = terms;
     this.#server = createServer({
       ...certificates.options,
       requestCert: clients !== "no",
       rejectUnauthorized: clients === "yes",
-      ALPNProtocols: ["h2", "http/1.1"],
-      handshakeTimeout: limits.tlsHandshakeMsMax,
+      ...(protocols && { ALPNProtocols: [...protocols] }),
+      handshakeTimeout: terms.handshakeMsMax,
     });
     this.#stop = certificates.onChange(() => this.#server.setSecureContext(certificates.options));
     this.#server.on("secureConnection", (socket) => this.#handshakeDone(socket));
-    // A failed handshake concerns that connection alone, which Node.js closes.
-    this.#server.on("tlsClientError", () => {});
+    // Node.js leaves a connection open whose handshake has taken too long.
+    this.#server.on("tlsClientError", (_error, socket) => socket.destroy());
   }
 
   /** Waits for the first byte of a new connection, which must be paused. */
   take(socket: Socket): void {
+    const drop = (): void => void socket.destroy();
+    if (!this.#count(socket)) {
+      drop();
+      return;
+    }
     const mayBePlain = this.#mayBePlain(socket);
-    const timer = mayBePlain
-      ? undefined
-      : systemClock.after(limits.tlsHandshakeMsMax, () => socket.destroy());
-    const ignore = (): void => {};
-    const look = (): void => {
-      const first = socket.read() as Buffer | null;
-      if (first === null) {
-        if (socket.readableEnded) socket.destroy();
-        return;
-      }
-      timer?.cancel();
-      socket.off("readable", look).off("error", ignore);
+    const handOver = (first: Buffer): void => {
+      timer.cancel();
+      socket.off("readable", look).off("error", drop).off("end", drop);
       if (first[0] === handshakeByte) {
         socket.unshift(first);
         this.#server.emit("connection", socket);
-      } else if (mayBePlain) this.#plain(socket, first);
+      } else {
+        this.#forget(socket);
+        this.#plain(socket, first);
+      }
+    };
+    const look = (): void => {
+      const first = socket.read() as Buffer | null;
+      if (first === null || socket.writableEnded) return;
+      if (mayBePlain || first[0] === handshakeByte) handOver(first);
       else socket.end("-ERR this port takes only connections with TLS\r\n");
     };
-    socket.on("error", ignore).on("readable", look);
-    socket.once("close", () => timer?.cancel());
+    // A client of TLS speaks at once. A silent client is a plain one, to which the bounds of its port apply from then on.
+    const timer = systemClock.after(this.#terms.handshakeMsMax, () =>
+      mayBePlain && !socket.destroyed ? handOver(Buffer.alloc(0)) : drop(),
+    );
+    socket.on("error", drop).on("end", drop).on("readable", look);
+    socket.once("close", () => timer.cancel());
   }
 
   close(): void {
     this.#stop();
+  }
+
+  /** Counts a connection as opening. Returns false if its host has too many of them. */
+  #count(socket: Socket): boolean {
+    const { openingPerHostMax } = this.#terms;
+    if (openingPerHostMax === 0) return true;
+    const { remoteAddress = "", remotePort = 0 } = socket;
+    const ports = this.#opening.get(remoteAddress) ?? new Set();
+    if (ports.size >= openingPerHostMax) return false;
+    this.#opening.set(remoteAddress, ports.add(remotePort));
+    socket.once("close", () => this.#forget({ remoteAddress, remotePort }));
+    return true;
+  }
+
+  #forget({ remoteAddress = "", remotePort = 0 }: Pick<Socket, "remoteAddress" | "remotePort">): void {
+    const ports = this.#opening.get(remoteAddress);
+    if (ports?.delete(remotePort) && ports.size === 0) this.#opening.delete(remoteAddress);
   }
 
   #mayBePlain({ remoteAddress = "" }: Socket): boolean {
@@ -88,9 +122,28 @@ export class TlsPort {
   #handshakeDone(socket: TLSSocket): void {
     const hasShown =
       this.#terms.clients === "optional" && Object.keys(socket.getPeerCertificate()).length > 0;
-    if (hasShown && !socket.authorized) socket.destroy();
-    else this.#secured(socket);
+    if ((hasShown && !socket.authorized) || this.#terms.admits?.(socket.getPeerCertificate()) === false) {
+      socket.destroy();
+      return;
+    }
+    this.#forget(socket);
+    const { remoteAddress, remotePort, localAddress, localPort } = socket;
+    const ends = `${formatSocketEnd(remoteAddress, remotePort)} ${formatSocketEnd(localAddress, localPort)}`;
+    encrypted.add(ends);
+    socket.once("close", () => encrypted.delete(ends));
+    this.#secured(socket);
   }
+}
+
+/** Both ends of each accepted connection with TLS. */
+const encrypted = new Set<string>();
+
+/** Whether an accepted connection has TLS. */
+export function isEncrypted(stream: {
+  readonly remoteAddress: string;
+  readonly localAddress: string;
+}): boolean {
+  return encrypted.has(`${stream.remoteAddress} ${stream.localAddress}`);
 }
 
 /** The name (CN) in a client's certificate, if an authority that this node trusts has signed it. */

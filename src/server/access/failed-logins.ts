@@ -1,4 +1,5 @@
 import { limits } from "../../base/limits.ts";
+import { hostOf } from "./host.ts";
 
 /**
  * Slows down the search for a password: after some wrong ones in a row from one address, each further answer to that address comes
@@ -26,10 +27,6 @@ export class FailedLogins {
   succeeded(address: string): void {
     if (this.#failures.size > 0) this.#failures.delete(hostOf(address));
   }
-}
-
-function hostOf(address: string): string {
-  return address.slice(0, address.lastIndexOf(":"));
 }
 
 /** Somebody who mistypes a password waits for nothing. */

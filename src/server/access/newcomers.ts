@@ -1,13 +1,19 @@
 import type { Connection } from "../connection/connection.ts";
 import type { Settings } from "../settings.ts";
+import { hostOf } from "./host.ts";
 
-/** Bounds what the client port gives to those who may be anybody: connections from one address, and time before the login. */
-export class Newcomers {
+export interface Newcomer {
+  readonly state: { readonly remoteAddress: string; readonly connectedMs: number };
+  timeOut(): void;
+}
+
+/** Bounds what a port gives to those who may be anybody: connections from one address, and time before the login. */
+export class Newcomers<Client extends Newcomer = Connection> {
   readonly #settings: Settings;
-  readonly #counted = new Set<Connection>();
+  readonly #counted = new Set<Client>();
   readonly #byHost = new Map<string, number>();
   /** Clients that have to log in. */
-  readonly #strangers = new Set<Connection>();
+  readonly #strangers = new Set<Client>();
 
   constructor(settings: Settings) {
     this.#settings = settings;
@@ -19,15 +25,15 @@ export class Newcomers {
     return most === 0 || (this.#byHost.get(hostOf(address)) ?? 0) < most;
   }
 
-  add(connection: Connection): void {
+  add(connection: Client): void {
     const host = hostOf(connection.state.remoteAddress);
     this.#byHost.set(host, (this.#byHost.get(host) ?? 0) + 1);
     this.#counted.add(connection);
     this.#strangers.add(connection);
   }
 
-  /** Forgets a client that has left, if it came by the client port. */
-  remove(connection: Connection): void {
+  /** Forgets a client that has left, if it came by this port. */
+  remove(connection: Client): void {
     if (!this.#counted.delete(connection)) return;
     const host = hostOf(connection.state.remoteAddress);
     const left = (this.#byHost.get(host) ?? 0) - 1;
@@ -37,16 +43,11 @@ export class Newcomers {
   }
 
   /** Disconnects who has taken too long to log in. `isStranger` tells who still has to. */
-  enforce(nowMs: number, isStranger: (connection: Connection) => boolean): void {
+  enforce(nowMs: number, isStranger: (connection: Client) => boolean): void {
     const { loginMsMax } = this.#settings;
     for (const connection of this.#strangers) {
       if (!isStranger(connection)) this.#strangers.delete(connection);
       else if (loginMsMax > 0 && nowMs - connection.state.connectedMs > loginMsMax) connection.timeOut();
     }
   }
-}
-
-/** "10.0.0.1" of "10.0.0.1:40312". */
-function hostOf(address: string): string {
-  return address.slice(0, address.lastIndexOf(":"));
 }

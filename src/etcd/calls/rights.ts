@@ -1,0 +1,64 @@
+import type { KeyRange } from "../../watches/contract.ts";
+import { rangeOf } from "../watch/key-watch.ts";
+
+const READ = 1;
+const WRITE = 2;
+
+/** Keys that a role opens, and what for: READ, WRITE or both. */
+interface Opened {
+  readonly range: KeyRange;
+  readonly rights: number;
+}
+
+/** What a user without the role "root" may do. */
+export class Rights {
+  readonly user: string;
+  readonly roles: readonly string[];
+  readonly #readable: readonly KeyRange[];
+  readonly #writable: readonly KeyRange[];
+
+  /** `user` is the name of the user, and `roles` are its roles. */
+  constructor(user: string, roles: readonly string[], opened: readonly Opened[]) {
+    this.user = user;
+    this.roles = roles;
+    const sorted = [...opened].sort((a, b) => a.range.from.compare(b.range.from));
+    const rangesFor = (right: number): KeyRange[] =>
+      sorted.filter(({ rights }) => (rights & right) !== 0).map(({ range }) => range);
+    this.#readable = rangesFor(READ);
+    this.#writable = rangesFor(WRITE);
+  }
+
+  /** Whether these rights open all keys that others do. */
+  include(others: Rights): boolean {
+    return (
+      others.#readable.every((range) => covers(this.#readable, range)) &&
+      others.#writable.every((range) => covers(this.#writable, range))
+    );
+  }
+
+  reads(key: Buffer, end: Buffer = none): boolean {
+    return covers(this.#readable, rangeOf({ key, range_end: end }));
+  }
+
+  writes(key: Buffer, end: Buffer = none): boolean {
+    return covers(this.#writable, rangeOf({ key, range_end: end }));
+  }
+}
+
+/** Whether ranges, in the order of their beginnings, have all keys of another one between them. */
+function covers(ranges: readonly KeyRange[], wanted: KeyRange | undefined): boolean {
+  if (wanted === undefined) return true;
+  let covered = wanted.from;
+  for (const { from, to } of ranges) {
+    if (from.compare(covered) > 0) return false;
+    if (to === undefined) return true;
+    if (to.compare(covered) > 0) covered = to;
+    if (wanted.to !== undefined && covered.compare(wanted.to) >= 0) return true;
+  }
+  return false;
+}
+
+const none: Buffer = Buffer.alloc(0);
+
+/** The rights of a caller that has not logged in. */
+export const noRights: Rights = new Rights("", [], []);

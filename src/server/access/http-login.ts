@@ -1,0 +1,62 @@
+import type { IncomingMessage } from "node:http";
+import { encodeArguments } from "../../engine/transaction.ts";
+import { denialOf } from "../../engine/users/rights.ts";
+import { defaultUser } from "../../engine/users/users.ts";
+import type { Stream } from "../../platform/net/net.ts";
+import { commandNamed } from "../../protocol/spec/table.ts";
+import type { ServerContext } from "../context.ts";
+
+/** A name with its password, as HTTP's Basic authentication brings them. */
+export interface Login {
+  readonly user: string;
+  readonly password: Buffer;
+}
+
+export function loginOf({ headers }: IncomingMessage): Login | undefined {
+  const [, encoded] = /^Basic +([\w+/=]+)$/i.exec(headers.authorization ?? "") ?? [];
+  if (encoded === undefined) return undefined;
+  // One character for each byte, as in the names of users.
+  const text = Buffer.from(encoded, "base64").toString("latin1");
+  const [name = "", ...rest] = text.split(":");
+  return { user: name === "" ? defaultUser : name, password: Buffer.from(rest.join(":"), "latin1") };
+}
+
+/** What a request may see: all, or why not. */
+export type Access = "allowed" | "unknown" | "forbidden";
+
+/** Asks a browser or a program for a name and a password. */
+export const loginChallenge = { "www-authenticate": 'Basic realm="kvorum", charset="UTF-8"' } as const;
+
+/**
+ * The user who sends a request; undefined: a stranger. The name and the password come as HTTP's Basic authentication, or the name is
+ * that of a certificate.
+ */
+export async function senderOf(
+  { access }: ServerContext,
+  request: IncomingMessage,
+  stream: Stream,
+): Promise<string | undefined> {
+  const login = loginOf(request);
+  if (login !== undefined)
+    return (await access.checkLogin("http", stream, login.user, login.password)) ? login.user : undefined;
+  if (access.isCertified(stream.certifiedName)) return stream.certifiedName;
+  return access.needsPassword ? undefined : defaultUser;
+}
+
+/** Whether the sender of a request may see figures of the node: a user who may use INFO. */
+export async function accessOf(
+  server: ServerContext,
+  request: IncomingMessage,
+  stream: Stream,
+): Promise<Access> {
+  const name = await senderOf(server, request, stream);
+  return name === undefined ? "unknown" : rightsOf(server, name);
+}
+
+function rightsOf({ access }: ServerContext, name: string): Access {
+  const user = access.users.get(name);
+  return user !== undefined && denialOf(user, info, request) === undefined ? "allowed" : "forbidden";
+}
+
+const info = commandNamed("info")!;
+const request = encodeArguments([Buffer.from("INFO")]);
