@@ -46,7 +46,7 @@ export function readFieldDeadline(x: Execution, index: number, { ms, isPoint }: 
  * Reads FIELDS, which must stand at `index`, and the number of fields behind it. Returns the index of the first field. If
  * something is wrong, answers the error and returns 0.
  */
-export function readFields(x: Execution, index: number, noNumber: string = notPositive): number {
+export function readFields(x: Execution, index: number): number {
   const { args, out } = x;
   const number = index + 1;
   if (index >= args.count || !args.is(index, "fields")) {
@@ -55,11 +55,9 @@ export function readFields(x: Execution, index: number, noNumber: string = notPo
   }
   const fields =
     number < args.count ? parseInt64(args.bytes, args.start[number]!, args.end[number]!) : undefined;
-  if (fields === undefined || fields < 1) out.error(noNumber);
+  if (fields === undefined || fields < 1) out.error("ERR Number of fields must be a positive integer");
   else if (fields !== args.count - number - 1) {
     out.error("ERR The `numfields` parameter must match the number of arguments");
   } else return number + 1;
   return 0;
 }
-
-const notPositive = "ERR Number of fields must be a positive integer";

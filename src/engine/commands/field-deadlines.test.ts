@@ -60,13 +60,13 @@ test("HEXPIRE looks at the key, then at the time, then at the fields", () => {
   assert.equal(c.run("HEXPIRE", "h", Math.floor(2 ** 46 / 1000), "FIELDS", 1, "a"), time("hexpire"));
   assert.equal(c.run("HPEXPIREAT", "h", 2 ** 46, "FIELDS", 1, "a"), time("hpexpireat"));
   assert.equal(c.run("HPEXPIREAT", "h", 2 ** 46 - 1, "FIELDS", 1, "a"), "[1]");
-  assert.equal(c.run("HEXPIRE", "h", 1, "ABC", "FIELDS", 1, "a"), missing);
+  assert.equal(c.run("HEXPIRE", "h", 1, "ABC", "FIELDS", 1, "a"), "-ERR unknown argument: ABC");
   assert.equal(
     c.run("HEXPIRE", "h", 1, "FIELDS", 0, "a"),
     "-ERR Parameter `numFields` should be greater than 0",
   );
-  assert.equal(c.run("HEXPIRE", "h", 1, "FIELDS", 2, "a"), mismatch);
-  for (const name of ["HTTL", "HPTTL", "HEXPIRETIME", "HPEXPIRETIME", "HPERSIST", "HGETDEL", "HGETEX"]) {
+  assert.equal(c.run("HEXPIRE", "h", 1, "FIELDS", 2, "a"), "-ERR wrong number of arguments");
+  for (const name of ["HTTL", "HPTTL", "HEXPIRETIME", "HPEXPIRETIME", "HPERSIST", "HGETDEL"]) {
     assert.match(c.run(name, "s", "FIELDS", 1, "a"), /^-WRONGTYPE/);
     assert.equal(c.run(name, "h", "a", 1, "a"), missing, name);
     assert.equal(c.run(name, "h", "FIELDS", "x", "a"), "-ERR Number of fields must be a positive integer");

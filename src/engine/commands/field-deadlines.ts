@@ -5,7 +5,7 @@ import type { EngineCommands, Execution } from "../execution.ts";
 import { wallTimeOf } from "../keys/deadline.ts";
 import { stepsPerDeadline } from "../work.ts";
 import { hasPassed, openToRead, openToWrite, readArgument } from "./access.ts";
-import { conditionAt, isAllowed } from "./expiry.ts";
+import { isAllowed } from "./expiry.ts";
 import {
   atMillisecond,
   atSecond,
@@ -15,6 +15,7 @@ import {
   seconds,
   type TimeUnit,
 } from "./field-arguments.ts";
+import { expireSyntax, readFieldOptions } from "./field-options.ts";
 
 /** Commands that set, read or remove the deadlines of fields in a hash. */
 export const fieldDeadlineCommands: EngineCommands = {
@@ -44,15 +45,15 @@ function expire(x: Execution, unit: TimeUnit): void {
   if (!openToWrite(x, hash)) return;
   const deadline = readFieldDeadline(x, 2, unit);
   if (deadline === 0) return;
-  const condition = conditionAt(x, 3);
-  const first = readFields(x, condition === 0 ? 3 : 4, "ERR Parameter `numFields` should be greater than 0");
-  if (first === 0) return;
+  const options = readFieldOptions(x, expireSyntax);
+  if (options === undefined) return;
+  const { first, end, condition } = options;
   const isOver = hasPassed(x, deadline);
   if (isOver) namesDeletion(x);
-  x.out.array(x.args.count - first);
-  x.work += (x.args.count - first) * stepsPerDeadline;
+  x.out.array(end - first);
+  x.work += (end - first) * stepsPerDeadline;
   hash.hold();
-  for (let i = first; i < x.args.count; i++) x.out.integer(expireField(x, i, condition, deadline, isOver));
+  for (let i = first; i < end; i++) x.out.integer(expireField(x, i, condition, deadline, isOver));
   hash.release();
 }
 

@@ -35,7 +35,14 @@ test("HGETEX answers the values of fields, and sets or removes their deadlines",
   assert.equal(told("HGETEX", "h", "PX", 0, "FIELDS", 1, "a"), '["1"] hdel');
   assert.equal(told("HGETEX", "h", "EXAT", 1, "FIELDS", 1, "b"), '["2"] hdel del');
   assert.equal(c.run("HGETEX", "h", "EX", -1, "FIELDS", 1, "a"), "-ERR invalid expire time, must be >= 0");
-  assert.match(c.run("HGETEX", "h", "EX", 10, "FIELDS"), /^-ERR Number of fields/);
+  assert.match(c.run("HGETEX", "h", "EX", 10, "FIELDS"), /^-ERR wrong number of arguments/);
+});
+
+test("options may stand behind the fields", () => {
+  assert.equal(told("HSETEX", "h", "FIELDS", 1, "c", 3, "PX", 7, "FNX"), "1 hset hexpire");
+  assert.equal(told("HGETEX", "h", "FIELDS", 1, "a", "PX", 5), '["1"] hexpire');
+  assert.equal(told("HPEXPIRE", "h", 6, "FIELDS", 2, "a", "b", "NX"), "[0, 1] hexpire");
+  assert.equal(c.run("HPTTL", "h", "FIELDS", 4, "a", "b", "c", "PX"), "[5, 6, 7, -2]");
 });
 
 test("HSETEX sets fields with their deadline, or keeps the one that they have", () => {
@@ -60,7 +67,7 @@ test("HSETEX sets all fields or none, as FNX and FXX want it", () => {
 });
 
 test("HSETEX refuses what it does not understand before it looks at the key", () => {
-  const count = "-ERR wrong number of arguments for 'hsetex' command";
+  const count = "-ERR wrong number of arguments";
   const refusals: [string, Word[]][] = [
     ["-ERR unknown argument: XX", ["XX", "FIELDS", 1, "a", 1]],
     ["-ERR Only one of FXX or FNX arguments can be specified", ["FXX", "FNX", "FIELDS", 1, "a", 1]],
@@ -70,7 +77,7 @@ test("HSETEX refuses what it does not understand before it looks at the key", ()
     ],
     ["-ERR invalid number of fields", ["FIELDS", 0, "a", 1]],
     [count, ["FIELDS", 2, "a", 1]],
-    [count, ["FIELDS", 1, "a", 1, "b"]],
+    ["-ERR unknown argument: b", ["FIELDS", 1, "a", 1, "b"]],
     [count, ["EX", 5, "FIELDS", 1, "a"]],
     ["-ERR value is not an integer or out of range", ["EX", "x", "FIELDS", 1, "a", 1]],
     ["-ERR invalid expire time in 'hsetex' command", ["PXAT", 2 ** 46, "FIELDS", 1, "a", 1]],

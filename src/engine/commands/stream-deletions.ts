@@ -8,11 +8,11 @@ import { Pending } from "../streams/pending.ts";
 import { groupsPart } from "../streams/rows.ts";
 import { Stream } from "../streams/stream.ts";
 import { stepsPerChange } from "../work.ts";
-import { openToWrite, readArgument, syntaxError } from "./access.ts";
+import { nameChanges, openToWrite, readArgument, syntaxError } from "./access.ts";
 import { mayTake } from "./long-work.ts";
 import { readIds } from "./stream-arguments.ts";
 
-/** Commands that delete entries with regard to the groups of the stream, as Redis 8.2 does. */
+/** Commands that delete entries with regard to the groups of the stream, as Redis 8.6 does. */
 export const streamDeletionCommands: EngineCommands = {
   xdelex: { run: xdelex, room: "result", changes: "xdel" },
   xackdel: { run: xackdel, room: "result", changes: "xdel" },
@@ -35,23 +35,23 @@ const request = {
   ids: 0,
 };
 
+/** What the command has reported so far. Subscribers are told "xdel" only where an entry is deleted. */
+let lastEvent: "xack" | "xdel" | undefined;
+
 function xdelex(x: Execution): void {
-  if (!readOptions(x, 2)) return;
+  if (!openToWrite(x, stream) || !readOptions(x, 2)) return;
   answerEach(x, (id, groups) =>
-    request.references === "acked" && isNeeded(id, groups) ? outcomes.kept : remove(id, groups),
+    request.references === "acked" && isNeeded(id, groups) ? outcomes.kept : remove(x, id, groups),
   );
 }
 
 function xackdel(x: Execution): void {
-  if (!readOptions(x, 3)) return;
+  if (!openToWrite(x, stream) || !readOptions(x, 3)) return;
   readArgument(x, 2, name);
   answerEach(x, (id, groups) => {
-    if (!pending.find(stream, group.number, id)) return outcomes.absent;
-    stream.touch();
-    pending.find(stream, group.number, id);
-    pending.remove(stream);
+    if (!acknowledge(x, group.number, id)) return outcomes.absent;
     if (request.references === "acked" && isNeeded(id, groups)) return outcomes.kept;
-    remove(id, groups);
+    remove(x, id, groups);
     return outcomes.deleted;
   });
 }
@@ -67,7 +67,7 @@ function readOptions(x: Execution, first: number): boolean {
     if (found !== undefined && !isChosen) {
       request.references = found;
       isChosen = true;
-    } else if (args.is(i, "ids") && request.ids === 0 && i + 1 < args.count) {
+    } else if (args.is(i, "ids") && i + 1 < args.count) {
       const count = parseInt64(args.bytes, args.start[i + 1]!, args.end[i + 1]!) ?? 0;
       if (count <= 0) {
         out.error("ERR Number of IDs must be a positive integer");
@@ -85,14 +85,13 @@ function readOptions(x: Execution, first: number): boolean {
     }
   }
   if (request.ids > 0) return true;
-  out.error(syntaxError);
+  out.error("ERR IDS option is required");
   return false;
 }
 
 /** Answers what becomes of each id. */
 function answerEach(x: Execution, each: (id: StreamId, groups: readonly Reader[]) => Outcome): void {
   const { out } = x;
-  if (!openToWrite(x, stream)) return;
   const { firstId, ids: count } = request;
   // Without the stream, or without the group of XACKDEL, Redis looks at no id.
   const isThere = stream.exists && (x.command.name === "xdelex" || group.find(stream, name));
@@ -100,6 +99,7 @@ function answerEach(x: Execution, each: (id: StreamId, groups: readonly Reader[]
   if (ids === undefined) return;
   const groups = request.references === "keepref" ? [] : readGroups();
   if (groups.length > 0 && !mayTake(x, groups.length * count)) return;
+  lastEvent = undefined;
   out.array(count);
   for (const id of ids) out.integer(each(id, groups));
   for (let left = count - ids.length; left > 0; left--) out.integer(outcomes.absent);
@@ -127,14 +127,21 @@ function isNeeded(id: StreamId, groups: readonly Reader[]): boolean {
 }
 
 /** Deletes an entry, and with DELREF what is pending of it. */
-function remove(id: StreamId, groups: readonly Reader[]): Outcome {
-  if (request.references === "delref") {
-    for (const { number } of groups) {
-      if (!pending.find(stream, number, id)) continue;
-      stream.touch();
-      pending.find(stream, number, id);
-      pending.remove(stream);
-    }
-  }
-  return deleteEntry(stream, id) ? outcomes.deleted : outcomes.absent;
+function remove(x: Execution, id: StreamId, groups: readonly Reader[]): Outcome {
+  if (request.references === "delref") for (const { number } of groups) acknowledge(x, number, id);
+  if (!deleteEntry(stream, id)) return outcomes.absent;
+  if (lastEvent === "xack" && x.engine.changes.isHeard) x.engine.changes.also("xdel");
+  lastEvent = "xdel";
+  return outcomes.deleted;
+}
+
+/** Takes an id from the pending entries of a group. Returns whether the id was there. */
+function acknowledge(x: Execution, groupNumber: number, id: StreamId): boolean {
+  if (!pending.find(stream, groupNumber, id)) return false;
+  lastEvent ??= "xack";
+  nameChanges(x, lastEvent);
+  stream.touch();
+  pending.find(stream, groupNumber, id);
+  pending.remove(stream);
+  return true;
 }
