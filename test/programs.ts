@@ -17,6 +17,7 @@ const debianPackages = {
   script: "bsdutils",
   chromium: "chromium",
   patroni: "patroni",
+  "prometheus-redis-exporter": "prometheus-redis-exporter",
   pg_ctl: "postgresql",
 } as const;
 

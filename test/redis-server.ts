@@ -15,13 +15,18 @@ export interface RedisServer extends AsyncDisposable {
 }
 
 /** Starts a Redis in memory on a free port. Dispose of it to stop it. */
-export async function startRedis(...options: readonly string[]): Promise<RedisServer> {
+export function startRedis(...options: readonly string[]): Promise<RedisServer> {
+  return startRedisFrom(redis.path, ...options);
+}
+
+/** The same with the program of another release. */
+export async function startRedisFrom(program: string, ...options: readonly string[]): Promise<RedisServer> {
   // Another program may take the free port before Redis does.
   for (let attempt = 0; attempt < 10; attempt++) {
     const port = await freePort();
     // A test may ask it to save: its file must not stay among the sources.
     const folder = mkdtempSync(join(tmpdir(), "kvorum-redis-"));
-    const child = spawn(redis.path, [...inMemory, "--dir", folder, "--port", String(port), ...options], {
+    const child = spawn(program, [...inMemory, "--dir", folder, "--port", String(port), ...options], {
       stdio: ["ignore", "pipe", "ignore"],
     });
     child.once("exit", () => rmSync(folder, { recursive: true, force: true }));

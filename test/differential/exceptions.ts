@@ -147,7 +147,7 @@ export const omissions: readonly Omission[] = [
         : /getkeys/.test(nameOf(args)) && lower(args[2]) === "debug",
   },
   {
-    // Of values of unknown length it may be told to take so long that the transaction is refused.
+    // With long values the transaction takes too much work, and is undone.
     title: "`LCS` inside MULTI",
     omits: ({ args }, { isInTransaction }) => isInTransaction && nameOf(args) === "lcs",
   },

@@ -1,0 +1,165 @@
+import type { Word } from "./conversation.ts";
+import type { Maker, Words } from "./words.ts";
+
+const hashes = ["h1", "h2"];
+const names: readonly Word[] = ["f", "g", "7", "", Buffer.from([0, 255])];
+
+/** Commands for fields that expire, and older ones that keep, drop or carry the deadlines of fields. */
+export const fieldCommands: readonly Maker[] = [
+  expiring("HEXPIRE", (w) => w.span(1_000)),
+  expiring("HPEXPIRE", (w) => w.span(1)),
+  expiring("HEXPIREAT", (w) => w.point(1_000)),
+  expiring("HPEXPIREAT", (w) => w.point(1)),
+  ...["HTTL", "HPTTL", "HEXPIRETIME", "HPEXPIRETIME", "HPERSIST", "HGETDEL"].map(
+    (name): Maker => ({ name, weight: 5, make: (w) => [hash(w), ...fields(w)] }),
+  ),
+  {
+    name: "HGETEX",
+    weight: 15,
+    make: (w) => [hash(w), ...around(w, options(w, [...times(w), ...w.flags("PERSIST")]), fields(w))],
+  },
+  {
+    name: "HSETEX",
+    weight: 25,
+    make: (w) => [
+      hash(w),
+      ...options(w, w.flags("FNX", "FXX")),
+      ...around(
+        w,
+        options(w, [...times(w), ...w.flags("KEEPTTL")]),
+        counted(w, "FIELDS", () => [field(w), value(w)]),
+      ),
+    ],
+  },
+  { name: "HSET", weight: 15, make: (w) => [hash(w), field(w), value(w), field(w), value(w)] },
+  { name: "HSET", weight: 1, make: (w) => [hash(w), ...w.crowd().flatMap((name) => [name, value(w)])] },
+  { name: "HSETNX", weight: 2, make: (w) => [hash(w), field(w), value(w)] },
+  { name: "HINCRBY", weight: 3, make: (w) => [hash(w), field(w), 1] },
+  { name: "HINCRBYFLOAT", weight: 3, make: (w) => [hash(w), field(w), "0.5"] },
+  { name: "HDEL", weight: 3, make: (w) => [hash(w), field(w)] },
+  { name: "COPY", weight: 1, make: () => ["h1", "h2", "REPLACE"] },
+  { name: "RENAME", weight: 1, make: () => ["h2", "h1"] },
+];
+
+/** Questions that show what the hashes hold. */
+export const fieldQuestions: readonly (readonly Word[])[] = hashes.flatMap((key) => [
+  ["HLEN", key],
+  ["HMGET", key, ...names],
+  ["HPEXPIRETIME", key, "FIELDS", names.length, ...names],
+]);
+
+const groups = ["g", "h"];
+
+/** XDELEX and XACKDEL, and commands that give them entries and groups in every state. */
+export const deletionCommands: readonly Maker[] = [
+  { name: "XDELEX", weight: 15, make: (w) => [stream(w), ...deletion(w)] },
+  { name: "XACKDEL", weight: 25, make: (w) => [stream(w), group(w), ...deletion(w)] },
+  { name: "XADD", weight: 25, make: () => ["s", "1-*", "f", "v"] },
+  { name: "XGROUP", weight: 10, make: (w) => ["CREATE", "s", group(w), w.chance.pick([0, "$"]), "MKSTREAM"] },
+  { name: "XGROUP", weight: 1, make: (w) => ["DESTROY", "s", group(w)] },
+  { name: "XGROUP", weight: 2, make: (w) => ["SETID", "s", group(w), id(w)] },
+  {
+    name: "XREADGROUP",
+    weight: 15,
+    make: (w) => ["GROUP", group(w), "ann", "COUNT", 3, "STREAMS", "s", ">"],
+  },
+  { name: "XACK", weight: 4, make: (w) => ["s", group(w), id(w)] },
+  { name: "XDEL", weight: 2, make: (w) => ["s", id(w)] },
+  { name: "DEL", weight: 2, make: () => ["s"] },
+];
+
+/** Questions that show what the stream and its groups hold. */
+export const deletionQuestions: readonly (readonly Word[])[] = [
+  ["XLEN", "s"],
+  ["XRANGE", "s", "-", "+"],
+  ...groups.map((name) => ["XPENDING", "s", name]),
+];
+
+function expiring(name: string, time: (w: Words) => Word): Maker {
+  const conditions = (w: Words): Word[] => options(w, w.flags("NX", "XX", "GT", "LT"));
+  return { name, weight: 10, make: (w) => [hash(w), time(w), ...around(w, conditions(w), fields(w))] };
+}
+
+/** Puts options before the fields, or behind them. Seldom the fields come twice. */
+function around({ chance }: Words, chosen: readonly Word[], list: readonly Word[]): Word[] {
+  if (chance.percent(80)) return [...chosen, ...list];
+  return [...list, ...chosen, ...(chance.percent(10) ? list : [])];
+}
+
+function times(w: Words): (() => Word[])[] {
+  return [
+    () => [w.word("EX"), w.span(1_000)],
+    () => [w.word("PX"), w.span(1)],
+    () => [w.word("EXAT"), w.point(1_000)],
+    () => [w.word("PXAT"), w.point(1)],
+  ];
+}
+
+function deletion(w: Words): Word[] {
+  const references = w.flags("KEEPREF", "DELREF", "ACKED", "ACKED");
+  const ids = (): Word[] => counted(w, "IDS", () => [id(w)]);
+  const behind = w.chance.percent(15) ? options(w, [...references, ids]) : [];
+  return [...options(w, references), ...ids(), ...behind];
+}
+
+/** Options that exclude each other: seldom more than one. */
+function options(w: Words, choices: readonly (() => readonly Word[])[]): Word[] {
+  return w.options(w.chance.percent(15) ? 2 : 1, choices);
+}
+
+/** None is just below 2 ** 31: Redis 8.6.2 crashes on those. */
+const wrongCounts: readonly Word[] = [
+  0,
+  -1,
+  1,
+  2,
+  4,
+  100,
+  "",
+  "x",
+  "01",
+  "1.0",
+  "4294967296",
+  "9223372036854775808",
+];
+
+/** A keyword, a number, and so many items. Seldom the keyword or the number is wrong, or the end is cut off. */
+function counted(w: Words, keyword: string, item: () => Word[]): Word[] {
+  const { chance } = w;
+  const items = Array.from({ length: 1 + chance.below(3) }, item);
+  const words = [
+    chance.percent(3) ? w.odd() : w.word(keyword),
+    chance.percent(8) ? chance.pick(wrongCounts) : items.length,
+    ...items.flat(),
+  ];
+  return chance.percent(5) ? words.slice(0, chance.below(words.length)) : words;
+}
+
+function hash({ chance }: Words): Word {
+  return chance.pick(chance.percent(95) ? hashes : ["text"]);
+}
+
+function field({ chance }: Words): Word {
+  return chance.pick(names);
+}
+
+function fields(w: Words): Word[] {
+  return counted(w, "FIELDS", () => [field(w)]);
+}
+
+/** A long value makes both servers store the hash in another way. */
+function value({ chance }: Words): Word {
+  return chance.percent(2) ? "long".repeat(500) : chance.below(100);
+}
+
+function stream({ chance }: Words): Word {
+  return chance.percent(92) ? "s" : chance.pick(["text", "absent"]);
+}
+
+function group({ chance }: Words): Word {
+  return chance.pick(groups);
+}
+
+function id({ chance }: Words): Word {
+  return chance.percent(95) ? `1-${chance.below(8)}` : chance.pick(["1", "0", "x", "+", "-", "1-*", ""]);
+}

@@ -1,0 +1,43 @@
+import assert from "node:assert/strict";
+import { existsSync } from "node:fs";
+import { after, before, describe, test } from "node:test";
+import { requireRight } from "../programs.ts";
+import { type RedisServer, startRedisFrom } from "../redis-server.ts";
+import { LiveServer } from "../server/live-server.ts";
+import { compareWithRedis8 } from "./redis-8.ts";
+import { deletionCommands, deletionQuestions, fieldCommands, fieldQuestions } from "./redis-8-commands.ts";
+import { freshSeed } from "./run.ts";
+
+const program = process.env.KVORUM_TESTS_REDIS_8 ?? "";
+/** Debian has no such package, so a machine may lack the program without anybody's fault. */
+const redis8 = requireRight(
+  existsSync(program),
+  "compare with Redis 8.6 unless KVORUM_TESTS_REDIS_8 is the path of its redis-server",
+  "src/engine has tests of its commands",
+);
+
+const families = {
+  "fields that expire": { makers: fieldCommands, questions: fieldQuestions },
+  "XDELEX and XACKDEL": { makers: deletionCommands, questions: deletionQuestions },
+};
+const seeds = 4;
+
+describe("commands that Redis 7.0 lacks have the replies, effects and events of Redis 8.6", redis8, () => {
+  let reference: RedisServer;
+  let subject: LiveServer;
+  before(async () => {
+    [reference, subject] = await Promise.all([startRedisFrom(program), LiveServer.start()]);
+  });
+  after(() => Promise.all([reference[Symbol.asyncDispose](), subject[Symbol.asyncDispose]()]));
+
+  for (const [name, family] of Object.entries(families)) {
+    test(name, async () => {
+      for (const first of [1, freshSeed()]) {
+        for (let seed = first; seed < first + seeds; seed++) {
+          const difference = await compareWithRedis8(reference.port, subject.port, family, seed);
+          if (difference !== undefined) assert.fail(`seed ${seed}\n${difference}`);
+        }
+      }
+    });
+  }
+});
