@@ -1,76 +1,9 @@
 import assert from "node:assert/strict";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { RawClient } from "../server/raw-client.ts";
-import { Chance } from "./chance.ts";
 import type { Address } from "./link.ts";
-
-/** Commands that a client sends at once, or the end of another client's waiting. */
-type Step =
-  | { readonly client: number; readonly commands: readonly string[] }
-  | { readonly unblocks: number; readonly how: "TIMEOUT" | "ERROR" };
-
-const clients = 7;
-const steps = 120;
-const lists = ["l1", "l2", "l3"];
-const sets = ["z1", "z2"];
-const streams = ["s1", "s2"];
-const groups = ["g", "h"];
-const consumers = ["ann", "bob"];
-
-/** Some clients that wait, push and pop at random. The first one never waits, so that all goes on. */
-function generate(seed: number): Step[] {
-  const chance = new Chance(seed);
-  const pick = <T>(from: readonly T[]): T => chance.pick(from);
-  const some = (from: readonly string[]): string =>
-    Array.from({ length: 1 + chance.below(3) }, () => pick(from)).join(" ");
-  const end = (): string => pick(["LEFT", "RIGHT"]);
-  let entries = 0;
-  const counted = (from: readonly string[]): string => {
-    const keys = some(from);
-    return `${keys.split(" ").length} ${keys}`;
-  };
-  const waits: readonly (() => string)[] = [
-    () => `BLPOP ${some(lists)} 0`,
-    () => `BRPOP ${some(lists)} 0`,
-    () => `BLMOVE ${pick(lists)} ${pick([...lists, "text"])} ${end()} ${end()} 0`,
-    () => `BRPOPLPUSH ${pick(lists)} ${pick(lists)} 0`,
-    () => `BLMPOP 0 ${counted(lists)} ${end()} COUNT ${1 + chance.below(3)}`,
-    () => `BZPOPMIN ${some(sets)} 0`,
-    () => `BZPOPMAX ${some(sets)} 0`,
-    () => `BZMPOP 0 ${counted(sets)} ${pick(["MIN", "MAX"])}`,
-    () => `XREAD COUNT 2 BLOCK 0 STREAMS s1 s2 $ ${entries}`,
-    () => `XREADGROUP GROUP ${pick(groups)} ${pick(consumers)} BLOCK 0 STREAMS ${pick(streams)} >`,
-    () => `XREADGROUP BLOCK 0 COUNT 1 NOACK GROUP ${pick(groups)} x STREAMS s1 s2 > >`,
-    () => `XREADGROUP GROUP g ${pick(consumers)} BLOCK 0 STREAMS ${pick(streams)} ${pick(["0", ">"])}`,
-  ];
-  const others: readonly (() => string)[] = [
-    () => `RPUSH ${pick(lists)} ${some("abcdefgh".split(""))}`,
-    () => `LPUSH ${pick(lists)} ${some("abcdefgh".split(""))}`,
-    () => `ZADD ${pick(sets)} ${chance.below(9)} ${pick("abcd".split(""))} ${chance.below(9)} x`,
-    () => `XADD ${pick(streams)} ${++entries} f v`,
-    () => `XGROUP CREATE ${pick(streams)} ${pick(groups)} ${pick(["0", "$"])} MKSTREAM`,
-    () => `XGROUP DESTROY ${pick(streams)} ${pick(groups)}`,
-    () => `XGROUP SETID ${pick(streams)} ${pick(groups)} 0`,
-    () => `DEL ${pick(streams)}`,
-    () => `SET ${pick(streams)} text`,
-    () => `RENAME ${pick(streams)} ${pick(streams)}`,
-    () => `LMOVE ${pick(lists)} ${pick(lists)} ${end()} ${end()}`,
-    () => `RENAME ${pick(lists)} ${pick(lists)}`,
-    () => `COPY ${pick(lists)} ${pick(lists)}`,
-    () => `SORT ${pick(lists)} ALPHA STORE ${pick(lists)}`,
-    () => `ZUNIONSTORE ${pick(sets)} 2 ${pick(sets)} ${pick(sets)}`,
-    () => `DEL ${pick([...lists, ...sets])}`,
-  ];
-  return Array.from({ length: steps }, () => {
-    const client = chance.below(clients);
-    const share = chance.below(100);
-    if (client > 0 && share < 70) return { client, commands: [pick(waits)()] };
-    if (share < 75) return { unblocks: chance.below(clients), how: pick(["TIMEOUT", "ERROR"]) };
-    if (share < 90) return { client, commands: [pick(others)()] };
-    const queued = Array.from({ length: 1 + chance.below(4) }, () => pick([...others, ...waits])());
-    return { client, commands: ["MULTI", ...queued, "EXEC"] };
-  });
-}
+import { Subscribers } from "./subscribers.ts";
+import { clients, generate, groups, lists, type Step, sets, streams } from "./waiting-steps.ts";
 
 /** One server, or several that claim to be one, with the clients of a conversation. */
 class Side {
@@ -174,7 +107,7 @@ export async function compareSeeds(
   count: number,
 ): Promise<void> {
   for (let seed = first; seed < first + count; seed++) {
-    const difference = await compare([{ host: "127.0.0.1", port: reference }], subject, generate(seed));
+    const difference = await compare([{ host: "127.0.0.1", port: reference }], subject, seed);
     if (difference !== undefined) assert.fail(`seed ${seed}\n${difference}`);
   }
 }
@@ -183,12 +116,22 @@ export async function compareSeeds(
 async function compare(
   reference: readonly Address[],
   subject: readonly Address[],
-  conversation: readonly Step[],
+  seed: number,
 ): Promise<string | undefined> {
+  // Members may still count the subscribers of the conversation before.
+  const channel = `news:${seed}`;
+  const conversation = generate(seed, channel);
+  using theirSubscribers = await Subscribers.open(reference, channel);
+  using ourSubscribers = await Subscribers.open(subject, channel);
   using theirs = await Side.open(reference);
   using ours = await Side.open(subject);
   for (const [i, step] of conversation.entries()) {
-    const [expected, found] = await Promise.all([theirs.take(step), ours.take(step)]);
+    let [expected, found] = await Promise.all([theirs.take(step), ours.take(step)]);
+    if (expected === found && (/PUBLISH/.test(JSON.stringify(step)) || i === conversation.length - 1)) {
+      const messages = await theirSubscribers.heard(0);
+      expected = JSON.stringify(messages);
+      found = JSON.stringify(await ourSubscribers.heard(messages[0]!.length));
+    }
     if (expected !== found) {
       const said = conversation.slice(0, i + 1).map((each) => JSON.stringify(each));
       return `${said.join("\n")}\nRedis\n${expected}\nkvorum\n${found}`;

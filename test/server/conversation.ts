@@ -115,6 +115,7 @@ async function settled<T>(promise: Promise<T>, rest: () => void): Promise<T> {
 export async function openDurably(
   clients: number,
   netSeed: number,
+  changes: Partial<ServerSettings> = {},
 ): Promise<{ readonly conversation: Conversation; readonly member: Member }> {
   const clock = new TurnClock();
   const disk = new SimDisk({ seed: netSeed, turns: clock });
@@ -122,7 +123,7 @@ export async function openDurably(
     clock.run(() => false),
   );
   const { member } = run.durable;
-  const conversation = new Conversation(() => member, netSeed, {}, clock);
+  const conversation = new Conversation(() => member, netSeed, changes, clock);
   await conversation.open(clients);
   return { conversation, member };
 }
