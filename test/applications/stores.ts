@@ -1,5 +1,6 @@
 import type { TestOptions } from "node:test";
 import type { Address } from "../../src/base/address.ts";
+import { killAsLeader } from "../clients/leader.ts";
 import { Cluster } from "../cluster/cluster.ts";
 import { redis, startRedis } from "../redis-server.ts";
 
@@ -50,17 +51,8 @@ export const stores: readonly Lender[] = [
       await program({
         address: addresses[0]!,
         addresses,
-        loseLeader: () => loseLeader(cluster, leader, survivors),
+        loseLeader: () => killAsLeader(cluster, leader),
       });
     },
   },
 ];
-
-/** The application's own members stay, also where leadership has moved to one of them. */
-async function loseLeader(cluster: Cluster, first: string, survivors: readonly string[]): Promise<void> {
-  for (;;) {
-    const leader = await cluster.leader(survivors[0]!);
-    if (leader === first) return cluster.kill(first);
-    await cluster.call(leader, "KVORUM", "TRANSFER", first);
-  }
-}

@@ -1,11 +1,17 @@
+/** What a client is given: one member, all members as nodes of Redis Cluster, or their Sentinel ports. */
+export type Mode = "plain" | "cluster" | "sentinel";
+
 /** A client of a cluster as a test uses it: plain or cluster-aware, of whatever library. */
-export interface WritingClient {
-  readonly name: string;
+export interface Connection {
   set(key: string, value: string): Promise<unknown>;
   get(key: string): Promise<string | null>;
   close(): void;
   /** What its library hands to the caller when a leader dies; such a write is called again. Absent: nothing is. */
   readonly mayFail?: RegExp;
+}
+
+export interface WritingClient extends Connection {
+  readonly name: string;
 }
 
 const pauseMs = 10;
@@ -33,7 +39,7 @@ export class Writing {
   /** Resolves when so many more writes were acknowledged. */
   async goesOn(count: number): Promise<void> {
     const goal = this.acknowledged + count;
-    while (this.acknowledged < goal && this.errors.length === 0) await pause();
+    while (this.acknowledged < goal && !this.#isOver && this.errors.length === 0) await pause();
   }
 
   /** Ends, and tells which acknowledged writes cannot be read any more. */
@@ -48,6 +54,11 @@ export class Writing {
     return lost;
   }
 
+  /** Ends without waiting for a write that may never be acknowledged. */
+  abandon(): void {
+    this.#isOver = true;
+  }
+
   async #write(): Promise<void> {
     while (!this.#isOver && this.errors.length === 0) {
       const since = performance.now();
@@ -59,7 +70,7 @@ export class Writing {
   }
 
   async #acknowledges(number: number): Promise<boolean> {
-    for (;;) {
+    while (!this.#isOver) {
       try {
         await this.client.set(this.#key(number), String(number));
         return true;
@@ -73,6 +84,7 @@ export class Writing {
         await pause();
       }
     }
+    return false;
   }
 
   #key(number: number): string {

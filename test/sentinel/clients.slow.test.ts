@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Redis } from "ioredis";
 import { createSentinel } from "redis";
+import { redisPy } from "../clients/redis-py.ts";
 import { Writing, type WritingClient } from "../clients/writing.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { requirePythonModule } from "../programs.ts";
-import { redisPy } from "./redis-py.ts";
 import { ids, sentinelOf, startMember, startSentinels } from "./sentinels.ts";
 
 /** Programs that were written for Redis with Sentinel, and of which only the addresses were changed. */
@@ -56,6 +56,7 @@ test("clients of Sentinel follow the leader through its death and a transfer", p
     await nodeRedis(cluster),
     redisPy(
       python.path,
+      "sentinel",
       ids.map((id) => sentinelOf(cluster, id)),
     ),
   ];

@@ -9,15 +9,15 @@ export function sentinelOf(cluster: Cluster, id: string): Address {
 }
 
 /** Starts a member whose Sentinel port is open. */
-export function startMember(cluster: Cluster, id: string): void {
+export function startMember(cluster: Cluster, id: string, ...options: readonly string[]): void {
   const { host, port } = sentinelOf(cluster, id);
-  cluster.start(id, "--cluster", cluster.list, "--sentinel-listen", `${host}:${port}`);
+  cluster.start(id, "--cluster", cluster.list, "--sentinel-listen", `${host}:${port}`, ...options);
 }
 
 /** A cluster whose members all have a Sentinel port. */
-export async function startSentinels(): Promise<Cluster> {
+export async function startSentinels(...options: readonly string[]): Promise<Cluster> {
   const cluster = new Cluster(ids);
-  for (const id of ids) startMember(cluster, id);
+  for (const id of ids) startMember(cluster, id, ...options);
   for (const id of ids) await cluster.serving(id);
   return cluster;
 }

@@ -1,0 +1,13 @@
+import type { Cluster } from "../cluster/cluster.ts";
+
+/** By default the cluster client of ioredis gives up after 16 tries in 1.6 s. An election on a busy machine takes longer. */
+export const patientCluster = { maxRedirections: 300 };
+
+/** Kills a member while it leads. Where a busy machine has moved the lead, the member first gets it back. */
+export async function killAsLeader(cluster: Cluster, id: string): Promise<void> {
+  for (;;) {
+    const leader = await cluster.leader(id);
+    if (leader === id) return cluster.kill(id);
+    await cluster.call(leader, "KVORUM", "TRANSFER", id);
+  }
+}

@@ -1,0 +1,78 @@
+import assert from "node:assert/strict";
+import { after, before, describe, test } from "node:test";
+import type { Cluster } from "../cluster/cluster.ts";
+import { requirePythonModule } from "../programs.ts";
+import { ids, sentinelOf, startMember, startSentinels } from "../sentinel/sentinels.ts";
+import { killAsLeader } from "./leader.ts";
+import { allModes, type Library, libraries } from "./libraries.ts";
+import { redisPy } from "./redis-py.ts";
+import { Writing, type WritingClient } from "./writing.ts";
+
+const python = requirePythonModule("redis");
+const all: readonly Library[] = [
+  ...libraries,
+  { name: "redis-py", modes: allModes, connect: (mode, addresses) => redisPy(python.path, mode, addresses) },
+];
+const cases = all.flatMap(({ name, modes, connect, staysWithItsMaster }) =>
+  modes.map((mode) => ({
+    name: `${name}, ${mode}`,
+    mode,
+    connect,
+    stays: mode === "cluster" && staysWithItsMaster === true,
+  })),
+);
+
+describe("clients write at once while the leader dies, and lose nothing", {
+  ...python,
+  concurrency: true,
+}, () => {
+  let cluster: Cluster;
+  let leader: string;
+  let othersGoOn: Promise<unknown>;
+  const clients: WritingClient[] = [];
+  const writings: Writing[] = [];
+
+  before(async () => {
+    cluster = await startSentinels();
+    leader = await cluster.leader("n1");
+    const survivors = ids.filter((id) => id !== leader);
+    // The member that dies stands first, where clients look first.
+    const members = [leader, ...survivors];
+    const addresses = {
+      plain: [cluster.addressOf(survivors[0]!)],
+      cluster: members.map((id) => cluster.addressOf(id)),
+      sentinel: members.map((id) => sentinelOf(cluster, id)),
+    };
+    for (const { name, mode, connect } of cases)
+      clients.push({ ...(await connect(mode, addresses[mode])), name });
+    writings.push(...clients.map((client) => new Writing(client)));
+    await Promise.all(writings.map((writing) => writing.goesOn(20)));
+    await killAsLeader(cluster, leader);
+    othersGoOn = Promise.all(
+      writings.filter((_, i) => !cases[i]!.stays).map((writing) => writing.goesOn(10)),
+    );
+  });
+
+  after(async () => {
+    for (const writing of writings) writing.abandon();
+    for (const client of clients) client.close();
+    await cluster[Symbol.asyncDispose]();
+  });
+
+  for (const [i, { name, stays }] of cases.entries()) {
+    test(stays ? `${name}, once the dead member is back` : name, { timeout: 120_000 }, async (t) => {
+      const writing = writings[i]!;
+      if (stays) {
+        await othersGoOn;
+        startMember(cluster, leader);
+      }
+      await writing.goesOn(20);
+      assert.deepEqual(await writing.stop(), [], "acknowledged writes are lost");
+      const { errors, acknowledged, longestMs, failures } = writing;
+      assert.deepEqual(errors, []);
+      t.diagnostic(
+        `${name}: ${acknowledged} writes, the longest took ${Math.round(longestMs)} ms, ${failures} were called again`,
+      );
+    });
+  }
+});
