@@ -28,7 +28,9 @@ const bullmq: Program = async (connection, name, loseLeader) => {
     await until(() => isLost);
   };
   const concurrency = 5;
-  const workers = [busy, idle].map((queue) => new Worker(queue.name, work, { ...options, concurrency }));
+  // A worker resets its connection when a wait overruns `drainDelay` seconds, as one does that an election interrupts.
+  const settings = { ...options, concurrency, drainDelay: 60 };
+  const workers = [busy, idle].map((queue) => new Worker(queue.name, work, settings));
   for (const queue of [busy, idle]) queue.on("error", () => {});
   for (const worker of workers) worker.on("error", () => {});
   try {

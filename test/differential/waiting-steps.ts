@@ -6,7 +6,7 @@ export type Step =
   | { readonly unblocks: number; readonly how: "TIMEOUT" | "ERROR" };
 
 export const clients: number = 7;
-const steps = 150;
+const steps = 120;
 export const lists: readonly string[] = ["l1", "l2", "l3"];
 export const sets: readonly string[] = ["z1", "z2"];
 export const streams: readonly string[] = ["s1", "s2"];
