@@ -465,6 +465,8 @@ export class Tree {
       this.root = root.child;
       this.#nodes.release(root.handle);
       this.height--;
+      // The path may lead to a node that was just removed, and not to the child that is left.
+      this.#open(this.height, this.root);
     }
   }
 }
