@@ -17,6 +17,8 @@ const { metafile } = await build({
   format: "esm",
   platform: "node",
   packages: "external",
+  // The global names are getters, which V8 calls at each use.
+  banner: { js: "const { Buffer, performance } = globalThis;" },
   metafile: true,
   logLevel: "warning",
 });

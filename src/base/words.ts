@@ -61,6 +61,34 @@ export function copyRange(
   for (; i < end; i++) toView.setUint8(target++, fromView.getUint8(i));
 }
 
+/** Copies from[start, end) of a buffer whose view is not at hand: making a view costs more than copying a short range by bytes. */
+export function copyBytes(from: Uint8Array, start: number, end: number, to: Uint8Array, at: number): void {
+  if (end - start > byteCopyBytesMax)
+    to.set(new Uint8Array(from.buffer, from.byteOffset + start, end - start), at);
+  else for (let i = start; i < end; i++) to[at + i - start] = from[i]!;
+}
+
+const byteCopyBytesMax = 80;
+
+/** Orders two short ranges by their bytes. Less than 0 where the first range comes first. */
+export function compareRanges(
+  view: DataView,
+  from: number,
+  to: number,
+  other: DataView,
+  otherFrom: number,
+  otherTo: number,
+): number {
+  const shorter = Math.min(to - from, otherTo - otherFrom);
+  let i = 0;
+  while (i + 4 <= shorter && view.getInt32(from + i, true) === other.getInt32(otherFrom + i, true)) i += 4;
+  for (; i < shorter; i++) {
+    const order = view.getUint8(from + i) - other.getUint8(otherFrom + i);
+    if (order !== 0) return order;
+  }
+  return to - from - (otherTo - otherFrom);
+}
+
 let lastBytes: Uint8Array = new Uint8Array(0);
 let lastView: DataView = new DataView(lastBytes.buffer);
 /** The last views in a ring. */

@@ -1,4 +1,4 @@
-import { viewOf } from "../../base/words.ts";
+import { compareRanges, copyBytes, viewOf } from "../../base/words.ts";
 
 /** A range of bytes in a buffer that belongs to somebody else: an argument of a request, or an element in the engine's memory. */
 export class Span {
@@ -26,7 +26,15 @@ export class Span {
 
   /** Copies the bytes, for a caller that needs them after the next change. */
   copy(): Buffer {
-    return Buffer.from(this.bytes.subarray(this.from, this.to));
+    const copy = Buffer.allocUnsafe(this.length);
+    copyBytes(this.bytes, this.from, this.to, copy, 0);
+    return copy;
+  }
+
+  /** Whether this span begins with the first `length` bytes of another one. */
+  beginsWith({ view, from }: Span, length: number): boolean {
+    if (this.length < length) return false;
+    return compareRanges(this.view, this.from, this.from + length, view, from, from + length) === 0;
   }
 }
 

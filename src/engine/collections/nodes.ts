@@ -4,7 +4,7 @@ import type { PagePool } from "../memory/pages.ts";
 import { firstByte } from "../memory/record.ts";
 import { HeldNodes, type Hold } from "./held-nodes.ts";
 import type { Item, Shape } from "./item.ts";
-import { Pack } from "./pack.ts";
+import { Pack, stride } from "./pack.ts";
 
 /**
  * A node of a tree: a pack in a place of its own.
@@ -36,17 +36,28 @@ export class Node extends Pack {
   // An upper node. The value of an item has 8 bytes: the node below, and the number of elements under it.
 
   get child(): number {
-    return this.view.getUint32(this.after(this.at) - 8, true);
+    return this.view.getUint32(this.#afterChild(this.at) - 8, true);
   }
 
   get below(): number {
-    return this.view.getUint32(this.after(this.at) - 4, true);
+    return this.view.getUint32(this.#afterChild(this.at) - 4, true);
   }
 
   setChild(handle: number, below: number): void {
-    const end = this.after(this.at);
+    const end = this.#afterChild(this.at);
     this.view.setUint32(end - 8, handle, true);
     this.view.setUint32(end - 4, below, true);
+  }
+
+  /** Notes that the present child has more elements below it, or fewer. */
+  addBelow(change: number): void {
+    const at = this.#afterChild(this.at) - 4;
+    this.view.setUint32(at, this.view.getUint32(at, true) + change, true);
+  }
+
+  /** The place after an item: its value has one byte for the length, and 8 more. */
+  #afterChild(at: number): number {
+    return this.afterKey(at) + 9;
   }
 
   /** Goes to the child under which an item belongs. Returns the number of elements before that child. */
@@ -54,13 +65,24 @@ export class Node extends Pack {
     const { view } = this;
     let before = 0;
     let { first: at } = this;
-    let next = this.after(at);
     let slot = 0;
+    for (; slot + stride < this.count; slot += stride) {
+      let ahead = at;
+      let passed = 0;
+      for (let i = 0; i < stride; i++) {
+        ahead = this.#afterChild(ahead);
+        passed += view.getUint32(ahead - 4, true);
+      }
+      if (this.compare(ahead, item) > 0) break;
+      at = ahead;
+      before += passed;
+    }
+    let next = this.#afterChild(at);
     // The key of the first child is never looked at: what is smaller belongs there, too.
     for (; slot + 1 < this.count && this.compare(next, item) <= 0; slot++) {
       before += view.getUint32(next - 4, true);
       at = next;
-      next = this.after(at);
+      next = this.#afterChild(at);
     }
     this.at = at;
     this.slot = slot;
@@ -72,14 +94,14 @@ export class Node extends Pack {
     const { view } = this;
     let before = 0;
     let { first: at } = this;
-    let next = this.after(at);
+    let next = this.#afterChild(at);
     let slot = 0;
     for (; slot + 1 < this.count; slot++) {
       const below = view.getUint32(next - 4, true);
       if (rank < before + below) break;
       before += below;
       at = next;
-      next = this.after(at);
+      next = this.#afterChild(at);
     }
     this.at = at;
     this.slot = slot;
@@ -256,12 +278,6 @@ export class Nodes {
     this.#ofImage = [];
     this.#held.clear();
     this.#bin = [];
-  }
-
-  /** Gives all memory back for good, with the keyspace. */
-  retire(): void {
-    this.clear();
-    this.#arena.retire();
   }
 
   /** Frees a node unless an image needs it, or a long read, which `mayBeRead` lets be asked. */

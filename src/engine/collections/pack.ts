@@ -1,4 +1,4 @@
-import { copyRange } from "../../base/words.ts";
+import { compareRanges, copyRange } from "../../base/words.ts";
 import { type Item, type Shape, Span } from "./item.ts";
 import { compareScores } from "./scores.ts";
 
@@ -151,6 +151,12 @@ export class Pack {
     let { first: at } = this;
     let order = 1;
     let slot = 0;
+    for (; slot + stride < this.count; slot += stride) {
+      let ahead = at;
+      for (let i = 0; i < stride; i++) ahead = this.after(ahead);
+      if (this.compare(ahead, item) > 0) break;
+      at = ahead;
+    }
     for (; slot < this.count; slot++) {
       order = this.compare(at, item);
       if (order >= 0) break;
@@ -213,27 +219,17 @@ export class Pack {
 
   /** Orders the key of an item here and another key by their bytes. */
   compareKey(at: number, key: Span): number {
-    const { view } = this;
+    const from = at + this.prefixBytes + 1;
+    const length = this.bytes[from - 1]!;
+    if (length > loopBytesMax) return this.#compareLongKey(at, key);
+    return compareRanges(this.view, from, from + length, key.view, key.from, key.to);
+  }
+
+  #compareLongKey(at: number, key: Span): number {
     this.readKey(at, stored);
-    const { from } = stored;
-    const length = stored.to - from;
-    const otherLength = key.to - key.from;
-    const shorter = Math.min(length, otherLength);
-    if (shorter > loopBytesMax) {
-      const order = this.bytes.compare(key.bytes, key.from, key.from + shorter, from, from + shorter);
-      return order === 0 ? length - otherLength : order;
-    }
-    let i = 0;
-    for (; i + 4 <= shorter; i += 4) {
-      const a = view.getUint32(from + i);
-      const b = key.view.getUint32(key.from + i);
-      if (a !== b) return a < b ? -1 : 1;
-    }
-    for (; i < shorter; i++) {
-      const order = view.getUint8(from + i) - key.view.getUint8(key.from + i);
-      if (order !== 0) return order;
-    }
-    return length - otherLength;
+    if (key.length > loopBytesMax)
+      return this.bytes.compare(key.bytes, key.from, key.to, stored.from, stored.to);
+    return compareRanges(this.view, stored.from, stored.to, key.view, key.from, key.to);
   }
 
   readKey(at: number, into: Span): void {
@@ -415,8 +411,10 @@ export const shortTextEnd = 253;
 const timedMark: number = shortTextEnd;
 const shortMark = 254;
 const longMark = 255;
+/** A search compares one of so many items until it is near its place: passing an item costs less than comparing its key. */
+export const stride = 5;
 /** Longer keys are compared by one native call. */
-const loopBytesMax = 64;
+const loopBytesMax = 128;
 
 const noOffsets: Int32Array = new Int32Array(0);
 const noBytes: Buffer = Buffer.alloc(0);

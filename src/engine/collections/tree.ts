@@ -1,3 +1,4 @@
+import { copyRange } from "../../base/words.ts";
 import { Border, upperShapes } from "./border.ts";
 import { Item, type Shape } from "./item.ts";
 import { childrenMin, Node, type Nodes, nodeBytesMax, nodeHeaderBytes } from "./nodes.ts";
@@ -286,7 +287,7 @@ export class Tree {
   #copy(node: Node, from: number, to: number, count: number, bytes: number): number {
     const handle = this.#nodes.allocate(Math.max(bytes, nodeHeaderBytes + to - from));
     this.#nodes.open(spare, handle, this.#shape);
-    node.bytes.copy(spare.bytes, spare.first, from, to);
+    copyRange(node.bytes, node.view, from, to, spare.bytes, spare.view, spare.first);
     spare.count = count;
     spare.end = spare.first + to - from;
     spare.keep();
@@ -296,10 +297,7 @@ export class Tree {
   /** Notes a change of the number of elements in the nodes of the path, from a level on. */
   #counted(change: number, lowest: number = 1): void {
     this.count += change;
-    for (let level = lowest; level <= this.height; level++) {
-      const node = this.path[level]!;
-      node.setChild(node.child, node.below + change);
-    }
+    for (let level = lowest; level <= this.height; level++) this.path[level]!.addBelow(change);
   }
 
   /**

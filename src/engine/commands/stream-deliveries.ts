@@ -92,7 +92,7 @@ function serve(x: Execution, key: number): boolean {
     out.error("NOGROUP the consumer group this client was blocked on no longer exists");
     return true;
   }
-  if (!seekNew()) return false;
+  if (!hasNew()) return false;
   const start = out.length;
   const isMap = out.protocol > 2;
   readArgument(x, nameAt + 1, consumerName);
@@ -162,6 +162,12 @@ function findConsumer(x: Execution): void {
 function seekNew(): boolean {
   if (stream.facts.lastId.compare(group.lastId) <= 0) return false;
   readFirstId(stream, firstId);
+  return hasNew();
+}
+
+/** Whether the stream has an entry that no consumer of the group has got. */
+function hasNew(): boolean {
+  if (stream.facts.lastId.compare(group.lastId) <= 0) return false;
   return id.assign(group.lastId).forward() && walk.seek(stream, id);
 }
 

@@ -2,7 +2,7 @@ import { parseInt64 } from "../../base/int64.ts";
 import type { Execution } from "../execution.ts";
 import { readInteger, syntaxError } from "./access.ts";
 
-/** What XREAD or XREADGROUP is asked for. The object is filled by each call. */
+/** What XREAD or XREADGROUP is asked for. */
 export interface ReadOptions {
   /** The most entries of each stream; 0: all. */
   most: number;
@@ -17,20 +17,18 @@ export interface ReadOptions {
   isAcknowledged: boolean;
 }
 
-const options: ReadOptions = {
-  most: 0,
-  blockMs: -1,
-  firstKey: 0,
-  keys: 0,
-  group: 0,
-  isAcknowledged: false,
-};
-
 /** Reads all that stands in front of the ids. If something is wrong, answers the error and returns undefined. */
 export function readReadOptions(x: Execution): Readonly<ReadOptions> | undefined {
   const { args } = x;
   const isOfGroup = x.command.name === "xreadgroup";
-  Object.assign(options, { most: 0, blockMs: -1, firstKey: 0, keys: 0, group: 0, isAcknowledged: false });
+  const options: ReadOptions = {
+    most: 0,
+    blockMs: -1,
+    firstKey: 0,
+    keys: 0,
+    group: 0,
+    isAcknowledged: false,
+  };
   for (let i = 1; i < args.count && options.firstKey === 0; i++) {
     const left = args.count - i - 1;
     if (left > 0 && args.is(i, "block")) {

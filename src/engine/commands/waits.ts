@@ -1,3 +1,4 @@
+import { parseInt64 } from "../../base/int64.ts";
 import { parseLongDouble } from "../../base/long-double.ts";
 import { Arguments } from "../../protocol/arguments.ts";
 import { commandOf } from "../../protocol/spec/table.ts";
@@ -76,6 +77,9 @@ export function waitFor(x: Execution, wanted: Wanted): void {
  * undefined.
  */
 export function readTimeout({ args, out, now }: Execution, index: number): number | undefined {
+  // Most clients send whole seconds, which need no long arithmetic.
+  const whole = parseInt64(args.bytes, args.start[index]!, args.end[index]!);
+  if (typeof whole === "number" && whole >= 0 && whole < 2 ** 31) return whole * 1000;
   const seconds = parseLongDouble(args.bytes, args.start[index]!, args.end[index]!);
   if (seconds === undefined) {
     out.error("ERR timeout is not a float or out of range");

@@ -86,7 +86,7 @@ export class Databases {
 
   /** Gives back the memory of a keyspace if no database has it any more, and no image or long read goes through it. */
   retireUnused(keyspace: Keyspace): void {
-    if (!keyspace.isRead && !this.keyspaces.includes(keyspace)) keyspace.retire();
+    if (!keyspace.isRead && !this.keyspaces.includes(keyspace)) keyspace.clear();
   }
 
   /** Removes all keys of a keyspace, or puts an empty one in its place if something else needs the keys. */

@@ -123,11 +123,6 @@ export class KeyOrder {
     this.#side.clear();
     this.#from = Number.POSITIVE_INFINITY;
   }
-
-  /** Gives all memory back for good. */
-  retire(): void {
-    this.#side.retire();
-  }
 }
 
 /** The number in front of a key is always 0: trees of texts alone are lists, which know no order. */

@@ -588,14 +588,6 @@ export class Keyspace {
     this.#forgetTransaction();
   }
 
-  /** Gives all memory back for good, since another keyspace has taken the place of this one. */
-  retire(): void {
-    this.clear();
-    this.arena.retire();
-    this.nodes.retire();
-    this.order?.retire();
-  }
-
   /** Whether an image or a long read goes through the keys as they were. */
   get isRead(): boolean {
     return this.saver !== undefined || this.nodes.isHeld;

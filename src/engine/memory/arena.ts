@@ -38,7 +38,6 @@ export class Arena {
 
   constructor(pool: PagePool) {
     this.#pool = pool;
-    pool.join(this);
   }
 
   /** A place for `size` bytes, or 0 where no page number is left. */
@@ -145,12 +144,6 @@ export class Arena {
     for (const open of this.#open) open.length = 0;
     this.residentBytes = 0;
     this.usedBytes = 0;
-    this.#pool.counted();
-  }
-
-  /** Gives all memory back for good: nothing is allocated here any more. */
-  retire(): void {
-    this.clear();
     this.#pool.leave(this);
   }
 
@@ -241,6 +234,7 @@ export class Arena {
   }
 
   #install(number: number, page: Page, sizeClass: number): void {
+    if (this.bytes.length === 1) this.#pool.join(this);
     this.bytes[number] = page.bytes;
     this.words[number] = page.words;
     this.views[number] = page.view;

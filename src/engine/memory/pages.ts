@@ -47,19 +47,21 @@ export class PagePool {
     this.leastLeft = numbers - 1;
   }
 
+  /** The taker gets its first page. Most arenas never do, and `counted` need not look at them. */
   join(taker: Taker): void {
     this.#takers.push(taker);
   }
 
-  /** The taker holds no pages, and takes none any more. */
+  /** The taker holds no pages any more. */
   leave(taker: Taker): void {
-    this.#takers.splice(this.#takers.indexOf(taker), 1);
+    const place = this.#takers.indexOf(taker);
+    if (place >= 0) this.#takers.splice(place, 1);
     this.counted();
   }
 
   /** Computes `leastLeft` anew. An arena calls this after it has taken a page number or given some back. */
   counted(): void {
-    let least = this.numbers;
+    let least = this.numbers - 1;
     for (const { pagesLeft } of this.#takers) least = Math.min(least, pagesLeft);
     this.leastLeft = least;
   }

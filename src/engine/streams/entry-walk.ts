@@ -20,7 +20,11 @@ export class EntryWalk {
     this.#stream = stream;
     if (stream.facts.length === 0 || !(stream.seekBlock(from) || stream.firstBlock())) return false;
     this.block.open(stream.tree.leaf);
-    this.block.first();
+    // Consumers that keep up ask for the last entries, which are found sooner from the end.
+    if (stream.tree.rank === stream.tree.count - 1 && from.compare(this.block.firstId) > 0) {
+      this.block.last();
+      while (this.id.compare(from) > 0 && this.block.back());
+    } else this.block.first();
     let isThere = !this.block.isDeleted || this.next();
     while (isThere && this.id.compare(from) < 0) isThere = this.next();
     return isThere;

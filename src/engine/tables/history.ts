@@ -1,6 +1,5 @@
 import { limits } from "../../base/limits.ts";
 import { u48Max } from "../../base/numbers.ts";
-import { viewOf } from "../../base/words.ts";
 import { Span } from "../collections/item.ts";
 import type { Keyspace } from "../keys/keyspace.ts";
 import type { Moment } from "../keys/shared.ts";
@@ -143,7 +142,7 @@ export class History {
       .byte(db)
       .number(revision)
       .number(this.#changes++);
-    this.#tables.add(tables.changes, rowKey, found.set(bytes, from, to, viewOf(bytes)));
+    this.#tables.add(tables.changes, rowKey, rowValue.clear().rest(bytes, from, to));
     this.tidy(2);
     this.wake();
   }
@@ -155,7 +154,7 @@ export class History {
     rowKey.clear().byte(keyspace.db).text(bytes, from, to);
     const prefixBytes = rowKey.length;
     rows.seek(tables.replaced, rowKey.number(revision + 1));
-    if (rows.isAt(tables.replaced) && isSame(rows.readKey(found), rowKey, prefixBytes))
+    if (rows.isAt(tables.replaced) && rows.readKey(found).beginsWith(rowKey, prefixBytes))
       into.readRow(rows.readValue(found));
     else into.readRecord(keyspace, keyspace.locate(bytes, from, to));
   }
@@ -276,11 +275,6 @@ export class ChangedKeys {
       rows.seek(tables.replaced, this.#seek.number(this.#revision + 1));
     }
   }
-}
-
-function isSame(a: Span, b: Span, bytes: number): boolean {
-  if (a.length < bytes || b.length < bytes) return false;
-  return a.bytes.compare(b.bytes, b.from, b.from + bytes, a.from, a.from + bytes) === 0;
 }
 
 /** Values that are kept when a database is emptied: copied in some 20 ms. */

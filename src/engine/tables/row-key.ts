@@ -1,4 +1,4 @@
-import { copyRange, viewOf } from "../../base/words.ts";
+import { copyBytes } from "../../base/words.ts";
 import { Span } from "../collections/item.ts";
 
 /**
@@ -36,12 +36,8 @@ export class RowKey extends Span {
   }
 
   text(bytes: Buffer, from: number, to: number): this {
-    const zero = indexOfZero(bytes, from, to);
-    const plain = zero < 0 ? to : zero;
-    this.#grow(plain - from + 2 * (to - plain) + 2);
-    copyRange(bytes, viewOf(bytes), from, plain, this.#room, this.view, this.to);
-    this.to += plain - from;
-    for (let i = plain; i < to; i++) {
+    this.#grow(2 * (to - from) + 2);
+    for (let i = from; i < to; i++) {
       this.#room[this.to++] = bytes[i]!;
       if (bytes[i] === 0) this.#room[this.to++] = 255;
     }
@@ -53,7 +49,7 @@ export class RowKey extends Span {
   /** Adds bytes as they are, at the end of the key. */
   rest(bytes: Buffer, from: number, to: number): this {
     this.#grow(to - from);
-    copyRange(bytes, viewOf(bytes), from, to, this.#room, this.view, this.to);
+    copyBytes(bytes, from, to, this.#room, this.to);
     this.to += to - from;
     return this;
   }
@@ -91,9 +87,4 @@ export function textEnd({ bytes, from, to }: Span, at: number): number {
   let i = from + at;
   for (; i < to; i++) if (bytes[i] === 0 && bytes[++i] === 0) break;
   return i + 1 - from;
-}
-
-function indexOfZero(bytes: Buffer, from: number, to: number): number {
-  for (let i = from; i < to; i++) if (bytes[i] === 0) return i;
-  return -1;
 }

@@ -93,12 +93,6 @@ export class SideTree implements Readers {
     this.#endTransaction();
   }
 
-  /** Gives all memory back for good. */
-  retire(): void {
-    this.clear();
-    this.#nodes.retire();
-  }
-
   #goBackTo({ root, height, count }: Root): void {
     this.tree.open(this.#nodes, this.#shape, root, height, count);
   }

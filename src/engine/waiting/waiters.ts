@@ -150,7 +150,7 @@ export class Waiters {
     const start = (): RowKey => row.clear().byte(db).text(key, 0, key.length).byte(groupReaders);
     const { length } = start();
     for (rows.seek(tables.awaited, row); this.count > 0 && rows.isAt(tables.awaited); ) {
-      if (!beginsAlike(rows.readKey(found), start(), length)) break;
+      if (!rows.readKey(found).beginsWith(start(), length)) break;
       const group = readText(found, length);
       groups.push(group);
       // Behind all waiters of this group: no id begins with 255.
@@ -175,7 +175,7 @@ export class Waiters {
     if (group !== undefined) row.text(group, 0, group.length);
     const { length } = row;
     rows.seek(tables.awaited, row.number(after + 1));
-    if (!rows.isAt(tables.awaited) || !beginsAlike(rows.readKey(found), row, length)) return undefined;
+    if (!rows.isAt(tables.awaited) || !rows.readKey(found).beginsWith(row, length)) return undefined;
     const id = readNumber(found, length);
     const place = readNumber(rows.readValue(found), 0);
     return { waiter: this.find(id)!, key: place };
@@ -201,13 +201,14 @@ export class Waiters {
   // Changes of keys
 
   /** A key is set, changed or removed. The caller has seen that `count` is not 0. */
-  changed(db: number, { bytes, from, to }: Span): void {
+  changed(db: number, key: Span): void {
+    const { bytes, from, to } = key;
     const rows = this.#rows;
     rows.seek(tables.awaited, row.clear().byte(db).text(bytes, from, to));
-    if (!rows.isAt(tables.awaited) || !beginsAlike(rows.readKey(found), row, row.length)) return;
+    if (!rows.isAt(tables.awaited) || !rows.readKey(found).beginsWith(row, row.length)) return;
     const last = this.#ready.at(-1);
     if (last?.db === db && last.key.compare(bytes, from, to) === 0) return;
-    this.#ready.push({ db, key: Buffer.from(bytes.subarray(from, to)) });
+    this.#ready.push({ db, key: key.copy() });
   }
 
   /** All keys of a database have become others. */
@@ -259,12 +260,6 @@ export class Waiters {
       ? readNumber(rows.readKey(found), 0)
       : Number.POSITIVE_INFINITY;
   }
-}
-
-function beginsAlike(key: Span, { bytes, from }: Span, length: number): boolean {
-  return (
-    key.length >= length && key.bytes.compare(bytes, from, from + length, key.from, key.from + length) === 0
-  );
 }
 
 const row: RowKey = new RowKey();

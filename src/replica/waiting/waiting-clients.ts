@@ -1,3 +1,4 @@
+import { copyBytes } from "../../base/words.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { encodeArguments } from "../../engine/transaction.ts";
 import type { Callers } from "../../engine/waiting/callers.ts";
@@ -63,6 +64,9 @@ export class WaitingClients implements Callers, WaitingCommands {
 
   /** What stands in front of a command without a deadline of its own. */
   readonly #waitForEver: Arguments;
+  /** What `entryOf` returns, and room for the bytes of usual commands. */
+  readonly #entry = new Arguments();
+  readonly #entryBytes = Buffer.alloc(1_024);
 
   constructor(parts: WaitingClientsParts) {
     this.#parts = parts;
@@ -70,19 +74,18 @@ export class WaitingClients implements Callers, WaitingCommands {
     parts.engine.waiters.callers = this;
   }
 
-  /** The command that stands in the log for one that may wait. `deadline`: cluster time; 0: as the command says. */
-  entryOf(args: Arguments, deadline: number = 0): Arguments {
-    if (deadline > 0) return command(["KVORUM", "WAIT", this.#parts.id, deadline], args);
+  /** The command that stands in the log for one that may wait. The result is good until the next call. */
+  entryOf(args: Arguments): Arguments {
     const head = this.#waitForEver;
     const headFrom = firstBulk(head);
     const from = firstBulk(args);
-    const bytes = Buffer.allocUnsafe(countBytesMax + head.to - headFrom + args.to - from);
-    let at = writeText(bytes, 0, `*${head.count + args.count}\r\n`);
-    at += head.bytes.copy(bytes, at, headFrom, head.to);
-    args.bytes.copy(bytes, at, from, args.to);
-    const entry = new Arguments();
-    readWholeCommand(bytes, 0, entry);
-    return entry;
+    const size = countBytesMax + head.to - headFrom + args.to - from;
+    const bytes = size > this.#entryBytes.length ? Buffer.allocUnsafe(size) : this.#entryBytes;
+    const at = writeText(bytes, 0, `*${head.count + args.count}\r\n`);
+    copyBytes(head.bytes, headFrom, head.to, bytes, at);
+    copyBytes(args.bytes, from, args.to, bytes, at + head.to - headFrom);
+    readWholeCommand(bytes, 0, this.#entry);
+    return this.#entry;
   }
 
   /**
@@ -152,7 +155,7 @@ export class WaitingClients implements Callers, WaitingCommands {
     }
     // The leader took this node for gone. The client does not notice.
     const whole = session === 0 ? args : command(["SESSION", "ID", session, sequence, 1], args);
-    this.#again.push({ origin, db, args: this.entryOf(whole, deadline) });
+    this.#again.push({ origin, db, args: command(["KVORUM", "WAIT", this.#parts.id, deadline], whole) });
     this.#letWaitAgain();
   }
 

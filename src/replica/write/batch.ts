@@ -1,4 +1,5 @@
 import { assert } from "../../base/assert.ts";
+import { copyRange, viewOf } from "../../base/words.ts";
 import { batchHeaderBytes, batchNumberBytesMax, encodeBatchNumber } from "../../engine/batch.ts";
 import { isNumbered } from "../../engine/item-words.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
@@ -213,6 +214,7 @@ const strictness: Readonly<Record<ReadMode, number>> = { stale: 0, quorum: 1, li
  */
 export class Slab {
   #bytes: Buffer = none;
+  #view: DataView = viewOf(none);
   #from = 0;
   #to = 0;
 
@@ -233,7 +235,7 @@ export class Slab {
     const length = args.to - args.from + 1;
     this.#reserve(length);
     this.#bytes[this.#to] = db;
-    args.bytes.copy(this.#bytes, this.#to + 1, args.from, args.to);
+    copyRange(args.bytes, viewOf(args.bytes), args.from, args.to, this.#bytes, this.#view, this.#to + 1);
     this.#to += length;
   }
 
@@ -252,6 +254,7 @@ export class Slab {
     const larger = Buffer.allocUnsafeSlow(Math.max(slabBytes, 2 * (length + bytes)));
     this.#bytes.copy(larger, 0, this.#from, this.#to);
     this.#bytes = larger;
+    this.#view = viewOf(larger);
     this.#from = 0;
     this.#to = length;
   }
