@@ -1,5 +1,5 @@
 import { limits } from "../base/limits.ts";
-import { copyRange, viewOf } from "../base/words.ts";
+import { copyBytes, copyRange, viewOf } from "../base/words.ts";
 import type { Arguments } from "./arguments.ts";
 import type { PushMessage } from "./push-message.ts";
 import type { Command } from "./spec/row.ts";
@@ -36,6 +36,8 @@ export class ReplyWriter {
   #lent: Lent[] = [];
   /** Parts of a long reply that were set aside. They are sent in front of `buffer`. */
   #aside: Buffer[] = [];
+  /** The replica will take what is being written out again with `cut`, so nothing may be set aside. */
+  willBeCut = false;
 
   /** A view of `buffer`, by which short values are copied faster. */
   #view: DataView = noView;
@@ -78,6 +80,7 @@ export class ReplyWriter {
    * any more.
    */
   setAside(): void {
+    if (this.willBeCut) return;
     const parts: Buffer[] = [];
     this.flush((part) => {
       parts.push(part);
@@ -268,9 +271,9 @@ export class ReplyWriter {
     else this.array(size);
     const headerBytes = this.length - end;
     if (headerBytes === 0) return;
-    this.buffer.copy(header, 0, end, this.length);
+    copyBytes(this.buffer, end, this.length, header, 0);
     this.buffer.copyWithin(start + headerBytes, start, end);
-    this.buffer.set(header.subarray(0, headerBytes), start);
+    copyBytes(header, 0, headerBytes, this.buffer, start);
     for (const lent of this.#lent) if (lent.at > start) lent.at += headerBytes;
   }
 
@@ -371,8 +374,10 @@ export class ReplyWriter {
       return false;
     }
     const grown = this.#pool.take(Math.max(wanted, this.buffer.length * 2));
-    this.buffer.copy(grown.buffer, 0, 0, this.length);
-    this.#pool.give({ buffer: this.buffer, view: this.#view });
+    if (this.buffer !== none) {
+      this.buffer.copy(grown.buffer, 0, 0, this.length);
+      this.#pool.give({ buffer: this.buffer, view: this.#view });
+    }
     this.buffer = grown.buffer;
     this.#view = grown.view;
     return true;

@@ -44,6 +44,23 @@ test("a connection says how many voters its writes and reads take, as far as tha
   assert.deepEqual(await shown(), ["voters", 3, "write", 2, "read", 2, "read-mode", "linearizable"]);
 });
 
+test("long replies keep their place behind a write that waits for all voters", async () => {
+  await using cluster = await Cluster.start(...ids);
+  const elements = Array.from({ length: 8_000 }, (_, i) => String(i).padEnd(600, "x"));
+  await cluster.call("n1", "RPUSH", "list", ...elements);
+  using client = await cluster.client(await cluster.leader("n1"));
+  assert.equal(await client.call("CONSISTENCY", "WRITE", "3"), "OK");
+  // The read joins the batch of the write, since its key is still absent when it comes.
+  const requests = [
+    ["RENAMENX", "list", "long"],
+    ["LRANGE", "long", 0, -1],
+    ["INCRBY", "n", 2],
+  ];
+  client.send(Buffer.concat(requests.map((words) => encodeRequest(words))));
+  assert.ok((await client.reply()) === 1, "the reply to the write comes first");
+  assert.deepEqual(await client.replies(2), [elements, 2]);
+});
+
 for (const place of ["the leader", "a follower"]) {
   test(`at ${place}, W beyond what can be reached is refused up front, and nobody else's writes are`, async () => {
     await using cluster = await Cluster.start(...ids);

@@ -188,16 +188,18 @@ export class Applier {
     if (!isRead && batch.refusal !== undefined) out.error(batch.refusal);
     else if (isRead) this.#read(command, args, bytes[place]!, out, origin);
     else this.#write(command, args, bytes[place]!, out, origin);
-    if (this.#rest !== undefined) return this.#finishItem(batch);
+    if (this.#rest !== undefined) return this.#finishItem(batch, before);
     if (batch.replies !== undefined) batch.replies.push(out.cut(before));
     return this.#isTurnOverAfter(item, command);
   }
 
-  /** Goes on with a long item of a batch. Returns whether the turn is over. */
-  #finishItem(batch: Batch): boolean {
-    const before = this.#restOut.length;
+  /** Goes on with a long item of a batch, whose reply goes on at `before`. Returns whether the turn is over. */
+  #finishItem(batch: Batch, before: number = this.#restOut.length): boolean {
+    const out = this.#restOut;
+    out.willBeCut = batch.replies !== undefined || batch.isDone;
     const isDone = this.#goOnWithRest();
-    if (batch.replies !== undefined || batch.isDone) this.#restReply.push(this.#restOut.cut(before));
+    if (out.willBeCut) this.#restReply.push(out.cut(before));
+    out.willBeCut = false;
     if (isDone) {
       const reply = Buffer.concat(this.#restReply.splice(0));
       batch.replies?.push(reply);
