@@ -1,13 +1,16 @@
 import { setTimeout as pause } from "node:timers/promises";
+import { Etcd3 } from "etcd3";
 import { Redis } from "ioredis";
 import { KvClient } from "../../src/client/index.ts";
 
 /** Names of each type, so that the data stays about as large as it is. */
-const names = 2_000;
+const names = 200;
 const elementsMax = 200;
 const tickMs = 20;
 /** Time between two connections that come and go. */
 const visitMs = 100;
+/** Time between two services that register. */
+const serviceMs = 500;
 const countRequests =
   "local n = redis.call('INCR', KEYS[1]) if n == 1 then redis.call('PEXPIRE', KEYS[1], ARGV[1]) end return n";
 
@@ -49,12 +52,13 @@ export class MixedLoad implements AsyncDisposable {
   #refused = 0;
   #delivered = 0;
   #turns = 0;
+  #registered = 0;
   readonly #clients: Redis[];
   readonly #kvorum: KvClient;
   readonly #ends = new AbortController();
   readonly #running: Promise<unknown>;
 
-  constructor(ports: readonly number[], rate: number) {
+  constructor(ports: readonly number[], etcdPort: number, rate: number) {
     const connect = (port: number): Redis => {
       const redis = new Redis({
         port,
@@ -75,17 +79,23 @@ export class MixedLoad implements AsyncDisposable {
       this.#take(worker),
       this.#visit(ports, connect),
       this.#lock(),
+      this.#register(etcdPort),
       reader.subscribe("news"),
     ]);
   }
 
   get summary(): string {
-    return `${this.#done} commands, ${this.#refused} refused, ${this.#delivered} messages, ${this.#turns} locks`;
+    return `${this.#done} commands, ${this.#refused} refused, ${this.#delivered} messages, ${this.#turns} locks, ${this.#registered} leases`;
   }
 
   /** What should have happened and has not. */
   get complaints(): string[] {
-    const counts = { commands: this.#done, messages: this.#delivered, locks: this.#turns };
+    const counts = {
+      commands: this.#done,
+      messages: this.#delivered,
+      locks: this.#turns,
+      leases: this.#registered,
+    };
     return Object.entries(counts).flatMap(([name, count]) => (count > 0 ? [] : [`no ${name} got through`]));
   }
 
@@ -134,6 +144,23 @@ export class MixedLoad implements AsyncDisposable {
         this.#refused++;
       }
       await pause(visitMs);
+    }
+  }
+
+  /** A service connects by etcd's API, watches the others, puts a key under a lease, and dies: again and again. */
+  async #register(port: number): Promise<void> {
+    for (; !this.#isOver; await pause(serviceMs)) {
+      const etcd = new Etcd3({ hosts: `127.0.0.1:${port}` });
+      try {
+        const watcher = await etcd.watch().prefix("services/").create();
+        watcher.on("error", () => {});
+        await etcd.lease(2, { autoKeepAlive: false }).put(`services/${this.#registered}`).value("address");
+        await watcher.cancel();
+        this.#registered++;
+      } catch {
+        this.#refused++;
+      }
+      etcd.close();
     }
   }
 

@@ -2,8 +2,8 @@ import { readdirSync } from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
 import { DataFolders } from "../../bench/data-folders.ts";
 import { memoryOf } from "../../bench/measure/memory.ts";
-import { Cluster, type Seat } from "../../bench/peers/cluster.ts";
-import { kvorumVoters } from "../../bench/peers/kvorum-cluster.ts";
+import { Cluster, type ClusterKind, type Seat } from "../../bench/peers/cluster.ts";
+import { kvorumForEtcd } from "../../bench/peers/kvorum-cluster.ts";
 import { median } from "../../bench/statistics.ts";
 import { MixedLoad } from "./mixed-load.ts";
 
@@ -22,6 +22,12 @@ interface Sample {
   readonly openFiles: number;
 }
 
+/** The history of keys reaches this bound within the first third of a run; the usual one would grow for most of it. */
+const members: ClusterKind = {
+  ...kvorumForEtcd,
+  command: (seat, seats) => [...kvorumForEtcd.command(seat, seats), "--history-size", "32mb"],
+};
+
 const samples = 60;
 const mebibyte = 2 ** 20;
 /** The last third may hold so much more than the middle one: the heap of V8 breathes. */
@@ -30,9 +36,10 @@ const tolerated = { memory: 1.1, openFiles: 8 } as const;
 /** Runs a cluster under load. Returns what has grown, a line each; none if all is well. */
 export async function soak({ seconds, rate, restartSeconds, print }: SoakOptions): Promise<string[]> {
   using folders = new DataFolders();
-  await using cluster = await Cluster.start(kvorumVoters, 3, () => folders.make());
+  await using cluster = await Cluster.start(members, 3, () => folders.make());
   await using load = new MixedLoad(
     cluster.seats.map(({ port }) => port),
+    cluster.seats[0]!.etcdPort,
     rate,
   );
   const [first] = cluster.pids;
