@@ -26,6 +26,8 @@ export interface Store {
   readonly replica: Replica;
   /** Whether memory is over maxmemory, so that a command that may take more is refused. */
   isOverMemory(command: Command, args: Arguments): boolean;
+  /** While a cache is behind with eviction, writes wait: `hold` has `drain` called afterwards. */
+  readonly evictor: { readonly isBehind: boolean; hold(lane: Lane): void };
 }
 
 /** A request that the replica had no room for. */
@@ -105,6 +107,11 @@ export class Lane implements Origin {
   progressed(): void {}
 
   #offer(command: Command, bytes: Buffer, from: number, to: number, asker: Asker): boolean {
+    const { evictor } = this.#store;
+    if (command.denyOom && evictor.isBehind) {
+      evictor.hold(this);
+      return false;
+    }
     encode(command, bytes, from, to);
     if (command.denyOom && this.#store.isOverMemory(command, args)) {
       asker.refused(etcdError("OOM"));
