@@ -1,10 +1,13 @@
+import { limits } from "../../base/limits.ts";
 import { StreamId } from "../../base/stream-id.ts";
+import { ReplyWriter } from "../../protocol/reply-writer.ts";
 import type { EngineCommands, Execution } from "../execution.ts";
 import { EntryWalk } from "../streams/entry-walk.ts";
 import { Stream } from "../streams/stream.ts";
 import { stepsPerElement } from "../work.ts";
 import { openToReadStream, readInteger, syntaxError } from "./access.ts";
-import { isTooLong } from "./hash-listing.ts";
+import { isTooLong, refuseLength } from "./hash-listing.ts";
+import { KeptExecution } from "./long-work.ts";
 import { readEnd } from "./stream-arguments.ts";
 import { replyEntry } from "./stream-reply.ts";
 
@@ -49,16 +52,73 @@ function readMost(x: Execution): number | undefined {
 function replyRange(x: Execution, isReversed: boolean, most: number): void {
   const { out } = x;
   const start = out.length;
-  let count = 0;
-  let isThere = isReversed ? walk.seekBack(stream, last) : walk.seek(stream, first);
-  while (isThere && count < most) {
-    if (isReversed ? walk.id.compare(first) < 0 : walk.id.compare(last) > 0) break;
-    replyEntry(out, walk.block);
-    if (isTooLong(x, start, "use COUNT")) return;
-    count++;
-    x.work += (3 + walk.block.fields) * stepsPerElement;
-    if (count < most) isThere = isReversed ? walk.back() : walk.next();
-  }
+  const isThere = isReversed ? walk.seekBack(stream, last) : walk.seek(stream, first);
+  const rest: Rest = { walk, isReversed, end: isReversed ? first : last, most: isThere ? most : 0, count: 0 };
+  const isDone = replySome(x, rest, x.maySlice ? limits.elementsAtOnce : Number.POSITIVE_INFINITY);
+  if (isTooLong(x, start, advice)) return;
   x.work += out.length - start;
-  out.enclose(start, count);
+  if (isDone) out.enclose(start, rest.count);
+  else replyInSlices(x, rest, out.cut(start));
 }
+
+/** A range that is being answered. Its walk stands at the next entry. */
+interface Rest {
+  readonly walk: EntryWalk;
+  readonly isReversed: boolean;
+  readonly end: StreamId;
+  /** Entries that the client wants at most, and entries that are written. */
+  readonly most: number;
+  count: number;
+}
+
+/** Writes entries with about so many fields, or until the reply is too long. Returns true when the range is at its end. */
+function replySome(x: Execution, rest: Rest, fields: number): boolean {
+  const { walk: entries, isReversed, end, most } = rest;
+  const lengthMax = x.out.length + limits.listingBytesMax;
+  for (let left = fields; left > 0 && x.out.length <= lengthMax; ) {
+    const order = entries.id.compare(end);
+    if (most === 0 || (isReversed ? order < 0 : order > 0)) return true;
+    replyEntry(x.out, entries.block);
+    left -= entries.block.fields;
+    x.work += (3 + entries.block.fields) * stepsPerElement;
+    if (++rest.count === most || !(isReversed ? entries.back() : entries.next())) return true;
+  }
+  return false;
+}
+
+/** Goes on with a long range in slices, which see the stream as it is now. The client gets the whole reply with the last one. */
+function replyInSlices(x: Execution, begun: Rest, written: Buffer): void {
+  const { engine, keyspace } = x;
+  const client = new KeptExecution(x);
+  const aside = new KeptExecution(x, new ReplyWriter());
+  // The handlers' own objects open other streams between two slices.
+  const rest: Rest = { ...begun, walk: new EntryWalk(), end: new StreamId().assign(begun.end) };
+  const kept = new Stream();
+  kept.open(x, 1);
+  rest.walk.seek(kept, walk.id);
+  const hold = keyspace.nodes.beginRead(engine.revision);
+  const parts = [written];
+  let bytes = written.length;
+  x.slice = (isGone = false) => {
+    if (!isGone && !next()) return false;
+    keyspace.nodes.endRead(hold);
+    engine.databases.retireUnused(keyspace);
+    return true;
+  };
+
+  function next(): boolean {
+    const isDone = replySome(aside, rest, limits.elementsPerSlice);
+    bytes += aside.out.length;
+    parts.push(aside.out.cut(0));
+    if (bytes > limits.listingBytesMax) refuseLength(client, advice);
+    else if (!isDone) return false;
+    else {
+      client.out.array(rest.count);
+      client.out.expects(bytes);
+      for (const part of parts) client.out.raw(part);
+    }
+    return true;
+  }
+}
+
+const advice = "use COUNT";
