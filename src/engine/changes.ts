@@ -2,6 +2,7 @@ import { limits } from "../base/limits.ts";
 import type { ReplyWriter } from "../protocol/reply-writer.ts";
 import type { Keyspace } from "./keys/keyspace.ts";
 import { bytesOf, keyLength, keyStart } from "./memory/record.ts";
+import { ScriptMessages } from "./scripts/script-messages.ts";
 
 /** Tells a listener about a change of a key, or of a whole database. */
 export interface Change {
@@ -53,6 +54,8 @@ export class Changes {
   isHeard = false;
   /** Called for each key that a command wanted to read and did not find. */
   onMiss: ((miss: Miss) => void) | undefined;
+  /** What scripts publish. */
+  readonly messages: ScriptMessages = new ScriptMessages();
   readonly #listeners: Set<ChangeListener> = new Set();
   #pending: Omit<Change, "revision">[] = [];
   #names: ChangeNames = { set: "set", removed: usualRemoval };

@@ -420,6 +420,7 @@ export class Engine {
    * when it has done that.
    */
   sliceOfWrite(x: Execution, step: () => boolean): Slice {
+    const by = this.#execution.out;
     return () => {
       const moment = this.#moment;
       // Commands that read may have run since the last slice.
@@ -433,7 +434,7 @@ export class Engine {
       moment.isUndoable = false;
       if (!isDone) return false;
       this.#isWriting = false;
-      if (x.changed) this.#finishWrite(x.db);
+      if (x.changed) this.#finishWrite(x.db, by);
       this.#serveWaiters();
       return true;
     };
@@ -496,6 +497,7 @@ export class Engine {
     if (isDone && !this.#isTrial) this.#commit();
     else this.#undo();
     moment.isUndoable = false;
+    this.changes.messages.end(isDone && !this.#isTrial);
     if (!isDone || this.#isTrial || changes.length === 0) return isDone;
     this.revision++;
     if (this.changes.isHeard) this.changes.flush(this.revision, out);
@@ -612,7 +614,7 @@ export class Engine {
   /** The modified revision of a key, which WATCH remembers; 0 where the key is absent. */
   revisionOf(db: number, key: Buffer): number {
     const keyspace = this.keyspaces[db]!;
-    const handle = keyspace.find(key, 0, key.length);
+    const handle = keyspace.peek(key, 0, key.length);
     return handle === 0 ? 0 : modifiedOf(keyspace.arena, handle);
   }
 
@@ -664,7 +666,7 @@ export class Engine {
     const { command, args, db, keyspace } = this.#execution;
     for (const spec of keySpecsOf(command).filter(({ use }) => /^RO|access/.test(use)))
       for (const at of keyPositions(spec, args, 0) ?? []) {
-        const handle = keyspace.find(args.bytes, args.start[at]!, args.end[at]!);
+        const handle = keyspace.peek(args.bytes, args.start[at]!, args.end[at]!);
         // A command that wanted the old value, such as GETSET, may have made the key since.
         if (handle === 0 || createdOf(keyspace.arena, handle) === this.#moment.revision)
           this.changes.onMiss!({ db, key: args.copyOf(at), isShared });
@@ -686,9 +688,9 @@ export class Engine {
     this.accesses.isShared = !command.isWrite;
   }
 
-  #finishWrite(db: number): void {
+  #finishWrite(db: number, by: ReplyWriter = this.#execution.out): void {
     this.revision++;
-    if (this.changes.isHeard) this.changes.flush(this.revision, this.#execution.out);
+    if (this.changes.isHeard) this.changes.flush(this.revision, by);
     this.keyspaces[db]!.tidy();
   }
 

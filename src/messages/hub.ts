@@ -49,6 +49,9 @@ export class MessageHub {
       },
     });
     this.settings.follow(noticesSetting, (classes) => void this.notices.choose(classes));
+    events.messages.deliver = ({ kind, channel, message }) => {
+      if (!isLoading()) this.#deliver(kind, channel, message);
+    };
     this.#others =
       relay &&
       new OtherMembers({

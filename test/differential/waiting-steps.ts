@@ -71,6 +71,11 @@ export function generate(seed: number, channel: string): Step[] {
     const calls = commands.map(
       (command) => `redis.${pick(["call", "pcall"])}('${command.replaceAll(" ", "','")}')`,
     );
+    if (chance.percent(30)) {
+      // Only the type of the reply is compared: a script is not told how many listen.
+      const call = `type(redis.call('${publish().replaceAll(" ", "','")}'))`;
+      calls.splice(chance.below(calls.length + 1), 0, call);
+    }
     return `EVAL return{${calls.join()}} ${allKeys.length} ${allKeys.join(" ")}`;
   };
   const inScripts: readonly (() => string)[] = [

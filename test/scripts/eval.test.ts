@@ -20,6 +20,18 @@ test("a script is known by its hash once EVAL or SCRIPT LOAD has brought it, unt
   assert.equal(client.run("EVALSHA", shaOfGetKey, 1, "k"), '"v"');
 });
 
+test("a script publishes, unless it is undone or only reads", () => {
+  const client = newClient();
+  const heard: string[] = [];
+  client.engine.changes.messages.deliver = ({ message }) => void heard.push(String(message));
+  const publish = "redis.call('publish', 'news', ARGV[1])";
+  assert.match(client.run("EVAL", `while true do ${publish} end`, 0, "undone"), /^-TOO_LARGE/);
+  assert.match(client.run("EVAL_RO", publish, 0, "read"), /^-ERR Write commands are not allowed/);
+  assert.match(client.run("EVAL", `${publish} error('late')`, 0, "failed"), /late/);
+  assert.equal(client.run("EVAL", `return ${publish}`, 0, "done"), "0");
+  assert.deepEqual(heard, ["failed", "done"]);
+});
+
 test("a script that never ends is stopped and leaves nothing behind", () => {
   const client = newClient();
   client.run("SET", "k", "before");

@@ -195,7 +195,8 @@ function noteUse(x: Execution, { idleSeconds, frequency }: typeof options = opti
   const { accesses } = x.engine;
   if (accesses.kind === undefined || (idleSeconds < 0 && frequency < 0)) return;
   const handle = findKey(x, 1);
-  if (handle !== 0) accesses.brought(x.keyspace.hashOf(handle), idleSeconds * 1_000, frequency, x.now);
+  if (handle !== 0)
+    accesses.brought(x.keyspace, x.keyspace.hashOf(handle), idleSeconds * 1_000, frequency, x.now);
 }
 
 /** Answers why a value cannot be read or written. Where a payload is damaged, Redis does not say how. */

@@ -49,7 +49,15 @@ function call(x: Execution, mayWrite: boolean): void {
   const program = engine.functions.programOf(known.library);
   // Also in a read, Lua needs the reply of each command at once.
   x.maySlice = false;
-  runScript(x, { name, keys, argv, mayWrite: !isReadOnly, body: () => program.call(name.toLowerCase()) });
+  const allowsFullMemory = known.facts.flags.includes("allow-oom");
+  runScript(x, {
+    name,
+    keys,
+    argv,
+    mayWrite: !isReadOnly,
+    allowsFullMemory,
+    body: () => program.call(name.toLowerCase()),
+  });
 }
 
 // ---- loading

@@ -217,3 +217,32 @@ test("a script that runs as a read gets whole replies of long commands", () => {
   );
   assert.deepEqual(decode(out), [[1_999, 2_000]]);
 });
+
+for (const line of ["XRANGE copy - +", "XREVRANGE copy 900 (7", "XRANGE copy 5 + COUNT 600"]) {
+  test(`a range of a stream shows the entries of its beginning: ${line}`, () => {
+    const client = newestClient();
+    for (let id = 1; id <= 950; id++) client.run("XADD", "copy", id, "field", id);
+    const words = line.split(" ");
+    const expected = client.run(...words);
+    let left = 950;
+    const change = (): void => {
+      left -= 77;
+      client.run("XDEL", "copy", left);
+      client.run("XADD", "copy", "MAXLEN", left, "*", "other", 1);
+      client.run("XRANGE", "copy", "-", "+", "COUNT", 1);
+    };
+    assert.equal(inSlices(client, words, change), expected);
+    assertNoNodeIsLost(client);
+  });
+}
+
+test("listeners hear a long write from its own client, not from one that read in between", () => {
+  const words = ["SPOP", "set", "1234"];
+  const client = filledFor(words);
+  const reader = new ReplyWriter();
+  const isOfReader: boolean[] = [];
+  client.engine.changes.listen((_, by) => isOfReader.push(by === reader));
+  const args = encodeArguments([Buffer.from("GET"), Buffer.from("a")]);
+  inSlices(client, words, () => client.engine.read(commandOf(["GET", "a"]), args, 0, reader, 0));
+  assert.deepEqual(isOfReader, [false]);
+});

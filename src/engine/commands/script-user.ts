@@ -9,10 +9,12 @@ import { runsScript, scriptBehindUser } from "../scripts/route.ts";
  *
  *     KVORUM AS joe EVAL script 1 key
  *
- * Users are state, so all members allow and deny the same commands in the script.
+ * Users are state, so all members allow and deny the same commands in the script. KVORUM FULL does the same for a member whose memory is
+ * over maxmemory: the word in the log lets all members refuse the same commands with OOM.
  */
 export const scriptUserCommands: EngineCommands = {
   "kvorum|as": { run: runAs, room: "script", changes: "nothing", isTransaction: true },
+  "kvorum|full": { run: runAs, room: "script", changes: "nothing", isTransaction: true },
 };
 
 function runAs(x: Execution): void {
@@ -24,10 +26,12 @@ function runAs(x: Execution): void {
     return;
   }
   client.user = engine.users.rightsOf(args.text(2));
+  client.isMemoryFull = args.is(1, "full");
   try {
     x.work += engine.executeInside(command, inner, db, out);
   } finally {
     client.user = undefined;
+    client.isMemoryFull = false;
     inner.clear();
   }
 }

@@ -55,7 +55,8 @@ function run(x: Execution, name: string, program: Program, keyCount: number, may
   const isReadOnly = !mayWrite || program.flags.has("no-writes");
   // Also in a read, Lua needs the reply of each command at once.
   x.maySlice = false;
-  runScript(x, { name, keys, argv, mayWrite: !isReadOnly, body: program.run });
+  const allowsFullMemory = program.hasFlags ? program.flags.has("allow-oom") : undefined;
+  runScript(x, { name, keys, argv, mayWrite: !isReadOnly, allowsFullMemory, body: program.run });
 }
 
 /** Compiles a script. Undefined: it is wrong, and the client has got the error. */

@@ -16,14 +16,14 @@ function someKeys(): { db: number; uses: Index } {
 test("a policy that is set before any time is known tells what is used from what is not", () => {
   const accesses = new Accesses();
   const keys = someKeys();
-  accesses.begin("lru", 10, Number.NEGATIVE_INFINITY);
+  accesses.begin("lru", Number.NEGATIVE_INFINITY);
   assert.equal(accesses.idleMs(keys, 1, Number.NEGATIVE_INFINITY), 0);
   accesses.used(keys, 1, startMs);
   accesses.used(keys, 2, startMs);
   accesses.used(keys, 2, startMs + 8_000);
   assert.equal(accesses.idleMs(keys, 1, startMs + 16_000), 16_000);
   assert.equal(accesses.idleMs(keys, 2, startMs + 16_000), 8_000);
-  accesses.brought(3, 4_000, -1, startMs + 16_000);
+  accesses.brought(keys, 3, 4_000, -1, startMs + 16_000);
   assert.equal(accesses.idleMs(keys, 3, startMs + 16_000), 4_000);
   assert.ok(accesses.coldness(keys, 1, startMs + 16_000) > accesses.coldness(keys, 2, startMs + 16_000));
 });
@@ -31,7 +31,7 @@ test("a policy that is set before any time is known tells what is used from what
 test("a frequency falls with the minutes without use, also where no time was known at first", () => {
   const accesses = new Accesses();
   const keys = someKeys();
-  accesses.begin("lfu", 10, Number.NEGATIVE_INFINITY);
+  accesses.begin("lfu", Number.NEGATIVE_INFINITY);
   accesses.logFactor = 0;
   for (let i = 0; i < 20; i++) accesses.used(keys, 1, startMs);
   const before = accesses.frequency(keys, 1, startMs);
@@ -58,7 +58,7 @@ for (const kind of ["lru", "lfu"] as const)
   test(`another member hears of a key that is read without a rest: ${kind}`, () => {
     const [reader, other] = [new Accesses(), new Accesses()];
     const [here, there] = [someKeys(), someKeys()];
-    for (const accesses of [reader, other]) accesses.begin(kind, 10, startMs);
+    for (const accesses of [reader, other]) accesses.begin(kind, startMs);
     reader.isShared = true;
     const endMs = startMs + 10_000;
     for (let nowMs = startMs; nowMs <= endMs; nowMs += 10) {

@@ -35,8 +35,6 @@ export class Accesses {
   /** Whether uses are ignored: while a command of a client with CLIENT NO-TOUCH runs. */
   isMuted = false;
 
-  /** The database of the key that was used last. */
-  #last: Keys | undefined;
   /** Uses that are news to the other members: hash 4 bytes, database 1 byte, counter of `lfu` 1 byte. */
   readonly #news = Buffer.alloc(newsMax * newsItemBytes);
   #newsBytes = 0;
@@ -52,7 +50,7 @@ export class Accesses {
    * Begins to remember another thing, or nothing; the caller clears the cells. A node sets its policy before it has loaded its
    * data; then `nowMs` is -Infinity.
    */
-  begin(kind: "lru" | "lfu" | undefined, _keys: number, nowMs: number): void {
+  begin(kind: "lru" | "lfu" | undefined, nowMs: number): void {
     this.kind = kind;
     this.#sinceMs = nowMs - memoryMs;
     this.#newsBytes = 0;
@@ -65,7 +63,6 @@ export class Accesses {
 
   /** The key with this hash was read or written. */
   used(keys: Keys, hash: number, nowMs: number): void {
-    this.#last = keys;
     if (this.isMuted) return;
     const before = this.#cellOf(keys, hash);
     const counter = this.kind === "lru" ? 0 : this.#counted(before, nowMs);
@@ -80,12 +77,11 @@ export class Accesses {
     this.#newsBytes += newsItemBytes;
   }
 
-  /** Notes for how long the key that was just found had rested before it came here, or how often it was used: -1 for unknown. */
-  brought(hash: number, idleMs: number, frequency: number, nowMs: number): void {
-    const uses = this.#last?.uses;
+  /** Notes for how long the key with this hash had rested before it came here, or how often it was used: -1 for unknown. */
+  brought({ uses }: Keys, hash: number, idleMs: number, frequency: number, nowMs: number): void {
     if (this.kind === "lru" && idleMs >= 0)
-      uses?.setUse(hash, Math.max(1, this.#step(nowMs) - Math.ceil(idleMs / stepMs)));
-    if (this.kind === "lfu" && frequency >= 0) uses?.setUse(hash, this.#cell(frequency, nowMs));
+      uses.setUse(hash, Math.max(1, this.#step(nowMs) - Math.ceil(idleMs / stepMs)));
+    if (this.kind === "lfu" && frequency >= 0) uses.setUse(hash, this.#cell(frequency, nowMs));
   }
 
   /** Notes what `takeNews` has given at any member. */

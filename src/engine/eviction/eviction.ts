@@ -44,7 +44,7 @@ export class Eviction {
     const kind = by === "lru" || by === "lfu" ? by : undefined;
     if (kind === this.accesses.kind) return;
     for (const { uses } of this.#engine.keyspaces) uses.forgetUses();
-    this.accesses.begin(kind, 0, this.#engine.now);
+    this.accesses.begin(kind, this.#engine.now);
   }
 
   /** Bytes of memory that no eviction would lessen: gaps between records, and what only a snapshot needs. */

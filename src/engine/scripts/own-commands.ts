@@ -1,5 +1,6 @@
 import { parseInt64 } from "../../base/int64.ts";
 import { limits } from "../../base/limits.ts";
+import { spend } from "../../lua/budget.ts";
 import type { Command } from "../../protocol/spec/row.ts";
 import type { ScriptClient } from "./script-client.ts";
 
@@ -12,6 +13,8 @@ const answers: ReadonlyMap<string, (client: ScriptClient) => void> = new Map([
   ["echo", ({ out, args }) => out.bulk(args.bytes, args.start[1]!, args.end[1]!)],
   ["select", select],
   ["time", time],
+  ["publish", (client) => publish(client, "channel")],
+  ["spublish", (client) => publish(client, "shard")],
 ]);
 
 export function isOwn({ fullName }: Command): boolean {
@@ -20,6 +23,21 @@ export function isOwn({ fullName }: Command): boolean {
 
 export function answerOwn(client: ScriptClient, { fullName }: Command): void {
   answers.get(fullName)!(client);
+}
+
+/** A script that only reads runs at one member, so it may not publish. Redis forbids that, too. */
+export function publishes({ fullName }: Command): boolean {
+  return fullName === "publish" || fullName === "spublish";
+}
+
+/** Steps to copy a message and to find its subscribers, besides one for each byte. */
+const stepsPerMessage = 2_000;
+
+/** Answers 0: members count subscribers differently for a moment, and a script could store the number. */
+function publish({ engine, args, out }: ScriptClient, kind: "channel" | "shard"): void {
+  spend(stepsPerMessage + args.lengthOf(1) + args.lengthOf(2));
+  engine.changes.messages.add({ kind, channel: args.copyOf(1), message: args.copyOf(2) });
+  out.integer(0);
 }
 
 function ping({ out, args }: ScriptClient): void {

@@ -11,13 +11,13 @@ interface Routes {
 }
 
 const runners: readonly string[] = ["eval", "eval_ro", "evalsha", "evalsha_ro", "fcall", "fcall_ro"];
-const withUser = "kvorum|as";
+const withUser: readonly string[] = ["kvorum|as", "kvorum|full"];
 /** The argument of KVORUM AS at which the command begins that runs the script. */
 export const scriptBehindUser = 3;
 
 /** By the ids of commands. */
 const routes: (Routes | undefined)[] = [];
-for (const name of [...runners, withUser]) {
+for (const name of [...runners, ...withUser]) {
   const command = commandNamed(name)!;
   routes[command.id] = { read: routed(command, "read"), write: routed(command, "write") };
 }
@@ -34,10 +34,9 @@ export function runsScript({ fullName }: Command): boolean {
 export function routedScript(engine: Engine, command: Command, args: Arguments): Command {
   const route = command.isPlain ? undefined : routes[command.id];
   if (route === undefined) return command;
-  const isRead =
-    command.fullName === withUser
-      ? isReading(engine, args.text(scriptBehindUser).toLowerCase(), args.text(scriptBehindUser + 1))
-      : isReading(engine, command.name, args.text(1));
+  const isRead = withUser.includes(command.fullName)
+    ? isReading(engine, args.text(scriptBehindUser).toLowerCase(), args.text(scriptBehindUser + 1))
+    : isReading(engine, command.name, args.text(1));
   return isRead ? route.read : route.write;
 }
 

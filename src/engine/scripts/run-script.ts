@@ -11,6 +11,7 @@ import type { Values } from "../../lua/value.ts";
 import type { Execution } from "../execution.ts";
 import { client } from "./redis-library.ts";
 import { writeValue } from "./reply.ts";
+import { overMaxmemory } from "./script-client.ts";
 
 /** What a script is run with. */
 export interface Run {
@@ -19,6 +20,8 @@ export interface Run {
   readonly keys: string[];
   readonly argv: string[];
   readonly mayWrite: boolean;
+  /** Whether the script declares allow-oom. Undefined: it declares no flags, and each of its commands is judged alone. */
+  readonly allowsFullMemory: boolean | undefined;
   readonly body: () => Values;
 }
 
@@ -26,8 +29,13 @@ export interface Run {
  * Runs a script and writes its reply. A script that takes too long is stopped; then the transaction in which it runs is undone, since its
  * work is too much for any.
  */
-export function runScript(x: Execution, { name, keys, argv, mayWrite, body }: Run): void {
+export function runScript(x: Execution, { name, keys, argv, mayWrite, allowsFullMemory, body }: Run): void {
   const { engine, out, workLeft } = x;
+  if (client.isMemoryFull && mayWrite && allowsFullMemory === false) {
+    out.error(overMaxmemory);
+    return;
+  }
+  if (allowsFullMemory === true) client.isMemoryFull = false;
   const before = out.length;
   start({ keys, argv, steps: workLeft, seed: engine.drawSeed() });
   const { chance } = luaRun;

@@ -12,7 +12,7 @@ import type { Engine } from "../engine.ts";
 import type { Denial } from "../users/permissions.ts";
 import { denialOf, type User } from "../users/rights.ts";
 import { requestWork } from "../work.ts";
-import { answerOwn, isOwn } from "./own-commands.ts";
+import { answerOwn, isOwn, publishes } from "./own-commands.ts";
 import { ReplyReader } from "./reply-reader.ts";
 
 /** The client that a script is for redis.call: it has a database, a protocol and rights of its own. */
@@ -25,6 +25,8 @@ export class ScriptClient {
   user: User | undefined;
   /** Whether the script may run commands that write. */
   mayWrite = true;
+  /** Commands that take memory are refused. As in Redis, the script's first write ends that: it is not stopped halfway. */
+  isMemoryFull = false;
   readonly out: ReplyWriter = new ReplyWriter();
   /** Takes the reply of the client that runs the script. */
   callerOut: ReplyWriter = this.out;
@@ -83,6 +85,7 @@ export class ScriptClient {
   }
 
   #execute(command: Command): void {
+    if (command.isWrite) this.isMemoryFull = false;
     budget.steps -= this.engine.executeInside(command, this.args, this.db, this.out);
     if (budget.steps < 0) throw new Exhausted();
   }
@@ -145,8 +148,9 @@ export class ScriptClient {
       engine.users.onDenied({ reason, object, user: this.user!.name, out: this.callerOut });
       return denied[reason];
     }
-    if (command.isWrite && !this.mayWrite)
+    if ((command.isWrite || publishes(command)) && !this.mayWrite)
       return "ERR Write commands are not allowed from read-only scripts.";
+    if (command.denyOom && this.isMemoryFull) return overMaxmemory;
     return this.#refusalOfSize(command);
   }
 
@@ -173,6 +177,8 @@ const denied: Readonly<Record<Denial["reason"], string>> = {
   key: "ERR The user executing the script can't access at least one of the keys mentioned in the command arguments",
   channel: "ERR The user executing the script can't publish to the channel mentioned in the command",
 };
+
+export const overMaxmemory = "OOM command not allowed when used memory > 'maxmemory'.";
 
 export function errorOf(message: string): Table {
   return Table.of({ err: message, ignore_error_stats_update: true });

@@ -342,7 +342,7 @@ export const genericRows: readonly CommandRow[] = [
         keyUse: ["RO"],
         group: "generic",
         since: "2.2.3",
-        summary: "Answers 0 for a key that exists: the times of use are not kept",
+        summary: "Tells the seconds since a key was written, or under an LRU policy used",
         complexity: "O(1)",
         syntax: "key",
         route: "read",

@@ -15,7 +15,7 @@ export const lockRows: readonly CommandRow[] = [
     ...own,
     name: "lock",
     arity: -2,
-    flags: [],
+    flags: ["no_multi"],
     summary: "Gives a lock to one lease at a time, with a fencing token",
     complexity: "Depends on the subcommand",
     syntax: "",

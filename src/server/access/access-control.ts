@@ -174,15 +174,19 @@ export class AccessControl {
 
   /**
    * Puts the name of a user in front of a script: members check by it what the script does. Everything else stays as it is, and so do scripts
-   * of users who may do everything.
+   * of users who may do everything, unless memory is full.
    */
-  named(user: string, command: Command, args: Arguments): Arguments {
+  named(user: string, command: Command, args: Arguments, isMemoryFull: boolean = false): Arguments {
     const at = command.carriesAt ?? 0;
-    if (this.#isOpen || this.users.get(user)?.isAll === true) return args;
+    if (!isMemoryFull && (this.#isOpen || this.users.get(user)?.isAll === true)) return args;
     const inner = at === 0 ? command : findCommand(args, at);
     if (inner === undefined || !runsScript(inner)) return args;
     const words = Array.from({ length: args.count }, (_, i) => args.copyOf(i));
-    words.splice(at, 0, ...["KVORUM", "AS", user].map((word) => Buffer.from(word, "latin1")));
+    words.splice(
+      at,
+      0,
+      ...["KVORUM", isMemoryFull ? "FULL" : "AS", user].map((word) => Buffer.from(word, "latin1")),
+    );
     return encodeArguments(words);
   }
 

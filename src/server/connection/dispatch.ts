@@ -1,4 +1,5 @@
 import { limits } from "../../base/limits.ts";
+import { overMaxmemory } from "../../engine/scripts/script-client.ts";
 import { denialOf } from "../../engine/users/rights.ts";
 import { requestWork } from "../../engine/work.ts";
 import { Arguments } from "../../protocol/arguments.ts";
@@ -90,7 +91,10 @@ function dispatchByRules(
     return connection.local.performInTurn(command, args);
   }
   if (command.route === "transaction") return carryOutTransactional(connection, command, args);
-  const named = server.access.named(state.user, command, args);
+  // A script may only read or delete, so its commands are refused when it runs. A cache makes room for it now.
+  const carried = command.carriesAt === undefined ? command : findCommand(args, command.carriesAt)!;
+  const isMemoryFull = isScript(carried) && server.isOverMemory(carried, args);
+  const named = server.access.named(state.user, command, args, isMemoryFull);
   request.command = named === args ? asRead(command, args) : commandOf(named);
   request.args = named;
   request.db = state.db;
@@ -193,9 +197,7 @@ function refusalOf(
   }
   const { transaction } = connection.state;
   const mayGrow = transaction === undefined ? command.denyOom : !mayAlwaysEnd(transaction, command);
-  if (mayGrow && server.isOverMemory(command, args)) return outOfMemory;
-  // A script may only read or delete, so it is not refused. A cache makes room for it all the same.
-  if (!mayGrow && isScript(command) && server.evictor.isOn) server.evictor.admits(args.to - args.from, false);
+  if (mayGrow && server.isOverMemory(command, args)) return overMaxmemory;
   return connection.state.isSubscribed ? refusalOfSubscriber(connection, command) : "";
 }
 
@@ -261,7 +263,6 @@ function refusalOfLong(connection: Connection, { group, isWrite }: Command, args
 const groupsOfLong: readonly string[] = ["string", "bitmap", "generic"];
 
 const keyTooLong = `TOO_LARGE a key may have ${limits.keyBytesMax} bytes`;
-const outOfMemory = "OOM command not allowed when used memory > 'maxmemory'.";
 
 /**
  * Whether a command is allowed inside MULTI while memory is over maxmemory. Queued commands take memory too, so they are
