@@ -684,6 +684,7 @@ export class Engine {
     x.changed = false;
     x.slice = undefined;
     x.work = 0;
+    out.bulkBytes = 0;
     if (this.changes.isHeard) this.changes.namedBy(changeNamesById[command.id]!);
     this.accesses.isShared = !command.isWrite;
   }

@@ -7,6 +7,8 @@ import { writeBulks, writeNumber, writeText } from "./text-bytes.ts";
 
 const CR = 13;
 const LF = 10;
+/** "$", a length of three digits, and two line ends. */
+const bytesAroundBulk = 8;
 
 /** One of the slices in which a long command does its work. Returns true when the reply is written, or with `isGone` given up. */
 type Slice = (isGone?: boolean) => boolean;
@@ -28,6 +30,11 @@ export class ReplyWriter {
   overflowed = false;
   /** Number of bytes that wait: buffer[0, length). */
   length = 0;
+  /**
+   * About the bytes that the running command has written with `bulk` and `bulks`. Unlike `length`, this is the same in both versions of
+   * RESP and while muted. Handlers count their work and bound their replies by it, so that all members decide alike.
+   */
+  bulkBytes = 0;
   /** Holds the waiting bytes. Replaced by a larger one when it is full. */
   buffer: Buffer = none;
 
@@ -196,6 +203,7 @@ export class ReplyWriter {
   /** Writes bytes[start, end) as a bulk. With a `view` of the bytes, a short value is copied twice as fast. */
   bulk(bytes: Buffer, start: number, end: number, view: DataView = viewOf(bytes)): void {
     const size = end - start;
+    this.bulkBytes += size + bytesAroundBulk;
     if (this.muted || !this.#room(size + 32)) return;
     this.buffer[this.length++] = 36;
     this.#number(size);
@@ -210,6 +218,7 @@ export class ReplyWriter {
    * elements of a small collection are answered at half the cost of a call for each.
    */
   bulks(view: DataView, at: number, end: number, count: number): void {
+    this.bulkBytes += end - at + count * (bytesAroundBulk - 1);
     // Beside its bytes, a text of up to three digits has "$", its length and two line ends.
     if (this.muted || !this.#room(end - at + count * 8)) return;
     this.length = writeBulks(view, at, end, this.#view, this.length);

@@ -64,7 +64,7 @@ function hgetall(x: Execution): void {
       if (isTooLong(x, start)) return;
     }
   }
-  x.work += out.length - start;
+  x.work += out.bulkBytes;
 }
 
 /** Writes all fields and values of a small hash where they stand as the reply needs them. Returns false, and writes nothing, if not. */
@@ -113,12 +113,12 @@ function writeAll(x: Execution, start: number, write: Write): void {
     write(x.out);
     if (isTooLong(x, start)) return;
   }
-  x.work += x.out.length - start;
+  x.work += x.out.bulkBytes;
 }
 
 /** Whether the reply that begins at `start` has become too long. If so, puts an error in its place. */
 export function isTooLong(x: Execution, start: number, advice: string = "use HSCAN"): boolean {
-  if (x.out.length - start <= limits.listingBytesMax) return false;
+  if (x.out.bulkBytes <= limits.listingBytesMax) return false;
   x.out.truncate(start);
   refuseLength(x, advice);
   return true;

@@ -56,18 +56,19 @@ function range(x: Execution): void {
     return;
   }
   scratch.truncate(0);
+  scratch.bulkBytes = 0;
   scratch.protocol = out.protocol;
   let count = 0;
   let hasMore = false;
   visit(x, options, isPast, (key, version) => {
     hasMore = count === options.limit;
-    if (hasMore || scratch.length > limits.listingBytesMax) return false;
+    if (hasMore || scratch.bulkBytes > limits.listingBytesMax) return false;
     writeKey(x, answer, key, version);
     count++;
     return true;
   });
-  x.work += count * stepsPerWalkedKey + scratch.length;
-  if (scratch.length > limits.listingBytesMax) {
+  x.work += count * stepsPerWalkedKey + scratch.bulkBytes;
+  if (scratch.bulkBytes > limits.listingBytesMax) {
     out.error(`TOO_LARGE RANGE would answer more than ${limits.listingBytesMax} bytes, use LIMIT`);
     return;
   }

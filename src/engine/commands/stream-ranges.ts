@@ -56,7 +56,7 @@ function replyRange(x: Execution, isReversed: boolean, most: number): void {
   const rest: Rest = { walk, isReversed, end: isReversed ? first : last, most: isThere ? most : 0, count: 0 };
   const isDone = replySome(x, rest, x.maySlice ? limits.elementsAtOnce : Number.POSITIVE_INFINITY);
   if (isTooLong(x, start, advice)) return;
-  x.work += out.length - start;
+  x.work += out.bulkBytes;
   if (isDone) out.enclose(start, rest.count);
   else replyInSlices(x, rest, out.cut(start));
 }
@@ -74,8 +74,7 @@ interface Rest {
 /** Writes entries with about so many fields, or until the reply is too long. Returns true when the range is at its end. */
 function replySome(x: Execution, rest: Rest, fields: number): boolean {
   const { walk: entries, isReversed, end, most } = rest;
-  const lengthMax = x.out.length + limits.listingBytesMax;
-  for (let left = fields; left > 0 && x.out.length <= lengthMax; ) {
+  for (let left = fields; left > 0 && x.out.bulkBytes <= limits.listingBytesMax; ) {
     const order = entries.id.compare(end);
     if (most === 0 || (isReversed ? order < 0 : order > 0)) return true;
     replyEntry(x.out, entries.block);
@@ -98,7 +97,7 @@ function replyInSlices(x: Execution, begun: Rest, written: Buffer): void {
   rest.walk.seek(kept, walk.id);
   const hold = keyspace.nodes.beginRead(engine.revision);
   const parts = [written];
-  let bytes = written.length;
+  aside.out.bulkBytes = x.out.bulkBytes;
   x.slice = (isGone = false) => {
     if (!isGone && !next()) return false;
     keyspace.nodes.endRead(hold);
@@ -108,13 +107,12 @@ function replyInSlices(x: Execution, begun: Rest, written: Buffer): void {
 
   function next(): boolean {
     const isDone = replySome(aside, rest, limits.elementsPerSlice);
-    bytes += aside.out.length;
     parts.push(aside.out.cut(0));
-    if (bytes > limits.listingBytesMax) refuseLength(client, advice);
+    if (aside.out.bulkBytes > limits.listingBytesMax) refuseLength(client, advice);
     else if (!isDone) return false;
     else {
       client.out.array(rest.count);
-      client.out.expects(bytes);
+      client.out.expects(aside.out.bulkBytes);
       for (const part of parts) client.out.raw(part);
     }
     return true;

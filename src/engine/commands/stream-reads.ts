@@ -86,11 +86,9 @@ function replyEntries(x: Execution, most: number, start: number): boolean {
   const begin = out.length;
   let count = 0;
   do {
-    replyEntry(out, walk.block);
-    x.work += (3 + walk.block.fields) * stepsPerElement;
+    x.work += replyEntry(out, walk.block) + (3 + walk.block.fields) * stepsPerElement;
     if (isTooLong(x, start, "use COUNT")) return false;
   } while (++count < most && walk.next());
-  x.work += out.length - begin;
   out.enclose(begin, count);
   return true;
 }
