@@ -130,14 +130,18 @@ test("LOCK, KvClient and etcd's Lock wait in one queue", async () => {
 });
 
 test("ACL decides by the name of the lock, and each database has its own locks", async () => {
-  await call("ACL", "SETUSER", "worker", "on", "nopass", "+lock", "+select", "~mine");
+  await call("ACL", "SETUSER", "worker", "on", "nopass", "+lock", "+lease", "+select", "~mine*", "~bare");
   await call("ACL", "SETUSER", "reader", "on", "nopass", "+@all", "-@write", "~*");
   await hold("mine");
+  const foreign = await hold("foreign");
   const lease = await grant();
   using client = await cluster.client("n1");
   await client.call("AUTH", "worker", "any");
   await client.call("SELECT", 1);
   assert.equal(typeof (await client.call("LOCK", "ACQUIRE", "mine", lease)), "number");
+  assert.doesNotMatch(String(await client.call("LEASE", "RENEW", lease)), /^-/);
+  assert.match(String(await client.call("LOCK", "TRY", "bare", lease)), /^-NOPERM/);
+  assert.match(String(await client.call("LOCK", "TRY", "mine", foreign)), /^-NOPERM/);
   for (const word of ["ACQUIRE", "TRY", "RELEASE"])
     assert.match(String(await client.call("LOCK", word, "theirs", lease)), /^-NOPERM/);
   assert.match(String(await client.call("LOCK", "HOLDER", "theirs")), /^-NOPERM/);

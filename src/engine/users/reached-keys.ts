@@ -31,6 +31,9 @@ function checkOf({ fullName, storeWords, arity, route, isWrite }: Command): Chec
     case "lease|renew":
     case "lease|revoke":
       return keysOfLease(WRITE);
+    case "lock|acquire":
+    case "lock|try":
+      return placeInQueue;
     case "backup|begin":
     case "backup|read":
       return allKeys(READ);
@@ -48,14 +51,21 @@ function allKeys(rights: number): Check {
   return (_, patterns) => (patterns.allowsPrefix(Buffer.alloc(0), rights) ? undefined : 0);
 }
 
-function keysOfLease(rights: number): Check {
+function keysOfLease(rights: number, at: number = 2): Check {
   return ({ bytes, start, end, count }, patterns, leased) => {
-    const number = count > 2 ? parseInt64(bytes, start[2]!, end[2]!) : undefined;
+    const number = count > at ? parseInt64(bytes, start[at]!, end[at]!) : undefined;
     if (number === undefined) return undefined;
     const id = Buffer.alloc(8);
     viewOf(id).setBigInt64(0, BigInt(number));
-    return leased.areAllowed(id, patterns, rights) ? undefined : 2;
+    return leased.areAllowed(id, patterns, rights) ? undefined : at;
   };
+}
+
+/** LOCK attaches a key below the lock's name to a lease, which only users with the right to that key may renew from then on. */
+function placeInQueue(args: Arguments, patterns: KeyPatterns, leased: LeasedKeys): number | undefined {
+  if (args.count < 4) return undefined;
+  const prefix = Buffer.concat([args.copyOf(2), Buffer.from("/")]);
+  return patterns.allowsPrefix(prefix, WRITE) ? keysOfLease(WRITE, 3)(args, patterns, leased) : 2;
 }
 
 /** GEORADIUS stores behind the last of these words, while its key specification names the key behind the first. */
