@@ -136,13 +136,15 @@ test("keys and fields that expire, and keys that are evicted, are told of", asyn
   await using node = await LiveServer.start({ notifyClasses: "EA" });
   using client = await RawClient.connect(node.port);
   using listener = await RawClient.connect(node.port);
-  await client.call("set", "short", "x", "px", "20");
+  await client.call("set", "short", "x");
   await client.call("hset", "hash", "short", "1");
   await listener.call("psubscribe", "__keyevent@0__:*");
+  await client.call("pexpire", "short", "20");
   await client.call("hpexpire", "hash", "20", "fields", "1", "short");
-  const heard = (await listener.replies(4)).map((reply) => (reply as string[]).slice(2));
+  const heard = (await listener.replies(5)).map((reply) => (reply as string[]).slice(2));
   assert.deepEqual(heard.sort(), [
     ["__keyevent@0__:del", "hash"],
+    ["__keyevent@0__:expire", "short"],
     ["__keyevent@0__:expired", "short"],
     ["__keyevent@0__:hexpire", "hash"],
     ["__keyevent@0__:hexpired", "hash"],

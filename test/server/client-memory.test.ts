@@ -126,7 +126,7 @@ test("a limit that is lowered holds at once, and one of 0 is none", async () => 
 test("a share is one of the memory there is, whatever maxmemory says", async () => {
   const conversation = new Conversation(local, "calm", { maxmemoryClients: -5, maxmemoryBytes: 1_000_000 });
   const { settings, parts } = conversation.server;
-  assert.equal(settings.clientBytesMax, parts.process.memoryBytes * 0.05);
+  assert.equal(settings.clientBytesMax, (parts.process.memoryBytes * 5) / 100);
   settings.maxmemoryClients = 1;
   assert.equal(settings.clientBytesMax, limits.clientsBytesMin, "as much as is needed to allow more");
 });
