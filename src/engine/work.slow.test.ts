@@ -34,7 +34,7 @@ test("the usual transactions of as many commands as there may be are carried out
   const engine = filled();
   for (const what of ["SET of a new key", "GET", "INCR", "DEL"]) {
     const queued = Array.from({ length: limits.transactionCommandsMax }, (_, i) => makers[what]!(i));
-    assert.match(carryOut(engine, itemOf(queued)), /^\*8192\r\n/, what);
+    assert.match(carryOut(engine, itemOf(queued)), /^\*10000\r\n/, what);
   }
 });
 

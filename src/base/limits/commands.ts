@@ -75,8 +75,8 @@ export const commandLimits = {
 
   /** Bytes that INFO, COMMAND, CLIENT LIST and their like may answer in one transaction, before the last of them: about 10 ms. */
   transactionOwnReplyBytesMax: 1_048_576, // 1 MiB
-  /** Commands queued by one MULTI, and their bytes. */
-  transactionCommandsMax: 8_192,
+  /** Commands queued by one MULTI, and their bytes. Programs often send 10,000 at a time, which just fit into itemArgumentsMax. */
+  transactionCommandsMax: 10_000,
   transactionBytesMax: 12_582_912, // 12 MiB
   /** Keys watched by one connection, and their bytes: EXEC carries and compares all of them. */
   watchedKeysMax: 4_096,

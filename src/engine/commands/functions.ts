@@ -136,7 +136,9 @@ function remove({ args, engine, out }: Execution): void {
 
 function flush({ args, engine, out }: Execution): void {
   if (args.count > 3) {
-    out.error("ERR unknown subcommand or wrong number of arguments for 'FLUSH'. Try FUNCTION HELP.");
+    out.error(
+      `ERR unknown subcommand or wrong number of arguments for '${args.text(1)}'. Try FUNCTION HELP.`,
+    );
     return;
   }
   if (args.count === 3 && !args.is(2, "sync") && !args.is(2, "async")) {
@@ -225,7 +227,9 @@ function restore(x: Execution): void {
   const { args, out } = x;
   const policy = args.count > 3 ? args.text(3).toLowerCase() : "append";
   if (args.count > 4) {
-    out.error("ERR unknown subcommand or wrong number of arguments for 'RESTORE'. Try FUNCTION HELP.");
+    out.error(
+      `ERR unknown subcommand or wrong number of arguments for '${args.text(1)}'. Try FUNCTION HELP.`,
+    );
     return;
   }
   if (!["flush", "append", "replace"].includes(policy)) {

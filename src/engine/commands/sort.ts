@@ -5,6 +5,7 @@ import { kindOf, kinds } from "../collections/head.ts";
 import { Span } from "../collections/item.ts";
 import type { EngineCommands, Execution } from "../execution.ts";
 import { bytesOf, valueLength, valueStart } from "../memory/record.ts";
+import { client } from "../scripts/redis-library.ts";
 import { broughtBy } from "../version.ts";
 import { stepsPerElement } from "../work.ts";
 import { findKey, readInteger, readKey, replySpan, syntaxError, wrongType } from "./access.ts";
@@ -43,8 +44,8 @@ function sort(x: Execution): void {
     wrongType(x);
     return;
   }
-  // The order of a set differs from Redis', and a stored result must not depend on it.
-  if (kind === kinds.set && options.isUnsorted && options.store > 0)
+  // The order of a set differs from Redis', and a stored result or a script must not depend on it.
+  if (kind === kinds.set && options.isUnsorted && (options.store > 0 || x.out === client.out))
     Object.assign(options, { isUnsorted: false, isAlpha: true, by: undefined });
   const task = new SortTask(x, kind, handle, options);
   const { by, gets } = options;

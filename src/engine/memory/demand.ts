@@ -113,7 +113,7 @@ const pagesForResult: number = classes + Math.ceil((2 * limits.listingBytesMax) 
 /** Fewest bytes of a request for one put: `$0\r\n\r\n` for the key and for the value. */
 const putBytesMin = 12;
 
-/** The most pages that a command or a transaction can demand: about 18,300. */
+/** The most pages that a command or a transaction can demand: about 20,100. */
 const pagesDemandedMax: number =
   limits.transactionCommandsMax +
   pagesForResult +

@@ -68,15 +68,15 @@ function select(...args: Value[]): Values {
   return args.slice(place > 0 ? place : args.length + place);
 }
 
-/** The most values that `unpack` returns: the stack of Redis' Lua has room for no more. */
-const unpackedMax = 7998;
+/** The most arguments and results of `unpack` together: the stack of Redis' Lua has room for no more. */
+const unpackedMax = 8000;
 
 function unpack(...args: Value[]): Value[] {
   const table = tableAt(args, 0, "unpack");
   const first = integerAt(args, 1, "unpack", 1);
   const last = integerAt(args, 2, "unpack", table.length);
   if (first > last) return none;
-  if (last - first >= unpackedMax) fail("too many results to unpack");
+  if (last - first + args.length >= unpackedMax) fail("too many results to unpack");
   spend(10 * (last - first));
   const values: Value[] = [];
   for (let i = first; i <= last; i++) values.push(table.get(i));

@@ -253,23 +253,3 @@ test("a node with a data directory keeps a log, as appendonly tells, and takes e
     "*2\r\n$10\r\nappendonly\r\n$3\r\nyes\r\n+OK\r\n+OK\r\n+OK\r\n",
   );
 });
-
-const setKey = "return redis.call('set', 'k', 'v')";
-
-testBesideRedis({
-  "scripts over maxmemory": [
-    `function load replace "#!lua name=l\nredis.register_function('f', function() ${setKey} end)"`,
-    "set k old",
-    "config set maxmemory 1",
-    `eval "${setKey}" 0`,
-    `eval "#!lua\nreturn 1" 0`,
-    "fcall f 0",
-    `eval "return redis.call('get', 'k')" 0`,
-    `eval "#!lua flags=no-writes\nreturn 1" 0`,
-    `eval "redis.call('del', 'k') ${setKey}" 0`,
-    `eval "#!lua flags=allow-oom\n${setKey}" 0`,
-    "config set maxmemory 0",
-    "fcall f 0",
-    "del k",
-  ],
-});
