@@ -287,6 +287,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     const { server, out } = this;
     const { waitingBytes } = this.memory;
     const watch = this.#outputWatch;
+    if (waitingBytes === 0 && !out.overflowed && !watch.isRunning) return;
     const { normal, pubsub } = server.settings.outputLimits;
     const limit = this.state.isSubscribed || this.state.isMonitor ? pubsub : normal;
     const wasRunning = watch.isRunning;
