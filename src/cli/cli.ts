@@ -5,7 +5,7 @@ import { systemFiles } from "../platform/disk/files.ts";
 import { addOneShotOptions, callOnce } from "./commands/one-shot.ts";
 import { runScript } from "./commands/script.ts";
 import { printer } from "./print/output.ts";
-import { History } from "./shell/history.ts";
+import { ShellHistory } from "./shell/history.ts";
 import { runShell } from "./shell/shell.ts";
 import { targetOf } from "./target.ts";
 
@@ -27,6 +27,6 @@ async function talk(words: readonly string[], options: Readonly<Record<string, u
   const target = targetOf(options);
   const print = printer(options.json === true);
   if (!process.stdin.isTTY || !process.stdout.isTTY) return runScript(target, print);
-  const history = new History(join(homedir(), ".kvorum_history"), systemFiles);
+  const history = new ShellHistory(join(homedir(), ".kvorum_history"), systemFiles);
   return runShell({ target, print, history, verbose: options.verbose === true });
 }

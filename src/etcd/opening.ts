@@ -4,7 +4,7 @@ import type { StreamHandler } from "../platform/net/net.ts";
 const http2 = "PRI";
 
 /** Takes the first bytes of a connection, which tell its protocol. Then `choose` returns who takes them, and all that follows. */
-export class Opening implements StreamHandler {
+export class EtcdOpening implements StreamHandler {
   readonly #choose: (isHttp2: boolean) => StreamHandler;
   readonly #closed: () => void;
   #handler: StreamHandler | undefined;

@@ -20,7 +20,7 @@ import { Gateway } from "./gateway/gateway.ts";
 import { GrpcCall } from "./grpc/grpc-call.ts";
 import { Http2Connection } from "./http2/connection.ts";
 import { identityOf } from "./identity.ts";
-import { Opening } from "./opening.ts";
+import { EtcdOpening } from "./opening.ts";
 import { pagesOf } from "./pages.ts";
 import { Services } from "./services/index.ts";
 import { limited } from "./services/rights.ts";
@@ -60,7 +60,7 @@ export class EtcdServer implements CallHost {
   readonly #guard: PortGuard;
   readonly #gateway: Gateway;
   readonly #outputPool = new OutputPool(limits.outputSpareBytes);
-  readonly #open = new Map<Stream, Opening>();
+  readonly #open = new Map<Stream, EtcdOpening>();
   readonly #grpc = new Set<Http2Connection>();
   readonly #toFlush: Http2Connection[] = [];
   #isFlushing = false;
@@ -171,7 +171,7 @@ export class EtcdServer implements CallHost {
       this.#guard.leave(stream);
       client.close();
     };
-    const opening = new Opening(closed, (isHttp2) =>
+    const opening = new EtcdOpening(closed, (isHttp2) =>
       isHttp2 ? this.#acceptGrpc(stream, client) : this.#gateway.accept(stream, client),
     );
     this.#open.set(stream, opening);

@@ -32,7 +32,7 @@ const retriesMax = 100;
  * Keeps the list of members right. The leader adds nodes that ask to join, promotes learners that want to vote once they have
  * caught up, and records changed addresses. Another member finds out whether it was removed.
  */
-export class Membership {
+export class OwnMembership {
   /** For operators, who may ask any member. */
   readonly changes: AtLeader;
   readonly #parts: MembershipParts;

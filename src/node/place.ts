@@ -14,7 +14,7 @@ import type { MemberChanges } from "../replica/contract.ts";
 import type { Member } from "../replica/member.ts";
 import { AlreadyThere, found, listText, type Who } from "./founding.ts";
 import { join } from "./joining.ts";
-import { Membership } from "./membership.ts";
+import { OwnMembership } from "./membership.ts";
 
 /** The settings that bring a node into a cluster. */
 export interface PlaceConfig {
@@ -59,7 +59,7 @@ export class Place {
   readonly #parts: PlaceParts;
   /** Sums up the lines of the network: probes, refused nodes and broken connections would fill the log. */
   readonly #networkLogger: SummedLogger;
-  #membership: Membership | undefined;
+  #membership: OwnMembership | undefined;
   /** HOST:PORT where clients reach this node, and one or more where members do. */
   #reached: Omit<Reached, "peer"> & { readonly peers: readonly string[] } = {
     client: "0.0.0.0:0",
@@ -132,7 +132,7 @@ export class Place {
 
   /** The node has loaded its data: from now on it answers nodes that want to join. */
   serve(member: Member): void {
-    this.#membership = new Membership({ ...this.#parts, member, network: this.network });
+    this.#membership = new OwnMembership({ ...this.#parts, member, network: this.network });
   }
 
   /** Changes of members and leader; undefined while the node starts. */

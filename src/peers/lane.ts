@@ -39,7 +39,7 @@ export interface LaneParts {
  *        ▲            │ failed        │ closed, silent or too full
  *        └────────────┴───────────────┘ at once, then after 20 ms … 1 s, with jitter
  */
-export class Lane {
+export class PeerLane {
   readonly #parts: LaneParts;
   #greeting: Greeting | undefined;
   /** The address (HOST:PORT) that is being dialed or is connected. */

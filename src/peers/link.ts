@@ -3,7 +3,7 @@ import type { NodeId } from "../raft/types.ts";
 import { type Channel, channelOf, channels } from "./channel.ts";
 import { encodeFrame } from "./codec.ts";
 import type { Hello } from "./hello.ts";
-import { Lane, type LaneParts } from "./lane.ts";
+import { type LaneParts, PeerLane } from "./lane.ts";
 import type { PeerMessage, Relayed } from "./message.ts";
 
 export interface LinkParts
@@ -23,8 +23,8 @@ export interface LinkParts
 export class Link {
   readonly #id: NodeId;
   readonly #parts: LinkParts;
-  readonly #lanes: ReadonlyMap<Channel, Lane>;
-  #relay: Lane | undefined;
+  readonly #lanes: ReadonlyMap<Channel, PeerLane>;
+  #relay: PeerLane | undefined;
   /** Failures (address and reason) that were logged since the last connection. */
   readonly #troubles = new Set<string>();
   /** The address (HOST:PORT) where the member answered last. */
@@ -81,13 +81,13 @@ export class Link {
     for (const lane of this.#all) lane.close();
   }
 
-  get #all(): readonly Lane[] {
+  get #all(): readonly PeerLane[] {
     return this.#relay === undefined ? [...this.#lanes.values()] : [...this.#lanes.values(), this.#relay];
   }
 
-  #lane(channel: Channel): Lane {
+  #lane(channel: Channel): PeerLane {
     const { hello, unreachable, refused } = this.#parts;
-    return new Lane({
+    return new PeerLane({
       ...this.#parts,
       channel,
       addresses: () => this.#addresses,
@@ -139,7 +139,7 @@ export class Link {
 }
 
 /** Returns false if the message has no room. */
-function sendThrough(lane: Lane, message: PeerMessage): boolean {
+function sendThrough(lane: PeerLane, message: PeerMessage): boolean {
   const frame = encodeFrame(message, lane.frameFormat);
   let bytes = 0;
   for (const part of frame) bytes += part.length;

@@ -1,7 +1,7 @@
 import { KvorumError } from "../base/errors.ts";
 import { viewOf } from "../base/words.ts";
 import { Crc64 } from "./crc64.ts";
-import { Input } from "./input.ts";
+import { RdbInput } from "./input.ts";
 import { Output } from "./output.ts";
 import { readValue } from "./read-value.ts";
 import { newestVersion, type RdbVersion, type ValueSink, valueTypes } from "./value.ts";
@@ -29,7 +29,7 @@ export function decodeDump(
 ): void {
   if (!isWholeDump(bytes, from, to))
     throw new KvorumError("ERR", "DUMP payload version or checksum are wrong");
-  const input = new Input(bytes, from, to - dumpFootBytes, textBytesMax);
+  const input = new RdbInput(bytes, from, to - dumpFootBytes, textBytesMax);
   if (!input.hasBytes(1)) input.refuse("no value");
   const { done, value: count } = readValue(input, input.byte(), sink).next();
   if (done !== true) input.refuse("the value is cut off");

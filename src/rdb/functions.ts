@@ -1,7 +1,7 @@
 import { KvorumError } from "../base/errors.ts";
 import { dumpFootBytes, finishDump, isWholeDump } from "./dump.ts";
 import { codes } from "./file.ts";
-import { Input } from "./input.ts";
+import { RdbInput } from "./input.ts";
 import { Output } from "./output.ts";
 import { Text } from "./text.ts";
 
@@ -23,7 +23,7 @@ export function encodeFunctions(libraries: readonly Buffer[]): Buffer {
 export function decodeFunctions(bytes: Buffer, from: number, to: number): Buffer[] {
   if (!isWholeDump(bytes, from, to))
     throw new KvorumError("ERR", "DUMP payload version or checksum are wrong");
-  const input = new Input(bytes, from, to - dumpFootBytes);
+  const input = new RdbInput(bytes, from, to - dumpFootBytes);
   const text = new Text();
   const libraries: Buffer[] = [];
   while (input.hasBytes(1)) {

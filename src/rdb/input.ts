@@ -18,7 +18,7 @@ export type Steps<Result = void> = Generator<undefined, Result, undefined>;
  *     text     length, bytes | 0xc0 + i8 | 0xc1 + i16 | 0xc2 + i32           a number stands for its digits
  *              | 0xc3, compressed length, length, bytes in LZF
  */
-export class Input {
+export class RdbInput {
   /** Texts that were read last. They stay until another one takes the same place, or bytes are added. */
   readonly first: Text = new Text();
   readonly second: Text = new Text();
@@ -192,18 +192,18 @@ export class Input {
   }
 }
 
-export function* readLength(input: Input): Steps<number> {
+export function* readLength(input: RdbInput): Steps<number> {
   while (!input.hasLength()) yield;
   return input.length();
 }
 
-export function* readText(input: Input, into: Text): Steps {
+export function* readText(input: RdbInput, into: Text): Steps {
   while (!input.hasTexts(1)) yield;
   input.text(into);
 }
 
 /** Passes over the next text, however long, if it has more than `stringBytesMax` bytes. */
-export function* skipLongText(input: Input): Steps<boolean> {
+export function* skipLongText(input: RdbInput): Steps<boolean> {
   while (input.textLength() < 0) yield;
   if (input.textLength() <= input.stringBytesMax) return false;
   for (let left = input.enterText(); ; ) {

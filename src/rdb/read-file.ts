@@ -1,7 +1,7 @@
 import { limits } from "../base/limits.ts";
 import { Crc64 } from "./crc64.ts";
 import { codes, type FileSink, type KeyFacts } from "./file.ts";
-import { Input, readLength, readText, type Steps } from "./input.ts";
+import { RdbInput, readLength, readText, type Steps } from "./input.ts";
 import { readValue } from "./read-value.ts";
 import { skipModule } from "./skip-value.ts";
 import { newestVersion } from "./value.ts";
@@ -17,7 +17,7 @@ import { newestVersion } from "./value.ts";
  * Each method throws KvorumError where the file is damaged.
  */
 export class RdbReader {
-  readonly #input = new Input(Buffer.alloc(0), 0, 0);
+  readonly #input = new RdbInput(Buffer.alloc(0), 0, 0);
   readonly #checksum = new Crc64();
   /** The bytes of the input before this place are in the checksum. */
   #summed = 0;
@@ -98,7 +98,7 @@ export class RdbReader {
 const checksumSince = 5;
 const headBytes = 9;
 
-function* readHead(input: Input): Steps<number> {
+function* readHead(input: RdbInput): Steps<number> {
   while (!input.hasBytes(headBytes)) yield;
   const head = input.bytes.toString("latin1", input.at, input.at + headBytes);
   const version = /^REDIS(\d{4})$/.exec(head)?.[1];
@@ -112,7 +112,7 @@ function* readHead(input: Input): Steps<number> {
 }
 
 /** Reads what a code announces: something about the next key, or about the file. */
-function* readCode(input: Input, code: number, facts: KeyFacts, sink: FileSink): Steps {
+function* readCode(input: RdbInput, code: number, facts: KeyFacts, sink: FileSink): Steps {
   const { first, second } = input;
   switch (code) {
     case codes.database:

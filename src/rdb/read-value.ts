@@ -1,5 +1,5 @@
 import { limits } from "../base/limits.ts";
-import { type Input, readLength, readText, type Steps, skipLongText } from "./input.ts";
+import { type RdbInput, readLength, readText, type Steps, skipLongText } from "./input.ts";
 import { Output } from "./output.ts";
 import type { Entries } from "./packed/entries.ts";
 import { Intset } from "./packed/intset.ts";
@@ -14,7 +14,7 @@ import { valueTypes as types, type ValueKind, type ValueSink } from "./value.ts"
  * Reads a value of a type (valueTypes) and hands it to the sink. Returns the number of its elements. Throws KvorumError where the
  * input is damaged: by then the sink may have got a part of the value.
  */
-export function* readValue(input: Input, type: number, sink: ValueSink): Steps<number> {
+export function* readValue(input: RdbInput, type: number, sink: ValueSink): Steps<number> {
   switch (type) {
     case types.string:
       if (yield* skipLongText(input)) {
@@ -54,7 +54,7 @@ export function* readValue(input: Input, type: number, sink: ValueSink): Steps<n
   }
 }
 
-function* giveStream(input: Input, type: number, sink: ValueSink): Steps<1> {
+function* giveStream(input: RdbInput, type: number, sink: ValueSink): Steps<1> {
   const whole = new Output();
   yield* copyStream(input, type, whole);
   if (sink.stream === undefined) sink.unknown("a stream");
@@ -64,7 +64,7 @@ function* giveStream(input: Input, type: number, sink: ValueSink): Steps<1> {
   return 1;
 }
 
-function* readItems(input: Input, kind: ValueKind, sink: ValueSink): Steps<number> {
+function* readItems(input: RdbInput, kind: ValueKind, sink: ValueSink): Steps<number> {
   const count = yield* readLength(input);
   const { first } = input;
   sink.begin(kind, count, false);
@@ -77,7 +77,7 @@ function* readItems(input: Input, kind: ValueKind, sink: ValueSink): Steps<numbe
   return count;
 }
 
-function* readFields(input: Input, sink: ValueSink): Steps<number> {
+function* readFields(input: RdbInput, sink: ValueSink): Steps<number> {
   const count = yield* readLength(input);
   sink.begin("hash", count, false);
   for (let i = 0; i < count; i++) {
@@ -91,7 +91,7 @@ function* readFields(input: Input, sink: ValueSink): Steps<number> {
 }
 
 /** A deadline stands before its field: 0 for none, else the time since the earliest deadline of all, and 1. */
-function* readMortalFields(input: Input, hasEarliest: boolean, sink: ValueSink): Steps<number> {
+function* readMortalFields(input: RdbInput, hasEarliest: boolean, sink: ValueSink): Steps<number> {
   while (!input.hasBytes(8)) yield;
   const earliest = hasEarliest ? input.int64() : 1;
   const count = yield* readLength(input);
@@ -108,7 +108,7 @@ function* readMortalFields(input: Input, hasEarliest: boolean, sink: ValueSink):
   return count;
 }
 
-function* readMembers(input: Input, sink: ValueSink): Steps<number> {
+function* readMembers(input: RdbInput, sink: ValueSink): Steps<number> {
   const count = yield* readLength(input);
   sink.begin("zset", count, false);
   for (let i = 0; i < count; i++) {
@@ -121,7 +121,7 @@ function* readMembers(input: Input, sink: ValueSink): Steps<number> {
 }
 
 /** Before Redis 4, a score was a text behind its length in one byte, where the last three lengths stand for other values. */
-function* readOldMembers(input: Input, sink: ValueSink): Steps<number> {
+function* readOldMembers(input: RdbInput, sink: ValueSink): Steps<number> {
   const count = yield* readLength(input);
   sink.begin("zset", count, false);
   for (let i = 0; i < count; i++) {
@@ -139,7 +139,7 @@ function* readOldMembers(input: Input, sink: ValueSink): Steps<number> {
 }
 
 /** Lists since Redis 3.2 are a row of packed texts. Since Redis 7, one of them may be a single, very long item. */
-function* readNodes(input: Input, type: number, sink: ValueSink): Steps<number> {
+function* readNodes(input: RdbInput, type: number, sink: ValueSink): Steps<number> {
   const nodes = yield* readLength(input);
   let count = 0;
   sink.begin("list", -1, false);
@@ -166,7 +166,7 @@ const plainContainer = 1;
 const packedContainer = 2;
 
 /** A small collection is one text. */
-function* readPacked(input: Input, type: number, sink: ValueSink): Steps<number> {
+function* readPacked(input: RdbInput, type: number, sink: ValueSink): Steps<number> {
   const form = packedForms.get(type);
   if (form === undefined) input.refuse(`a value of the unknown type ${type}`);
   const [kind, Form, hasDeadlines] = form;
@@ -204,13 +204,13 @@ const packedForms: ReadonlyMap<number, PackedForm> = new Map<number, PackedForm>
   [types.mortalListpack, ["hash", Listpack, true]],
 ]);
 
-function giveItems({ first }: Input, entries: Entries, sink: ValueSink): number {
+function giveItems({ first }: RdbInput, entries: Entries, sink: ValueSink): number {
   let count = 0;
   for (; entries.next(first); count++) sink.item(first.bytes, first.from, first.to);
   return count;
 }
 
-function giveFields(input: Input, entries: Entries, hasDeadlines: boolean, sink: ValueSink): number {
+function giveFields(input: RdbInput, entries: Entries, hasDeadlines: boolean, sink: ValueSink): number {
   const deadline = new Text();
   let count = 0;
   for (; entries.next(input.first); count++) {
@@ -221,7 +221,7 @@ function giveFields(input: Input, entries: Entries, hasDeadlines: boolean, sink:
   return count;
 }
 
-function giveMembers(input: Input, entries: Entries, sink: ValueSink): number {
+function giveMembers(input: RdbInput, entries: Entries, sink: ValueSink): number {
   let count = 0;
   for (; entries.next(input.first); count++) {
     if (!entries.next(input.second)) entries.refuse("ends within a member");
@@ -230,7 +230,7 @@ function giveMembers(input: Input, entries: Entries, sink: ValueSink): number {
   return count;
 }
 
-function giveField(input: Input, deadline: number, sink: ValueSink): void {
+function giveField(input: RdbInput, deadline: number, sink: ValueSink): void {
   const { first, second } = input;
   if (!(deadline >= 0 && deadline <= fieldDeadlineMax))
     input.refuse(`a field with a deadline at ${deadline}`);
@@ -241,7 +241,7 @@ function giveField(input: Input, deadline: number, sink: ValueSink): void {
 /** Redis keeps the deadlines of fields in 48 bits. */
 const fieldDeadlineMax: number = 2 ** 48 - 1;
 
-function giveMember(input: Input, score: number, sink: ValueSink): void {
+function giveMember(input: RdbInput, score: number, sink: ValueSink): void {
   const { first } = input;
   if (Number.isNaN(score)) input.refuse("a score that is no number");
   sink.member(first.bytes, first.from, first.to, score);

@@ -1,10 +1,10 @@
 import { limits } from "../base/limits.ts";
-import { type Input, readLength, type Steps } from "./input.ts";
+import { type RdbInput, readLength, type Steps } from "./input.ts";
 import type { Output } from "./output.ts";
 import { valueTypes } from "./value.ts";
 
 /** Copies a stream as it is. Of one that is too large, only the beginning is kept: more than limits.dumpBytesMax. */
-export function* copyStream(input: Input, type: number, whole: Output): Steps {
+export function* copyStream(input: RdbInput, type: number, whole: Output): Steps {
   const is2 = type !== valueTypes.stream;
   const is3 = type === valueTypes.stream3;
   // Entries are listpacks, each behind the id of its first entry.
@@ -35,7 +35,7 @@ const idBytes = 16;
 const timeBytes = 8;
 
 /** Reads over what a module has written, and returns the name of its type. */
-export function* skipModule(input: Input): Steps<string> {
+export function* skipModule(input: RdbInput): Steps<string> {
   while (!input.hasBytes(9)) yield;
   const name = moduleName(input);
   yield* skipLengths(input, 1);
@@ -50,7 +50,7 @@ export function* skipModule(input: Input): Steps<string> {
 }
 
 /** Nine characters of 6 bits, above 10 bits for a version, all in a length of 64 bits. */
-function moduleName({ bytes, at }: Input): string {
+function moduleName({ bytes, at }: RdbInput): string {
   let name = "";
   for (let bit = 0; bit < 54; bit += 6) {
     const byte = at + 1 + (bit >>> 3);
@@ -62,28 +62,28 @@ function moduleName({ bytes, at }: Input): string {
 
 const nameCharacters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
-function* skipTexts(input: Input, count: number): Steps {
+function* skipTexts(input: RdbInput, count: number): Steps {
   for (let i = 0; i < count; i++) {
     while (!input.hasTexts(1)) yield;
     input.skipText();
   }
 }
 
-function* skipLengths(input: Input, count: number): Steps {
+function* skipLengths(input: RdbInput, count: number): Steps {
   for (let i = 0; i < count; i++) yield* readLength(input);
 }
 
-function* skipBytes(input: Input, count: number): Steps {
+function* skipBytes(input: RdbInput, count: number): Steps {
   while (!input.hasBytes(count)) yield;
   input.at += count;
 }
 
 /** Keeps what was read from `from` on. */
-function keep({ bytes, at }: Input, whole: Output, from: number): void {
+function keep({ bytes, at }: RdbInput, whole: Output, from: number): void {
   if (whole.end <= limits.dumpBytesMax) whole.raw(bytes, from, at);
 }
 
-function* copyTexts(input: Input, whole: Output, count: number): Steps {
+function* copyTexts(input: RdbInput, whole: Output, count: number): Steps {
   for (let i = 0; i < count; i++) {
     while (!input.hasTexts(1)) yield;
     const { at } = input;
@@ -92,7 +92,7 @@ function* copyTexts(input: Input, whole: Output, count: number): Steps {
   }
 }
 
-function* copyLength(input: Input, whole: Output): Steps<number> {
+function* copyLength(input: RdbInput, whole: Output): Steps<number> {
   while (!input.hasLength()) yield;
   const { at } = input;
   const length = input.length();
@@ -100,11 +100,11 @@ function* copyLength(input: Input, whole: Output): Steps<number> {
   return length;
 }
 
-function* copyLengths(input: Input, whole: Output, count: number): Steps {
+function* copyLengths(input: RdbInput, whole: Output, count: number): Steps {
   for (let i = 0; i < count; i++) yield* copyLength(input, whole);
 }
 
-function* copyBytes(input: Input, whole: Output, count: number): Steps {
+function* copyBytes(input: RdbInput, whole: Output, count: number): Steps {
   while (!input.hasBytes(count)) yield;
   const { at } = input;
   input.at += count;

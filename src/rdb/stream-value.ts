@@ -2,7 +2,7 @@ import { type Int64, parseInt64 } from "../base/int64.ts";
 import { limits } from "../base/limits.ts";
 import { StreamId, streamIdBytes } from "../base/stream-id.ts";
 import { viewOf } from "../base/words.ts";
-import { type Input, readLength, readText, type Steps } from "./input.ts";
+import { type RdbInput, readLength, readText, type Steps } from "./input.ts";
 import type { Output } from "./output.ts";
 import { Listpack } from "./packed/listpack.ts";
 import { entryFlags } from "./packed/stream-node.ts";
@@ -38,7 +38,11 @@ export interface ConsumerValue {
  * Reads a stream of one of its three types. Throws KvorumError where it is damaged. `count` is told the bytes of each entry, consumer and
  * pending entry before more of them are read, and throws where they are too many.
  */
-export function* readStream(input: Input, type: number, count: (bytes: number) => void): Steps<StreamValue> {
+export function* readStream(
+  input: RdbInput,
+  type: number,
+  count: (bytes: number) => void,
+): Steps<StreamValue> {
   const isFirst = type === valueTypes.stream;
   const value: StreamValue = {
     entries: [],
@@ -69,7 +73,7 @@ export function* readStream(input: Input, type: number, count: (bytes: number) =
   return value;
 }
 
-function* readNode(input: Input, { entries }: StreamValue, counted: (bytes: number) => void): Steps {
+function* readNode(input: RdbInput, { entries }: StreamValue, counted: (bytes: number) => void): Steps {
   const key = yield* readCopy(input);
   if (key.length !== streamIdBytes) input.refuse("a wrong id");
   const first = new StreamId().read(viewOf(key), 0);
@@ -107,12 +111,12 @@ function* readNode(input: Input, { entries }: StreamValue, counted: (bytes: numb
 }
 
 /** A number of fields. An entry with more than there may be elements is refused before memory is taken for them. */
-function checked(fields: number, input: Input): number {
+function checked(fields: number, input: RdbInput): number {
   if (!(fields >= 0 && fields <= limits.dumpElementsMax)) input.refuse("a wrong number of fields");
   return fields;
 }
 
-function* readGroup(input: Input, type: number, count: (bytes: number) => void): Steps<GroupValue> {
+function* readGroup(input: RdbInput, type: number, count: (bytes: number) => void): Steps<GroupValue> {
   const name = yield* readCopy(input);
   const lastId = new StreamId();
   yield* readId(input, lastId);
@@ -151,24 +155,24 @@ function* readGroup(input: Input, type: number, count: (bytes: number) => void):
   return group;
 }
 
-function* readCopy(input: Input): Steps<Buffer> {
+function* readCopy(input: RdbInput): Steps<Buffer> {
   yield* readText(input, input.first);
   return Buffer.from(input.first.bytes.subarray(input.first.from, input.first.to));
 }
 
-function rawId(input: Input): StreamId {
+function rawId(input: RdbInput): StreamId {
   input.at += streamIdBytes;
   return new StreamId().read(viewOf(input.bytes), input.at - streamIdBytes);
 }
 
-function* readId(input: Input, into: StreamId): Steps {
+function* readId(input: RdbInput, into: StreamId): Steps {
   const [ms, sequence] = [yield* readInt64(input), yield* readInt64(input)];
   [into.msHigh, into.msLow] = halves(ms);
   [into.high, into.low] = halves(sequence);
 }
 
 /** Reads a length of which all 64 bits count. */
-function* readInt64(input: Input): Steps<Int64> {
+function* readInt64(input: RdbInput): Steps<Int64> {
   while (!input.hasLength()) yield;
   const { at } = input;
   const length = input.length();

@@ -3,7 +3,7 @@ import { halfSipHash } from "../../base/half-sip-hash.ts";
 import type { StreamId } from "../../base/stream-id.ts";
 import { viewOf } from "../../base/words.ts";
 import { systemRandom } from "../../platform/random.ts";
-import { Input } from "../../rdb/input.ts";
+import { RdbInput } from "../../rdb/input.ts";
 import { readStream } from "../../rdb/stream-value.ts";
 import type { ValueKind, ValueSink } from "../../rdb/value.ts";
 
@@ -63,7 +63,7 @@ export class Fingerprint implements ValueSink {
 
   /** Times of deliveries do not count: they are off by the difference of two clocks. */
   stream(type: number, whole: Buffer): void {
-    const { value } = readStream(new Input(whole, 0, whole.length), type, () => {}).next();
+    const { value } = readStream(new RdbInput(whole, 0, whole.length), type, () => {}).next();
     if (value === undefined) throw new KvorumError("ERR", "Bad data format: a stream is cut off");
     this.begin("list");
     for (const { id, texts } of value.entries) this.#words(id, ...texts);

@@ -6,17 +6,17 @@ import { after, test } from "node:test";
 import { limits } from "../../base/limits.ts";
 import { systemFiles } from "../../platform/disk/files.ts";
 import { holdsSecret } from "../secrets.ts";
-import { History } from "./history.ts";
+import { ShellHistory } from "./history.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "kvorum-history-"));
 after(() => rmSync(folder, { recursive: true }));
 
 test("lines come back in the next session, the newest first", () => {
   const path = join(folder, "plain");
-  const first = new History(path, systemFiles);
+  const first = new ShellHistory(path, systemFiles);
   assert.deepEqual(first.load(), []);
   for (const line of ["SET a 1", "", "  ", "AUTH secret", "GET a"]) first.add(line);
-  assert.deepEqual(new History(path, systemFiles).load(), ["GET a", "SET a 1"]);
+  assert.deepEqual(new ShellHistory(path, systemFiles).load(), ["GET a", "SET a 1"]);
   assert.equal(statSync(path).mode & 0o777, 0o600);
 });
 
@@ -24,7 +24,7 @@ test("a file that others could read is closed to them, and passwords in it are d
   const path = join(folder, "open");
   writeFileSync(path, "AUTH secret\nGET a\n");
   chmodSync(path, 0o644);
-  assert.deepEqual(new History(path, systemFiles).load(), ["GET a"]);
+  assert.deepEqual(new ShellHistory(path, systemFiles).load(), ["GET a"]);
   assert.equal(systemFiles.readText(path, 100), "GET a\n");
   assert.equal(statSync(path).mode & 0o777, 0o600);
 });
@@ -33,16 +33,16 @@ test("only the last lines are kept, and none that is too long", () => {
   const path = join(folder, "long");
   const lines = Array.from({ length: limits.historyLines + 5 }, (_, i) => `GET ${i}`);
   writeFileSync(path, lines.join("\n"));
-  const history = new History(path, systemFiles);
+  const history = new ShellHistory(path, systemFiles);
   const loaded = history.load();
   assert.equal(loaded.length, limits.historyLines);
   assert.equal(loaded.at(-1), "GET 5");
   history.add(`SET a ${"x".repeat(limits.historyLineCharactersMax)}`);
-  assert.equal(new History(path, systemFiles).load()[0], `GET ${limits.historyLines + 4}`);
+  assert.equal(new ShellHistory(path, systemFiles).load()[0], `GET ${limits.historyLines + 4}`);
 });
 
 test("where it cannot be written, it says so once and the session goes on", () => {
-  const history = new History(join(folder, "no/such/folder"), systemFiles);
+  const history = new ShellHistory(join(folder, "no/such/folder"), systemFiles);
   assert.throws(() => history.load(), { name: "KvorumError", message: /cannot write/ });
   history.add("GET a");
 });

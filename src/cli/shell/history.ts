@@ -3,7 +3,7 @@ import type { Files } from "../../platform/disk/files.ts";
 import { holdsSecret } from "../secrets.ts";
 
 /** Keeps the lines typed into the shell in a file that only its owner can read. Lines with passwords are left out. */
-export class History {
+export class ShellHistory {
   readonly #path: string;
   readonly #files: Files;
   /** False once the file could not be written. The shell goes on without it. */

@@ -12,13 +12,13 @@ import { complete } from "./completion.ts";
 import { ShellConnection } from "./connection.ts";
 import { help } from "./help.ts";
 import { columnsOf, showHints } from "./hint-line.ts";
-import { type History, isWorthKeeping } from "./history.ts";
+import { isWorthKeeping, type ShellHistory } from "./history.ts";
 import { splitLine, upper } from "./words.ts";
 
 export interface ShellOptions {
   readonly target: Target;
   readonly print: Printer;
-  readonly history: History;
+  readonly history: ShellHistory;
   readonly verbose: boolean;
 }
 

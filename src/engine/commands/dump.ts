@@ -1,7 +1,7 @@
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { decodeDump, dumpFootBytes, encodeDump, finishDump, isStreamDump } from "../../rdb/dump.ts";
-import { Input } from "../../rdb/input.ts";
+import { RdbInput } from "../../rdb/input.ts";
 import { Output } from "../../rdb/output.ts";
 import { kindOf, kinds } from "../collections/head.ts";
 import type { EngineCommands, Execution } from "../execution.ts";
@@ -83,7 +83,7 @@ function restore(x: Execution): void {
     check.begins(x);
     if (x.engine.version >= broughtBy.applications && isStreamDump(args.bytes, from, to)) {
       size.begins(x);
-      const input = new Input(args.bytes, from + 1, to - dumpFootBytes, dumpBytesMaxOf(x));
+      const input = new RdbInput(args.bytes, from + 1, to - dumpFootBytes, dumpBytesMaxOf(x));
       const value = takeStream(input, args.bytes[from]!, size);
       if (deadline === 0 || !hasPassed(x, deadline)) putStream(x, value, deadline);
       else if (old !== 0) removeRecord(x, old);

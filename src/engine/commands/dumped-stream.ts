@@ -1,5 +1,5 @@
 import { StreamId, streamIdBytes } from "../../base/stream-id.ts";
-import type { Input } from "../../rdb/input.ts";
+import type { RdbInput } from "../../rdb/input.ts";
 import type { Output } from "../../rdb/output.ts";
 import { readStream, type StreamValue, writeId, writeInt64 } from "../../rdb/stream-value.ts";
 import { valueTypes } from "../../rdb/value.ts";
@@ -92,7 +92,7 @@ function writeGroup(x: Execution, out: Output, name: Span, size: DumpSize): void
 }
 
 /** Reads the stream that a payload has behind its type, and counts its elements. Throws KvorumError if it is damaged or too large. */
-export function takeStream(input: Input, type: number, size: DumpSize): StreamValue {
+export function takeStream(input: RdbInput, type: number, size: DumpSize): StreamValue {
   const { done, value: taken } = readStream(input, type, (bytes) => size.add(bytes)).next();
   if (done !== true) input.refuse("the value is cut off");
   if (input.hasBytes(1)) input.refuse("more bytes than the value has");

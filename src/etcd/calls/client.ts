@@ -5,7 +5,7 @@ import type { Command } from "../../protocol/spec/row.ts";
 import { commandNamed } from "../../protocol/spec/table.ts";
 import { decode, encode } from "../messages/codec.ts";
 import type { Draft, Message } from "../messages/schema.ts";
-import { type Asker, Lane, type Store } from "./lane.ts";
+import { type Asker, RequestLane, type Store } from "./lane.ts";
 import type { EtcdError } from "./status.ts";
 
 /** The store's commands for etcd's requests, each with its request and its response. */
@@ -50,15 +50,15 @@ export class Client {
   provenBy: unknown;
   /** Bytes of requests whose rest has not come. */
   partBytes = 0;
-  readonly #writes: Lane;
-  readonly #reads: Lane;
-  readonly #staleReads: Lane;
+  readonly #writes: RequestLane;
+  readonly #reads: RequestLane;
+  readonly #staleReads: RequestLane;
 
   constructor(store: Store, pool: OutputPool, stream?: Stream) {
     this.stream = stream;
-    this.#writes = new Lane(store, "linearizable", pool);
-    this.#reads = new Lane(store, "linearizable", pool);
-    this.#staleReads = new Lane(store, "stale", pool);
+    this.#writes = new RequestLane(store, "linearizable", pool);
+    this.#reads = new RequestLane(store, "linearizable", pool);
+    this.#staleReads = new RequestLane(store, "stale", pool);
   }
 
   /** Gives the store a request as the client sent it: bytes[from, to). `isStale`: this member's own data will do for a read. */

@@ -27,7 +27,7 @@ export interface Store {
   /** Whether memory is over maxmemory, so that a command that may take more is refused. */
   isOverMemory(command: Command, args: Arguments): boolean;
   /** While a cache is behind with eviction, writes wait: `hold` has `drain` called afterwards. */
-  readonly evictor: { readonly isBehind: boolean; hold(lane: Lane): void };
+  readonly evictor: { readonly isBehind: boolean; hold(lane: RequestLane): void };
 }
 
 /** A request that the replica had no room for. */
@@ -43,7 +43,7 @@ interface Held {
  *
  *     ask ─► [held, while the replica is full] ─► replica ─► [taken] ─► asker
  */
-export class Lane implements Origin {
+export class RequestLane implements Origin {
   readonly out: ReplyWriter;
   isGone = false;
   readonly #store: Store;

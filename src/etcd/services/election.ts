@@ -2,7 +2,7 @@ import type { Call, Method } from "../calls/call.ts";
 import { codes, EtcdError, errorOf } from "../calls/status.ts";
 import { decode } from "../messages/codec.ts";
 import type { Draft, Message } from "../messages/schema.ts";
-import { compareCreated, Line, type LineHost, leave, rangeOfKey } from "./line.ts";
+import { compareCreated, type LineHost, leave, rangeOfKey, WaitingLine } from "./line.ts";
 import { type Answer, type Answering, long, unary } from "./unary.ts";
 
 type Host = Answering & LineHost;
@@ -11,7 +11,7 @@ type Host = Answering & LineHost;
 export function electionService(host: Host): Readonly<Record<string, Method>> {
   return {
     Campaign: long(host, "CampaignRequest", "CampaignResponse", async ({ name, lease, value }, call) => {
-      const line = new Line(name, call, host);
+      const line = new WaitingLine(name, call, host);
       const joined = await line.join(lease, value);
       const { key, created: rev, former } = joined;
       if (former !== undefined && !former.value.equals(value))
@@ -24,7 +24,7 @@ export function electionService(host: Host): Readonly<Record<string, Method>> {
       proclaim(call, given(leader), value),
     ),
     Leader: unary(host, "LeaderRequest", "LeaderResponse", async ({ name }, call) => {
-      const { revision, kv } = await new Line(name, call, host).head();
+      const { revision, kv } = await new WaitingLine(name, call, host).head();
       if (kv === undefined) throw new EtcdError(codes.unknown, "election: no leader");
       return { revision, response: { kv } };
     }),
@@ -32,7 +32,7 @@ export function electionService(host: Host): Readonly<Record<string, Method>> {
       ...{ request: "LeaderRequest", response: "LeaderResponse", isMany: true },
       answer(call, bytes, from, to) {
         const { name } = decode("LeaderRequest", bytes, from, to);
-        observe(new Line(name, call, host), call, host).catch((error) => call.refused(errorOf(error)));
+        observe(new WaitingLine(name, call, host), call, host).catch((error) => call.refused(errorOf(error)));
       },
     },
     Resign: unary(host, "ResignRequest", "HeaderOnly", async ({ leader }, { client }) => {
@@ -57,7 +57,7 @@ async function proclaim(
 }
 
 /** Tells who leads, and all that it proclaims, until the client has heard enough. */
-async function observe(line: Line, call: Call, { answers }: Host): Promise<void> {
+async function observe(line: WaitingLine, call: Call, { answers }: Host): Promise<void> {
   const tell = async (revision: number, kv: Draft<"KeyValue">): Promise<void> => {
     const { buffer, length } = answers.frameOf("LeaderResponse", revision, { kv });
     if (!call.send(buffer, 0, length, false)) await drained(call);

@@ -34,7 +34,7 @@ const sessionSeconds = 60n;
  * A line of clients, from which etcd's locks and elections are made. Each stands in it with the key NAME/LEASE, and the one whose
  * key was created first is at its head. When a lease ends, its key goes, and the next one moves up.
  */
-export class Line {
+export class WaitingLine {
   readonly #call: Call;
   readonly #host: LineHost;
   readonly #prefix: Buffer;

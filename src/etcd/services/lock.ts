@@ -1,12 +1,12 @@
 import type { Method } from "../calls/call.ts";
-import { Line, type LineHost } from "./line.ts";
+import { type LineHost, WaitingLine } from "./line.ts";
 import { type Answering, long, unary } from "./unary.ts";
 
 /** Locks for clients that have none of their own: whoever is at the head of a line holds the lock. */
 export function lockService(host: Answering & LineHost): Readonly<Record<string, Method>> {
   return {
     Lock: long(host, "LockRequest", "LockResponse", async ({ name, lease }, call) => {
-      const line = new Line(name, call, host);
+      const line = new WaitingLine(name, call, host);
       const { place, revision } = await line.reachHead(await line.join(lease, Buffer.alloc(0)));
       return { revision, response: { key: place.key } };
     }),

@@ -8,7 +8,7 @@ import type { Draft } from "../messages/schema.ts";
 import { etcdVersion } from "../version.ts";
 import { type Changing, changesOf } from "./cluster.ts";
 import { Hasher } from "./hash.ts";
-import { SnapshotSender, sendSnapshot } from "./snapshot.ts";
+import { BackupSender, sendSnapshot } from "./snapshot.ts";
 import { forAllUsers, unary } from "./unary.ts";
 
 /** Tells how the node is, and takes snapshots. What etcd needs an operator for happens here by itself. */
@@ -18,7 +18,7 @@ export function maintenanceService(
 ): Readonly<Record<string, Method>> {
   const { replica, clock } = server;
   const hasher = new Hasher(host.ownClient);
-  const snapshots = new SnapshotSender(host.answers, clock);
+  const snapshots = new BackupSender(host.answers, clock);
   return {
     Alarm: unary(host, "AlarmRequest", "AlarmResponse", async () => ({
       ...{ revision: host.revision, response: { alarms: alarmsOf(server) } },

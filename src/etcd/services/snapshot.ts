@@ -9,7 +9,7 @@ import type { Call } from "../calls/call.ts";
 import { codes, EtcdError, errorOf } from "../calls/status.ts";
 
 /** Sends backups to clients that ask for a snapshot: what `kvorum restore` reads, with the digest that etcd's clients look for. */
-export class SnapshotSender {
+export class BackupSender {
   readonly #answers: Answers;
   readonly #clock: Clock;
   #running = 0;
@@ -67,7 +67,7 @@ const idle = new EtcdError(codes.deadlineExceeded, "etcdserver: the client does 
 
 /** Answers a call for a snapshot, or says why there is none. */
 export function sendSnapshot(
-  sender: SnapshotSender,
+  sender: BackupSender,
   call: Call,
   persistence: Persistence | undefined,
   version: string,

@@ -2,7 +2,7 @@ import type { Clock, Timer } from "../../platform/clock.ts";
 import type { Watches } from "../../watches/contract.ts";
 import type { Answers } from "../calls/answers.ts";
 import type { Method } from "../calls/call.ts";
-import { Events } from "../watch/events.ts";
+import { WatchEvents } from "../watch/events.ts";
 import { type WatchHost, WatchStream } from "../watch/watch-stream.ts";
 
 /** How long a watch that wants to hear of progress hears nothing, as in etcd. */
@@ -11,7 +11,7 @@ const quietMs = 600_000;
 /** Tells clients which keys change. */
 export class WatchService implements WatchHost {
   readonly answers: Answers;
-  readonly events: Events;
+  readonly events: WatchEvents;
   readonly watches: Watches;
   readonly clock: Clock;
   readonly streams: Set<WatchStream> = new Set();
@@ -27,7 +27,7 @@ export class WatchService implements WatchHost {
   /** `revision` gives the revision of this member's state. */
   constructor(answers: Answers, watches: Watches, clock: Clock, revision: () => number) {
     this.answers = answers;
-    this.events = new Events(answers);
+    this.events = new WatchEvents(answers);
     this.watches = watches;
     this.clock = clock;
     this.#revision = revision;

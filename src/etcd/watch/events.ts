@@ -18,7 +18,7 @@ export interface Wishes {
  * Turns changes into messages for watches. Ten thousand watches of one prefix get the same batch, so what is made of it is kept
  * with it: the events for each kind of wishes, and the whole message for watches with the number 0, which most clients have.
  */
-export class Events {
+export class WatchEvents {
   readonly #answers: Answers;
   readonly #made = new WeakMap<ChangeBatch, Made[]>();
 

@@ -6,13 +6,13 @@ import type { Call, Inbox } from "../calls/call.ts";
 import { noLeader, stopped } from "../calls/status.ts";
 import { decode } from "../messages/codec.ts";
 import type { Draft, Message } from "../messages/schema.ts";
-import type { Events } from "./events.ts";
+import type { WatchEvents } from "./events.ts";
 import { KeyWatch, rangeOf } from "./key-watch.ts";
 
 /** What the watch calls of a node share. */
 export interface WatchHost {
   readonly answers: Answers;
-  readonly events: Events;
+  readonly events: WatchEvents;
   readonly watches: Watches;
   readonly clock: Clock;
   /** The open ones. */

@@ -9,7 +9,7 @@ import { recordBytes, recordHeaderBytes, type StoredPayload, tailOf, writeHeader
  *
  *     parts   [header payload tail header][long payload][tail header payload tail]
  */
-export class Group {
+export class RecordGroup {
   bytes = 0;
   records = 0;
 

@@ -7,7 +7,7 @@ import { type Disk, DiskError } from "../../platform/disk/disk.ts";
 import type { Random } from "../../platform/random.ts";
 import type { Entry } from "../../raft/types.ts";
 import { isOutOfRoom } from "../calls.ts";
-import { Group } from "./group.ts";
+import { RecordGroup } from "./group.ts";
 import { recordBytes } from "./record.ts";
 import type { Segment } from "./segment.ts";
 import { SegmentChain, type SegmentChainOptions } from "./segment-chain.ts";
@@ -56,7 +56,7 @@ export class Writer {
   readonly #isSynchronous: boolean;
   readonly #chain: SegmentChain;
   readonly #spare: Spare;
-  readonly #group = new Group();
+  readonly #group = new RecordGroup();
   #queue = new Fifo<Entry>();
   /** How long the disk has taken for each write. */
   readonly times: Histogram = new Histogram();
