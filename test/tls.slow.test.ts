@@ -10,6 +10,8 @@ import { promisify } from "node:util";
 import { makeAuthority, makeCertificate } from "../src/cli/certificates/certificate.ts";
 import { KvClient } from "../src/client/index.ts";
 import { systemFiles } from "../src/platform/disk/files.ts";
+import { Certificates } from "../src/platform/net/certificates.ts";
+import { systemNet } from "../src/platform/net/net-system.ts";
 import { Cluster } from "./cluster/cluster.ts";
 import { runKvorum } from "./command-line.ts";
 import { requireProgram } from "./programs.ts";
@@ -201,4 +203,34 @@ test("connections that never finish their opening are counted, and closed", asyn
   third.send("PING\r\n");
   await Promise.all([silent.rest(), halfway.rest(), third.rest()]);
   assert.equal(third.bytesReceived, 0);
+});
+
+test("a short reply by TLS leaves its buffer to the caller", async (t) => {
+  using temporary = new TemporaryFolder();
+  const path = await makeCertificates(join(temporary.path, "tls"));
+  const certificates = new Certificates({
+    cert: join(path, "node.crt"),
+    key: join(path, "node.key"),
+    ca: "",
+  });
+  let isFree = false;
+  const listener = await systemNet.listen({
+    ...{ host: "127.0.0.1", port: 0, keepAliveMs: 0 },
+    tls: { certificates, clients: "no", plain: "no", handshakeMsMax: 60_000, openingPerHostMax: 0 },
+    accept: (stream) => ({
+      received() {
+        const reply = Buffer.from("pong");
+        isFree = stream.write(reply);
+        reply.fill(0);
+        return true;
+      },
+      drained: () => stream.end(),
+      ended() {},
+      closed() {},
+    }),
+  });
+  t.after(() => listener.close());
+  const socket = connect({ host: "127.0.0.1", port: listener.port, rejectUnauthorized: false });
+  socket.write("ping");
+  assert.deepEqual([(await socket.toArray()).join(""), isFree], ["pong", true]);
 });

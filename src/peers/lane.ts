@@ -78,8 +78,8 @@ export class PeerLane {
     // Small parts are copied into one write, since each write is a system call.
     if (parts.length === 1) stream.write(parts[0]!);
     else if (bytes > joinedBytesMax) stream.writeAll(parts);
-    // A frame that has to wait needs a buffer of its own.
-    else if (stream.unsentBytes > 0) stream.write(Buffer.concat(parts, bytes));
+    // A frame that has to wait needs a buffer of its own. With TLS each one waits, so small ones never take the shared buffer.
+    else if (stream.unsentBytes > 0 || bytes < Buffer.poolSize / 2) stream.write(Buffer.concat(parts, bytes));
     else writeJoined(stream, parts);
     return true;
   }

@@ -80,6 +80,8 @@ function listenError(error: NodeJS.ErrnoException, options: ListenOptions): Kvor
 
 /** All accepted sockets read into this buffer: its bytes are handled before the next read. */
 const receiveBuffer = Buffer.allocUnsafeSlow(limits.receiveBytes);
+/** Longer writes fill most of a reply buffer, so a copy would save little. */
+const copiedBytesMax = 8_192;
 const nothing = Buffer.alloc(0);
 /** The handler of a stream that has none yet, or no longer. */
 const noHandler: StreamHandler = { received: () => true, drained() {}, ended() {}, closed() {} };
@@ -126,6 +128,12 @@ class SocketStream implements Stream {
   write(bytes: Buffer): boolean {
     const socket = this.#socket;
     if (!socket.writable) return true;
+    if (socket instanceof TLSSocket && !this.#waitsForDrain && bytes.length <= copiedBytesMax) {
+      // A write with TLS never ends at once. Without a copy, each reply would cost the caller a whole new buffer.
+      this.#waitsForDrain = true;
+      socket.write(Buffer.from(bytes), this.#written);
+      return true;
+    }
     socket.write(bytes);
     // Node.js tries to send at once; bytes that were sent no longer count when `write` returns.
     if (socket.writableLength === 0) return true;
@@ -182,13 +190,15 @@ class SocketStream implements Stream {
   #awaitDrain(): void {
     if (this.#waitsForDrain) return;
     this.#waitsForDrain = true;
-    this.#socket.write(nothing, (error) => {
-      this.#waitsForDrain = false;
-      if (error || this.#socket.destroyed) return;
-      if (this.#socket.writableLength > 0) this.#awaitDrain();
-      else this.#handler.drained();
-    });
+    this.#socket.write(nothing, this.#written);
   }
+
+  readonly #written = (error: Error | null | undefined): void => {
+    this.#waitsForDrain = false;
+    if (error || this.#socket.destroyed) return;
+    if (this.#socket.writableLength > 0) this.#awaitDrain();
+    else this.#handler.drained();
+  };
 }
 
 /**

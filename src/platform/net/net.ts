@@ -7,7 +7,7 @@ export interface StreamHandler {
    * false to pause reading until `resume`.
    */
   received(buffer: Buffer, length: number): boolean;
-  /** All bytes given to `write` are sent. Called after a `write` that returned false. */
+  /** All bytes given to `write` are sent. Called after a `write` that left `unsentBytes`. */
   drained(): void;
   /** The other side sends no more, but it may still read. */
   ended(): void;
@@ -21,7 +21,7 @@ export interface Stream {
   /** The name in the certificate that the other side has shown, if it has and an authority known here has signed it. */
   readonly certifiedName?: string | undefined;
   /**
-   * Sends bytes. True: the operating system has them, and the caller may reuse the buffer. False: the stream keeps the buffer
+   * Sends bytes. True: they are sent or copied, and the caller may reuse the buffer. False: the stream keeps the buffer
    * until it is sent.
    */
   write(bytes: Buffer): boolean;
