@@ -349,7 +349,8 @@ export class Engine {
       if (tidied < tidiedPerAdvance) tidied += first.tidy();
     }
     if (this.changes.isHeard) this.changes.namedBy(leaseEnded);
-    for (let ended = 1; ended > 0 && removed < most; removed += ended)
+    // A lease and each of its keys have rows in two tables, so they count twice.
+    for (let ended = 1; ended > 0 && removed < most; removed += 2 * ended)
       ended = this.leases.expireFirst(this.keyspaces);
     return removed;
   }
