@@ -229,7 +229,7 @@ test("an error reply goes to standard error and exits with 1", redis, async () =
   failedWith(
     await runKvorum(["call", "blpop", "a", "0", "-t", "0.2", ...at]),
     1,
-    /BLPOP was not over in time; it may have been carried out/,
+    /did not answer within 200 ms; it may have been carried out/,
   );
 });
 

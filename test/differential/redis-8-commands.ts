@@ -24,11 +24,7 @@ export const fieldCommands: readonly Maker[] = [
     make: (w) => [
       hash(w),
       ...options(w, w.flags("FNX", "FXX")),
-      ...around(
-        w,
-        options(w, [...times(w), ...w.flags("KEEPTTL")]),
-        counted(w, "FIELDS", () => [field(w), value(w)]),
-      ),
+      ...around(w, options(w, [...times(w), ...w.flags("KEEPTTL")]), pairs(w)),
     ],
   },
   { name: "HSET", weight: 15, make: (w) => [hash(w), field(w), value(w), field(w), value(w)] },
@@ -145,6 +141,12 @@ function field({ chance }: Words): Word {
 
 function fields(w: Words): Word[] {
   return counted(w, "FIELDS", () => [field(w)]);
+}
+
+/** Fields with values. No field comes twice: Redis 8.6.2 may crash on that in HSETEX. */
+function pairs(w: Words): Word[] {
+  const left = [...names];
+  return counted(w, "FIELDS", () => [...left.splice(w.chance.below(left.length), 1), value(w)]);
 }
 
 /** A long value makes both servers store the hash in another way. */
