@@ -26,11 +26,11 @@ export function ChangesPage() {
   const [changes, setChanges] = useState<readonly Change[]>([]);
   const [error, setError] = useState<unknown>();
   const [isFollowing, setFollowing] = useState(false);
-  /** The revision up to which everything was told. */
-  const revision = useRef(0);
+  /** The revision up to which everything was told; undefined before the watch has begun. */
+  const revision = useRef<number | undefined>(undefined);
 
   useEffect(() => {
-    revision.current = 0;
+    revision.current = undefined;
     setChanges([]);
   }, [prefix]);
 
@@ -115,18 +115,18 @@ interface Hearer {
 
 async function goOn(
   prefix: string,
-  revision: { current: number },
+  revision: { current: number | undefined },
   signal: AbortSignal,
   hearer: Hearer,
 ): Promise<void> {
   while (!signal.aborted) {
-    const since = revision.current === 0 ? [] : ["SINCE", revision.current];
+    const since = revision.current === undefined ? [] : ["SINCE", revision.current];
     try {
       await follow(cluster.base, ["WATCHKEYS", "PREFIX", prefix, ...since], signal, (line) => {
         if ("reply" in line) {
           const begun = pairs(line.reply).find(([name]) => name === "revision");
           if (begun === undefined) throw new Failure(shown(line.reply));
-          revision.current ||= Number(begun[1]);
+          revision.current = Number(begun[1]);
           hearer.begun();
           return;
         }
@@ -139,7 +139,7 @@ async function goOn(
       });
     } catch (error) {
       if (signal.aborted) return;
-      if (error instanceof Failure && error.message.includes("COMPACTED")) revision.current = 0;
+      if (error instanceof Failure && error.message.includes("COMPACTED")) revision.current = undefined;
       hearer.failed(error);
       if (error instanceof Failure && error.needsLogin) return;
     }

@@ -31,7 +31,7 @@ async function changesSince(revision: number, ...options: string[]): Promise<[nu
 }
 
 test("changes come in order, also those between two questions", async () => {
-  const [begin, none] = await changesSince(0, "TIMEOUT", "300");
+  const [begin, none] = (await reader.call("CHANGES", "PREFIX", "flags/", "TIMEOUT", "300")) as [number, []];
   assert.deepEqual(none, []);
   await writer.call("SET", "flags/a", "on");
   await writer.call("SET", "other", "x");
@@ -62,4 +62,27 @@ test("a wrong question is answered at once", async () => {
   // The history of a database begins with the first question for its changes.
   await reader.call("SELECT", "1");
   assert.match(String(await reader.call("CHANGES", "PREFIX", "", "SINCE", "1")), /^-COMPACTED /);
+});
+
+test("revision 0 of a new store is a revision like any other: nothing behind it is passed over", async () => {
+  await using empty = await SpawnedNode.start("--loglevel", "error");
+  using client = await RawClient.connect(empty.port);
+  assert.equal(((await client.call("RANGE", "PREFIX", "", "FULL")) as Reply[])[0], 0);
+  await client.call("HELLO", "3");
+  await client.call("WATCHKEYS", "PREFIX", "other");
+  await client.call("SET", "first", "1");
+  const reply = await client.call("CHANGES", "PREFIX", "", "SINCE", "0", "TIMEOUT", "5000");
+  assert.equal((reply as unknown as [number, Change[]])[1][0]?.[1], "first");
+});
+
+test("changes that came before the history are reported as forgotten, also behind revision 0", async () => {
+  await reader.call("SELECT", "2");
+  await reader.call("SET", "early", "1");
+  const reply = await reader.call("CHANGES", "PREFIX", "", "SINCE", "0", "TIMEOUT", "5000");
+  assert.match(String(reply), /^-COMPACTED /);
+});
+
+test("a revision that the store does not have is refused without a wait", async () => {
+  const reply = await reader.call("CHANGES", "PREFIX", "", "SINCE", "99999");
+  assert.match(String(reply), /^-COMPACTED revision 99999 has not come/);
 });

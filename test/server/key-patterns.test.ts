@@ -34,9 +34,9 @@ test("a pattern must cover all keys that a command can reach", async () => {
     ["~app", "RANGE FROM app TO app\0", true],
     ["~app\\*", "RANGE PREFIX app*", false],
     ["~app[*", "RANGE PREFIX app*", false],
-    ["~app/*", "CHANGES PREFIX other SINCE 0", false],
+    ["~app/*", "CHANGES PREFIX other", false],
     ["~app/*", "WATCHKEYS PREFIX other", false],
-    ["~app/* -@all +@read", "CHANGES PREFIX app/ SINCE 0", true],
+    ["~app/* -@all +@read", "CHANGES PREFIX app/", true],
     ["~app/* -@read", "WATCHKEYS PREFIX app/", false],
     ["~app/*", "SORT app/list BY nosort GET # GET app/*->name", true],
     ["~app/*", "SORT app/list BY other*", false],
@@ -98,7 +98,7 @@ test("watchers are disconnected when their user loses keys", async () => {
   for (const command of ["watchkeys", "changes"]) {
     using joe = await joeWith("+@all ~app/*");
     const id = String(await joe.call("CLIENT", "ID"));
-    joe.send(`HELLO 3\r\n${command} PREFIX app/ SINCE 0\r\n`);
+    joe.send(`HELLO 3\r\n${command} PREFIX app/\r\n`);
     while (!String(await admin.call("CLIENT", "LIST", "ID", id)).includes(` cmd=${command} `));
     await admin.call("ACL", "SETUSER", "joe", "resetkeys");
     await joe.rest();

@@ -91,7 +91,10 @@ test("what cannot be watched is answered at once", async () => {
   assert.match(String(await writer.call("WATCHKEYS", "PREFIX", "a")), /^-ERR WATCHKEYS needs RESP3/);
   using client = await connect();
   assert.equal(await client.call("WATCHKEYS", "PREFIX", "a", "SINCE"), "-ERR syntax error");
-  assert.equal(await client.call("WATCHKEYS", "PREFIX", "a", "SINCE", "x"), "-ERR syntax error");
+  assert.equal(
+    await client.call("WATCHKEYS", "PREFIX", "a", "SINCE", "x"),
+    "-ERR value is not an integer or out of range",
+  );
   assert.match(
     String(await client.call("WATCHKEYS", "PREFIX", "a", "SINCE", "99999")),
     /^-COMPACTED revision 99999 has not come/,
@@ -132,4 +135,20 @@ test("a quiet watch tells how far it has come, and the last push why it ends", a
     `>4\r\n$7\r\nchanges\r\n:1\r\n:${revision}\r\n*0\r\n` +
       `>3\r\n$11\r\nunwatchkeys\r\n:1\r\n$${end.length}\r\n${end}\r\n`,
   );
+});
+
+test("a watch that is refused begins the history, so the next one is taken while writes go on", async () => {
+  using client = await connect();
+  await client.call("SELECT", "3");
+  const readThenWrite = async (): Promise<string> => {
+    const [revision] = (await client.call("RANGE", "PREFIX", "a", "FULL")) as Reply[];
+    await client.call("SET", "a", "1");
+    return String(revision);
+  };
+  const refused = await client.call("WATCHKEYS", "PREFIX", "a", "SINCE", await readThenWrite());
+  assert.match(String(refused), /^-COMPACTED /);
+  const since = await readThenWrite();
+  const [id, revision] = await watch(client, "PREFIX", "a", "SINCE", since);
+  assert.equal(revision, Number(since), "the answer names no revision whose changes are still to be told");
+  assert.deepEqual(await changes(client, 1), [`${id} a 1 1`]);
 });

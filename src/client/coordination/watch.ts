@@ -65,12 +65,6 @@ export async function* watchKeys<V extends Bulk>(
         if (initial) yield* endingAt(reading.revision, [...differences(known, reading)]);
         since = reading.revision;
       }
-      // For CHANGES, 0 means "from now on", which would miss a write since the reading. A new store is read until it has a revision.
-      if (initial && since === 0) {
-        since = undefined;
-        await client.pause(newStoreMs, signal);
-        continue;
-      }
       const batch = await changesSince<V>(client, prefix, since, as, signal);
       hasBegun = true;
       failures = 0;
@@ -166,7 +160,6 @@ function* differences<V>(
 /** A member without changes answers after this long, so that a member that has vanished is noticed soon after. */
 const quietMs = 5_000;
 const patienceMs = 2_000;
-const newStoreMs = 100;
 /** Errors after which another member, or the same one a little later, may answer. */
 const passing: ReadonlySet<string> = new Set(
   "UNREACHABLE CLOSED TIMEOUT BROKEN BUSY REFUSED CLUSTERDOWN LOADING MASTERDOWN TRYAGAIN".split(" "),

@@ -19,11 +19,11 @@ export const orderedRows: readonly CommandRow[] = [
     ...own,
     name: "changes",
     categories: ["read"],
-    arity: -5,
+    arity: -3,
     flags: ["blocking", "noscript", "no_multi"],
     summary: "Waits for changes of keys behind a revision, and gives them in order",
     complexity: "O(M) where M is the number of changes behind the revision",
-    syntax: "<PREFIX prefix | FROM start-key [TO end-key]> <SINCE revision> [TIMEOUT milliseconds]",
+    syntax: "<PREFIX prefix | FROM start-key [TO end-key]> [SINCE revision] [TIMEOUT milliseconds]",
     route: "local",
   },
   {

@@ -2,89 +2,49 @@ import { limits } from "../../base/limits.ts";
 import { readRangeWords } from "../../engine/tables/range-words.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
-import type { ChangeBatch, Watch, WatchEnd, Watcher } from "../../watches/contract.ts";
+import type { ChangeBatch, KeyRange, Watch, WatchEnd } from "../../watches/contract.ts";
 import { type Begun, endText, KeyWatches, writeChanges } from "../connection/key-watches.ts";
 import type { ClientContext, LocalHandler } from "../context.ts";
 import { integerAt, notAnInteger, syntaxError, timeoutProblem } from "./reading.ts";
+import { catchUp } from "./write-for-client.ts";
 
 /** CHANGES waits for changes of keys. WATCHKEYS has them pushed, until UNWATCHKEYS. */
 export const changesHandlers: Readonly<Record<string, LocalHandler>> = { changes, watchkeys, unwatchkeys };
 
 /**
- * CHANGES PREFIX prefix | FROM key [TO key]  SINCE revision [TIMEOUT milliseconds]
+ * CHANGES PREFIX prefix | FROM key [TO key]  [SINCE revision] [TIMEOUT milliseconds]
  *
  * Answers as soon as a key has changed behind the revision: the revision with which to ask again, and the changes in order. After
  * the timeout there are none. So a client that asks again and again misses nothing, also at another member.
  */
 function changes(client: ClientContext, args: Arguments): void {
-  const { out, late, state, server } = client;
-  const words = readRangeWords(args, 1);
-  const since = words === undefined ? -1 : words.next;
-  const hasTimeout = args.count === since + 4 && args.is(since + 2, "timeout");
-  if (words === undefined || !args.is(since, "since") || (args.count !== since + 2 && !hasTimeout)) {
-    out.error(syntaxError);
+  const { out, late, server } = client;
+  const question = questionOf(client, args, true);
+  if (typeof question === "string") {
+    out.error(question);
     return;
   }
-  const revision = integerAt(args, since + 1);
-  const problem = hasTimeout ? timeoutProblem(args, since + 3) : "";
-  if (revision === undefined || revision < 0 || problem !== "") {
-    out.error(problem || notAnInteger);
-    return;
-  }
-  const waiting = new Waiting(client, Number(revision));
-  const timeoutMs = hasTimeout ? Number(integerAt(args, since + 3)) : 0;
-  late.block(timeoutMs, waiting.answer, () => waiting.watch?.close());
-  const from = revision === 0 ? 0 : Number(revision) + 1;
-  waiting.watch = server.watches.watch({ db: state.db, ...words.range }, from, waiting);
-}
-
-/** A client that waits for the first batch of changes. */
-class Waiting implements Watcher {
-  watch: Watch | undefined;
-  readonly #client: ClientContext;
-  #batch: ChangeBatch | undefined;
-  #end: WatchEnd | undefined;
-
-  readonly #since: number;
-
-  constructor(client: ClientContext, since: number) {
-    this.#client = client;
-    this.#since = since;
-  }
-
-  begun(): void {}
-
-  changed(batch: ChangeBatch): boolean {
-    this.#batch = batch;
-    this.#client.late.unblockFrom(this.answer);
-    return true;
-  }
-
-  ended(end: WatchEnd): void {
-    this.#end = end;
-    this.#client.late.unblockFrom(this.answer);
-  }
-
-  readonly answer = (): void => {
-    const { out } = this.#client;
-    if (this.#end !== undefined) {
-      out.error(endText(this.#end));
-      return;
-    }
-    const changed = this.#batch?.changes ?? [];
-    const { revision: now } = this.#client.server.replica.store;
-    if (changed.length === 0 && this.#since > now) {
-      out.error(futureRevision(this.#since, now));
-      return;
-    }
+  const { range, since, timeoutMs } = question;
+  let watch: Watch | undefined;
+  let told: ChangeBatch["changes"] = [];
+  const answer = (): void => {
+    const known = Math.max(watch?.upTo ?? 0, since ?? server.replica.store.revision);
     out.array(2);
-    out.integer(changed.at(-1)?.revision ?? Math.max(this.watch!.upTo, 0));
-    writeChanges(out, changed);
+    out.integer(told.at(-1)?.revision ?? known);
+    writeChanges(out, told);
   };
-}
-
-function futureRevision(since: number, now: number): string {
-  return `COMPACTED revision ${since} has not come: the store was replaced, its last one is ${now}`;
+  late.block(timeoutMs, answer, () => watch?.close());
+  whenReached(client, since, answer, (from) => {
+    watch = server.watches.watch(range, from, {
+      begun() {},
+      changed(batch) {
+        told = batch.changes;
+        late.unblockFrom(answer);
+        return true;
+      },
+      ended: (end) => late.unblockFrom(answer, () => out.error(endText(end))),
+    });
+  });
 }
 
 /**
@@ -94,64 +54,50 @@ function futureRevision(since: number, now: number): string {
  * revision from which the client could go on elsewhere, and the changes as CHANGES gives them.
  */
 function watchkeys(client: ClientContext, args: Arguments): void {
-  const { out, state, late } = client;
-  const words = readRangeWords(args, 1);
-  const since = words === undefined ? 0 : sinceAt(args, words.next);
-  if (words === undefined || since === undefined) {
-    out.error(syntaxError);
-    return;
-  }
-  const refusal = watchRefusal(client, since);
-  if (refusal !== "") {
+  const { out, state, late, server } = client;
+  const question = questionOf(client, args, false);
+  const refusal = typeof question === "string" ? question : watchRefusal(client);
+  if (typeof question === "string" || refusal !== "") {
     out.error(refusal);
     return;
   }
   state.keyWatches ??= new KeyWatches(client);
   const { keyWatches } = state;
-  let begun: Begun | WatchEnd | undefined;
-  const answer = (): void => answerWatch(out, begun);
+  /** The number of the watch until it has begun. If the blocking ends before, the watch is removed. */
+  let beginning = 0;
+  const interrupted = (): void => out.error("ERR the watch was ended before it began");
   // The history of a database may have to begin first, with an entry of the log.
-  late.block(0, answer, () => {
-    if (begun === undefined) keyWatches.remove(id);
-  });
-  const id = keyWatches.add({ db: state.db, ...words.range }, since === 0 ? 0 : since + 1, (how) => {
-    begun = how;
-    late.unblockFrom(answer);
+  late.block(0, interrupted, () => keyWatches.remove(beginning));
+  whenReached(client, question.since, interrupted, (from) => {
+    beginning = keyWatches.add(question.range, from, (begun) => {
+      const oldest = server.replica.changes.firstKnown(state.db);
+      const outcome =
+        from > 0 && from < oldest ? { reason: "compacted" as const, next: from, oldest } : begun;
+      if (!("reason" in outcome)) beginning = 0;
+      late.unblockFrom(interrupted, () => answerWatch(out, outcome));
+    });
   });
 }
 
-/** `begun` is undefined if CLIENT UNBLOCK came first. */
-function answerWatch(out: ReplyWriter, begun: Begun | WatchEnd | undefined): void {
-  if (begun === undefined) out.error("ERR the watch was ended before it began");
-  else if ("reason" in begun) out.error(endText(begun));
-  else {
-    out.map(2);
-    out.bulkText("watch");
-    out.integer(begun.id);
-    out.bulkText("revision");
-    out.integer(begun.revision);
+function answerWatch(out: ReplyWriter, outcome: Begun | WatchEnd): void {
+  if ("reason" in outcome) {
+    out.error(endText(outcome));
+    return;
   }
+  out.map(2);
+  out.bulkText("watch");
+  out.integer(outcome.id);
+  out.bulkText("revision");
+  out.integer(outcome.revision);
 }
 
-/** The revision behind SINCE; 0: from now on. Undefined for anything else behind the range. */
-function sinceAt(args: Arguments, next: number): number | undefined {
-  if (args.count === next) return 0;
-  if (args.count !== next + 2 || !args.is(next, "since")) return undefined;
-  const revision = integerAt(args, next + 1);
-  return revision === undefined || revision < 0 ? undefined : Number(revision);
-}
-
-/** Why a watch cannot begin behind a revision; "": it can. */
-function watchRefusal({ out, state, server }: ClientContext, since: number): string {
+/** Why a client may begin no watch; "": it may. */
+function watchRefusal({ out, state }: ClientContext): string {
   if (out.protocol !== 3)
     return "ERR WATCHKEYS needs RESP3, which HELLO 3 begins. In RESP2, ask for CHANGES again and again";
   if ((state.keyWatches?.size ?? 0) >= limits.clientWatchesMax)
     return `TOO_LARGE a client may have ${limits.clientWatchesMax} watches`;
-  const { store, changes: reader } = server.replica;
-  if (since > store.revision) return futureRevision(since, store.revision);
-  const first = reader.firstKnown(state.db);
-  const oldest = first === 0 ? store.revision + 1 : first;
-  return since > 0 && since + 1 < oldest ? endText({ reason: "compacted", next: since + 1, oldest }) : "";
+  return "";
 }
 
 /** UNWATCHKEYS watch: answers 1; 0: there is no such watch. */
@@ -159,4 +105,56 @@ function unwatchkeys({ out, state }: ClientContext, args: Arguments): void {
   const id = integerAt(args, 1);
   if (id === undefined) out.error(notAnInteger);
   else out.integer(state.keyWatches?.remove(Number(id)) === true ? 1 : 0);
+}
+
+interface Question {
+  readonly range: KeyRange;
+  /** The client knows the changes up to this revision, which is 0 in a new store. Undefined: it wants those from now on. */
+  readonly since: number | undefined;
+  readonly timeoutMs: number;
+}
+
+/** Reads the arguments of CHANGES or WATCHKEYS. Returns an error if they are wrong. */
+function questionOf({ state }: ClientContext, args: Arguments, takesTimeout: boolean): Question | string {
+  const words = readRangeWords(args, 1);
+  if (words === undefined) return syntaxError;
+  let since: number | undefined;
+  let timeoutMs = 0;
+  for (let at = words.next; at < args.count; at += 2) {
+    const isTimeout = takesTimeout && args.is(at, "timeout");
+    if (at + 1 === args.count || !(isTimeout || args.is(at, "since"))) return syntaxError;
+    const number = integerAt(args, at + 1);
+    const problem = isTimeout ? timeoutProblem(args, at + 1) : "";
+    if (problem !== "" || number === undefined || number < 0) return problem || notAnInteger;
+    if (isTimeout) timeoutMs = Number(number);
+    else since = Number(number);
+  }
+  return { range: { db: state.db, ...words.range }, since, timeoutMs };
+}
+
+/**
+ * Calls `begin` with the first revision to watch (0: from now on), for a client that is blocked with `blocked`. The client may have
+ * got `since` from a member that is further than this one, so this member catches up first. If it lacks that revision even then,
+ * the client gets an error.
+ */
+function whenReached(
+  client: ClientContext,
+  since: number | undefined,
+  blocked: () => void,
+  begin: (from: number) => void,
+): void {
+  const { late, out, server } = client;
+  if (since === undefined) begin(0);
+  else if (since <= server.replica.store.revision) begin(since + 1);
+  else
+    void catchUp(client).then((failure) => {
+      if (!late.isBlockedWith(blocked)) return;
+      const now = server.replica.store.revision;
+      if (since <= now) begin(since + 1);
+      else late.unblock(() => out.error(failure || futureRevision(since, now)));
+    });
+}
+
+function futureRevision(since: number, now: number): string {
+  return `COMPACTED revision ${since} has not come: the store was replaced, its last one is ${now}`;
 }

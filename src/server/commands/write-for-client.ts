@@ -3,16 +3,27 @@ import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import { ReplyDecoder } from "../../protocol/reply-decoder.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
 import type { Command } from "../../protocol/spec/row.ts";
-import { DONE, LATER } from "../../replica/contract.ts";
-import type { ClientContext } from "../context.ts";
+import { commandNamed } from "../../protocol/spec/table.ts";
+import { DONE, LATER, type Request } from "../../replica/contract.ts";
+import type { ClientContext, ServerContext } from "../context.ts";
 
 /**
  * Returns a function that writes a command to the log as a step of a client's local command, and resolves with its reply. The writes have
  * the database and the quorum that the client has now, and go on when the client is gone. Rights are not checked.
  */
 export function writerFor({ server, state: { db }, request }: ClientContext): Write {
-  const { replica, pause } = server;
-  const chosen = { ...request, db };
+  return submitter(server, { ...request, db });
+}
+
+/** Resolves with "" once this member has applied every write that any member acknowledged before the call, or with an error. */
+export async function catchUp({ server, request }: ClientContext): Promise<string> {
+  const reply = await submitter(server, { ...request, readMode: "linearizable" })(cheapRead, []);
+  return reply instanceof ReplyError ? reply.message : "";
+}
+
+const cheapRead = commandNamed("dbsize")!;
+
+function submitter({ replica, pause, clock }: ServerContext, chosen: Request): Write {
   return (command, words) =>
     new Promise((resolve) => {
       const args = encodeArguments([
@@ -20,12 +31,13 @@ export function writerFor({ server, state: { db }, request }: ClientContext): Wr
         ...words,
       ]);
       const out = new ReplyWriter();
-      const drain = (): void => server.clock.nextTurn(offer);
+      const drain = (): void => clock.nextTurn(offer);
       const origin = { out, isGone: false, isWaiting: false, perform() {}, progressed() {}, answered, drain };
       offer();
 
       function offer(): void {
-        const refusal = replica.trouble?.everything ?? replica.trouble?.everyWrite;
+        const { trouble } = replica;
+        const refusal = trouble?.everything ?? (command.route === "read" ? undefined : trouble?.everyWrite);
         if (refusal !== undefined) resolve(new ReplyError(refusal));
         else if (!pause.holds(origin, command, false)) {
           const verdict = replica.submit({ ...chosen, command, args, origin });

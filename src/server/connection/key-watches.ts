@@ -80,9 +80,9 @@ class KeyWatch implements Watcher {
     this.#watch = this.#all.client.server.watches.watch(range, fromRevision, this);
   }
 
-  begun(revision: number): void {
+  begun(): void {
     this.#hasBegun = true;
-    this.#answer({ id: this.id, revision });
+    this.#answer({ id: this.id, revision: this.#watch!.upTo });
   }
 
   changed(batch: ChangeBatch): boolean {

@@ -53,9 +53,14 @@ export class LateAnswer {
     return true;
   }
 
-  /** Ends the blocking that was begun with `onUnblock`. Does nothing if another command blocks by now. */
-  unblockFrom(onUnblock: () => void): void {
-    if (this.#onUnblock === onUnblock) this.unblock();
+  /** Whether the blocking that was begun with `onUnblock` still lasts. */
+  isBlockedWith(onUnblock: () => void): boolean {
+    return this.#onUnblock === onUnblock;
+  }
+
+  /** Ends the blocking that was begun with `onUnblock`, with `answer`. Does nothing if another command blocks by now. */
+  unblockFrom(onUnblock: () => void, answer: () => void = onUnblock): void {
+    if (this.isBlockedWith(onUnblock)) this.unblock(answer);
   }
 
   /** Ends the blocking without an answer. */
