@@ -55,6 +55,7 @@ export interface SettingValues {
   readonly "replica-of": Address | "";
   readonly "cluster-secret": string;
   readonly redirect: "forward" | "moved";
+  readonly "inline-protocol": "auto" | "text" | "redis";
   readonly "read-mode": "linearizable" | "quorum" | "stale";
   readonly "read-quorum": number;
   readonly "write-quorum": number;
@@ -202,6 +203,11 @@ const shape: Shape = {
     initial: "forward",
     placeholder: "HOW",
     help: "what a follower does with commands that need the leader: forward sends them there, moved tells the client where it is",
+  }),
+  "inline-protocol": setting(oneOf(["auto", "text", "redis"] as const), {
+    initial: "auto",
+    placeholder: "NAME",
+    help: "what a connection speaks that begins with lines: text, redis (inline commands), or auto: as its first lines tell",
   }),
   "read-mode": setting(oneOf(["linearizable", "quorum", "stale"] as const), {
     initial: "linearizable",

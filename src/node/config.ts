@@ -224,6 +224,7 @@ function toConfig(
     loglevel: values.loglevel,
     server: {
       redirect: values.redirect,
+      inlineProtocol: values["inline-protocol"],
       readMode: values["read-mode"],
       readQuorum: values["read-quorum"],
       requirepass: values.requirepass,

@@ -1,12 +1,15 @@
 import { limits } from "../base/limits.ts";
 import { type FormLimits, usualForms } from "../engine/collections/forms.ts";
 import { acceptedMax } from "../platform/net/accepted.ts";
+import type { Protocol } from "../protocol/opening.ts";
 import type { ReadMode } from "../replica/contract.ts";
 
 /** Settings of the server: set at the start, and some of them later by CONFIG SET. */
 export interface ServerSettings {
   /** What a follower does with commands that need the leader: forward them, or answer MOVED with the leader's address. */
   readonly redirect: "forward" | "moved";
+  /** The protocol of connections that begin with lines. Absent or "auto": as their first lines tell. */
+  readonly inlineProtocol?: Protocol | "auto";
   /** Read mode of a new connection. */
   readonly readMode: ReadMode;
   /** Voters that a read in "quorum" mode asks; 0: a majority. */
@@ -58,6 +61,7 @@ const quickMicros = 1000;
 
 export class Settings implements ServerSettings {
   readonly redirect: "forward" | "moved";
+  readonly inlineProtocol: Protocol | "auto";
   readonly readMode: ReadMode;
   readonly readQuorum: number;
   requirepass: string;
@@ -113,6 +117,7 @@ export class Settings implements ServerSettings {
     this.maxclientsMax = clientsMax(openFilesMax);
     this.maxmemoryClients = initial.maxmemoryClients;
     this.redirect = initial.redirect;
+    this.inlineProtocol = initial.inlineProtocol ?? "auto";
     this.readMode = initial.readMode;
     this.readQuorum = initial.readQuorum;
     this.requirepass = initial.requirepass;

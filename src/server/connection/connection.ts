@@ -109,6 +109,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     server.access.logInCertified(this.state, stream.certifiedName);
     this.#input = new Input({
       clock: server.clock,
+      inlineProtocol: server.settings.inlineProtocol,
       isStranger: () => server.mustAuthenticate(this.state),
       onText: (decoder) => {
         this.#text = new TextFace(this, decoder);

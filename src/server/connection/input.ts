@@ -9,6 +9,8 @@ const STAR = 42;
 
 export interface InputParts {
   readonly clock: Clock;
+  /** The protocol of a client that begins with lines: the setting `inline-protocol`. */
+  readonly inlineProtocol: Protocol | "auto";
   /** Whether the client has still to give its password. */
   readonly isStranger: () => boolean;
   /** Called when the client turns out to speak the text protocol. */
@@ -46,11 +48,12 @@ export class Input {
   open(bytes: Buffer, at: number, end: number): number {
     let p = at;
     while (p < end) {
-      if (bytes[p] === STAR) {
-        this.#speak("redis");
+      const { inlineProtocol, isStranger, clock, onPing } = this.#parts;
+      const known = bytes[p] === STAR ? "redis" : inlineProtocol;
+      if (known !== "auto") {
+        this.#speak(known);
         break;
       }
-      const { isStranger, clock, onPing } = this.#parts;
       this.#firstLines ??= new FirstLines(isStranger, clock, () => this.endFirstLines());
       const found = this.#firstLines.next(bytes, p, end);
       if (found === undefined) break;

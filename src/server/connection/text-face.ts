@@ -1,3 +1,4 @@
+import { encodeArguments } from "../../engine/transaction.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import { type TextDecoder, type TextVerb, textLine, textReply } from "../../protocol/text.ts";
 import { leaderAddress, mustGoElsewhere, statusLine } from "../cluster/whereabouts.ts";
@@ -40,10 +41,19 @@ export class TextFace {
     if (this.#isForLeader()) return true;
     this.#mark = connection.out.length;
     this.#verb = this.#decoder.verb;
-    if (!connection.server.dispatch(connection, args)) return false;
+    if (!connection.server.dispatch(connection, this.#verb === "AUTH" ? this.#withUser(args) : args))
+      return false;
     if (connection.isWaiting) this.#awaitReply();
     else this.#translate();
     return true;
+  }
+
+  /** All behind AUTH is the password, spaces included, unless its first word is the name of a user. */
+  #withUser(args: Arguments): Arguments {
+    const { access, settings } = this.#connection.server;
+    const [, user = "", password = ""] = /^([^ ]+) (.+)$/s.exec(args.text(1)) ?? [];
+    if (!access.users.has(user) || settings.requirepass.startsWith(`${user} `)) return args;
+    return encodeArguments(["AUTH", user, password].map((word) => Buffer.from(word, "latin1")));
   }
 
   /** Whether `out` may hold a reply that is not translated yet. Nothing must be sent then. */
