@@ -4,7 +4,7 @@ import { viewOf } from "../../base/words.ts";
 import { refuseDuplicates } from "../etcd/duplicate-keys.ts";
 import { compacted, EtcdFault, futureRevision, noLease } from "../etcd/fault.ts";
 import { answerRange, countingOf } from "../etcd/range.ts";
-import { readDelete, readLease, readPut, readRange, readTransaction } from "../etcd/requests.ts";
+import { putsKeys, readDelete, readLease, readPut, readRange, readTransaction } from "../etcd/requests.ts";
 import { EtcdWrites } from "../etcd/transaction.ts";
 import type { EngineCommands, Execution, Slice } from "../execution.ts";
 import { inOrder } from "./long-work.ts";
@@ -23,7 +23,8 @@ export const etcdCommands: EngineCommands = {
   "etcd|put": { run: answering(put), room: "value", changes: "set" },
   "etcd|deleterange": { run: answering(deleteRange), room: "none", changes: "set" },
   "etcd|txn": { run: answering(transaction), room: "value", changes: "set" },
-  "etcd|compact": { run: answering(compact), room: "request", changes: "nothing" },
+  "etcd|txndelete": { run: answering(deletingTransaction), room: "none", changes: "set" },
+  "etcd|compact": { run: answering(compact), room: "none", changes: "nothing" },
   "etcd|keep": { run: answering(keep), room: "request", changes: "nothing" },
   "etcd|leasegrant": { run: answering(grantLease), room: "request", changes: "nothing" },
   "etcd|leasecopy": { run: answering(copyLease), room: "request", changes: "nothing" },
@@ -102,6 +103,14 @@ function transaction(x: Execution, request: ProtobufReader, response: ProtobufWr
   refuseDuplicates(wanted);
   x.engine.atomically(() => writes.transaction(wanted));
   finish(x, writes);
+}
+
+/** A transaction that a full store takes, since it cannot grow. */
+function deletingTransaction(x: Execution, request: ProtobufReader, response: ProtobufWriter): void {
+  const { bytes, start, end } = x.args;
+  if (putsKeys(new ProtobufReader().open(bytes, start[2]!, end[2]!)))
+    throw new EtcdFault("invalidArgument", "the txn request has a put");
+  transaction(x, request, response);
 }
 
 function finish(x: Execution, { changed, work }: EtcdWrites): void {

@@ -155,6 +155,25 @@ export function readTransaction(reader: ProtobufReader, depth: number = 0): Tran
   return request;
 }
 
+/** Whether a TxnRequest has a put in one of its branches. Throws ProtobufError if it is damaged. */
+export function putsKeys(reader: ProtobufReader, depth: number = 0): boolean {
+  if (depth > depthMax) return true;
+  while (reader.next()) {
+    if (reader.field !== 2 && reader.field !== 3) reader.skip();
+    else if (isOrHasPut(inner(reader), depth)) return true;
+  }
+  return false;
+}
+
+function isOrHasPut(operation: ProtobufReader, depth: number): boolean {
+  while (operation.next()) {
+    if (operation.field === 2) return true;
+    if (operation.field !== 4) operation.skip();
+    else if (putsKeys(inner(operation), depth + 1)) return true;
+  }
+  return false;
+}
+
 function readOperation(reader: ProtobufReader, depth: number): Operation {
   while (reader.next()) {
     if (reader.field === 1) return { kind: "range", request: readRange(inner(reader)) };

@@ -14,6 +14,7 @@ const commandsOfEtcd = {
   put: ["PutRequest", "PutResponse"],
   deleterange: ["DeleteRangeRequest", "DeleteRangeResponse"],
   txn: ["TxnRequest", "TxnResponse"],
+  txndelete: ["TxnRequest", "TxnResponse"],
   keep: ["Nothing", "HeaderOnly"],
   compact: ["CompactionRequest", "HeaderOnly"],
   leasegrant: ["LeaseGrantRequest", "LeaseGrantResponse"],

@@ -1,5 +1,6 @@
 import { limits } from "../../base/limits.ts";
 import { ProtobufReader } from "../../base/protobuf.ts";
+import { putsKeys } from "../../engine/etcd/requests.ts";
 import type { Method } from "../calls/call.ts";
 import type { Word } from "../calls/client.ts";
 import { codes, EtcdError } from "../calls/status.ts";
@@ -23,11 +24,22 @@ const range: Method = {
   },
 };
 
+const growing = stored("txn", "TxnRequest", "TxnResponse");
+const deleting = stored("txndelete", "TxnRequest", "TxnResponse");
+
+/** Kubernetes deletes by transactions, so a full store takes those that put no key. */
+const transaction: Method = {
+  ...growing,
+  answer(call, bytes, from, to) {
+    (putsKeys(reader.open(bytes, from, to)) ? growing : deleting).answer!(call, bytes, from, to);
+  },
+};
+
 export const kvService: Readonly<Record<string, Method>> = {
   Range: range,
   Put: stored("put", "PutRequest", "PutResponse"),
   DeleteRange: stored("deleterange", "DeleteRangeRequest", "DeleteRangeResponse"),
-  Txn: stored("txn", "TxnRequest", "TxnResponse"),
+  Txn: transaction,
   Compact: stored("compact", "CompactionRequest", "HeaderOnly"),
 };
 

@@ -11,6 +11,11 @@ function write(name: string, summary: string, complexity: string): CommandRow {
   return { ...shared, name, summary, complexity, flags: ["write", "denyoom", ...flags], route: "write" };
 }
 
+/** A write that a full store takes, as etcd does: clients must be able to make room, and to keep their leases. */
+function upkeep(name: string, summary: string, complexity: string): CommandRow {
+  return { ...write(name, summary, complexity), flags: ["write", ...flags] };
+}
+
 /** Commands by which a node passes on the requests of etcd's clients. */
 export const etcdRows: readonly CommandRow[] = [
   {
@@ -41,26 +46,31 @@ export const etcdRows: readonly CommandRow[] = [
         "O(log(N)+M) where N is the number of keys and M those in the range",
       ),
       write("put", "Carries out a PutRequest", "O(log(N)) where N is the number of keys"),
-      write(
+      upkeep(
         "deleterange",
         "Carries out a DeleteRangeRequest",
         "O(M*log(N)) where M is the number of deleted keys",
       ),
       write("txn", "Carries out a TxnRequest", "O(M*log(N)) where M is the number of keys that it names"),
-      write("compact", "Carries out a CompactionRequest", "O(1)"),
-      write("keep", "Begins to keep what keys were before they changed", "O(1)"),
+      upkeep(
+        "txndelete",
+        "Carries out a TxnRequest that puts no key",
+        "O(M*log(N)) where M is the number of keys that it names",
+      ),
+      upkeep("compact", "Carries out a CompactionRequest", "O(1)"),
+      upkeep("keep", "Begins to keep what keys were before they changed", "O(1)"),
       write("leasegrant", "Carries out a LeaseGrantRequest", "O(log(N)) where N is the number of leases"),
       write(
         "leasecopy",
         "Begins a lease of which some life is left elsewhere",
         "O(log(N)) where N is the number of leases",
       ),
-      write(
+      upkeep(
         "leaserevoke",
         "Carries out a LeaseRevokeRequest",
         "O(M*log(N)) where M is the number of its keys",
       ),
-      write(
+      upkeep(
         "leasekeepalive",
         "Carries out a LeaseKeepAliveRequest",
         "O(log(N)) where N is the number of leases",
