@@ -24,12 +24,14 @@ export class NodeCache {
       ...{ lfuLogFactor: 10, lfuDecayMinutes: 1, onChange: () => {} },
     };
     // A page has room for all that a run writes, so what counts is what is in the pages.
-    this.#evictor = new Evictor(
-      replica,
-      clock,
-      settings,
-      () => engine.recordBytes + engine.eviction.looseBytes,
-    );
+    this.#evictor = new Evictor(replica, clock, settings, {
+      get countedBytes() {
+        return engine.recordBytes + engine.eviction.looseBytes;
+      },
+      overdueBytes: 0,
+      overdueChanges: () => [],
+    });
+    this.#evictor.leaderEvicts = true;
     clock.every(tickMs, () => this.#evictor.tick());
   }
 

@@ -83,8 +83,7 @@ export async function startNode(
     config.server,
   );
   server.stats.emptyProcessBytes = emptyProcessBytes;
-  // A cache of 1 GB has room for 1 GB of data, however much the program itself takes.
-  if (config.isCache) server.settings.maxmemoryBytes += emptyProcessBytes;
+  server.budget.isCache = config.isCache;
   const etcd =
     config.etcdListen &&
     new EtcdServer(server, platform.random, {

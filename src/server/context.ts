@@ -16,6 +16,8 @@ import type { Backups } from "./backups.ts";
 import type { ClientState } from "./connection/client-state.ts";
 import type { HeldMemory } from "./connection/held-memory.ts";
 import type { LateAnswer } from "./connection/late-answer.ts";
+import type { Evictor } from "./evictor.ts";
+import type { MemoryBudget } from "./memory-budget.ts";
 import type { Monitors } from "./monitors.ts";
 import type { Pause } from "./pause.ts";
 import type { Settings } from "./settings.ts";
@@ -70,6 +72,8 @@ export interface ServerContext {
   readonly parts: ServerParts;
   readonly settings: Settings;
   readonly stats: Stats;
+  readonly budget: MemoryBudget;
+  readonly evictor: Evictor;
   readonly slowlog: SlowLog;
   readonly latency: LatencyMonitor;
   readonly loop: LoopWatch;

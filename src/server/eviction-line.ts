@@ -42,7 +42,7 @@ export class EvictionLine implements Origin {
   }
 
   /** Offers a subcommand of KVORUM that frees about `goingBytes`. A full replica drops it. */
-  offer(name: "evict" | "used", db: number, words: readonly Buffer[], goingBytes: number): void {
+  offer(name: "evict" | "used" | "forget", db: number, words: readonly Buffer[], goingBytes: number): void {
     if (this.isFull) return;
     const args = encodeArguments([Buffer.from("kvorum"), Buffer.from(name), ...words]);
     const verdict = this.#replica.submit({

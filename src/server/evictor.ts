@@ -2,6 +2,7 @@ import { limits } from "../base/limits.ts";
 import type { Clock } from "../platform/clock.ts";
 import type { Replica } from "../replica/contract.ts";
 import { EvictionLine } from "./eviction-line.ts";
+import type { MemoryBudget } from "./memory-budget.ts";
 import type { Settings } from "./settings.ts";
 
 /** The settings that decide how much memory there is, and which keys make room. */
@@ -9,6 +10,9 @@ type MemorySettings = Pick<
   Settings,
   "maxmemoryBytes" | "maxmemoryPolicy" | "maxmemorySamples" | "lfuLogFactor" | "lfuDecayMinutes" | "onChange"
 >;
+
+/** What the evictor asks about memory: memory-budget.ts. */
+type Budget = Pick<MemoryBudget, "countedBytes" | "overdueBytes" | "overdueChanges">;
 
 /** A client whose write waits for eviction. */
 interface Held {
@@ -24,14 +28,19 @@ interface Held {
  *
  * A member cannot see what the others have on the way. So each has a window, a small part of the limit. Its clients' writes wait
  * while more than that is on its way, or while the data is over the limit by more than that.
+ *
+ * Only the leader evicts without a write, and other members evict only if the leader's policy does. So the settings of one replica
+ * cannot empty a store that is no cache.
  */
 export class Evictor {
   /** Writes that may take memory have to wait: see `hold`. */
   isBehind = false;
+  /** Whether the policy of the leader evicts, as far as this member has heard. */
+  leaderEvicts = false;
   readonly #replica: Replica;
   readonly #clock: Clock;
   readonly #settings: MemorySettings;
-  readonly #residentBytes: () => number;
+  readonly #budget: Budget;
   readonly #line: EvictionLine;
   readonly #held = new Set<Held>();
   /** Bytes of writes that are admitted before memory is added up again. */
@@ -44,12 +53,11 @@ export class Evictor {
   #isPlanned = false;
   #isOpen = true;
 
-  /** `residentBytes` gives the memory of the process and its store. */
-  constructor(replica: Replica, clock: Clock, settings: MemorySettings, residentBytes: () => number) {
+  constructor(replica: Replica, clock: Clock, settings: MemorySettings, budget: Budget) {
     this.#replica = replica;
     this.#clock = clock;
     this.#settings = settings;
-    this.#residentBytes = residentBytes;
+    this.#budget = budget;
     this.#line = new EvictionLine(replica, () => this.#goOnSoon());
     this.#followSettings();
     settings.onChange = () => {
@@ -61,9 +69,11 @@ export class Evictor {
     };
   }
 
-  /** Whether there is a limit, and a policy that evicts. */
+  /** Whether there is a limit, and a policy that evicts, here and at the leader. */
   get isOn(): boolean {
-    return this.#isOpen && this.#settings.maxmemoryBytes > 0 && this.#replica.eviction.policy !== undefined;
+    const { eviction, leads } = this.#replica;
+    const evicts = eviction.policy !== undefined && (this.leaderEvicts || leads);
+    return this.#isOpen && this.#settings.maxmemoryBytes > 0 && evicts;
   }
 
   /**
@@ -117,7 +127,8 @@ export class Evictor {
 
   /** By how much the data is over the limit. Gaps do not count, since evicting would only add to them. */
   get #overBytes(): number {
-    return this.#residentBytes() - this.#replica.eviction.looseBytes - this.#settings.maxmemoryBytes;
+    const { countedBytes, overdueBytes } = this.#budget;
+    return countedBytes - overdueBytes - this.#replica.eviction.looseBytes - this.#settings.maxmemoryBytes;
   }
 
   get #windowBytes(): number {
@@ -130,11 +141,19 @@ export class Evictor {
 
   /** Evicts for the writes on their way and for some to come, and gives those their credit. */
   #makeRoom(): void {
+    this.#shortenHistory();
     const { comingBytes, goingBytes } = this.#line;
     const lackingBytes = this.#overBytes + Math.min(comingBytes, this.#windowBytes) - goingBytes;
     const freedBytes = lackingBytes > 0 ? this.#evict(lackingBytes) : 0;
     // While room is lacking, writes get half of what is freed.
     this.#creditBytes = Math.min(Math.max(freedBytes - lackingBytes, freedBytes / 2), this.#windowBytes / 4);
+  }
+
+  /** Keys that are evicted or overwritten go into the history, faster than the leader's tick would shorten it. */
+  #shortenHistory(): void {
+    if (this.#budget.overdueBytes === 0) return;
+    for (const { db, revision } of this.#budget.overdueChanges())
+      this.#line.offer("forget", db, [Buffer.from(String(revision))], 0);
   }
 
   /** Does one short step towards freeing so many bytes. Returns the bytes of the keys that it has chosen. */
@@ -188,11 +207,14 @@ export class Evictor {
     }
     // A small excess is left to the leader, or all members would evict for it.
     const lackingBytes = this.#overBytes - line.goingBytes - (leads ? 0 : this.#windowBytes);
-    if (lackingBytes > 0 && line.goingBytes < this.#windowBytes && !line.isFull) {
+    const isAsked = leads || this.#held.size > 0;
+    if (isAsked && lackingBytes > 0 && line.goingBytes < this.#windowBytes && !line.isFull) {
+      this.#shortenHistory();
       this.#evict(lackingBytes);
       if (!this.#isExhausted) this.#goOnSoon();
     }
-    this.#pace(0);
+    if (isAsked || line.isWaiting) this.#pace(0);
+    else this.#release();
   }
 
   #goOnSoon(): void {
@@ -207,7 +229,7 @@ export class Evictor {
   /** Near the limit, has gaps closed sooner. Over the limit, gives empty memory back. */
   #tighten(): void {
     const { eviction } = this.#replica;
-    const share = this.isOn ? this.#residentBytes() / this.#settings.maxmemoryBytes : 0;
+    const share = this.isOn ? this.#budget.countedBytes / this.#settings.maxmemoryBytes : 0;
     eviction.isTight = share > tightShare;
     if (share > 1 + limits.cacheWritesShare) eviction.dropSpares();
   }

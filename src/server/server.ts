@@ -12,19 +12,19 @@ import { OutputPool } from "../protocol/reply-writer.ts";
 import type { Command } from "../protocol/spec/row.ts";
 import { commandNamed, commands } from "../protocol/spec/table.ts";
 import type { Replica } from "../replica/contract.ts";
-import { limitHistories } from "../watches/history-limit.ts";
 import { WatchHub } from "../watches/hub.ts";
 import { AccessControl } from "./access/access-control.ts";
 import { Newcomers } from "./access/newcomers.ts";
 import { Backups } from "./backups.ts";
 import { endTracking } from "./commands/client-tracking.ts";
-import { followCacheSettings } from "./commands/config-cache.ts";
+import { followCacheSettings, tellWhetherLeaderEvicts } from "./commands/config-cache.ts";
 import { localHandlers, promptHandlers, queueableCommands } from "./commands/index.ts";
 import type { ClientState } from "./connection/client-state.ts";
 import { Connection } from "./connection/connection.ts";
 import { dispatch } from "./connection/dispatch.ts";
 import type { LocalHandler, ServerContext, ServerParts } from "./context.ts";
 import { Evictor } from "./evictor.ts";
+import { MemoryBudget } from "./memory-budget.ts";
 import { Monitors } from "./monitors.ts";
 import { OwnCommands } from "./own-commands.ts";
 import { Pause } from "./pause.ts";
@@ -75,8 +75,9 @@ export class Server implements ServerContext {
   readonly slowClients: Set<Connection> = new Set();
   readonly #own: OwnCommands;
   readonly #newcomers: Newcomers;
+  readonly budget: MemoryBudget;
   readonly evictor: Evictor;
-  readonly #memoryLimit = new MemoryLimit(() => this.countedBytes());
+  readonly #memoryLimit = new MemoryLimit(() => this.budget.roomBytes());
   readonly #toFlush: Connection[] = [];
   /** Subscribers with messages to send. A message for all of them takes several turns, so that others are answered in between. */
   readonly #toTell: Connection[] = [];
@@ -100,7 +101,9 @@ export class Server implements ServerContext {
         `maxclients has been reduced from ${settings.maxclients} to ${this.settings.maxclients}: this process may have ${openFilesMax} open files; for more clients increase 'ulimit -n'`,
       );
     }
-    this.evictor = new Evictor(this.replica, this.clock, this.settings, () => this.countedBytes());
+    this.stats = new Stats(parts.clock);
+    this.budget = new MemoryBudget(this.replica, this.settings, this.stats);
+    this.evictor = new Evictor(this.replica, this.clock, this.settings, this.budget);
     this.#own = new OwnCommands(this.replica);
     this.access = new AccessControl(this);
     const hasLeader = (): boolean =>
@@ -127,7 +130,6 @@ export class Server implements ServerContext {
     this.messages.notices.choose(settings.notifyClasses);
     followCacheSettings(this);
     this.pause = new Pause(parts.clock);
-    this.stats = new Stats(parts.clock);
     this.#newcomers = new Newcomers(this.settings);
     this.slowlog = new SlowLog();
     this.latency = new LatencyMonitor();
@@ -265,12 +267,7 @@ export class Server implements ServerContext {
 
   /** Bytes in use, for INFO: by the empty process, the store and the clients. */
   usedBytes(): number {
-    return this.countedBytes() + this.clientMemory.bytes;
-  }
-
-  /** Bytes that count towards maxmemory. Memory of clients does not: it has its own limit, maxmemory-clients. */
-  countedBytes(): number {
-    return this.stats.emptyProcessBytes + this.replica.store.residentBytes;
+    return this.budget.countedBytes + this.clientMemory.bytes;
   }
 
   /** How many keys that clients read existed (hits), and how many did not (misses). */
@@ -345,10 +342,10 @@ export class Server implements ServerContext {
     this.tracking.tick();
     this.access.enforce();
     this.#newcomers.enforce(this.coarseMs, ({ state }) => this.mustAuthenticate(state));
-    if (!this.#own.isWaiting)
-      limitHistories(this.replica, this.settings, (command, db, words) =>
-        this.#own.offer(command, db, words),
-      );
+    tellWhetherLeaderEvicts(this);
+    if (this.replica.leads && !this.#own.isWaiting)
+      for (const { db, revision } of this.budget.overdueChanges())
+        this.#own.offer(forgetChanges, db, [Buffer.from(String(revision))]);
     const { idleMsMax } = this.settings;
     if (idleMsMax === 0) return;
     for (const connection of this.clients.values()) {
@@ -372,4 +369,5 @@ export class Server implements ServerContext {
 }
 
 const keepHistory: Command = commandNamed("etcd|keep")!;
+const forgetChanges: Command = commandNamed("kvorum|forget")!;
 const handlersById: readonly (LocalHandler | undefined)[] = commands.map((c) => localHandlers[c.fullName]);

@@ -45,6 +45,8 @@ export interface Watch {
 
 /** Tells clients of this member which keys change, from its own state. */
 export interface Watches {
+  /** Number of watches. */
+  readonly size: number;
   /** Watches a range from a revision on, which may lie in the past or in the future; 0: from now on. */
   watch(range: KeyRange, fromRevision: number, watcher: Watcher): Watch;
 }

@@ -1,48 +1,43 @@
 import { limits } from "../base/limits.ts";
-import { ProtobufWriter } from "../base/protobuf.ts";
-import type { Command } from "../protocol/spec/row.ts";
-import { commandNamed } from "../protocol/spec/table.ts";
-import type { Replica } from "../replica/contract.ts";
+import type { ChangeReader } from "../engine/tables/change-reader.ts";
 
 /** How much of the past is kept, at most. */
-export interface HistorySettings {
-  readonly historyBytesMax: number;
+export interface HistoryBounds {
+  readonly bytesMax: number;
   /** 0: any age. */
-  readonly historyMsMax: number;
-  /** 0: no limit. */
-  readonly maxmemoryBytes: number;
+  readonly msMax: number;
+}
+
+/** The words of one KVORUM FORGET: the changes of a database up to a revision. With 0 the command only frees memory. */
+export interface Forgetting {
+  readonly db: number;
+  readonly revision: number;
 }
 
 /**
- * Keeps histories within their bounds. The leader forgets the oldest changes by an entry of the log, so that all members keep the
- * same; their memory is given back with later writes, without a pause.
+ * Finds out what has to be forgotten so that histories stay within their bounds. The caller writes that to the log, so that all
+ * members keep the same. Each such entry also frees a few thousand forgotten changes, so a full store, which takes no other write,
+ * gets their memory back.
  */
-export function limitHistories(
-  { changes, leads }: Replica,
-  { historyBytesMax, historyMsMax, maxmemoryBytes }: HistorySettings,
-  offer: (command: Command, db: number, words: readonly Buffer[]) => void,
-): void {
-  if (!leads || changes.bytes === 0) return;
-  // The history must not take the memory of the data, whose keys would be evicted for it.
-  const bytesMax = maxmemoryBytes === 0 ? historyBytesMax : Math.min(historyBytesMax, maxmemoryBytes / 10);
+export function overdueChanges(changes: ChangeReader, { bytesMax, msMax }: HistoryBounds): Forgetting[] {
+  const { bytes } = changes;
+  if (bytes === 0) return [];
   const counts = Array.from({ length: limits.databases }, (_, db) => changes.countChanges(db));
-  const largest = changes.bytes > bytesMax ? counts.indexOf(Math.max(...counts)) : -1;
-  const old = historyMsMax === 0 ? 0 : changes.revisionBefore(historyMsMax);
-  for (const db of counts.keys()) {
+  const largest = bytes > bytesMax ? counts.indexOf(Math.max(...counts)) : -1;
+  const old = msMax === 0 ? 0 : changes.revisionBefore(msMax) - 1;
+  const overdue: Forgetting[] = [];
+  for (const [db, count] of counts.entries()) {
+    if (count === 0) continue;
     const first = changes.firstKnown(db);
-    if (first === 0 || counts[db] === 0) continue;
-    const revision = Math.max(old, db === largest ? changes.firstQuarter(db) : 0);
+    const share = 1 - (keptShare * bytesMax) / bytes;
+    const revision = Math.max(old, db === largest ? changes.revisionOfShare(db, share) : 0);
     // Forgetting a few changes is not worth an entry.
-    if (revision > first + fewChanges || (db === largest && revision > first))
-      offer(compact, db, [request(revision)]);
+    if (db === largest || revision >= first + fewChanges) overdue.push({ db, revision });
+    else if (changes.revisionOfShare(db, 0) < first) overdue.push({ db, revision: 0 });
   }
+  return overdue;
 }
 
-function request(revision: number): Buffer {
-  const writer = new ProtobufWriter(16);
-  writer.number(1, revision);
-  return writer.take();
-}
-
-const compact: Command = commandNamed("etcd|compact")!;
+/** The part of its bound that a history has after it was shortened. */
+const keptShare = 0.75;
 const fewChanges = 1_000;

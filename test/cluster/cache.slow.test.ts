@@ -62,6 +62,14 @@ test("without eviction, each member keeps its own maxmemory", patient, async () 
   assert.equal(await leader.call("SET", "k", "v"), "OK");
 });
 
+test("a limit that was set at one member outlasts a policy that is set at another", patient, async () => {
+  const [leader, follower] = clients;
+  await follower.call("CONFIG", "SET", "maxmemory", "1gb");
+  await leader.call("CONFIG", "SET", "maxmemory-policy", "allkeys-lru");
+  for (const client of clients)
+    await until(async () => (await setting(client, "maxmemory")) === String(2 ** 30));
+});
+
 const set = (key: string): string[] => ["SET", key, value];
 const script = (key: string): string[] => ["EVAL", "redis.call('SET', KEYS[1], ARGV[1])", "1", key, value];
 
@@ -136,4 +144,24 @@ test("--cache keeps so much data in memory, and evicts by LRU", async () => {
   assert.deepEqual(await flood(client, 25_000, (i) => set(`key:${i}`)), []);
   const bytes = await info(client, "used_memory_dataset");
   assert.ok(Math.abs(bytes / roomBytes - 1) <= 0.02, `${bytes} bytes of data`);
+});
+
+test("a cache whose maxmemory has no room for the program counts its data alone", async () => {
+  const limit = ["--maxmemory", String(roomBytes), "--maxmemory-policy", "allkeys-lru"];
+  await using node = await SpawnedNode.start(...limit);
+  using client = await RawClient.connect(node.port);
+  assert.deepEqual(await flood(client, 15_000, (i) => set(`key:${i}`)), []);
+  assert.ok(Math.abs((await shareOfLimit(client)) - 1) <= 0.02);
+});
+
+test("the policy of a replica evicts nothing from a store that is no cache", patient, async () => {
+  await using store = await Cluster.start("n1");
+  using leader = await store.client("n1");
+  await store.call("n1", "SET", "first", value);
+  await flood(leader, 2_000, (i) => set(`key:${i}`));
+  const limit = ["--maxmemory", "1mb", "--maxmemory-policy", "allkeys-lru"];
+  store.start("n2", "--replica-of", store.peersOf("n1"), ...limit);
+  await until(async () => (await store.call("n2", "DBSIZE")) === 2_001);
+  assert.match(String(await store.call("n2", "SET", "more", value)), /^-OOM/);
+  assert.equal(await leader.call("DBSIZE"), 2_001);
 });

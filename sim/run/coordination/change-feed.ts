@@ -30,7 +30,7 @@ export class ChangeFeed {
     engine!.onCommand.push(({ fullName }, args) => {
       this.#parts.leases.passed(engine!.now);
       if (fullName.startsWith("lease|")) this.#lease(engine!, fullName, args);
-      else if (fullName === "etcd|keep" || fullName === "etcd|compact")
+      else if (["etcd|keep", "etcd|compact", "kvorum|forget"].includes(fullName))
         this.#parts.watches.begins(engine!.history.firstKnown(0));
     });
   }

@@ -4,7 +4,7 @@ import { broughtBy } from "../version.ts";
 import { removeRecord } from "./access.ts";
 import { peekKey } from "./peek.ts";
 
-/** Commands that members write to the log by themselves, for caches that are full. */
+/** Commands that members write to the log by themselves, to keep memory within its limits. */
 export const evictionCommands: EngineCommands = {
   "kvorum|evict": {
     run: evict,
@@ -13,6 +13,7 @@ export const evictionCommands: EngineCommands = {
     since: broughtBy.collections,
   },
   "kvorum|used": { run: used, room: "none", changes: "nothing", since: broughtBy.collections },
+  "kvorum|forget": { run: forget, room: "none", changes: "nothing", since: broughtBy.history },
 };
 
 /**
@@ -43,3 +44,14 @@ function used({ args, engine, out, now }: Execution): void {
   engine.accesses.heard(engine.keyspaces, args.bytes.subarray(args.start[2], args.end[2]), now);
   out.ok();
 }
+
+/** KVORUM FORGET revision: shortens the history of the selected database, and frees changes that are forgotten. */
+function forget({ args, engine: { history, revision }, db, out }: Execution): void {
+  const upTo = Math.min(Number(args.text(2)), revision);
+  if (history.isKept(db) && upTo >= history.firstKnown(db)) history.forgetUpTo(db, upTo);
+  history.tidy(changesFreedAtOnce);
+  out.ok();
+}
+
+/** About 3 ms. */
+const changesFreedAtOnce = 1_500;

@@ -34,9 +34,9 @@ export class ChangeReader {
     return history.isKept(db) ? history.firstKnown(db) : 0;
   }
 
-  /** Bytes of memory that histories and leases take. */
+  /** Bytes of memory that the histories of all databases take. */
   get bytes(): number {
-    return this.#engine.tables.usedBytes;
+    return this.#engine.tables.historyBytes;
   }
 
   /** The last revision that was there at a cluster time so many ms ago; 0: it is not known. */
@@ -49,9 +49,9 @@ export class ChangeReader {
     return this.#engine.history.countChanges(db);
   }
 
-  /** The revision behind about a quarter of a database's changes: the oldest ones. */
-  firstQuarter(db: number): number {
-    return this.#engine.history.firstQuarter(db);
+  /** The revision of the change before which a share of a database's changes lies, 0 to 1. */
+  revisionOfShare(db: number, share: number): number {
+    return this.#engine.history.revisionOfShare(db, share);
   }
 
   /** Calls `wake` whenever a key changes in a database that has a history. Other changes of the revision may follow. */

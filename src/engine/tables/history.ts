@@ -70,9 +70,14 @@ export class History {
     this.#begin(db, revision, revision);
   }
 
+  /** Forgets the changes of a revision, and those before. Keys can still be read as of that revision. */
+  forgetUpTo(db: number, revision: number): void {
+    this.#begin(db, revision, revision + 1);
+  }
+
   /** Begins the history anew behind the present write, which changes too many keys to note them. */
   restart(db: number): void {
-    this.#begin(db, this.#moment.revision, this.#moment.revision + 1);
+    this.forgetUpTo(db, this.#moment.revision);
   }
 
   /** What was before goes a few rows at a time: `tidy`. */
@@ -184,13 +189,13 @@ export class History {
     return new ChangedKeys(new Rows(this.#tables), db, revision, from);
   }
 
-  /** The revision behind about a quarter of a database's changes: the oldest ones. */
-  firstQuarter(db: number): number {
+  /** The revision of the change before which a share of a database's changes lies, 0 to 1; 0: there are no changes. */
+  revisionOfShare(db: number, share: number): number {
     const rows = this.#rows;
     const count = this.countChanges(db);
-    rows.seekRank(rows.rank + Math.ceil(count / 4));
-    const isChange = rows.isAt(tables.changes) && rows.readKey(found).bytes[found.from] === db;
-    return isChange ? readNumber(found, 1) : 0;
+    if (count === 0) return 0;
+    rows.seekRank(rows.rank + Math.min(count - 1, Math.floor(count * share)));
+    return readNumber(rows.readKey(found), 1);
   }
 
   /** The number of changes that are kept of a database. */

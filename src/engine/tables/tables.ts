@@ -36,6 +36,8 @@ export const tables = {
   functions: 13,
   /** The users of the cluster with their rules: ../users/users.ts. */
   users: 14,
+  /** The user of each session that a user with limited rights has opened: ../sessions/owners.ts. */
+  sessionOwners: 15,
 } as const;
 export type Table = (typeof tables)[keyof typeof tables];
 
@@ -50,6 +52,9 @@ export class Tables {
   readonly #side: SideTree;
   readonly #moment: Moment;
   readonly #item: Item = new Item();
+  /** Bytes of the history's rows, now and before the running transaction. */
+  #historyBytes = 0;
+  #historyBytesBefore = 0;
 
   constructor(pages: PagePool, moment: Moment) {
     this.#side = new SideTree(pages, rowShape);
@@ -67,6 +72,11 @@ export class Tables {
 
   get usedBytes(): number {
     return this.#side.usedBytes;
+  }
+
+  /** About the memory that the history takes: its rows, and the room that the nodes around them keep free. */
+  get historyBytes(): number {
+    return Math.min(this.#side.usedBytes, Math.ceil(this.#historyBytes * roomPerByte));
   }
 
   /** Opens the rows as they are in a tree, which is good until the next change. */
@@ -87,19 +97,29 @@ export class Tables {
     if (this.#seek(table, key)) return false;
     this.#item.value.assign(value);
     this.#side.tree.insert(this.#item);
+    this.#count(table, 1);
     return true;
   }
 
   /** Removes a row. Returns false if there is none. */
   delete(table: Table, key: Span): boolean {
     if (!this.#seek(table, key)) return false;
+    this.#count(table, -1);
     this.#side.tree.remove();
     return true;
   }
 
+  /** Counts the present row, which has come or is about to go. The history only adds and deletes rows. */
+  #count(table: number, sign: 1 | -1): void {
+    if (table !== tables.changes && table !== tables.replaced) return;
+    const { leaf } = this.#side.tree;
+    this.#historyBytes += sign * (leaf.after(leaf.at) - leaf.at);
+  }
+
   /** Goes to a row that is about to change, or to its place. */
   #seek(table: Table, key: Span): boolean {
-    if (this.#moment.isUndoable) this.#side.changesInTransaction();
+    if (this.#moment.isUndoable && this.#side.changesInTransaction())
+      this.#historyBytesBefore = this.#historyBytes;
     this.#item.high = table;
     this.#item.key.assign(key);
     return this.#side.tree.seek(this.#item);
@@ -112,7 +132,9 @@ export class Tables {
 
   /** Undoes the running transaction. Returns false if it has changed no row. */
   undo(): boolean {
-    return this.#side.undo();
+    if (!this.#side.undo()) return false;
+    this.#historyBytes = this.#historyBytesBefore;
+    return true;
   }
 
   /** Frees a little memory that nothing needs any more. */
@@ -122,6 +144,7 @@ export class Tables {
 
   clear(): void {
     this.#side.clear();
+    this.#historyBytes = 0;
   }
 
   /** Keeps all rows that are there now for a reader that was opened before, until `endImage`. */
@@ -141,6 +164,7 @@ export class Tables {
     for (; loaded.slot < loaded.count; loaded.forward()) {
       loaded.readItem(loaded.at, this.#item);
       tree.insert(this.#item);
+      this.#count(this.#item.high, 1);
       tree.leaf.forward();
     }
     return true;
@@ -155,6 +179,8 @@ export function areRows(bytes: Buffer): boolean {
 }
 
 const loaded: Pack = new Pack();
+/** Bytes of memory for each byte of a row. */
+const roomPerByte = 1.2;
 
 /**
  * Reads rows in order:

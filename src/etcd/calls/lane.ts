@@ -12,6 +12,7 @@ import {
   type Replica,
   type Request,
 } from "../../replica/contract.ts";
+import type { Evictor } from "../../server/evictor.ts";
 import { type EtcdError, etcdError, stopped, tooManyRequests } from "./status.ts";
 
 /** Takes the reply to a request. It must not ask again before it returns. */
@@ -27,7 +28,7 @@ export interface Store {
   /** Whether memory is over maxmemory, so that a command that may take more is refused. */
   isOverMemory(command: Command, args: Arguments): boolean;
   /** While a cache is behind with eviction, writes wait: `hold` has `drain` called afterwards. */
-  readonly evictor: { readonly isBehind: boolean; hold(lane: RequestLane): void };
+  readonly evictor: Evictor;
 }
 
 /** A request that the replica had no room for. */

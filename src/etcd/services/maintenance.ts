@@ -77,8 +77,10 @@ function statusOf(server: ServerContext): Draft<"StatusResponse"> {
 /** etcd's alarm for a full store. It ends by itself when there is room again. */
 function alarmsOf(server: ServerContext): Draft<"AlarmMember">[] {
   const { isFull, trouble } = server.replica;
+  const { maxmemoryBytes } = server.settings;
+  const isOver = maxmemoryBytes > 0 && !server.evictor.isOn && server.budget.roomBytes() < 0;
   const self = standingOf(server)?.self;
-  if (self === undefined || !(isFull || trouble?.growth !== undefined)) return [];
+  if (self === undefined || !(isFull || isOver || trouble?.growth !== undefined)) return [];
   return [{ memberID: numberOf(self.name), alarm: noSpace }];
 }
 

@@ -8,14 +8,14 @@ import type { Command } from "../../protocol/spec/row.ts";
  * over. So one command at most goes over the limit, as if the sum had been made before each.
  */
 export class MemoryLimit {
-  readonly #usedBytes: () => number;
+  readonly #roomBytes: () => number;
   /** Bytes of requests that are sure to fit. */
   #credit = 0;
   /** The limit for which the credit was given: CONFIG SET may change it. */
   #limitBytes = 0;
 
-  constructor(usedBytes: () => number) {
-    this.#usedBytes = usedBytes;
+  constructor(roomBytes: () => number) {
+    this.#roomBytes = roomBytes;
   }
 
   /** Whether a command that may take memory has to be refused, because the limit is passed. */
@@ -25,7 +25,7 @@ export class MemoryLimit {
       this.#credit -= bytes;
       return false;
     }
-    const roomBytes = limitBytes - this.#usedBytes();
+    const roomBytes = this.#roomBytes();
     this.#limitBytes = limitBytes;
     this.#credit = Math.max(0, roomBytes / growthMax - bytes);
     return roomBytes < 0;

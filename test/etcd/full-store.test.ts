@@ -1,0 +1,56 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setTimeout as pause } from "node:timers/promises";
+import { flood, info } from "../server/cache-load.ts";
+import { RawClient } from "../server/raw-client.ts";
+import { Front } from "./front.ts";
+import { GrpcClient } from "./grpc.ts";
+
+/** A store with a history, at its limit of memory. */
+const maxmemoryBytes = 8_000_000;
+const value = "v".repeat(5_000);
+const set = (i: number): string[] => ["SET", `k${i}`, value];
+const bytes = (text: string): Buffer => Buffer.from(text);
+
+test("a full store lets etcd's clients make room and keep their leases", { timeout: 60_000 }, async ({
+  signal,
+}) => {
+  await using front = await Front.start({ maxmemoryBytes });
+  await using etcd = await GrpcClient.connect(front.port);
+  using redis = await RawClient.connect(front.redis.port);
+  const put = { key: bytes("a"), value: bytes("b") };
+  await etcd.call("Lease/LeaseGrant", ["LeaseGrantRequest", { ID: 7n, TTL: 600n }], "LeaseGrantResponse");
+  assert.match(String(await flood(redis, 2_000, set)), /^-OOM/);
+
+  const full = { message: /database space exceeded/ };
+  await assert.rejects(etcd.call("KV/Put", ["PutRequest", put], "PutResponse"), full);
+  const nested = { failure: [{ request_txn: { success: [{ request_put: put }] } }] };
+  await assert.rejects(etcd.call("KV/Txn", ["TxnRequest", nested], "TxnResponse"), full);
+  const { alarms } = await etcd.call("Maintenance/Alarm", ["AlarmRequest", {}], "AlarmResponse");
+  assert.equal(alarms.length, 1);
+
+  const renew = ["LeaseKeepAliveRequest", { ID: 7n }] as const;
+  assert.equal((await etcd.call("Lease/LeaseKeepAlive", renew, "LeaseKeepAliveResponse")).TTL, 600n);
+  await etcd.call("Lease/LeaseRevoke", ["LeaseRevokeRequest", { ID: 7n }], "HeaderOnly");
+  const deleting = { success: [{ request_delete_range: { key: bytes("k1") } }] };
+  await etcd.call("KV/Txn", ["TxnRequest", deleting], "TxnResponse");
+  assert.equal(await redis.call("EXISTS", "k1"), 0);
+  const all = { key: bytes("k"), range_end: bytes("l") };
+  await etcd.call("KV/DeleteRange", ["DeleteRangeRequest", all], "DeleteRangeResponse");
+
+  // The deleted values stand in the history, and no write comes that would free them.
+  while ((await info(redis, "mem_history")) > maxmemoryBytes / 10) await pause(20, undefined, { signal });
+  assert.deepEqual(await flood(redis, 500, set), []);
+});
+
+test("a cache with a history takes every write, and keeps most of its room for keys", async () => {
+  await using front = await Front.start({ maxmemoryBytes, maxmemoryPolicy: "allkeys-lru" });
+  await using etcd = await GrpcClient.connect(front.port);
+  using redis = await RawClient.connect(front.redis.port);
+  await etcd.call("KV/Range", ["RangeRequest", { key: bytes("health") }], "RangeResponse");
+  assert.deepEqual(await flood(redis, 6_000, set), []);
+  const keys = Number(await redis.call("DBSIZE"));
+  assert.ok(keys * value.length > 0.7 * maxmemoryBytes, `${keys} keys are left`);
+  const history = await info(redis, "mem_history");
+  assert.ok(history > 0 && history < 0.15 * maxmemoryBytes, `the history takes ${history} bytes`);
+});
