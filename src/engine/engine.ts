@@ -124,7 +124,6 @@ export class Engine {
   #tidies = 0;
 
   constructor(hashKey: readonly [number, number], pages: PagePool = new PagePool()) {
-    this.sessions = new Sessions(this.#moment);
     this.tables = new Tables(pages, this.#moment);
     this.history = new History(this.tables, this.#moment);
     this.leases = new Leases(this.tables, this.#moment);
@@ -132,6 +131,7 @@ export class Engine {
     this.scripts = new Scripts(this.tables);
     this.functions = new Functions(this.tables);
     this.users = new Users(this.tables);
+    this.sessions = new Sessions(this.#moment, this.users.sessionOwners);
     this.longArguments = new LongArguments(this.#moment);
     this.#shared = {
       pages,
@@ -168,7 +168,7 @@ export class Engine {
 
   /** Bytes of `residentBytes` that are free for new records: gaps that deleted ones have left. */
   get gapBytes(): number {
-    let bytes = this.#shared.pages.spareBytes;
+    let bytes = this.#shared.pages.spareBytes + this.tables.residentBytes - this.tables.usedBytes;
     for (const { arena, nodes } of this.keyspaces)
       bytes += arena.residentBytes - arena.usedBytes + nodes.residentBytes - nodes.usedBytes;
     return bytes;

@@ -250,6 +250,8 @@ export interface StoreView {
   /** Fields of hashes. */
   readonly expiredFields: number;
   readonly evictedKeys: number;
+  /** Whether a session is open that numbers writes. */
+  hasSession(id: number): boolean;
   /** A hash that is equal on all members that have applied the same index. Walks through every record in one turn. */
   stateHash(): string;
 

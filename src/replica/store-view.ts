@@ -59,6 +59,10 @@ export class EngineView implements StoreView {
     this.#engine.forms = forms;
   }
 
+  hasSession(id: number): boolean {
+    return this.#engine.sessions.find(id) !== undefined;
+  }
+
   stateHash(): string {
     return stateHash(this.#engine);
   }

@@ -111,3 +111,33 @@ test("a key that was too hard to match does not close its pattern", async () => 
   assert.match(String(await joe.call("GET", "a".repeat(60_000))), /^-NOPERM/);
   assert.equal(await joe.call("GET", name), null);
 });
+
+test("a user with limited rights has only the sessions that it has opened", async () => {
+  using joe = await joeWith("~cart:* +@all -@admin");
+  const id = String(await admin.call("SESSION", "OPEN", "60000"));
+  await admin.call("SET", "secret", "hidden");
+  assert.equal(await admin.call("SESSION", "ID", id, "1", "1", "GETDEL", "secret"), "hidden");
+  for (const words of [`ID ${id} 1 1 SET cart:1 x`, `ID ${id} 2 1 SET cart:1 x`, `CLOSE ${id}`])
+    assert.match(String(await joe.call("SESSION", ...words.split(" "))), /^-NOSESSION /, words);
+  await joe.call("MULTI");
+  assert.match(String(await joe.call("SESSION", "ID", id, "2", "1", "EXEC")), /^-NOSESSION /);
+  assert.equal(await admin.call("SESSION", "ID", id, "2", "1", "INCR", "secret"), 1);
+
+  const own = String(await joe.call("SESSION", "OPEN", "60000"));
+  for (let i = 0; i < 2; i++)
+    assert.equal(await joe.call("SESSION", "ID", own, "1", "1", "INCR", "cart:2"), 1);
+  assert.match(String(await joe.call("SESSION", "CLOSE", String(Number(own) + 100))), /^-TRYAGAIN /);
+  assert.deepEqual(
+    [await joe.call("SESSION", "CLOSE", own), await joe.call("SESSION", "CLOSE", own)],
+    [1, 0],
+  );
+  assert.equal(live.server.replica.users.sessionOwners.find(Number(own)), undefined);
+});
+
+test("the text protocol takes the name of a user in front of the password", async () => {
+  await admin.call("ACL", "SETUSER", "ann", "on", ">two words", "~ann:*", "+@all");
+  using ann = await RawClient.connect(live.port);
+  ann.send("AUTH ann two words\nGET secret\nQUIT\n");
+  assert.equal(await ann.line(), "OK");
+  assert.match(await ann.line(), /NOPERM/);
+});

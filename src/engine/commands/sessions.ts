@@ -8,6 +8,7 @@ import { mayBeNumbered, numberArguments } from "../../protocol/spec/session.ts";
 import { commandOf } from "../../protocol/spec/table.ts";
 import type { EngineCommands, Execution } from "../execution.ts";
 import type { Session, Sessions } from "../sessions/session.ts";
+import { broughtBy } from "../version.ts";
 import { takeOver } from "../waiting/serving.ts";
 import { notAnInteger, readInteger } from "./access.ts";
 
@@ -16,8 +17,10 @@ export const sessionCommands: EngineCommands = {
   "session|open": { run: open, room: "none", changes: "nothing" },
   "session|id": { run: numbered, room: "value", changes: "nothing" },
   "session|close": { run: close, room: "none", changes: "nothing" },
+  "kvorum|session": { run: open, room: "request", changes: "nothing", since: broughtBy.applications },
 };
 
+/** SESSION OPEN milliseconds, and KVORUM SESSION milliseconds user for a user with limited rights. */
 function open(x: Execution): void {
   const ttlMs = readInteger(x, 2);
   if (ttlMs === undefined) return;
@@ -33,6 +36,7 @@ function open(x: Execution): void {
   }
   const id = engine.revision + 1;
   engine.sessions.open(id, Number(ttlMs));
+  if (x.args.count > 3) engine.users.sessionOwners.set(id, x.args.copyOf(3));
   // The id is the revision of this write, so the write must take one.
   x.changed = true;
   x.out.integer(id);

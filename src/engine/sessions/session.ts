@@ -2,6 +2,7 @@ import { assert } from "../../base/assert.ts";
 import { limits } from "../../base/limits.ts";
 import { reached } from "../../base/reached.ts";
 import { endsAt, type Moment } from "../keys/shared.ts";
+import type { SessionOwners } from "./owners.ts";
 import { SessionQueue } from "./session-queue.ts";
 
 /**
@@ -54,12 +55,14 @@ export class Sessions {
   saver: SessionSaver | undefined = undefined;
 
   readonly #moment: Moment;
+  readonly #owners: SessionOwners;
   readonly #byId = new Map<number, Session>();
   readonly #queue = new SessionQueue();
   #replyBytes = 0;
 
-  constructor(moment: Moment) {
+  constructor(moment: Moment, owners: SessionOwners) {
     this.#moment = moment;
+    this.#owners = owners;
   }
 
   get size(): number {
@@ -180,6 +183,7 @@ export class Sessions {
 
   #remove(session: Session): void {
     this.#byId.delete(session.id);
+    this.#owners.remove(session.id);
     this.#queue.remove(session);
     this.#replyBytes -= session.replyBytes;
   }

@@ -1,5 +1,6 @@
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { Span } from "../collections/item.ts";
+import { SessionOwners } from "../sessions/owners.ts";
 import { RowKey } from "../tables/row-key.ts";
 import { Rows, type Tables, tables } from "../tables/tables.ts";
 import { LeasedKeys } from "./leased-keys.ts";
@@ -31,11 +32,13 @@ export class Users {
   readonly #tables: Tables;
   readonly #rows: Rows;
   readonly leasedKeys: LeasedKeys;
+  readonly sessionOwners: SessionOwners;
 
   constructor(tablesOfEngine: Tables) {
     this.#tables = tablesOfEngine;
     this.#rows = new Rows(tablesOfEngine);
     this.leasedKeys = new LeasedKeys(tablesOfEngine);
+    this.sessionOwners = new SessionOwners(tablesOfEngine);
   }
 
   /** The rules of a user; undefined: there is no such user. Names and rules are latin1 text. */

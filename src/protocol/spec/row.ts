@@ -69,6 +69,8 @@ export interface CommandRow {
   readonly isOfMembers?: true;
   /** The command carries another one behind so many arguments: SESSION ID. */
   readonly carriesAt?: number;
+  /** The command opens a session, or names one by its first argument. A user with limited rights has only its own sessions. */
+  readonly session?: "opens" | "names";
   /** The option with which a command of the engine waits for a key. Absent: one with the flag "blocking" always may. */
   readonly waitsWith?: "block";
   /**

@@ -34,6 +34,7 @@ export const sessionRows: readonly CommandRow[] = [
         flags: [...flags, "fast"],
         summary: "Opens a session that expires when it is not used for so long, and gives its id",
         syntax: "milliseconds",
+        session: "opens",
         route: "write",
       },
       {
@@ -47,6 +48,7 @@ export const sessionRows: readonly CommandRow[] = [
         syntax: "session-id sequence lowest-sequence command [arg [arg ...]]",
         route: "write",
         carriesAt: numberArguments,
+        session: "names",
       },
       {
         ...own,
@@ -55,6 +57,7 @@ export const sessionRows: readonly CommandRow[] = [
         flags: [...flags, "fast"],
         summary: "Closes a session and drops its replies",
         syntax: "session-id",
+        session: "names",
         route: "write",
       },
     ],

@@ -144,6 +144,7 @@ function toCommand(row: CommandRow, id: number, fullName: string, children: Comm
     group: row.group,
     insideMulti: row.insideMulti,
     carriesAt: row.carriesAt,
+    session: row.session,
     isOfMembers: row.isOfMembers,
     waitsWith: row.waitsWith,
     queuedSince: row.queuedSince,

@@ -17,6 +17,7 @@ import type { Trouble } from "../../replica/contract.ts";
 import type { Server } from "../server.ts";
 import type { ClientState, Transaction } from "./client-state.ts";
 import type { Connection } from "./connection.ts";
+import { refusalOfSession, withSessionOwner } from "./own-sessions.ts";
 import { redirection } from "./redirect.ts";
 import { abort, carryOutTransactional, exec, giveUp, queueCommand } from "./transactions.ts";
 
@@ -94,7 +95,12 @@ function dispatchByRules(
   // A script may only read or delete, so its commands are refused when it runs. A cache makes room for it now.
   const carried = command.carriesAt === undefined ? command : findCommand(args, command.carriesAt)!;
   const isMemoryFull = isScript(carried) && server.isOverMemory(carried, args);
-  const named = server.access.named(state.user, command, args, isMemoryFull);
+  const named = server.access.named(
+    state.user,
+    command,
+    withSessionOwner(connection, command, args),
+    isMemoryFull,
+  );
   request.command = named === args ? asRead(command, args) : commandOf(named);
   request.args = named;
   request.db = state.db;
@@ -177,7 +183,8 @@ function refusalOf(
   if (server.mustAuthenticate(connection.state) && !command.flags.includes("no_auth")) {
     return "NOAUTH Authentication required.";
   }
-  const denied = server.access.refusalOf(connection, command, args);
+  const denied =
+    server.access.refusalOf(connection, command, args) || refusalOfSession(connection, command, args);
   if (denied !== "") return denied;
   const { trouble } = server.replica;
   if (trouble !== undefined) {
@@ -293,7 +300,8 @@ function refuse(
   const { state, out } = connection;
   if (command !== undefined) server.stats.rejected[command.id]!++;
   if (command === committing || (command?.carriesAt && args.is(command.carriesAt, committing.name))) {
-    if (refusal.startsWith("MOVED ")) giveUp(connection, refusal);
+    // EXECABORT would tell the client that nothing was applied, and hide where or whether to try again.
+    if (/^(MOVED|NOSESSION|TRYAGAIN) /.test(refusal)) giveUp(connection, refusal);
     else abort(connection, refusal);
     return;
   }

@@ -1,0 +1,29 @@
+import { encodeArguments } from "../../engine/transaction.ts";
+import type { Arguments } from "../../protocol/arguments.ts";
+import type { Command } from "../../protocol/spec/row.ts";
+import { integerAt } from "../commands/reading.ts";
+import type { ClientContext } from "../context.ts";
+
+/** The client's user, if there is something that this user may not do. Such a user has only the sessions that it has opened. */
+function limitedUser({ server: { access }, state: { user } }: ClientContext): string | undefined {
+  return access.isOpen || access.users.get(user)?.isAll === true ? undefined : user;
+}
+
+/** SESSION OPEN as it stands in the log: with the name of the user, if that has limited rights. */
+export function withSessionOwner(client: ClientContext, command: Command, args: Arguments): Arguments {
+  const user = command.session === "opens" ? limitedUser(client) : undefined;
+  if (user === undefined) return args;
+  const [kvorum, session, name] = ["KVORUM", "SESSION", user].map((word) => Buffer.from(word, "latin1"));
+  return encodeArguments([kvorum!, session!, args.copyOf(2), name!]);
+}
+
+/** Why a client may not use the session that its command names; "": it may. A session never gets another owner. */
+export function refusalOfSession(client: ClientContext, command: Command, args: Arguments): string {
+  const user = command.session === "names" ? limitedUser(client) : undefined;
+  const id = user === undefined ? undefined : integerAt(args, 2);
+  if (id === undefined) return "";
+  const { users, store } = client.server.replica;
+  if (id > store.revision) return `TRYAGAIN this member has not yet applied the opening of session ${id}`;
+  if (!store.hasSession(Number(id)) || users.sessionOwners.find(Number(id)) === user) return "";
+  return `NOSESSION session ${id} is not one of this user's: the write may have been applied before`;
+}
