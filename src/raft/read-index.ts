@@ -8,7 +8,7 @@ export interface ReadRequest {
 }
 
 /** Reads that are confirmed together: the leader's own, and one request of each other member for all its reads. */
-class Reads {
+class RoundReads {
   readonly tokens: ReadToken[] = [];
   readonly requests: Map<NodeId, ReadRequest> = new Map();
 
@@ -32,8 +32,8 @@ class Reads {
  * Other members send one request at a time and repeat it until it is answered, so only the last one of each is kept.
  */
 export class LeaderReads {
-  #waiting: Reads = new Reads();
-  #inRound: Reads = new Reads();
+  #waiting: RoundReads = new RoundReads();
+  #inRound: RoundReads = new RoundReads();
   /** Number of rounds in this term. */
   #round = 0;
   #index: LogIndex = 0;
@@ -64,14 +64,14 @@ export class LeaderReads {
     this.#round++;
     this.#index = commitIndex;
     this.#inRound = this.#waiting;
-    this.#waiting = new Reads();
+    this.#waiting = new RoundReads();
   }
 
   /** Called when a majority has answered `round`. Returns the reads that may go; undefined if their round is a later one. */
-  confirm(round: number): { readonly reads: Reads; readonly index: LogIndex } | undefined {
+  confirm(round: number): { readonly reads: RoundReads; readonly index: LogIndex } | undefined {
     if (!this.isRoundOpen || round < this.#round) return undefined;
     const reads = this.#inRound;
-    this.#inRound = new Reads();
+    this.#inRound = new RoundReads();
     return { reads, index: this.#index };
   }
 

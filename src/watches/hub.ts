@@ -95,7 +95,7 @@ export class WatchHub implements Watches {
 }
 
 /** Watches of one range that have come equally far. */
-class Group {
+class WatchGroup {
   readonly range: KeyRange;
   next: number;
   readonly watches = new Set<Watching>();
@@ -124,9 +124,9 @@ class Feed {
   readonly #db: number;
   readonly #parts: HubParts;
   /** Groups that have all changes before `#next`. */
-  readonly #live = new RangeIndex<Group>();
+  readonly #live = new RangeIndex<WatchGroup>();
   /** Groups that are behind, by their range and revision. */
-  readonly #behind = new Map<string, Group>();
+  readonly #behind = new Map<string, WatchGroup>();
   #next: number;
 
   constructor(db: number, parts: HubParts) {
@@ -163,7 +163,7 @@ class Feed {
     const name = isLive ? "" : `${next} ${nameOf(range)}`;
     let group = isLive ? this.#live.get(range) : this.#behind.get(name);
     if (group === undefined) {
-      group = new Group(range, next);
+      group = new WatchGroup(range, next);
       if (isLive) this.#live.add(group);
       else this.#behind.set(name, group);
     }
@@ -172,7 +172,7 @@ class Feed {
   }
 
   #readLive(): void {
-    const touched = new Set<Group>();
+    const touched = new Set<WatchGroup>();
     const { changes, next } = this.#parts.reader.read(this.#db, this.#next, changesPerTurn, (key) => {
       let isWanted = false;
       this.#live.forEachWith(key, () => {
@@ -194,7 +194,7 @@ class Feed {
   }
 
   /** Gives a group its next changes. Returns how many were looked at. */
-  #catchUp(name: string, group: Group): number {
+  #catchUp(name: string, group: WatchGroup): number {
     if (group.watches.size === 0) this.#behind.delete(name);
     // A watch may begin with a revision that has not come yet.
     if (group.next > this.#next) return 0;
@@ -220,7 +220,7 @@ class Feed {
   }
 
   /** Ends watches whose next changes are forgotten already. */
-  #endCompacted(groups: Iterable<Group>): void {
+  #endCompacted(groups: Iterable<WatchGroup>): void {
     const oldest = this.#parts.reader.firstKnown(this.#db);
     for (const group of groups)
       if (group.next < oldest)
@@ -231,7 +231,7 @@ class Feed {
 
 class Watching implements Watch {
   readonly range: KeyRange;
-  group: Group | undefined;
+  group: WatchGroup | undefined;
   readonly #feed: Feed;
   readonly #watcher: Watcher;
   readonly #wake: () => void;

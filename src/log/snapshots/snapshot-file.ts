@@ -167,7 +167,7 @@ export function readSnapshotFile(
   onProgress: (part: number) => void = () => {},
 ): Promise<SnapshotMeta> {
   return withFile(disk, path, { mode: "read" }, async (file) => {
-    const reader = new FrameReader(file, await file.size());
+    const reader = new SnapshotFrames(file, await file.size());
     const meta = parseMeta(path, await reader.next());
     for (;;) {
       const frame = await reader.next();
@@ -188,7 +188,7 @@ export function readSnapshotFile(
 /** Reads the header of a snapshot alone. */
 export function readSnapshotMeta(disk: Disk, path: string): Promise<SnapshotMeta> {
   return withFile(disk, path, { mode: "read" }, async (file) =>
-    parseMeta(path, await new FrameReader(file, await file.size()).next()),
+    parseMeta(path, await new SnapshotFrames(file, await file.size()).next()),
   );
 }
 
@@ -208,7 +208,7 @@ function refuseNewer(path: string, what: string, found: number, known: number): 
 }
 
 /** Reads frames one after the other, through a window of bounded size. */
-class FrameReader {
+class SnapshotFrames {
   readonly #file: ReadableFile;
   readonly #size: number;
   #window: Buffer = Buffer.alloc(0);
