@@ -4,9 +4,13 @@ export type RequestArgument = string | Uint8Array | number | bigint;
 
 /** Encodes a command as a RESP array of bulks: strings in UTF-8, bytes as they are, numbers in decimal. */
 export function encodeRequest(args: readonly RequestArgument[]): Buffer {
-  const writer = new RequestWriter(64);
-  writer.command(args);
-  return Buffer.from(writer.written);
+  // A writer of its own would cost each call a buffer from the operating system's heap, which takes longer than all the rest.
+  try {
+    sharedWriter.command(args);
+    return Buffer.from(sharedWriter.written);
+  } finally {
+    sharedWriter.clear(false);
+  }
 }
 
 const CR = 13;
@@ -166,6 +170,8 @@ export class RequestWriter {
     this.#bytes = grown;
   }
 }
+
+const sharedWriter: RequestWriter = new RequestWriter(1_024);
 
 function digitsOf(value: number): number {
   let digits = 1;
