@@ -34,6 +34,10 @@ function checkOf({ fullName, storeWords, arity, route, isWrite }: Command): Chec
     case "lock|acquire":
     case "lock|try":
       return placeInQueue;
+    case "lock|release":
+      return keysOfQueue(WRITE);
+    case "lock|holder":
+      return keysOfQueue(READ);
     case "backup|begin":
     case "backup|read":
       return allKeys(READ);
@@ -64,8 +68,15 @@ function keysOfLease(rights: number, at: number = 2): Check {
 /** LOCK attaches a key below the lock's name to a lease, which only users with the right to that key may renew from then on. */
 function placeInQueue(args: Arguments, patterns: KeyPatterns, leased: LeasedKeys): number | undefined {
   if (args.count < 4) return undefined;
-  const prefix = Buffer.concat([args.copyOf(2), Buffer.from("/")]);
-  return patterns.allowsPrefix(prefix, WRITE) ? keysOfLease(WRITE, 3)(args, patterns, leased) : 2;
+  return keysOfQueue(WRITE)(args, patterns, leased) ?? keysOfLease(WRITE, 3)(args, patterns, leased);
+}
+
+/** The queue of a lock is the keys below its name. */
+function keysOfQueue(rights: number): Check {
+  return (args, patterns) =>
+    args.count < 3 || patterns.allowsPrefix(Buffer.concat([args.copyOf(2), Buffer.from("/")]), rights)
+      ? undefined
+      : 2;
 }
 
 /** GEORADIUS stores behind the last of these words, while its key specification names the key behind the first. */
