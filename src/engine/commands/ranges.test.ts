@@ -21,6 +21,8 @@ test("RANGE gives keys in the order of their bytes", () => {
   assert.equal(c.run("RANGE", "PREFIX", "", "COUNT"), "5");
   assert.equal(c.run("RANGE", "PREFIX", "b", "FULL"), '[2, 0, [["b", ["string", "2", 1, 1, 1, 0]]]]');
   assert.equal(c.run("RANGE", "PREFIX", "", "LIMIT", 1, "FULL").slice(0, 6), "[2, 1,");
+  assert.match(c.run("RANGE", "PREFIX", "a", "LIMIT", 1, "FULL", "TOTAL"), /^\[2, 1, .*\]\]\], 3\]$/);
+  assert.match(c.run("RANGE", "PREFIX", "a", "TOTAL"), /^-ERR TOTAL goes with FULL/);
   assert.match(c.run("RANGE", "a*", "b"), /^-ERR syntax error: RANGE wants PREFIX/);
   assert.match(c.run("RANGE", "PREFIX", "a", "LIMIT", 0), /^-ERR LIMIT must be at least 1/);
 });

@@ -29,13 +29,15 @@ interface RangeOptions {
   revision: number;
   limit: number;
   answer: "values" | "keys" | "count" | "full";
+  /** FULL also answers the number of keys in the whole range. */
+  withTotal: boolean;
 }
 
-/** RANGE PREFIX prefix | FROM key [TO key]  [REV] [AT revision] [LIMIT count] [KEYSONLY | COUNT | FULL] */
+/** RANGE PREFIX prefix | FROM key [TO key]  [REV] [AT revision] [LIMIT count] [KEYSONLY | COUNT | FULL [TOTAL]] */
 function range(x: Execution): void {
   const options = readOptions(x);
   if (options === undefined) return;
-  const { engine, keyspace, db, out, scratch } = x;
+  const { engine, db, out, scratch } = x;
   const { revision, answer } = options;
   const isPast = revision !== 0 && revision < engine.revision;
   if (revision > engine.revision) {
@@ -48,11 +50,7 @@ function range(x: Execution): void {
     return;
   }
   if (answer === "count") {
-    out.integer(
-      isPast
-        ? countKeysAt(keyspace, engine.history, options.range, revision)
-        : countKeys(keyspace, options.range),
-    );
+    out.integer(countOf(x, options, isPast));
     return;
   }
   scratch.truncate(0);
@@ -73,13 +71,20 @@ function range(x: Execution): void {
     return;
   }
   if (answer === "full") {
-    out.array(3);
+    out.array(options.withTotal ? 4 : 3);
     out.integer(isPast ? revision : engine.revision);
     out.integer(hasMore ? 1 : 0);
     out.array(count);
   } else if (answer === "keys") out.array(count);
   else out.map(count);
   out.raw(scratch.cut(0));
+  if (options.withTotal) out.integer(hasMore ? countOf(x, options, isPast) : count);
+}
+
+function countOf({ engine, keyspace }: Execution, options: RangeOptions, isPast: boolean): number {
+  return isPast
+    ? countKeysAt(keyspace, engine.history, options.range, options.revision)
+    : countKeys(keyspace, options.range);
 }
 
 function visit(
@@ -122,6 +127,7 @@ function readOptions(x: Execution): RangeOptions | undefined {
     revision: 0,
     limit: Number.POSITIVE_INFINITY,
     answer: "values",
+    withTotal: false,
   };
   for (let i = words.next; i < args.count; i++) {
     const hasNext = i + 1 < args.count;
@@ -129,6 +135,7 @@ function readOptions(x: Execution): RangeOptions | undefined {
     else if (args.is(i, "keysonly")) options.answer = "keys";
     else if (args.is(i, "count")) options.answer = "count";
     else if (args.is(i, "full")) options.answer = "full";
+    else if (args.is(i, "total")) options.withTotal = true;
     else if (hasNext && (args.is(i, "at") || args.is(i, "limit"))) {
       const isLimit = args.is(i, "limit");
       const number = readInteger(x, ++i);
@@ -143,6 +150,10 @@ function readOptions(x: Execution): RangeOptions | undefined {
       out.error(syntaxError);
       return undefined;
     }
+  }
+  if (options.withTotal && options.answer !== "full") {
+    out.error("ERR TOTAL goes with FULL: COUNT gives the number alone");
+    return undefined;
   }
   if (options.isReversed && options.revision !== 0) {
     out.error("ERR REV and AT do not go together: earlier revisions are read forwards");

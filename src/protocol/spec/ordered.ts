@@ -12,7 +12,7 @@ export const orderedRows: readonly CommandRow[] = [
     summary: "Reads keys in the order of their bytes, as they are or as they were at an earlier revision",
     complexity: "O(log(N)+M) where N is the number of keys and M of those in the reply",
     syntax:
-      "<PREFIX prefix | FROM start-key [TO end-key]> [REV] [AT revision] [LIMIT count] [KEYSONLY | COUNT | FULL]",
+      "<PREFIX prefix | FROM start-key [TO end-key]> [REV] [AT revision] [LIMIT count] [KEYSONLY | COUNT | FULL [TOTAL]]",
     route: "read",
   },
   {

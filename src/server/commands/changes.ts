@@ -1,5 +1,6 @@
 import { limits } from "../../base/limits.ts";
 import { readRangeWords } from "../../engine/tables/range-words.ts";
+import type { Timer } from "../../platform/clock.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
 import type { ChangeBatch, KeyRange, Watch, WatchEnd } from "../../watches/contract.ts";
@@ -15,7 +16,8 @@ export const changesHandlers: Readonly<Record<string, LocalHandler>> = { changes
  * CHANGES PREFIX prefix | FROM key [TO key]  [SINCE revision] [TIMEOUT milliseconds]
  *
  * Answers as soon as a key has changed behind the revision: the revision with which to ask again, and the changes in order. After
- * the timeout there are none. So a client that asks again and again misses nothing, also at another member.
+ * the timeout there are none. So a client that asks again and again misses nothing, also at another member. Without SINCE
+ * the timeout counts from when the database keeps its history, so that the client can go on from the revision of the answer.
  */
 function changes(client: ClientContext, args: Arguments): void {
   const { out, late, server } = client;
@@ -27,16 +29,25 @@ function changes(client: ClientContext, args: Arguments): void {
   const { range, since, timeoutMs } = question;
   let watch: Watch | undefined;
   let told: ChangeBatch["changes"] = [];
+  let timer: Timer | undefined;
   const answer = (): void => {
-    const known = Math.max(watch?.upTo ?? 0, since ?? server.replica.store.revision);
+    // The watch may not have got the last changes of the store yet.
+    const known =
+      watch !== undefined && watch.upTo >= 0 ? watch.upTo : (since ?? server.replica.store.revision);
     out.array(2);
     out.integer(told.at(-1)?.revision ?? known);
     writeChanges(out, told);
   };
-  late.block(timeoutMs, answer, () => watch?.close());
+  late.block(since === undefined ? 0 : timeoutMs, answer, () => {
+    watch?.close();
+    timer?.cancel();
+  });
   whenReached(client, since, answer, (from) => {
     watch = server.watches.watch(range, from, {
-      begun() {},
+      begun() {
+        if (since === undefined && timeoutMs > 0)
+          timer = server.clock.after(Math.min(timeoutMs, timerMsMax), () => late.unblockFrom(answer));
+      },
       changed(batch) {
         told = batch.changes;
         late.unblockFrom(answer);
@@ -158,3 +169,6 @@ function whenReached(
 function futureRevision(since: number, now: number): string {
   return `COMPACTED revision ${since} has not come: the store was replaced, its last one is ${now}`;
 }
+
+/** The longest delay of a timer of Node.js. */
+const timerMsMax = 2 ** 31 - 1;
