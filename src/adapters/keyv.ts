@@ -6,8 +6,7 @@ import { deleteAll, deleteNamed, existenceOf, inBatches, setAll, valuesOf } from
 import { lifeOf } from "./lives.ts";
 import { isKeyspace } from "./options.ts";
 
-/** A store remembers at most this many namespaces of the Keyv instances that share it. */
-const namespacesMax = 1_000;
+type Entries<Value> = AsyncGenerator<[string, Awaited<Value> | undefined], void>;
 
 /**
  * A Keyv store that uses a client, or the part of its keys with a prefix:
@@ -19,14 +18,16 @@ const namespacesMax = 1_000;
  * cluster's clock.
  *
  * Key "1" of the namespace "users" is stored as `users:1`: Keyv adds the namespace. With `useKeyPrefix: false` the store adds it, and
- * the key is `:users::1`. A store then uses the namespace that was set last, so each Keyv with this option needs its own store.
+ * the key is `:users::1`. Keyv does not tell a store who calls. So a store that serves several namespaces rejects what names none of
+ * them: `clear`, keys without their namespace, and the `iterator` of all but the last Keyv.
  */
 export class KvorumKeyv extends EventEmitter implements KeyvStoreAdapter {
   /** Keyv can iterate only over stores with certain dialects. "redis" fits, since keys are found in the same way. */
   readonly opts: Record<string, unknown> = { dialect: "redis", url: "" };
   readonly #keys: Keyspace;
-  /** The namespace that was set last, then those of other Keyv instances that share this store. */
-  #namespaces: readonly (string | undefined)[] = [];
+  #namespace: string | undefined;
+  /** The namespaces of all Keyv instances that share this store; "" stands for none. */
+  readonly #namespaces = new Set<string>();
   /** How many more misses are checked for a key that release 0.1.0 has stored without its namespace. */
   #looksLeft = 100;
 
@@ -47,14 +48,14 @@ export class KvorumKeyv extends EventEmitter implements KeyvStoreAdapter {
 
   /** The namespace. Keyv sets it when it is created, and when its own `namespace` changes. */
   get namespace(): string | undefined {
-    return this.#namespaces[0];
+    return this.#namespace;
   }
 
   set namespace(namespace: string | undefined) {
     // Each Keyv adds one listener for errors. With a single one, older namespaces are no longer in use.
-    const isShared = this.listenerCount("error") > 1;
-    const others = isShared ? this.#namespaces.filter((other) => other !== namespace) : [];
-    this.#namespaces = [namespace, ...others].slice(0, namespacesMax);
+    if (this.listenerCount("error") <= 1) this.#namespaces.clear();
+    this.#namespaces.add(namespace ?? "");
+    this.#namespace = namespace;
   }
 
   get<Value>(key: string): Promise<StoredData<Value>> {
@@ -101,10 +102,19 @@ export class KvorumKeyv extends EventEmitter implements KeyvStoreAdapter {
 
   /** Deletes all keys of the namespace, or all keys of the store if there is no namespace. */
   async clear(): Promise<void> {
+    this.#refuseIfShared("clear()");
     for (const { prefix } of placesOf(this.namespace)) await deleteAll(this.#keys.prefix(prefix));
   }
 
-  async *iterator<Value>(namespace?: string): AsyncGenerator<[string, Awaited<Value> | undefined], void> {
+  /** Keyv takes this function once, right after it has set its namespace. So the function knows which Keyv calls it. */
+  get iterator(): <Value>(namespace?: string) => Entries<Value> {
+    const ofCaller = this.#namespace;
+    return (namespace) => this.#entries(namespace, ofCaller);
+  }
+
+  /** Keyv asks for the namespace that was set last, which may be that of another Keyv. */
+  async *#entries<Value>(namespace: string | undefined, ofCaller: string | undefined): Entries<Value> {
+    if (ofCaller !== this.#namespace) this.#refuseIfShared("iterator()");
     for (const { prefix, prefixInKeyv } of placesOf(namespace)) {
       const keys = this.#keys.prefix(prefix);
       for await (const batch of inBatches(keys.scan())) {
@@ -119,8 +129,18 @@ export class KvorumKeyv extends EventEmitter implements KeyvStoreAdapter {
 
   /** The stored name of a key. It is the same if Keyv has added the namespace or has none; otherwise the store adds the namespace. */
   #nameOf(key: string): string {
-    const isWhole = (namespace: string | undefined): boolean => !namespace || key.startsWith(`${namespace}:`);
-    return !this.namespace || this.#namespaces.some(isWhole) ? key : ownPrefixOf(this.namespace) + key;
+    if (!this.#namespace || this.#namespaces.has("")) return key;
+    for (let end = key.indexOf(":"); end >= 0; end = key.indexOf(":", end + 1))
+      if (this.#namespaces.has(key.slice(0, end))) return key;
+    this.#refuseIfShared(`the key "${key}"`);
+    return ownPrefixOf(this.#namespace) + key;
+  }
+
+  #refuseIfShared(what: string): void {
+    if (this.#namespaces.size > 1)
+      throw new Error(
+        `KvorumKeyv serves several namespaces, and cannot tell which one ${what} is meant for: give each Keyv its own store`,
+      );
   }
 
   #namesOf(keys: readonly string[]): string[] {

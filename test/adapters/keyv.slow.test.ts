@@ -21,9 +21,10 @@ after(async () => {
   await node[Symbol.asyncDispose]();
 });
 
-/** The suite is written for vitest, of which it uses these. */
-function asVitest(): Parameters<typeof suite>[0] {
+/** The suite is written for vitest, of which it uses these. `leftOut` names a test that does not apply. */
+function asVitest(leftOut?: string): Parameters<typeof suite>[0] {
   const it = (name: string, body: (t: object) => unknown): void => {
+    if (name === leftOut) return;
     test(name, async () => {
       let checks = 0;
       let planned: number | undefined;
@@ -58,8 +59,10 @@ class BareKeyv extends Keyv {
 describe("@keyv/test-suite", () => suite(asVitest(), Keyv, store));
 describe("@keyv/test-suite: iterators", () => keyvIteratorTests(asVitest(), Keyv, store));
 describe("@keyv/test-suite, useKeyPrefix: false", () => suite(asVitest(), BareKeyv as typeof Keyv, store));
+/** This test shares one store between two namespaces, which the store refuses for keys that come without theirs. */
+const sharesStore = "iterator() doesn't yield values from other namespaces";
 describe("@keyv/test-suite, useKeyPrefix: false: iterators", () =>
-  keyvIteratorTests(asVitest(), BareKeyv as typeof Keyv, store));
+  keyvIteratorTests(asVitest(sharesStore), BareKeyv as typeof Keyv, store));
 
 for (const useKeyPrefix of [true, false]) {
   const options = { useKeyPrefix, throwOnErrors: true };
@@ -153,6 +156,21 @@ test("Keyvs that share a store keep their keys apart, as long as Keyv puts the n
     "cache:c:1",
     "cache:orders:1",
   ]);
+  await store().clear();
+});
+
+test("a store that serves several namespaces refuses what names none of them", async () => {
+  const shared = store();
+  const [a, b] = ["a", "b"].map(
+    (namespace) => new Keyv({ store: shared, namespace, throwOnErrors: true }),
+  ) as [Keyv, Keyv];
+  await b.set("1", "B");
+  const refusal = /give each Keyv its own store/;
+  await assert.rejects(a.clear(), refusal);
+  await assert.rejects(gather(a.iterator!(undefined)), refusal);
+  a.useKeyPrefix = false;
+  await assert.rejects(a.set("1", "A"), refusal);
+  assert.equal(await b.get("1"), "B");
   await store().clear();
 });
 
