@@ -368,3 +368,11 @@ test("programs share the entries of a stream, and take over what one of them has
   const groups = (await client.call("XINFO", "CONSUMERS", "shared", "senders")) as unknown[];
   assert.equal(groups.length, 1);
 });
+
+test("a range keeps to its limit when the loop deletes each member", async () => {
+  const scores = client.sortedSet("drained");
+  await scores.add(Array.from({ length: 400 }, (_, i) => [`m${i}`, i] as const));
+  let count = 0;
+  for await (const [member] of scores.range({ limit: 150 })) count += Number(await scores.delete(member));
+  assert.equal(count, 150);
+});

@@ -154,3 +154,12 @@ test("an event that there is not is a warning; `error` is none, and says nothing
   assert.equal(warning.name, "KvClientWarning");
   assert.match(warning.message, /"ready"; there are connect, /);
 });
+
+test("what stands in the place of options gets the advice that fits", async () => {
+  await assert.rejects(client.expire("x", 60_000, "NX" as never), /call\("PEXPIRE", key, 60000, "NX"\)/);
+  assert.throws(() => client.scan("x*" as never), /a pattern is an option: \{ match:/);
+  await assert.rejects(async () => client.set("x", "1", null as never), /null; leave the options out/);
+  assert.equal(await client.set("mixed", "1", { NX: true } as never, "EX", 60), true);
+  assert.equal(await client.set("mixed", "2", { NX: true } as never, "EX", 60), false);
+  assert.ok((await client.ttl("mixed"))! <= 60_000);
+});

@@ -135,6 +135,8 @@ export class SortedSet<T extends Value> extends Collection {
         continue;
       }
       const page = found.filter((place) => last === undefined || isBehind(place, last));
+      // If the last member of the page before is gone, one more has come in its place.
+      if (left >= 0) page.splice(left);
       yield page.map(([member, score]) => [inForm(member, options), score]);
       left -= page.length;
       // A negative limit is none, as in Redis: then the first page has all.

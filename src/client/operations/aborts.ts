@@ -4,7 +4,7 @@ export interface Abortable {
 }
 
 /** Everything that one signal ends. They share one listener, since Node.js warns of a leak from the eleventh listener on. */
-class Group {
+class SignalListener {
   readonly members = new Set<Abortable>();
 
   /** Called by the signal when it is aborted. */
@@ -14,24 +14,24 @@ class Group {
 }
 
 class Aborts {
-  readonly #groups = new WeakMap<AbortSignal, Group>();
+  readonly #listeners = new WeakMap<AbortSignal, SignalListener>();
 
   add(member: Abortable, signal: AbortSignal): void {
-    let group = this.#groups.get(signal);
-    if (group === undefined) {
-      group = new Group();
-      this.#groups.set(signal, group);
-      signal.addEventListener("abort", group);
+    let listener = this.#listeners.get(signal);
+    if (listener === undefined) {
+      listener = new SignalListener();
+      this.#listeners.set(signal, listener);
+      signal.addEventListener("abort", listener);
     }
-    group.members.add(member);
+    listener.members.add(member);
   }
 
   /** Does nothing if the member was not added. */
   remove(member: Abortable, signal: AbortSignal): void {
-    const group = this.#groups.get(signal);
-    if (group?.members.delete(member) !== true || group.members.size > 0) return;
-    this.#groups.delete(signal);
-    signal.removeEventListener("abort", group);
+    const listener = this.#listeners.get(signal);
+    if (listener?.members.delete(member) !== true || listener.members.size > 0) return;
+    this.#listeners.delete(signal);
+    signal.removeEventListener("abort", listener);
   }
 }
 

@@ -25,7 +25,8 @@ export class OptionNames {
   check(options: unknown): void {
     // A number comes from `keys.map(client.get.bind(client))`, which passes the index.
     if (options === undefined || (typeof options === "number" && this.#takesNumber)) return;
-    if (typeof options !== "object" || options === null || Array.isArray(options)) throw noOptions(options);
+    if (typeof options !== "object" || options === null || Array.isArray(options))
+      throw this.#noOptions(options);
     for (const name in options) {
       if (!this.has(name) && options[name as keyof typeof options] !== undefined) throw this.unknown(name);
     }
@@ -47,14 +48,24 @@ export class OptionNames {
     const hint = meant === undefined ? `there are ${this.#documented.join(", ")}` : `did you mean ${meant}?`;
     return new KvClientError("ERR", `${name}: there is no such option here; ${hint}`);
   }
-}
 
-function noOptions(given: unknown): KvClientError {
-  const hint =
-    typeof given === "function"
-      ? "a callback: the call returns a promise"
-      : `${String(given)}; several keys or elements go into one array: deleteMany([a, b]), push([a, b])`;
-  return new KvClientError("ERR", `options: expected an object such as { timeout: 1000 }, got ${hint}`);
+  #noOptions(given: unknown): KvClientError {
+    return new KvClientError(
+      "ERR",
+      `options: expected an object such as { timeout: 1000 }, got ${this.#meant(given)}`,
+    );
+  }
+
+  /** Names what stands in the place of the options, and what a user of other clients may have meant by it. */
+  #meant(given: unknown): string {
+    const text = String(given);
+    if (typeof given === "function") return "a callback: the call returns a promise";
+    if (given === null) return "null; leave the options out";
+    if (this.has("match")) return `${text}; a pattern is an option: { match: "user:*" }`;
+    if (/^(?:NX|XX|GT|LT)$/i.test(text))
+      return `${text}; call() takes the words of Redis: call("PEXPIRE", key, 60000, "${text}")`;
+    return `${text}; several keys or elements go into one array: getMany([a, b]), deleteMany([a, b]), push([a, b])`;
+  }
 }
 
 export function wrongOption(name: string, expected: string, got: unknown): KvClientError {

@@ -97,7 +97,7 @@ export function appendOptions(command: RequestArgument[], options: object, words
 
 /**
  * Reads the arguments of `set` behind key and value as one object. `"EX", 60, "NX"` becomes `{ EX: 60, NX: true }`, and node-redis'
- * `expiration` and `condition` become plain options.
+ * `expiration` and `condition` become plain options. Objects may stand among the words.
  */
 export function setOptionsIn<O extends object>(first: unknown, more: readonly unknown[]): O {
   if (more.length === 0 && typeof first !== "string" && typeof first !== "number") {
@@ -108,6 +108,10 @@ export function setOptionsIn<O extends object>(first: unknown, more: readonly un
   const given = [first, ...more];
   const options: Record<string, unknown> = {};
   for (let i = 0; i < given.length; i++) {
+    if (typeof given[i] === "object" || given[i] === undefined) {
+      Object.assign(options, setOptionsIn(given[i], []));
+      continue;
+    }
     const word = String(given[i]);
     // If the value of a word is missing, send an empty one: the server's error names the problem.
     options[word] = setWords.has(word) && !flags.has(word.toUpperCase()) ? (given[++i] ?? "") : true;
