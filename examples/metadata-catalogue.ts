@@ -43,7 +43,8 @@ async function move(from: string, to: string): Promise<boolean> {
 /** The files of a folder in their order. They are read page by page, so a folder may have millions. */
 async function list(folder: string): Promise<string[]> {
   const paths: string[] = [];
-  for await (const { key } of client.range(prefix + folder)) paths.push(key.slice(prefix.length));
+  for await (const { key } of client.range(prefix + folder, { history: true }))
+    paths.push(key.slice(prefix.length));
   return paths;
 }
 

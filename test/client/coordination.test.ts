@@ -16,8 +16,8 @@ before(async () => {
   client = new KvClient(`127.0.0.1:${node.port}`);
   other = new KvClient(`127.0.0.1:${node.port}`);
   // A database keeps its changes from the first watch on. These tests want some from before.
-  using connection = await client.acquire();
-  await connection.call("ETCD", "KEEP", "");
+  await using watch = client.watch("");
+  await watch.ready;
 });
 
 after(async () => {
@@ -50,7 +50,9 @@ test("a range comes in order, page by page", async () => {
 
 test("a watch tells what changes, and what is there first where that is wanted", async () => {
   await client.set("flags/a", "on");
-  const following = take(client.watch("flags/", { initial: true }), 4);
+  const watch = client.watch("flags/", { initial: true });
+  await watch.ready;
+  const following = take(watch, 4);
   const { revision } = (await client.getWithRevision("flags/a"))!;
   const changes = take(client.watch("flags/", { since: revision }), 3);
   await other.set("flags/b", "off");
@@ -117,24 +119,27 @@ test("a lock has one holder at a time, and its tokens grow", async () => {
 test("an election has one leader, whom all see", async () => {
   const first = await client.election("scheduler").campaign("one");
   const second = other.election("scheduler").campaign("two");
-  const leaders = take(client.election("scheduler").leaders(), 2);
+  const leaders = client.election("scheduler").leaders();
+  assert.equal((await leaders.next()).value, "one");
   assert.equal(await other.election("scheduler").leader(), "one");
   await first.release();
   assert.equal((await second).token > first.token, true);
   assert.equal(await client.election("scheduler").leader(), "two");
-  assert.equal((await leaders)[0], "one");
+  assert.notEqual((await take(leaders, 1))[0], "one");
   await (await second).release();
 });
 
 test("a service lists its instances", async () => {
   const service = client.service("api");
-  const lists = take(service.instances(), 3);
+  const instances = service.instances();
+  assert.deepEqual((await instances.next()).value, []);
+  const lists = take(instances, 2);
   const registration = await other.service("api").register({ address: "10.0.0.5:80", zone: "a" });
   assert.deepEqual(await service.list(), [{ address: "10.0.0.5:80", zone: "a" }]);
   await registration.close();
   assert.deepEqual(
     (await lists).map((list) => list.map(({ address }) => address)),
-    [[], ["10.0.0.5:80"], []],
+    [["10.0.0.5:80"], []],
   );
 });
 

@@ -14,7 +14,7 @@ const page = readFileSync(join(root, "docs/client.md"), "utf8");
 const examples = [...page.matchAll(/```ts\n([\s\S]*?)```/g)].map((match) => match[1]!);
 
 test("every example of docs/client.md runs, and prints what it says", async () => {
-  assert.equal(examples.length, 7);
+  assert.equal(examples.length, 8);
   await using node = await SpawnedNode.start();
   for (const example of examples) {
     const address = `127.0.0.1:${node.port}`;
@@ -29,9 +29,12 @@ test("every example of docs/client.md runs, and prints what it says", async () =
   }
 });
 
-/** Node.js 20 runs no types: leaves out interfaces, and types of calls such as `hash<User>(…)`. */
+/** Node.js 20 runs no types: leaves out interfaces, types of calls such as `hash<User>(…)`, and `!` behind a name. */
 function withoutTypes(example: string): string {
-  return example.replace(/^interface [\s\S]*?^}\n/gm, "").replace(/(\.\w+)<[\w<>, ]+>\(/g, "$1(");
+  return example
+    .replace(/^interface [\s\S]*?^}\n/gm, "")
+    .replace(/(\.\w+)<[\w<>, ]+>\(/g, "$1(")
+    .replace(/(\w)! /g, "$1 ");
 }
 
 /** What stands in the comments behind console.log. */

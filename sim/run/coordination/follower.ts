@@ -1,5 +1,5 @@
 import { type KeyEntry, readKeys } from "../../../src/client/coordination/keys.ts";
-import { watchKeys } from "../../../src/client/coordination/watch.ts";
+import { KeyWatch } from "../../../src/client/coordination/watch.ts";
 import { KvClientError } from "../../../src/client/errors.ts";
 import type { ChangeLog } from "../../checkers/coordination/change-log.ts";
 import type { WatchChecker } from "../../checkers/coordination/watches.ts";
@@ -43,7 +43,7 @@ export class Follower extends Program {
     this.#told = [];
     const options = { since: reading.revision, signal: this.end.signal, as: "bytes" } as const;
     try {
-      for await (const { key, type, value, previous, revision } of watchKeys<Buffer>(
+      for await (const { key, type, value, previous, revision } of new KeyWatch<Buffer>(
         this.client,
         this.#prefix,
         options,

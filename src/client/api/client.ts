@@ -6,11 +6,11 @@ import type { RequestArgument } from "../../protocol/request-encoder.ts";
 import { type ConsumeOptions, Consumer, type Task } from "../coordination/consumer.ts";
 import { Election } from "../coordination/election.ts";
 import { grantLease, type KeyLease, type LeaseOptions } from "../coordination/key-lease.ts";
-import { type KeyEntry, type KeyRangeOptions, pagesOfKeys } from "../coordination/keys.ts";
+import { KeyListing, type KeyRangeOptions } from "../coordination/listing.ts";
 import { type ConfigOptions, LiveConfig } from "../coordination/live-config.ts";
 import { type QueueOptions, type Turn, takeTurn } from "../coordination/queue.ts";
 import { type Instance, Service } from "../coordination/service.ts";
-import { type KeyChange, type WatchOptions, watchKeys } from "../coordination/watch.ts";
+import { KeyWatch, type WatchOptions } from "../coordination/watch.ts";
 import { type SubscribeOptions, Subscription } from "../messages/subscription.ts";
 import type { KvClientStats } from "../operations/telemetry.ts";
 import {
@@ -29,10 +29,8 @@ import { ClientCore } from "./core.ts";
 import type { KvClientEvent, Listener } from "./events.ts";
 import { Keyspace, type OperationOptions, type ReadOptions } from "./keyspace.ts";
 import type { AcquireOptions, Lease } from "./lease.ts";
-import { Pages } from "./pages.ts";
 import type { AnyFields } from "./stream.ts";
 
-type Changes<V> = AsyncGenerator<KeyChange<V>, void, undefined>;
 type Addresses = NonNullable<KvClientOptions["addresses"]>;
 
 /**
@@ -99,14 +97,16 @@ export class KvClient extends Keyspace {
    *
    *     for await (const change of client.watch("flags/")) console.log(change.key, change.value);
    *
+   * It begins at once; `ready` resolves when it tells all that changes from then on.
+   *
    * It goes on through failures without a gap. If that is not possible, since the server has forgotten the changes meanwhile, it fails
    * with COMPACTED; with `initial` it tells the present keys first, and after a gap what has become different.
    */
-  watch(prefix: string, options: WatchOptions & { readonly as: "bytes" }): Changes<Buffer>;
-  watch(prefix: string, options?: WatchOptions): Changes<string>;
-  watch(prefix: string, options: WatchOptions = {}): Changes<string | Buffer> {
+  watch(prefix: string, options: WatchOptions & { readonly as: "bytes" }): KeyWatch<Buffer>;
+  watch(prefix: string, options?: WatchOptions): KeyWatch;
+  watch(prefix: string, options: WatchOptions = {}): KeyWatch<string | Buffer> {
     optionsOfWatch.check(options);
-    return watchKeys(this.#core, prefix, options);
+    return new KeyWatch(this.#core, prefix, options);
   }
 
   /**
@@ -164,10 +164,15 @@ export class KvClient extends Keyspace {
    * Goes through the keys that begin with `prefix`, in the order of their bytes, and fetches them page by page:
    *
    *     for await (const { key, value } of client.range("users/")) …
+   *
+   * All pages show one revision. In a database that nobody has watched yet, the loop fails with COMPACTED if keys change before their page
+   * is fetched: see the options `history` and `at`.
    */
-  range(prefix: string, options: KeyRangeOptions = {}): Pages<KeyEntry> {
+  range(prefix: string, options: KeyRangeOptions & { readonly as: "bytes" }): KeyListing<Buffer>;
+  range(prefix: string, options?: KeyRangeOptions): KeyListing;
+  range(prefix: string, options: KeyRangeOptions = {}): KeyListing<string | Buffer> {
     optionsOfKeyRange.check(options);
-    return new Pages(() => pagesOfKeys(this.#core, prefix, options));
+    return new KeyListing(this.#core, prefix, options);
   }
 
   /**

@@ -5,6 +5,7 @@ import { ClientCluster } from "../cluster/cluster.ts";
 import { type ClientNode, isPassing } from "../cluster/node.ts";
 import type { ClientEnvironment, Connection } from "../connection/connection.ts";
 import type { Coordinator } from "../coordination/keys.ts";
+import { SharedWatches } from "../coordination/shared-watches.ts";
 import { answeredError, ConnectionError, KvClientError, refusedError } from "../errors.ts";
 import type { Listener, Listening } from "../messages/listening.ts";
 import { ReadCache } from "../messages/read-cache.ts";
@@ -38,6 +39,7 @@ const meetMsMax = 1_000;
 /** Builds the parts of a client, and turns commands into operations. */
 export class ClientCore implements Coordinator, Listening {
   readonly events: Events = new Events();
+  readonly watches: SharedWatches = new SharedWatches(this);
   readonly #settings: Settings;
   readonly #outside: ClientEnvironment;
   readonly #chance: () => number;
@@ -195,7 +197,7 @@ export class ClientCore implements Coordinator, Listening {
   }
 
   /** Opens a connection for what a member pushes, to any of them. */
-  async listen(listener: Listener, closed: () => void): Promise<Connection> {
+  async listen(listener: Listener, closed: (error?: ConnectionError) => void): Promise<Connection> {
     this.#refuseIfClosed();
     if (this.#cluster.healthy.length === 0) await this.#meet();
     const { healthy } = this.#cluster;

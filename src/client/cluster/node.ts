@@ -76,8 +76,8 @@ export class ClientNode {
   }
 
   /** Opens a connection for what the node pushes. It is tested often, since silence is usual there. */
-  listen(listener: Listener, closed: () => void): Promise<Connection> {
-    return this.#opener(linearizable, false, listener)(closed);
+  listen(listener: Listener, closed: (error?: ConnectionError) => void): Promise<Connection> {
+    return this.#opener(listener.consistency ?? linearizable, false, listener)(closed);
   }
 
   /** Tries to connect to the node, if it is not resting after a failure. */

@@ -1,7 +1,8 @@
 import type { Value } from "../api/commands.ts";
+import { awaitHistory } from "./history.ts";
 import type { Coordinator } from "./keys.ts";
 import { type QueueOptions, readQueue, type Turn, takeTurn } from "./queue.ts";
-import { watchKeys } from "./watch.ts";
+import { KeyWatch } from "./watch.ts";
 
 /** Lets one of many programs lead: see `KvClient.election`. */
 export class Election {
@@ -29,11 +30,11 @@ export class Election {
   /** Goes through the leaders: the present one first, then each new one; null while there is none. */
   async *leaders(signal?: AbortSignal): AsyncGenerator<string | null, void, undefined> {
     const prefix = `${this.#name}/`;
+    await awaitHistory(this.#client, prefix);
     const begin = await readQueue(this.#client, prefix);
     let told = begin.entries[0]?.value ?? null;
     yield told;
-    const options = { initial: true, ...(signal && { signal }) };
-    for await (const _ of watchKeys(this.#client, prefix, options, begin)) {
+    for await (const _ of new KeyWatch(this.#client, prefix, { initial: true, signal }, begin)) {
       const leader = await this.leader();
       if (leader !== told) yield leader;
       told = leader;

@@ -1,14 +1,15 @@
-import { prefixEnd } from "../../base/prefix-end.ts";
+import { isUtf8 } from "node:buffer";
 import type { Reply } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
 import type { Bulk } from "../api/commands.ts";
-import type { OperationOptions, Runner } from "../api/keyspace.ts";
+import type { ReadOptions, Runner } from "../api/keyspace.ts";
 import type { AcquireOptions, Lease } from "../api/lease.ts";
-import type { KvClientError } from "../errors.ts";
+import type { SharedWatches } from "./shared-watches.ts";
 
 /** What the classes of this folder need of the client. */
 export interface Coordinator extends Runner {
   acquire(options?: AcquireOptions): Promise<Lease>;
+  readonly watches: SharedWatches;
   /** Aborted when the client is closed. */
   readonly signal: AbortSignal;
   /** Resolves after so many ms, or when the signal is aborted. The process stays alive meanwhile. */
@@ -18,10 +19,19 @@ export interface Coordinator extends Runner {
   monotonicMs(): number;
 }
 
-/** A key as it was at one revision. */
-export interface KeyEntry<V = string> {
+export interface NamedKey {
   readonly key: string;
+  /** The bytes of a key that is not UTF-8, which `key` cannot show. */
+  readonly keyBytes?: Buffer;
+}
+
+export type CollectionType = "hash" | "list" | "set" | "zset" | "stream";
+
+/** A key as it was at one revision. */
+export interface KeyEntry<V = string> extends NamedKey {
   readonly value: V;
+  /** The type of a key that holds a collection. Its `value` is empty. */
+  readonly collection?: CollectionType;
   /** The revision that created the key. It grows with each new owner of a key. */
   readonly created: number;
   /** The revision that set the present value. */
@@ -38,84 +48,72 @@ export interface Reading<V> {
   readonly hasMore: boolean;
   /** The last key as it is on the server. */
   readonly last: Buffer | undefined;
+  /** The number of keys in the whole range, where the page `counts`. */
+  readonly total?: number | undefined;
 }
 
-export interface KeyRangeOptions extends OperationOptions {
-  /** From the last key to the first one. */
-  readonly reverse?: boolean;
-  /** At most so many keys. */
+/** The keys from `from` up to, and without, `to`. Undefined: all behind `from`. */
+export interface Bounds {
+  readonly from: Buffer;
+  readonly to: Buffer | undefined;
+}
+
+interface Page {
   readonly limit?: number;
+  readonly reverse?: boolean;
+  readonly at?: number;
+  readonly counts?: boolean | undefined;
 }
 
-/** Fetches the keys that begin with a prefix page by page. Each page is read when the program comes to it. */
-export async function* pagesOfKeys(
-  runner: Runner,
-  prefix: string,
-  { reverse = false, limit = Number.POSITIVE_INFINITY, ...options }: KeyRangeOptions,
-): AsyncGenerator<readonly KeyEntry[], void, undefined> {
-  let left = limit;
-  let pageSize = keysPerPage;
-  let last: Buffer | undefined;
-  while (left > 0) {
-    const page = { reverse, limit: Math.min(left, pageSize), ...(last !== undefined && { last }) };
-    const reading = await readKeys<string>(runner, prefix, options, page).catch((error: KvClientError) => {
-      if (error.code !== "TOO_LARGE" || page.limit === 1) throw error;
-    });
-    // The values are long: fetch fewer of them at a time.
-    if (reading === undefined) pageSize = Math.ceil(page.limit / 2);
-    else {
-      yield reading.entries;
-      if (!reading.hasMore) return;
-      left -= reading.entries.length;
-      last = reading.last;
-    }
-  }
-}
-
-const keysPerPage = 500;
-
-/** Reads all keys that begin with a prefix, or up to `limit` of them, behind the last one of the page before. */
+/** Reads the keys of a prefix or a range with one command: all of them, or one page. */
 export function readKeys<V extends Bulk>(
   runner: Runner,
-  prefix: string,
-  options: OperationOptions & { readonly as?: "text" | "bytes" } = {},
-  page: { readonly last?: Buffer; readonly limit?: number; readonly reverse?: boolean } = {},
+  keys: string | Bounds,
+  { as = "text", ...options }: ReadOptions = {},
+  page: Page = {},
 ): Promise<Reading<V>> {
-  const { as = "text", ...others } = options;
-  const words: RequestArgument[] = ["RANGE", ...rangeWords(prefix, page.last, page.reverse === true)];
+  const words: RequestArgument[] = ["RANGE", ...rangeWords(keys), "FULL"];
   if (page.reverse === true) words.push("REV");
+  if (page.at !== undefined) words.push("AT", page.at);
   if (page.limit !== undefined) words.push("LIMIT", page.limit);
+  if (page.counts === true) words.push("TOTAL");
   const convert = (reply: Reply): Reading<V> => readingOf<V>(reply, as);
-  return runner.run({ kind: "read", words: [...words, "FULL"], bulkForm: "bytes", convert }, others);
+  return runner.run({ kind: "read", words, bulkForm: "bytes", convert }, options);
 }
 
-function rangeWords(prefix: string, last: Buffer | undefined, isReversed: boolean): RequestArgument[] {
-  if (last === undefined) return ["PREFIX", prefix];
-  if (isReversed) return ["FROM", prefix, "TO", last];
-  const end = prefixEnd(Buffer.from(prefix));
-  const from = Buffer.concat([last, Buffer.alloc(1)]);
-  return end === undefined ? ["FROM", from] : ["FROM", from, "TO", end];
+function rangeWords(keys: string | Bounds): RequestArgument[] {
+  if (typeof keys === "string") return ["PREFIX", keys];
+  return keys.to === undefined ? ["FROM", keys.from] : ["FROM", keys.from, "TO", keys.to];
 }
 
-/** Keys come as bytes, since the next page begins behind the last one, whatever its bytes are. */
 function readingOf<V extends Bulk>(reply: Reply, as: "text" | "bytes"): Reading<V> {
-  type Raw = readonly [revision: number, hasMore: number, keys: readonly (readonly [Buffer, KeyFacts])[]];
-  const [revision, hasMore, keys] = reply as unknown as Raw;
-  const entries = keys.map(([key, facts]) => {
-    const [type, value, ...others] = facts;
-    return entryOf<V>(String(key), as === "text" ? [type, String(value), ...others] : facts);
-  });
-  return { revision, entries, hasMore: hasMore === 1, last: keys.at(-1)?.[0] };
+  type Keys = readonly (readonly [Buffer, KeyFacts])[];
+  const [revision, hasMore, keys, total] = reply as unknown as readonly [number, number, Keys, number?];
+  const entries = keys.map(([key, facts]) => entryOf<V>(key, facts, as));
+  return { revision, entries, hasMore: hasMore === 1, last: keys.at(-1)?.[0], total };
 }
 
 /** Type, value, created and modified revision, version, lease. */
-export type KeyFacts = readonly [Bulk, Bulk, number, number, number, number | bigint];
+export type KeyFacts = readonly [Buffer, Buffer, number, number, number, number | bigint];
 
-export function entryOf<V extends Bulk>(
-  key: string,
-  [, value, created, revision, , lease]: KeyFacts,
-): KeyEntry<V> {
-  return { key, value: value as V, created, revision, lease: lease === 0 ? undefined : lease };
+export function entryOf<V extends Bulk>(key: Buffer, facts: KeyFacts, as: "text" | "bytes"): KeyEntry<V> {
+  const [typeBytes, value, created, revision, , lease] = facts;
+  const type = String(typeBytes);
+  return {
+    ...namedKey(key),
+    value: (as === "text" ? String(value) : value) as V,
+    ...(type !== "string" && { collection: type as CollectionType }),
+    ...{ created, revision, lease: lease === 0 ? undefined : lease },
+  };
+}
+
+export function namedKey(key: Buffer): NamedKey {
+  return { key: String(key), ...(!isUtf8(key) && { keyBytes: key }) };
+}
+
+/** A text for each key, also for keys that `key` does not tell apart. No UTF-8 decodes to half of a surrogate pair. */
+export function identityOf({ key, keyBytes }: NamedKey): string {
+  return keyBytes === undefined ? key : `${key}\ud800${keyBytes.toString("hex")}`;
 }
 
 /** A signal that is aborted as soon as one of several is. */

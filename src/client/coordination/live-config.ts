@@ -1,6 +1,9 @@
 import { KvClientError } from "../errors.ts";
-import { type Coordinator, type Reading, readKeys } from "./keys.ts";
-import { watchKeys } from "./watch.ts";
+import { configValue, spelledNumber } from "./config-value.ts";
+import { awaitHistory } from "./history.ts";
+import { type Coordinator, identityOf, type KeyEntry, type Reading } from "./keys.ts";
+import { readAllKeys } from "./listing.ts";
+import { KeyWatch, type WatchOptions } from "./watch.ts";
 
 /**
  * A schema of Zod, Valibot, ArkType or any other library that follows Standard Schema (standardschema.dev). `Output` is the type that it
@@ -24,7 +27,7 @@ type SchemaResult<Output> =
       }[];
     };
 
-export interface ConfigOptions<T> {
+export interface ConfigOptions<T> extends Pick<WatchOptions, "onInterrupted"> {
   /** Checks and converts the configuration. Without it, values are taken as they are. */
   readonly schema?: StandardSchema<T>;
   /** Called when a change makes a configuration that the schema refuses. The program goes on with the last good one. */
@@ -33,7 +36,8 @@ export interface ConfigOptions<T> {
 
 /**
  * The configuration of a program that follows the keys below a prefix: see `KvClient.config`. The key "app/limits/burst" is the field
- * `burst` in `limits` of the prefix "app/". A value that is JSON is read as such; any other one is a text.
+ * `burst` in `limits` of the prefix "app/". A value that is JSON is read as such; any other one is a text, and so is a number
+ * that would lose digits.
  */
 export class LiveConfig<T> implements AsyncDisposable {
   /** The configuration now. Each write or transaction makes a new object. */
@@ -46,19 +50,22 @@ export class LiveConfig<T> implements AsyncDisposable {
 
   private constructor(client: Coordinator, prefix: string, first: Read<T>, options: ConfigOptions<T>) {
     this.current = first.value;
-    this.#done = this.#follow(client, prefix, first.reading, options).catch((error: Error) => {
-      this.#failure = error;
-      this.#wake();
-    });
+    this.#done = this.#follow(client, prefix, first.reading, options).then(
+      // The watch also ends when the client is closed.
+      () => this.#stop(),
+      (error: Error) => {
+        this.#failure = error;
+        this.#wake();
+      },
+    );
   }
 
-  static async open<T>(
-    client: Coordinator,
-    prefix: string,
-    options: ConfigOptions<T>,
-  ): Promise<LiveConfig<T>> {
-    const reading = await readKeys<string>(client, prefix);
-    const value = await configOf(prefix, reading, options.schema);
+  static async open<T>(client: Coordinator, name: string, options: ConfigOptions<T>): Promise<LiveConfig<T>> {
+    // "app" means "app/", and not "apple" as well. "app:" has a separator of its own.
+    const prefix = /[\p{L}\p{N}]$/u.test(name) ? `${name}/` : name;
+    await awaitHistory(client, prefix);
+    const reading = await readAllKeys<string>(client, prefix);
+    const value = await configOf(prefix, reading.entries, options.schema);
     return new LiveConfig(client, prefix, { reading, value }, options);
   }
 
@@ -76,8 +83,7 @@ export class LiveConfig<T> implements AsyncDisposable {
 
   /** Stops to follow the keys. */
   async close(): Promise<void> {
-    this.#end.abort();
-    this.#wake();
+    this.#stop();
     await this.#done;
   }
 
@@ -89,23 +95,33 @@ export class LiveConfig<T> implements AsyncDisposable {
     client: Coordinator,
     prefix: string,
     begin: Reading<string>,
-    { schema, onRefused }: ConfigOptions<T>,
+    { schema, onRefused, onInterrupted }: ConfigOptions<T>,
   ): Promise<void> {
     const { signal } = this.#end;
-    const keys = new Map(begin.entries.map((entry) => [entry.key, entry]));
-    for await (const change of watchKeys<string>(client, prefix, { initial: true, signal }, begin)) {
-      const { key, value, revision } = change;
-      if (value === null) keys.delete(key);
-      else keys.set(key, { key, value, created: revision, revision });
+    const keys = new Map<string, Setting>(begin.entries.map((entry) => [identityOf(entry), entry]));
+    for await (const change of new KeyWatch(
+      client,
+      prefix,
+      { initial: true, signal, onInterrupted },
+      begin,
+    )) {
+      const { value } = change;
+      if (value === null) keys.delete(identityOf(change));
+      else keys.set(identityOf(change), { ...change, value });
       if (change.bookmark === undefined) continue;
       const entries = [...keys.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
       try {
-        this.current = await configOf(prefix, { ...begin, entries }, schema);
+        this.current = await configOf(prefix, entries, schema);
         this.#wake();
       } catch (error) {
         onRefused?.(error as KvClientError);
       }
     }
+  }
+
+  #stop(): void {
+    this.#end.abort();
+    this.#wake();
   }
 
   #wake(): void {
@@ -119,20 +135,37 @@ interface Read<T> {
   readonly value: T;
 }
 
+type Setting = Pick<KeyEntry, "key" | "value" | "collection">;
+
 async function configOf<T>(
   prefix: string,
-  { entries }: Reading<string>,
+  entries: readonly Setting[],
   schema: StandardSchema<T> | undefined,
 ): Promise<T> {
-  const root: Fields = Object.create(null);
-  for (const { key, value } of entries) put(root, key.slice(prefix.length).split("/"), parsed(value));
-  if (schema === undefined) return root as T;
-  const result = await schema["~standard"].validate(root);
+  if (schema === undefined) return fieldsOf(prefix, entries) as T;
+  let result = await schema["~standard"].validate(fieldsOf(prefix, entries));
+  // "0.50" is a text at first, since it may be a version. Where the schema refuses that, it gets the number.
+  const refused = new Set(result.issues?.map(({ path }) => pathOf(path)));
+  if (
+    entries.some(
+      ({ key, value }) => refused.has(key.slice(prefix.length)) && spelledNumber(value) !== undefined,
+    )
+  )
+    result = await schema["~standard"].validate(fieldsOf(prefix, entries, refused));
   if (result.issues === undefined) return result.value;
-  const issues = result.issues.map(
-    ({ message, path }) => `${(path ?? []).map(nameOf).join("/")}: ${message}`,
-  );
+  const issues = result.issues.map(({ message, path }) => `${pathOf(path)}: ${message}`);
   throw new KvClientError("ERR", `the configuration below ${prefix} is refused: ${issues.join("; ")}`);
+}
+
+/** `numbers` are the paths whose values count as numbers however they are spelled. */
+function fieldsOf(prefix: string, entries: readonly Setting[], numbers?: ReadonlySet<string>): Fields {
+  const root: Fields = Object.create(null);
+  for (const { key, value, collection } of entries) {
+    const path = key.slice(prefix.length);
+    const number = numbers?.has(path) ? spelledNumber(value) : undefined;
+    if (path !== "" && collection === undefined) put(root, path.split("/"), number ?? configValue(value));
+  }
+  return root;
 }
 
 interface Fields {
@@ -160,12 +193,8 @@ function define(fields: Fields, name: string, value: unknown): void {
   Object.defineProperty(fields, name, { value, enumerable: true, writable: true, configurable: true });
 }
 
-function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return text;
-  }
+function pathOf(parts: readonly unknown[] = []): string {
+  return parts.map(nameOf).join("/");
 }
 
 /** Standard Schema gives the parts of a path as names, or as objects with a `key`. */

@@ -3,7 +3,7 @@ import { isSome, type Value } from "../api/commands.ts";
 import { KvClientError } from "../errors.ts";
 import { grantLease, type KeyLease, type LeaseOptions } from "./key-lease.ts";
 import { type Coordinator, either, type Reading, readKeys } from "./keys.ts";
-import { watchKeys } from "./watch.ts";
+import { KeyWatch } from "./watch.ts";
 
 export interface QueueOptions extends LeaseOptions {
   /** Ms to wait for one's turn. By default as long as it takes; 0: not at all. */
@@ -76,7 +76,7 @@ export class Turn implements AsyncDisposable {
     return this.release();
   }
 
-  /** Reads the key again and again. A watch would take a connection of the pool for each lock, and make the database keep a history. */
+  /** Reads the key again and again. A watch would make the database keep a history, also where nobody waits for a lock. */
   async #guardKey(): Promise<void> {
     const { key, token, signal } = this;
     const client = this.#client;
@@ -177,7 +177,7 @@ async function isDeleted(
   if (leftMs < Number.POSITIVE_INFINITY)
     void client.pause(leftMs, patience.signal).then(() => patience.abort());
   try {
-    for await (const change of watchKeys(client, key, { since, signal: either(signal, patience.signal) }))
+    for await (const change of new KeyWatch(client, key, { since, signal: either(signal, patience.signal) }))
       if (change.type === "delete" && change.key === key) return true;
     return false;
   } catch (error) {

@@ -1,7 +1,10 @@
+import { exists } from "../api/commands.ts";
 import { KvClientError } from "../errors.ts";
+import { awaitHistory } from "./history.ts";
 import { grantLease, type KeyLease, type LeaseOptions } from "./key-lease.ts";
-import { type Coordinator, readKeys } from "./keys.ts";
-import { watchKeys } from "./watch.ts";
+import { type Coordinator, identityOf, readKeys } from "./keys.ts";
+import { readAllKeys } from "./listing.ts";
+import { KeyWatch } from "./watch.ts";
 
 /** What an instance of a service tells about itself: any object that JSON can hold. */
 export interface Instance {
@@ -24,7 +27,7 @@ export class Service<T extends Instance = Instance> {
 
   /**
    * Adds an instance to the list. It leaves the list when the registration is closed, or `ttl` ms after its program has died. If the
-   * program was cut off for longer, the instance is registered anew.
+   * program was cut off for longer, or the key was deleted, the instance is registered anew.
    */
   async register(instance: T, options: LeaseOptions = {}): Promise<Registration> {
     const registration = new Registration(this.#client, this.#prefix + instance.address, instance, options);
@@ -32,25 +35,22 @@ export class Service<T extends Instance = Instance> {
     return registration;
   }
 
-  /** The instances that are there now, in the order of their addresses. */
+  /** The instances that are there now, in the order of their addresses. Keys that hold no instance are left out. */
   async list(): Promise<readonly T[]> {
     const { entries } = await readKeys<string>(this.#client, this.#prefix);
-    return entries.map(({ value }) => JSON.parse(value) as T);
+    return entries.flatMap(({ value }) => instanceIn<T>(value));
   }
 
   /** Goes through the list as it changes: the present one first. */
   async *instances(signal?: AbortSignal): AsyncGenerator<readonly T[], void, undefined> {
-    const begin = await readKeys<string>(this.#client, this.#prefix);
-    const present = new Map(begin.entries.map(({ key, value }) => [key, value]));
+    await awaitHistory(this.#client, this.#prefix);
+    const begin = await readAllKeys<string>(this.#client, this.#prefix);
+    const present = new Map(begin.entries.map((entry) => [identityOf(entry), entry.value]));
     yield listOf(present);
-    const options = { initial: true, ...(signal && { signal }) };
     let hasChanged = false;
-    for await (const { key, value, bookmark } of watchKeys<string>(
-      this.#client,
-      this.#prefix,
-      options,
-      begin,
-    )) {
+    for await (const change of new KeyWatch(this.#client, this.#prefix, { initial: true, signal }, begin)) {
+      const { value, bookmark } = change;
+      const key = identityOf(change);
       hasChanged ||= value !== (present.get(key) ?? null);
       if (value === null) present.delete(key);
       else present.set(key, value);
@@ -62,7 +62,17 @@ export class Service<T extends Instance = Instance> {
 }
 
 function listOf<T>(present: ReadonlyMap<string, string>): readonly T[] {
-  return [...present].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, value]) => JSON.parse(value) as T);
+  return [...present].sort(([a], [b]) => (a < b ? -1 : 1)).flatMap(([, value]) => instanceIn<T>(value));
+}
+
+/** The instance that a value describes, or none. Anybody may write a key below the prefix, and that must not hide the others. */
+function instanceIn<T>(value: string): T[] {
+  try {
+    const instance = JSON.parse(value) as Partial<Instance> | null;
+    return typeof instance?.address === "string" ? [instance as T] : [];
+  } catch {
+    return [];
+  }
 }
 
 /** An instance in the list of a service, for as long as its program runs. */
@@ -93,6 +103,23 @@ export class Registration implements AsyncDisposable {
     if (this.#isClosed) return lease.release();
     this.#lease = lease;
     lease.signal.addEventListener("abort", () => void this.#beginAgain(), { once: true });
+    void this.#guardKey(lease);
+  }
+
+  /** Sets the key again when it is gone: somebody has deleted it, or a later registration of the same address has ended. */
+  async #guardKey(lease: KeyLease): Promise<void> {
+    const { signal, ttl } = lease;
+    const client = this.#client;
+    for (;;) {
+      await client.until(client.monotonicMs() + ttl / 3, signal);
+      if (signal.aborted) return;
+      try {
+        if (!(await client.run(exists(this.#key), { signal })))
+          await lease.set(this.#key, this.#value, { ifAbsent: true });
+      } catch {
+        // The next round tries again.
+      }
+    }
   }
 
   /** The lease was lost: the program was suspended or cut off. It is there again, so it belongs into the list. */

@@ -1,18 +1,25 @@
+import { limits } from "../../base/limits.ts";
 import type { Bulk } from "../api/commands.ts";
 import type { As } from "../api/keyspace.ts";
 import type { KvClientError } from "../errors.ts";
+import { beginHistory, pauseAfter } from "./history.ts";
 import {
+  type CollectionType,
   type Coordinator,
   either,
   entryOf,
+  identityOf,
   type KeyEntry,
-  type KeyFacts,
+  type NamedKey,
+  namedKey,
   type Reading,
   readKeys,
 } from "./keys.ts";
+import { readAllKeys } from "./listing.ts";
+import { isPassing, type RawChange } from "./shared-watches.ts";
 
 export interface WatchOptions extends As {
-  /** Tells the changes behind this revision, such as the `bookmark` of a change. By default, those from now on. */
+  /** Tells the changes behind this revision, such as the `bookmark` of a change. By default, those from `ready` on. */
   readonly since?: number;
   /**
    * First tells the keys that are there, and after a gap in the changes what has become different. So a program that follows along
@@ -20,15 +27,18 @@ export interface WatchOptions extends As {
    */
   readonly initial?: boolean;
   /** Ends the watch: the loop over it ends without an error. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
+  /** Called once when the watch has lost its member, or that member its leader. The watch goes on by itself when a member answers. */
+  readonly onInterrupted?: ((error: KvClientError) => void) | undefined;
 }
 
 /** What has happened to a key. */
-export interface KeyChange<V = string> {
+export interface KeyChange<V = string> extends NamedKey {
   readonly type: "set" | "delete";
-  readonly key: string;
   /** The new value; null after "delete". */
   readonly value: V | null;
+  /** The type of a key that holds a collection now. Its `value` is empty. */
+  readonly collection?: CollectionType;
   /** The value before; null if there was none, or if it is not known. */
   readonly previous: V | null;
   /** The revision of the change. All changes of one transaction have the same one. */
@@ -41,43 +51,101 @@ export interface KeyChange<V = string> {
 }
 
 /**
- * Goes through the changes of keys. It asks any member that answers, and goes on at another one behind the last change that was
- * told, so nothing is missed or told twice. With `begin`, the program knows the keys of that reading already.
+ * The changes of keys: see `KvClient.watch`. It begins when it is made. With `begin`, the program knows the keys of that reading
+ * already.
  */
-export async function* watchKeys<V extends Bulk>(
+export class KeyWatch<V extends Bulk = string> implements AsyncIterableIterator<KeyChange<V>, void> {
+  /** Resolves when the watch tells all that changes from then on. Rejects if the server refuses the watch. */
+  readonly ready: Promise<void>;
+  readonly #end = new AbortController();
+  readonly #changes: AsyncGenerator<KeyChange<V>, void, undefined>;
+
+  constructor(client: Coordinator, prefix: string, options: WatchOptions, begin?: Reading<V>) {
+    const signal = either(client.signal, options.signal, this.#end.signal);
+    const batches = batchesOf(client, prefix, options, signal, begin);
+    const first = batches.next();
+    this.ready = first.then(() => {});
+    // A program that does not wait for `ready` gets the error from its loop over the changes.
+    this.ready.catch(() => {});
+    this.#changes = oneByOne(first, batches);
+  }
+
+  next(): Promise<IteratorResult<KeyChange<V>, void>> {
+    return this.#changes.next();
+  }
+
+  /** Ends the watch. A loop that is left calls this by itself. */
+  return(): Promise<IteratorResult<KeyChange<V>, void>> {
+    this.#end.abort();
+    return this.#changes.return();
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.return();
+  }
+}
+
+type Batches<V> = AsyncGenerator<readonly KeyChange<V>[], void, undefined>;
+
+async function* oneByOne<V>(
+  first: ReturnType<Batches<V>["next"]>,
+  batches: Batches<V>,
+): AsyncGenerator<KeyChange<V>, void, undefined> {
+  yield* (await first).value ?? [];
+  for await (const batch of batches) yield* batch;
+}
+
+/**
+ * Listens at any member that answers, and goes on at another one behind the last change that was told, so nothing is missed or told
+ * twice. The first batch, which may be empty, comes as soon as no later change can be missed.
+ */
+async function* batchesOf<V extends Bulk>(
   client: Coordinator,
   prefix: string,
   options: WatchOptions,
-  begin?: Reading<V>,
-): AsyncGenerator<KeyChange<V>, void, undefined> {
-  const { as = "text", initial = false } = options;
-  const signal = either(client.signal, options.signal);
+  signal: AbortSignal,
+  begin: Reading<V> | undefined,
+): Batches<V> {
+  const { as = "text", initial = false, onInterrupted } = options;
   const isOver = (): boolean => signal.aborted;
   /** The keys that were told, where the program follows along. */
-  const known = new Map(begin?.entries.map((entry) => [entry.key, entry]));
+  const known = new Map(begin?.entries.map((entry) => [identityOf(entry), entry]));
   let since = begin?.revision ?? options.since;
-  let hasBegun = options.since !== undefined;
   let failures = 0;
   while (!isOver()) {
+    let openedMs = Number.POSITIVE_INFINITY;
     try {
       if (since === undefined) {
-        const reading = await readKeys<V>(client, prefix, { as, signal }, initial ? {} : { limit: 1 });
-        if (initial) yield* endingAt(reading.revision, [...differences(known, reading)]);
-        since = reading.revision;
+        const keptSince = await beginHistory(client, prefix, signal);
+        const reading = await (initial
+          ? readAllKeys<V>(client, prefix, { as, signal })
+          : readKeys<V>(client, prefix, { as, signal }, { limit: 1 }));
+        // A stale reading may be older than the history.
+        since = initial ? reading.revision : Math.max(reading.revision, keptSince);
+        if (initial) yield endingAt(since, [...differences(known, reading)]);
       }
-      const batch = await changesSince<V>(client, prefix, since, as, signal);
-      hasBegun = true;
-      failures = 0;
-      if (initial) remember(known, batch.changes);
-      yield* withBookmarks(batch.changes);
-      since = Math.max(since, batch.revision);
+      using feed = await client.watches.open(prefix, since, signal);
+      openedMs = client.monotonicMs();
+      yield [];
+      for (let batch = await feed.next(); batch !== undefined && !isOver(); batch = await feed.next()) {
+        const changes = batch.changes.map((change) => changeOf<V>(change, as));
+        failures = 0;
+        if (initial) remember(known, changes);
+        yield withBookmarks(changes);
+        since = Math.max(since, batch.revision);
+      }
     } catch (error) {
       if (isOver()) return;
-      const { code } = error as KvClientError;
-      // The first watch of a database begins its history, so the changes just before it are not known.
-      if (code === "COMPACTED" && (initial || !hasBegun)) since = undefined;
-      else if (!passing.has(code)) throw error;
-      await client.pause(Math.min(50 * 2 ** failures++, 2_000), signal);
+      // A member without a leader accepts a watch, and ends it soon: that is still the same interruption.
+      if (client.monotonicMs() - openedMs > 2 * limits.watchAloneMsMax) failures = 0;
+      if (initial && (error as KvClientError).code === "COMPACTED") since = undefined;
+      else if (!isPassing(error)) throw error;
+      else if (failures === 0) onInterrupted?.(error as KvClientError);
+      await pauseAfter(client, failures++, signal);
     }
   }
 }
@@ -87,34 +155,21 @@ interface Told<V> {
   readonly entry: KeyEntry<V> | undefined;
 }
 
-/** Waits for changes on a connection that nothing else uses meanwhile. */
-async function changesSince<V extends Bulk>(
-  client: Coordinator,
-  prefix: string,
-  since: number,
-  as: "text" | "bytes",
-  signal: AbortSignal,
-): Promise<{ readonly revision: number; readonly changes: readonly Told<V>[] }> {
-  const connection = await client.acquire({ signal });
-  try {
-    const words = ["CHANGES", "PREFIX", prefix, "SINCE", since, "TIMEOUT", quietMs];
-    const reply = await connection.send(words, { as, timeout: quietMs + patienceMs, signal });
-    const [revision, changes] = reply as unknown as readonly [number, readonly RawChange[]];
-    return { revision, changes: changes.map(changeOf<V>) };
-  } finally {
-    connection.release();
-  }
+function changeOf<V extends Bulk>([revision, key, state, before]: RawChange, as: "text" | "bytes"): Told<V> {
+  const previous = before === null ? null : entryOf<V>(key, before, as).value;
+  if (state === null) return { told: deletionOf(namedKey(key), previous, revision), entry: undefined };
+  const entry = entryOf<V>(key, state, as);
+  return { told: settingOf(entry, previous, revision), entry };
 }
 
-type RawChange = readonly [revision: number, key: Bulk, state: KeyFacts | null, previous: KeyFacts | null];
+function settingOf<V>(entry: KeyEntry<V>, previous: V | null, revision: number): KeyChange<V> {
+  const { key, keyBytes, value, collection } = entry;
+  const rare = { ...(keyBytes && { keyBytes }), ...(collection && { collection }) };
+  return { type: "set", key, value, previous, revision, ...rare };
+}
 
-function changeOf<V extends Bulk>([revision, name, state, previous]: RawChange): Told<V> {
-  const key = String(name);
-  const before = (previous?.[1] ?? null) as V | null;
-  if (state === null)
-    return { told: { type: "delete", key, value: null, previous: before, revision }, entry: undefined };
-  const entry = entryOf<V>(key, state);
-  return { told: { type: "set", key, value: entry.value, previous: before, revision }, entry };
+function deletionOf<V>({ key, keyBytes }: NamedKey, previous: V | null, revision: number): KeyChange<V> {
+  return { type: "delete", key, value: null, previous, revision, ...(keyBytes && { keyBytes }) };
 }
 
 /** Marks the last change of each revision. The server sends only whole revisions. */
@@ -131,8 +186,8 @@ function endingAt<V>(bookmark: number, changes: readonly KeyChange<V>[]): KeyCha
 
 function remember<V>(known: Map<string, KeyEntry<V>>, changes: readonly Told<V>[]): void {
   for (const { told, entry } of changes) {
-    if (entry === undefined) known.delete(told.key);
-    else known.set(told.key, entry);
+    if (entry === undefined) known.delete(identityOf(told));
+    else known.set(identityOf(told), entry);
   }
 }
 
@@ -141,26 +196,16 @@ function* differences<V>(
   known: Map<string, KeyEntry<V>>,
   { entries, revision }: Reading<V>,
 ): Iterable<KeyChange<V>> {
-  const gone = new Set(known.keys());
+  const gone = new Map(known);
   for (const entry of entries) {
-    const { key, value } = entry;
-    const before = known.get(key);
-    gone.delete(key);
-    known.set(key, entry);
-    if (before?.revision === entry.revision) continue;
-    yield { type: "set", key, value, previous: before?.value ?? null, revision: entry.revision };
+    const identity = identityOf(entry);
+    const before = known.get(identity);
+    gone.delete(identity);
+    known.set(identity, entry);
+    if (before?.revision !== entry.revision) yield settingOf(entry, before?.value ?? null, entry.revision);
   }
-  for (const key of gone) {
-    const { value } = known.get(key)!;
-    known.delete(key);
-    yield { type: "delete", key, value: null, previous: value, revision };
+  for (const [identity, entry] of gone) {
+    known.delete(identity);
+    yield deletionOf(entry, entry.value, revision);
   }
 }
-
-/** A member without changes answers after this long, so that a member that has vanished is noticed soon after. */
-const quietMs = 5_000;
-const patienceMs = 2_000;
-/** Errors after which another member, or the same one a little later, may answer. */
-const passing: ReadonlySet<string> = new Set(
-  "UNREACHABLE CLOSED TIMEOUT BROKEN BUSY REFUSED CLUSTERDOWN LOADING MASTERDOWN TRYAGAIN".split(" "),
-);

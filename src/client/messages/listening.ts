@@ -3,18 +3,21 @@ import type { BulkForm } from "../../protocol/reply-decoder.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
 import type { Connection } from "../connection/connection.ts";
 import { answeredError, ConnectionError, type KvClientError } from "../errors.ts";
+import type { Consistency } from "../options/consistency.ts";
 
 /** Who hears what a member pushes over a connection of its own. */
 export interface Listener {
   /** Whether bulk strings come as text or as Buffers. */
   readonly bulkForm: BulkForm;
+  /** "linearizable" by default, for listeners that also read. */
+  readonly consistency?: Consistency;
   pushed(items: readonly Reply[]): void;
 }
 
 /** What a listener needs of the client. */
 export interface Listening {
   /** Opens a connection to a member that answers. `closed` is called when it is closed. */
-  listen(listener: Listener, closed: () => void): Promise<Connection>;
+  listen(listener: Listener, closed: (error?: ConnectionError) => void): Promise<Connection>;
   pause(ms: number, signal?: AbortSignal): Promise<void>;
 }
 
@@ -49,7 +52,7 @@ async function listenOnce(
 ): Promise<void> {
   let close = (): void => {};
   const closed = new Promise<void>((resolve) => {
-    close = resolve;
+    close = () => resolve();
   });
   const connection = await client.listen(listener, close);
   const end = (): void => connection.destroy(new ConnectionError("CLOSED", "nobody listens any more"));

@@ -6,7 +6,7 @@ import type { RangeOptions, ScoreConditions } from "../api/sorted-set.ts";
 import type { AddOptions, StreamRangeOptions } from "../api/stream.ts";
 import type { ConsumeOptions } from "../coordination/consumer.ts";
 import type { LeaseOptions } from "../coordination/key-lease.ts";
-import type { KeyRangeOptions } from "../coordination/keys.ts";
+import type { KeyRangeOptions } from "../coordination/listing.ts";
 import type { ConfigOptions } from "../coordination/live-config.ts";
 import type { QueueOptions } from "../coordination/queue.ts";
 import type { WatchOptions } from "../coordination/watch.ts";
@@ -43,12 +43,14 @@ const ofStreamRange: NamesOf<Omit<StreamRangeOptions<"text">, keyof OperationOpt
 const ofConsume: NamesOf<ConsumeOptions> = { count: 0, takeOver: 0, signal: 0 };
 const ofAcquire: NamesOf<AcquireOptions> = { timeout: 0, signal: 0, node: 0 };
 
-const ofWatch: NamesOf<WatchOptions> = { as: 0, since: 0, initial: 0, signal: 0 };
+const ofWatch: NamesOf<WatchOptions> = { as: 0, since: 0, initial: 0, signal: 0, onInterrupted: 0 };
 const ofSubscribe: NamesOf<SubscribeOptions> = { as: 0, pattern: 0, signal: 0 };
-const ofKeyRange: NamesOf<Omit<KeyRangeOptions, keyof OperationOptions>> = { reverse: 0, limit: 0 };
+const ofKeyRange: NamesOf<Omit<KeyRangeOptions, keyof OperationOptions>> = {
+  ...{ as: 0, from: 0, to: 0, reverse: 0, limit: 0, at: 0, history: 0 },
+};
 const ofKeyLease: NamesOf<LeaseOptions> = { ttl: 0 };
 const ofQueue: NamesOf<QueueOptions> = { ttl: 0, wait: 0, signal: 0 };
-const ofConfig: NamesOf<ConfigOptions<unknown>> = { schema: 0, onRefused: 0 };
+const ofConfig: NamesOf<ConfigOptions<unknown>> = { schema: 0, onRefused: 0, onInterrupted: 0 };
 
 /** `idle`: names that are accepted and have no effect in this call. */
 function options(own: object, idle: Iterable<string> = []): OptionNames {

@@ -1,0 +1,253 @@
+import { Fifo } from "../../base/fifo.ts";
+import { limits } from "../../base/limits.ts";
+import { type Reply, ReplyError } from "../../protocol/reply.ts";
+import type { RequestArgument } from "../../protocol/request-encoder.ts";
+import type { Connection } from "../connection/connection.ts";
+import { answeredError, ConnectionError, KvClientError } from "../errors.ts";
+import type { Listener, Listening } from "../messages/listening.ts";
+import { aborts } from "../operations/aborts.ts";
+import { asConfigured, type Consistency } from "../options/consistency.ts";
+import type { Coordinator, KeyFacts } from "./keys.ts";
+
+export type RawChange = readonly [
+  revision: number,
+  key: Buffer,
+  state: KeyFacts | null,
+  before: KeyFacts | null,
+];
+
+/** Changes of whole revisions, and the revision behind which a watch goes on. */
+export interface PushedChanges {
+  readonly revision: number;
+  readonly changes: readonly RawChange[];
+}
+
+type Client = Listening & Pick<Coordinator, "signal" | "until" | "monotonicMs">;
+
+/** Lets all watches of a client share one connection to one member, which pushes their changes (WATCHKEYS). */
+export class SharedWatches {
+  readonly #client: Client;
+  #line: WatchLine | undefined;
+
+  constructor(client: Client) {
+    this.#client = client;
+  }
+
+  /**
+   * Resolves when a member tells the changes behind a revision, or from now on. The database keeps a history by then. Rejects if the
+   * member refuses or fails, or the signal is aborted.
+   */
+  async open(prefix: string, since: number | undefined, signal: AbortSignal): Promise<ChangeFeed> {
+    if (this.#line === undefined || this.#line.isClosed) this.#line = new WatchLine(this.#client);
+    const feed = new ChangeFeed(this.#line, signal);
+    this.#line.add(feed, ["WATCHKEYS", "PREFIX", prefix, ...(since === undefined ? [] : ["SINCE", since])]);
+    // The first batch has no changes, only the revision at which the watch begins.
+    const begin = await feed.next();
+    if (this.#client.signal.aborted) throw new KvClientError("CLOSED", "the client is closed");
+    if (begin === undefined) throw new KvClientError("ABORTED", "the watch was ended before it began");
+    feed.begunAt = begin.revision;
+    return feed;
+  }
+}
+
+/** The changes that a member has pushed for one watch, until its loop takes them. */
+class ChangeFeed implements Disposable {
+  /** The number by which the member knows the watch; 0: it has not answered yet. */
+  id = 0;
+  /** The member tells the changes behind this revision. */
+  begunAt = 0;
+  readonly #line: WatchLine;
+  readonly #signal: AbortSignal;
+  readonly #unread = new Fifo<PushedChanges>();
+  #unreadBytes = 0;
+  #isOver = false;
+  #failure: Error | undefined;
+  #wake: () => void = () => {};
+
+  constructor(line: WatchLine, signal: AbortSignal) {
+    this.#line = line;
+    this.#signal = signal;
+    if (signal.aborted) this.#isOver = true;
+    else aborts.add(this, signal);
+  }
+
+  get isOver(): boolean {
+    return this.#isOver;
+  }
+
+  /** Undefined: the feed was aborted, or has ended since its loop is slow. Rejects, after the last changes, if the member has failed. */
+  async next(): Promise<PushedChanges | undefined> {
+    while (this.#unread.size === 0 && !this.#isOver)
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve;
+      });
+    const batch = this.#unread.shift();
+    if (batch !== undefined) this.#unreadBytes -= bytesOf(batch);
+    else if (this.#failure !== undefined) throw this.#failure;
+    return batch;
+  }
+
+  /** A slow loop must not hold up the connection. Its feed ends, and it gets the rest from the member's history with a new one. */
+  take(batch: PushedChanges): void {
+    if (this.#unreadBytes > limits.outputHighWaterBytes) this.end();
+    else {
+      this.#unread.push(batch);
+      this.#unreadBytes += bytesOf(batch);
+      this.#wake();
+    }
+  }
+
+  end(failure?: Error): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.#failure = failure;
+    aborts.remove(this, this.#signal);
+    this.#line.remove(this);
+    this.#wake();
+  }
+
+  abort(): void {
+    this.end();
+  }
+
+  [Symbol.dispose](): void {
+    this.end();
+  }
+}
+
+/** One connection with its watches. When it fails they all do, and begin again on a new one. */
+class WatchLine implements Listener {
+  readonly bulkForm = "bytes";
+  readonly consistency: Consistency = asConfigured;
+  readonly #client: Client;
+  readonly #opening: Promise<void>;
+  readonly #end = new AbortController();
+  readonly #feeds = new Set<ChangeFeed>();
+  readonly #byId = new Map<number, ChangeFeed>();
+  #connection: Connection | undefined;
+  #lastUseMs = 0;
+
+  constructor(client: Client) {
+    this.#client = client;
+    aborts.add(this, client.signal);
+    this.#opening = this.#open().catch((error: Error) => this.#close(error));
+  }
+
+  get isClosed(): boolean {
+    return this.#end.signal.aborted;
+  }
+
+  add(feed: ChangeFeed, words: readonly RequestArgument[]): void {
+    if (feed.isOver) return;
+    this.#feeds.add(feed);
+    void this.#opening.then(() => {
+      if (!feed.isOver) this.#send(feed, words);
+    });
+  }
+
+  remove(feed: ChangeFeed): void {
+    this.#feeds.delete(feed);
+    this.#lastUseMs = this.#client.monotonicMs();
+    if (this.#byId.delete(feed.id)) this.#unwatch(feed.id);
+  }
+
+  pushed([kind, id, ...rest]: readonly Reply[]): void {
+    const feed = this.#byId.get(id as number);
+    if (feed === undefined) return;
+    if (String(kind) === "unwatchkeys") this.#refused(feed, new ReplyError(String(rest[0])));
+    else feed.take({ revision: rest[0] as number, changes: rest[1] as unknown as readonly RawChange[] });
+  }
+
+  /** The client is closed. */
+  abort(): void {
+    this.#close(new KvClientError("CLOSED", "the client is closed"));
+  }
+
+  async #open(): Promise<void> {
+    const broken = (error?: ConnectionError): void =>
+      this.#close(new KvClientError("CLOSED", error?.message ?? "the member has closed the connection"));
+    this.#connection = await this.#client.listen(this, broken);
+    if (this.isClosed) this.#connection.destroy(unused());
+    else void this.#closeWhenIdle();
+  }
+
+  /** The reply is taken at once and not by a promise, since the first changes may stand right behind it. */
+  #send(feed: ChangeFeed, words: readonly RequestArgument[]): void {
+    const failed = ({ code, message }: ConnectionError): void => feed.end(new KvClientError(code, message));
+    const refusal = this.#connection!.send({
+      bulkForm: this.bulkForm,
+      isOver: false,
+      encode(writer) {
+        writer.command(words);
+        return 1;
+      },
+      answered: (reply) =>
+        reply instanceof ReplyError ? this.#refused(feed, reply) : this.#begun(feed, reply),
+      failed,
+    });
+    if (refusal !== undefined) failed(refusal);
+  }
+
+  #begun(feed: ChangeFeed, reply: Reply): void {
+    const [id, revision] = [...(reply as ReadonlyMap<Reply, Reply>).values()] as [number, number];
+    if (feed.isOver) {
+      this.#unwatch(id);
+      return;
+    }
+    feed.id = id;
+    this.#byId.set(id, feed);
+    feed.take({ revision, changes: [] });
+  }
+
+  /** A member that cannot serve one watch at present cannot serve the others either. */
+  #refused(feed: ChangeFeed, reply: ReplyError): void {
+    const error = answeredError(reply, false);
+    if (isPassing(error)) this.#close(error);
+    else feed.end(error);
+  }
+
+  #unwatch(id: number): void {
+    if (!this.isClosed) this.#connection!.call(["UNWATCHKEYS", id]).catch(() => {});
+  }
+
+  async #closeWhenIdle(): Promise<void> {
+    const client = this.#client;
+    while (!this.isClosed) {
+      await client.until(client.monotonicMs() + idleMs, this.#end.signal);
+      if (this.#feeds.size === 0 && client.monotonicMs() - this.#lastUseMs >= idleMs) this.abort();
+    }
+  }
+
+  #close(error: Error): void {
+    if (this.isClosed) return;
+    this.#end.abort();
+    aborts.remove(this, this.#client.signal);
+    for (const feed of this.#feeds) feed.end(error);
+    this.#connection?.destroy(unused());
+  }
+}
+
+/** Whether another member, or the same one a little later, may answer after this error. */
+export function isPassing(error: unknown): boolean {
+  return passing.has((error as KvClientError).code);
+}
+
+const passing: ReadonlySet<string> = new Set(
+  "UNREACHABLE CLOSED TIMEOUT BROKEN BUSY REFUSED CLUSTERDOWN LOADING MASTERDOWN TRYAGAIN".split(" "),
+);
+
+function unused(): ConnectionError {
+  return new ConnectionError("CLOSED", "no watch uses the connection any more");
+}
+
+function bytesOf({ changes }: PushedChanges): number {
+  let bytes = bytesOfObjects;
+  for (const [, key, state, before] of changes)
+    bytes += bytesOfObjects + key.length + (state?.[1].length ?? 0) + (before?.[1].length ?? 0);
+  return bytes;
+}
+
+/** About what the arrays and Buffers of a change take, beside their contents. */
+const bytesOfObjects = 256;
+/** The connection stays open this long without a watch, since waits for locks often follow each other. */
+const idleMs = 5_000;
