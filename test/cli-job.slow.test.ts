@@ -85,3 +85,16 @@ test("a job ends when kvorum is killed", { ...setsid, timeout: 60_000 }, async (
   lock.process.kill("SIGKILL");
   while (count() > 0) await setTimeout(10);
 });
+
+test("a job at a terminal ends when kvorum is killed", { ...script, timeout: 60_000 }, async () => {
+  // The shell outlives kvorum, as that of a user does, so the terminal stays open.
+  const words = lockWords("orphaned", 'sleep 100 & echo "runs $$ $!. by $PPID."; wait').map(
+    (word) => `'${word}'`,
+  );
+  const lock = new Running(script.path, ["-qec", `${words.join(" ")}; read line`, "/dev/null"], {});
+  const count = await counterOf(lock);
+  process.kill(Number(/by (\d+)\./.exec(await lock.sees(/by \d+\./))![1]), "SIGKILL");
+  while (count() > 0) await setTimeout(10);
+  lock.process.stdin!.write("\r");
+  await lock.ended;
+});

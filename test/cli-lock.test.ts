@@ -32,8 +32,11 @@ test("watch prints changes", async () => {
   await watch.sees(/set flags\/a on\n/);
   await client.call("DEL", "flags/a");
   await watch.sees(/delete flags\/a\n/);
+  await client.call("CLIENT", "KILL", "TYPE", "normal");
+  await client.call("HSET", "flags/b", "a", "1");
+  await watch.sees(/set flags\/b \(hash\)\n/);
   watch.process.kill("SIGINT");
-  await watch.ended;
+  assert.match((await watch.ended).stderr, /^kvorum: the watch is interrupted/);
 });
 
 test("lock runs one command at a time, and passes its exit code on", async () => {
@@ -85,4 +88,23 @@ test("lease keeps a key for as long as a command runs", async () => {
 test("call takes a command that blocks", async () => {
   await client.call("RPUSH", "jobs", "first");
   assert.equal((await kvorum("call", "BLPOP", "jobs", "0").ended).stdout, "jobs\nfirst\n");
+});
+
+test("the options of a job are its own", async () => {
+  const job = ["sh", "-c", 'printf "%s\\n" "$*"', "sh", "-n", "3", "-h", "x", "--version", "--", "y"];
+  for (const words of [
+    ["lock", "own", "--wait", "0"],
+    ["lease", "--ttl", "5", "own", "-1"],
+  ])
+    assert.equal((await kvorum(...words, ...job).ended).stdout, "-n 3 -h x --version -- y\n");
+});
+
+test("variables and -h name the server", async () => {
+  const port = String(node.port);
+  const run = (...args: string[]): Running["ended"] => startKvorum(args, { environment }).ended;
+  const environment = { KVORUM_PORT: "tcp://127.0.0.1:1", KVORUM_DB: "4" };
+  assert.equal((await run("set", "k", "v", "-h", "127.0.0.1", "-p", port)).stdout, "OK\n");
+  assert.match(String(await client.call("INFO", "keyspace")), /db4:keys=1/);
+  assert.equal((await run("-h", "127.0.0.1", "-p", port, "ping")).code, 2);
+  assert.match((await run("get", "-h")).stdout, /^Usage/);
 });

@@ -28,13 +28,5 @@ export function noServer(failures: readonly ConnectionError[]): ConnectionError 
     return failures.length === 1 ? first! : new ConnectionError("UNREACHABLE", reasons);
   const advice =
     "if the node has stopped, start it again with the same data directory and settings; if it is elsewhere, say where with --connect HOST:PORT";
-  return new ConnectionError("UNREACHABLE", `${reasons}; ${advice}${unreadVariable()}`);
-}
-
-/** A hint for users who set KVORUM_HOST or KVORUM_PORT, which are not read. Container platforms set KVORUM_PORT=tcp://… too. */
-function unreadVariable(): string {
-  const { KVORUM_CONNECT, KVORUM_HOST, KVORUM_PORT = "" } = process.env;
-  if (KVORUM_CONNECT !== undefined) return "";
-  const name = KVORUM_HOST ? "KVORUM_HOST" : /^\d+$/.test(KVORUM_PORT) ? "KVORUM_PORT" : undefined;
-  return name === undefined ? "" : `; ${name} is not read: set KVORUM_CONNECT=HOST:PORT`;
+  return new ConnectionError("UNREACHABLE", `${reasons}; ${advice}`);
 }

@@ -24,7 +24,7 @@ const databaseMax = 65_535;
 /** Adds the options of a command that talks to a server about one database. */
 export function addTargetOptions(command: Command): Command {
   return addServerOptions(command).addOption(
-    new Option("-n, --db <NUMBER>", "database to select").default("0", "0"),
+    new Option("-n, --db <NUMBER>", "database to select").env("KVORUM_DB").default("0", "0"),
   );
 }
 
@@ -32,14 +32,15 @@ export function addTargetOptions(command: Command): Command {
 export function addServerOptions(command: Command): Command {
   return command
     .addOption(
-      new Option("-c, --connect <HOST:PORT,...>", "servers to try, in this order")
-        .env("KVORUM_CONNECT")
-        .default(defaultHost, defaultAddress),
+      new Option(
+        "-c, --connect <HOST:PORT,...>",
+        `servers to try, in this order; also -h HOST (default: KVORUM_HOST, or ${defaultAddress})`,
+      ).env("KVORUM_CONNECT"),
     )
     .addOption(
-      new Option("-p, --port <PORT>", "port of servers that --connect names without one").default(
-        defaultPort,
-        defaultPort,
+      new Option(
+        "-p, --port <PORT>",
+        `port of servers that --connect names without one (default: KVORUM_PORT, or ${defaultPort})`,
       ),
     )
     .addOption(
@@ -60,11 +61,11 @@ export function addServerOptions(command: Command): Command {
 
 /** Reads the options that `addTargetOptions` or `addServerOptions` has added. */
 export function targetOf(options: Readonly<Record<string, unknown>>): Target {
-  const { connect: list, port = defaultPort, user, password, db = "0" } = options;
-  const addresses = readAddresses(String(list), String(port));
+  const { connect: list = process.env.KVORUM_HOST || defaultHost, port, user, password, db = "0" } = options;
+  const addresses = readAddresses(String(list), port as string | undefined);
   const number = Number(db);
   if (!/^\d+$/.test(String(db)) || number > databaseMax) {
-    throw new UsageError(`--db: expected the number of a database, got ${JSON.stringify(db)}`);
+    throw new UsageError(`--db (or KVORUM_DB): expected the number of a database, got ${JSON.stringify(db)}`);
   }
   return {
     addresses,
@@ -86,15 +87,28 @@ function tlsOf({ tls, tlsCa, tlsCert, tlsKey }: Readonly<Record<string, unknown>
   };
 }
 
-function readAddresses(list: string, port: string): Address[] {
+function readAddresses(list: string, given: string | undefined): Address[] {
+  const port = given ?? portOfVariable();
   const names = list.split(",").map((name) => name.trim());
   if (!isPort(port)) throw new UsageError(`--port: expected a port, such as ${defaultPort}, got "${port}"`);
-  if (port !== defaultPort && names.every((name) => isPort(name) || parseAddress(name) !== undefined)) {
+  if (
+    given !== undefined &&
+    port !== defaultPort &&
+    names.every((name) => isPort(name) || parseAddress(name) !== undefined)
+  ) {
     throw new UsageError(
       `--port ${port}: --connect (or KVORUM_CONNECT) names a port already, ${list}; leave one of them out`,
     );
   }
   return names.map((name) => readAddress(name, port));
+}
+
+/** Kubernetes and Docker set KVORUM_PORT=tcp://… beside a service of that name, which is nobody's choice of a port. */
+function portOfVariable(): string {
+  const port = process.env.KVORUM_PORT ?? "";
+  if (port === "" || port.includes("://")) return defaultPort;
+  if (isPort(port)) return port;
+  throw new UsageError(`KVORUM_PORT: expected a port, such as ${defaultPort}, got "${port}"`);
 }
 
 /** Reads HOST:PORT, HOST or PORT. A port alone is one of this machine. */

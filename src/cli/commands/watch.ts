@@ -2,7 +2,7 @@ import type { Command } from "commander";
 import type { KeyChange } from "../../client/coordination/watch.ts";
 import { openClient } from "../cluster/cluster-client.ts";
 import { write } from "../print/output.ts";
-import { visible } from "../print/print-pretty.ts";
+import { quoted, visible } from "../print/print-pretty.ts";
 import { addTargetOptions, targetOf } from "../target.ts";
 
 export function addWatchCommand(program: Command): void {
@@ -17,10 +17,19 @@ export function addWatchCommand(program: Command): void {
 async function watch(prefix: string, options: Readonly<Record<string, unknown>>): Promise<void> {
   await using client = await openClient(targetOf(options), { timeoutMs: 0 });
   const print = options.json === true ? JSON.stringify : lineOf;
-  for await (const change of client.watch(prefix, { initial: options.initial === true }))
+  for await (const change of client.watch(prefix, { initial: options.initial === true, onInterrupted }))
     await write(process.stdout, `${print(change)}\n`);
 }
 
-function lineOf({ type, key, value }: KeyChange): string {
-  return type === "delete" ? `delete ${visible(key)}` : `set ${visible(key)} ${visible(value!)}`;
+function onInterrupted({ message }: Error): void {
+  void write(
+    process.stderr,
+    `kvorum: the watch is interrupted, and goes on when a member answers: ${visible(message)}\n`,
+  );
+}
+
+function lineOf({ type, key, keyBytes, value, collection }: KeyChange): string {
+  const name = keyBytes === undefined ? visible(key) : quoted(keyBytes);
+  if (type === "delete") return `delete ${name}`;
+  return `set ${name} ${collection === undefined ? visible(value!) : `(${collection})`}`;
 }

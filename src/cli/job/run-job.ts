@@ -34,7 +34,7 @@ export async function runJob(
   for (const signal of signals) process.on(signal, forward);
   // Node.js makes a process group only with a new session, in which the command would lose its terminal: Ctrl-Z, prompts of ssh and sudo.
   const detached = process.platform !== "win32" && !hasTerminal();
-  const guard = detached ? startGuard() : undefined;
+  const guard = process.platform === "win32" ? undefined : startGuard(detached);
   let child: ReturnType<typeof spawn>;
   let processes: JobProcesses;
   try {
@@ -53,9 +53,15 @@ export async function runJob(
   }
 }
 
-/** Starts a shell that reads the number of a process group, and kills that group if this program dies before it writes a second line. */
-function startGuard(): NodeJS.WritableStream {
-  const script = 'read group && [ -n "$group" ] && { read over || kill -s KILL -- "-$group"; }';
+/**
+ * Starts a shell that reads the id of the command, and kills the command if this program dies before it writes a second line. Without a
+ * process group of its own, pgrep finds the command's children; each process is stopped first, so that it starts no more.
+ */
+function startGuard(hasGroup: boolean): NodeJS.WritableStream {
+  const end = hasGroup
+    ? 'kill -s KILL -- "-$1"'
+    : 'kill -s STOP "$1"; for child in $(pgrep -P "$1"); do end "$child"; done; kill -s KILL "$1"';
+  const script = `end() { ${end}; }; read job && [ -n "$job" ] && { read over || end "$job"; }`;
   const guard = spawn("/bin/sh", ["-c", script], { stdio: ["pipe", "ignore", "ignore"], detached: true });
   // In a container without a shell, the command runs unguarded.
   guard.on("error", () => {});
