@@ -1,0 +1,19 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { RawClient } from "../server/raw-client.ts";
+import { SpawnedNode } from "../server/spawned-node.ts";
+
+test("LOCK needs the right to the keys of the queue", async () => {
+  await using node = await SpawnedNode.start("--loglevel", "error");
+  using admin = await RawClient.connect(node.port);
+  for (const [patterns, command, verdict] of [
+    ["~nm", "RELEASE nm 1", /no permissions/],
+    ["~nm", "HOLDER nm", /no permissions/],
+    ["~nm %R~nm/*", "RELEASE nm 1", /no permissions/],
+    ["~nm %R~nm/*", "HOLDER nm", /^OK$/],
+    ["~nm ~nm/*", "RELEASE nm 1", /^OK$/],
+  ] as const) {
+    await admin.call("ACL", "SETUSER", "joe", "reset", "+lock", ...patterns.split(" "));
+    assert.match(String(await admin.call("ACL", "DRYRUN", "joe", "LOCK", ...command.split(" "))), verdict);
+  }
+});
