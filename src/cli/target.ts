@@ -65,7 +65,8 @@ export function targetOf(options: Readonly<Record<string, unknown>>): Target {
   const addresses = readAddresses(String(list), port as string | undefined);
   const number = Number(db);
   if (!/^\d+$/.test(String(db)) || number > databaseMax) {
-    throw new UsageError(`--db (or KVORUM_DB): expected the number of a database, got ${JSON.stringify(db)}`);
+    const name = db === process.env.KVORUM_DB ? "KVORUM_DB" : "--db";
+    throw new UsageError(`${name}: expected the number of a database, got ${JSON.stringify(db)}`);
   }
   return {
     addresses,
