@@ -170,15 +170,15 @@ test("a server that is not there is one line and exit code 1", async () => {
   failedWith(await runKvorum(["cli"], { environment: { KVORUM_CONNECT: `127.0.0.1:${port}` } }), 1, line);
 });
 
-test("an empty variable is one that is not set, and of an unread one the right name is told", async () => {
+test("an empty variable is one that is not set, and KVORUM_PORT names the port", async () => {
   const empty = { KVORUM_CONFIG: "", KVORUM_CONNECT: "", KVORUM_DATA: "" };
   assert.equal((await runKvorum(["config", "check"], { environment: empty })).code, 0);
   const port = String(await freePort());
   const environment = { ...empty, KVORUM_PORT: port };
   failedWith(
-    await runKvorum(["get", "a", "-p", port], { environment }),
+    await runKvorum(["get", "a"], { environment }),
     1,
-    /KVORUM_PORT is not read: set KVORUM_CONNECT=HOST:PORT/,
+    new RegExp(`nothing listens on 127.0.0.1:${port}`),
   );
 });
 

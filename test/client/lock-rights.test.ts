@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { RawClient } from "../server/raw-client.ts";
 import { SpawnedNode } from "../server/spawned-node.ts";
 
-test("LOCK needs the right to the keys of the queue", async () => {
+test("LOCK needs the right to the keys of the queue, and its help has only what clients can send", async () => {
   await using node = await SpawnedNode.start("--loglevel", "error");
   using admin = await RawClient.connect(node.port);
   for (const [patterns, command, verdict] of [
@@ -16,4 +16,5 @@ test("LOCK needs the right to the keys of the queue", async () => {
     await admin.call("ACL", "SETUSER", "joe", "reset", "+lock", ...patterns.split(" "));
     assert.match(String(await admin.call("ACL", "DRYRUN", "joe", "LOCK", ...command.split(" "))), verdict);
   }
+  assert.doesNotMatch(String(await admin.call("LOCK", "HELP")), /JOIN|LEAVE/);
 });

@@ -5,8 +5,9 @@ import type { Command } from "../../protocol/spec/row.ts";
 export function writeHelp(out: ReplyWriter, container: Command): void {
   const lines = [`${container.name.toUpperCase()} <subcommand> [<arg> [value] [opt] ...]. Subcommands are:`];
   if (container.arity === -1) lines.push("(no subcommand)", `    ${container.summary}.`);
-  for (const { name, syntax, summary } of container.children) {
-    if (name !== "help") lines.push(`${name.toUpperCase()} ${syntax}`.trimEnd(), `    ${summary}.`);
+  for (const { name, syntax, summary, isOfMembers } of container.children) {
+    if (name !== "help" && !isOfMembers)
+      lines.push(`${name.toUpperCase()} ${syntax}`.trimEnd(), `    ${summary}.`);
   }
   lines.push("HELP", "    Prints this help.");
   out.array(lines.length);
