@@ -59,7 +59,8 @@ export function applyTransaction(
   else out.nullArray();
   if (!isDone) {
     out.undoesTransaction();
-    out.error(tooMuchWork);
+    const { reason } = engine.scriptTime;
+    out.error(reason === "" ? tooMuchWork : `EXECABORT Transaction discarded because of: ${reason}`);
   }
   out.endsTransaction(item);
   return isDone;

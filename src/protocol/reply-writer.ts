@@ -164,6 +164,9 @@ export class ReplyWriter {
   /** Called by the engine when the reply of a command is written. */
   ends(_command: Command, _args: Arguments): void {}
 
+  /** Called by the engine after each command of the script whose reply comes here. */
+  ranInScript(_command: Command, _args: Arguments, _db: number, _hasFailed: boolean): void {}
+
   /**
    * Called by the engine instead of `ends` if the command goes on in slices. Returns the function to call for each slice,
    * which lets a subclass time them. A slice returns true when the reply is written.

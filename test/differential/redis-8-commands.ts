@@ -50,6 +50,8 @@ const groups = ["g", "h"];
 export const deletionCommands: readonly Maker[] = [
   { name: "XDELEX", weight: 15, make: (w) => [stream(w), ...deletion(w)] },
   { name: "XACKDEL", weight: 25, make: (w) => [stream(w), group(w), ...deletion(w)] },
+  { name: "XTRIM", weight: 4, make: (w) => [stream(w), ...trimming(w)] },
+  { name: "XADD", weight: 4, make: (w) => ["s", ...trimming(w), "1-*", "f", "v"] },
   { name: "XADD", weight: 25, make: () => ["s", "1-*", "f", "v"] },
   { name: "XGROUP", weight: 10, make: (w) => ["CREATE", "s", group(w), w.chance.pick([0, "$"]), "MKSTREAM"] },
   { name: "XGROUP", weight: 1, make: (w) => ["DESTROY", "s", group(w)] },
@@ -89,6 +91,11 @@ function times(w: Words): (() => Word[])[] {
     () => [w.word("EXAT"), w.point(1_000)],
     () => [w.word("PXAT"), w.point(1)],
   ];
+}
+
+function trimming(w: Words): Word[] {
+  const bound = w.chance.percent(50) ? ["MAXLEN", w.chance.pick([0, 2, 5])] : ["MINID", id(w)];
+  return [w.chance.pick(["KEEPREF", "DELREF", "ACKED"]), ...bound];
 }
 
 function deletion(w: Words): Word[] {

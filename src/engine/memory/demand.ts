@@ -38,6 +38,7 @@ export class Demand {
   #elementBytes = 0;
   #copies = 0;
   #hasResult = false;
+  #hasScript = false;
 
   clear(): void {
     this.grows = false;
@@ -47,6 +48,7 @@ export class Demand {
     this.#elementBytes = 0;
     this.#copies = 0;
     this.#hasResult = false;
+    this.#hasScript = false;
   }
 
   add(room: Room, command: Command, args: Arguments): void {
@@ -70,13 +72,15 @@ export class Demand {
     }
   }
 
-  /** A script takes no more work than a transaction, and so no more memory than any transaction may. */
+  /** All scripts of a transaction share one bound of work, so they are counted once. */
   #addScript(): void {
+    if (this.#hasScript) return;
+    this.#hasScript = true;
     this.grows = true;
-    this.#puts += limits.transactionCommandsMax;
-    this.#putBytes += limits.commandBytesMax;
+    this.#puts += scriptWorkMax / stepsPerCommand;
+    this.#putBytes += scriptWorkMax;
     this.#elements += elementsOfScriptMax;
-    this.#elementBytes += limits.commandBytesMax;
+    this.#elementBytes += scriptWorkMax;
     this.#copies += copiesOfScriptMax;
     this.#hasResult = true;
   }
@@ -103,10 +107,11 @@ function pagesForElements(elements: number, bytes: number): number {
 /** A transaction is undone once it has taken too much work: its last command may go over. */
 const elementsMax: number = limits.transactionWorkMax / stepsPerArgument + limits.argumentsMax;
 
+const scriptWorkMax: number = limits.scriptMsMax * 1e6;
 /** Each command of a script takes some steps, and its last one may have as many elements as one command has. */
-const elementsOfScriptMax: number = limits.transactionWorkMax / stepsPerCommand + limits.argumentsMax;
+const elementsOfScriptMax: number = scriptWorkMax / stepsPerCommand + limits.argumentsMax;
 /** Records with a page of their own that a script may copy: copying takes a step for each byte. */
-const copiesOfScriptMax: number = Math.ceil(limits.transactionWorkMax / slabBytesMax) + 1;
+const copiesOfScriptMax: number = Math.ceil(scriptWorkMax / slabBytesMax) + 1;
 
 const pagesForResult: number = classes + Math.ceil((2 * limits.listingBytesMax) / pageBytes);
 

@@ -38,6 +38,8 @@ export const tables = {
   users: 14,
   /** The user of each session that a user with limited rights has opened: ../sessions/owners.ts. */
   sessionOwners: 15,
+  /** How long scripts may take: ../scripts/script-time.ts. */
+  scriptTime: 16,
 } as const;
 export type Table = (typeof tables)[keyof typeof tables];
 

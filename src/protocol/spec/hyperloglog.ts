@@ -17,6 +17,7 @@ export const hyperloglogRows: readonly CommandRow[] = [
   },
   {
     name: "pfcount",
+    pausesAsWrite: true,
     arity: -2,
     flags: ["readonly"],
     keys: [1, -1, 1],

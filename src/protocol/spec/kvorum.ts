@@ -130,6 +130,7 @@ export const kvorumRows: readonly CommandRow[] = [
       {
         ...ofMembers,
         name: "as",
+        scriptAt: 3,
         arity: -6,
         flags: ["write", "admin", "noscript", "no_mandatory_keys", "movablekeys"],
         keyCount: 5,
@@ -141,6 +142,7 @@ export const kvorumRows: readonly CommandRow[] = [
       {
         ...ofMembers,
         name: "full",
+        scriptAt: 3,
         arity: -6,
         flags: ["write", "admin", "noscript", "no_mandatory_keys", "movablekeys"],
         keyCount: 5,
@@ -149,6 +151,15 @@ export const kvorumRows: readonly CommandRow[] = [
           "Runs the script of a user while memory is full; a member sends this to itself, for its client",
         complexity: "Depends on the script",
         syntax: "username command script numkeys [key [key ...]] [arg [arg ...]]",
+      },
+      {
+        ...ofMembers,
+        name: "scripttime",
+        arity: 3,
+        flags: ["write", ...flags],
+        summary: "Sets how long scripts may take; a member sends this to itself for CONFIG SET",
+        complexity: "O(1)",
+        syntax: "milliseconds",
       },
       {
         ...ofMembers,

@@ -195,7 +195,8 @@ export class AccessControl {
    * the rules have changed after it was queued.
    */
   admit(client: ClientContext, queued: readonly Queued[]): readonly Queued[] | string {
-    if (this.users.size > 0 && this.#isOpen) return queued;
+    const mayBeFull = this.#server.settings.maxmemoryBytes > 0 || this.#server.replica.isFull;
+    if (this.users.size > 0 && this.#isOpen && !mayBeFull) return queued;
     const args = new Arguments();
     const admitted: Queued[] = [];
     for (const each of queued) {
@@ -203,7 +204,8 @@ export class AccessControl {
       const command = commandOf(args);
       const refusal = this.refusalOf(client, command, args);
       if (refusal !== "") return refusal;
-      const named = this.named(client.state.user, command, args);
+      const isFull = runsScript(command) && command.isWrite && this.#server.isOverMemory(command, args);
+      const named = this.named(client.state.user, command, args, isFull);
       admitted.push(named === args ? each : { db: each.db, bytes: named.bytes.subarray(0, named.to) });
     }
     return admitted;

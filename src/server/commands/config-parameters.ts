@@ -5,6 +5,7 @@ import type { ServerContext } from "../context.ts";
 import type { Settings } from "../settings.ts";
 import { formParameters } from "./config-forms.ts";
 import { outputLimitParameter } from "./config-output.ts";
+import { scriptParameters } from "./config-scripts.ts";
 import { type Reading, readMemory, readMemoryOrPercent, readNumber, readWord } from "./config-values.ts";
 
 /** A parameter of CONFIG. Values are latin1 texts: the bytes that the client sees. */
@@ -114,6 +115,7 @@ export const parameters: readonly Parameter[] = [
   },
   bytesParameter("hll-sparse-max-bytes", limits.sparseSketchBytesMax),
   ...formParameters,
+  ...scriptParameters,
   { name: "enable-debug-command", read: ({ settings }) => settings.debugCommand },
   fixedParameter("databases", String(limits.databases)),
   fixedParameter("proto-max-bulk-len", String(limits.bulkBytesMax)),

@@ -4,6 +4,7 @@ import type { Arguments } from "../../protocol/arguments.ts";
 import type { ClientContext, LocalHandler, ServerContext } from "../context.ts";
 import { shareCacheSettings } from "./config-cache.ts";
 import { type Parameter, parameterNamed, parameters } from "./config-parameters.ts";
+import { setThroughLog } from "./config-scripts.ts";
 import { syntaxError } from "./reading.ts";
 
 /** CONFIG: shows settings, and changes those that can change while the node runs. */
@@ -48,17 +49,20 @@ function matches(args: Arguments, index: number): [Parameter, string][] {
 }
 
 /** CONFIG SET parameter value …: changes all of them, or none if one is wrong. */
-function set({ out, server }: ClientContext, args: Arguments): void {
+function set(client: ClientContext, args: Arguments): void {
+  const { out, server } = client;
   const changes = args.count % 2 === 0 ? readChanges(args, server) : syntaxError;
   if (typeof changes === "string") {
     out.error(changes);
     return;
   }
-  const { maxmemoryPolicy } = server.settings;
-  for (const change of changes) change();
-  server.settings.onChange();
-  shareCacheSettings(server, args, maxmemoryPolicy);
-  out.ok();
+  setThroughLog(client, args, (kept) => {
+    const { maxmemoryPolicy } = server.settings;
+    for (const change of changes) change();
+    server.settings.onChange();
+    shareCacheSettings(server, kept, maxmemoryPolicy);
+    out.ok();
+  });
 }
 
 /** Checks all values of CONFIG SET. Returns functions that put them in force, or an error for the first wrong one. */

@@ -362,7 +362,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   }
 
   get isBlocked(): boolean {
-    return this.late.isBlocked || this.server.replica.waiting.has(this);
+    return this.late.isBlocked || this.server.replica.waiting.has(this) || this.server.pause.has(this);
   }
 
   get isGone(): boolean {
