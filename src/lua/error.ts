@@ -46,6 +46,7 @@ export function badArgument(place: number, name: string, reason: string): never 
  */
 export function passed(error: unknown, line: number, source: string): unknown {
   if (!(error instanceof LuaError)) return error;
+  budget.steps -= stepsToPass;
   const at = Math.abs(line);
   if (error.line === 0) {
     error.line = at;
@@ -55,6 +56,9 @@ export function passed(error: unknown, line: number, source: string): unknown {
   if (error.level > 0 && --error.level === 0) error.value = `${chunkName(source)}:${at}: ${error.value}`;
   return error;
 }
+
+/** Each function that an error leaves catches it and throws it again. */
+const stepsToPass = 1_500;
 
 function ofMethod({ place, name, reason }: Refusal): string {
   if (place === 1) return `calling '${name}' on bad self (${reason})`;

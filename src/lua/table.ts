@@ -1,4 +1,4 @@
-import { budget, Exhausted } from "./budget.ts";
+import { budget, spend } from "./budget.ts";
 import { hashText, mainPlace } from "./hash.ts";
 import type { Value } from "./value.ts";
 
@@ -50,7 +50,7 @@ export class Table {
   getText(key: string, hash: number): Value {
     const nodes = this.#nodes;
     let node = nodes.length === 0 ? undefined : nodes[hash & (nodes.length - 1)];
-    while (node !== undefined && node.key !== key) node = node.next;
+    for (; node !== undefined && node.key !== key; node = node.next) budget.steps -= stepsPerPlace;
     return node?.value;
   }
 
@@ -82,6 +82,7 @@ export class Table {
 
   #endBetween(from: number, to: number): number {
     while (to - from > 1) {
+      budget.steps -= 4;
       const middle = Math.floor((from + to) / 2);
       if (this.get(middle) === undefined) to = middle;
       else from = middle;
@@ -95,9 +96,12 @@ export class Table {
   entryFrom(place: number): number {
     const { list } = this;
     const nodes = this.#nodes;
-    for (let i = place; i < list.length; i++) if (list[i] !== undefined) return i;
+    for (let i = place; i < list.length; i++) {
+      spend(4);
+      if (list[i] !== undefined) return i;
+    }
     for (let i = Math.max(place - list.length, 0); i < nodes.length; i++) {
-      if (--budget.steps < 0) throw new Exhausted();
+      spend(4);
       if (nodes[i]?.value !== undefined) return i + list.length;
     }
     return -1;
@@ -132,7 +136,10 @@ export class Table {
     if (nodes.length === 0) return undefined;
     let node =
       nodes[typeof key === "string" ? hashText(key) & (nodes.length - 1) : mainPlace(key, nodes.length)];
-    while (node !== undefined && node.key !== key) node = node.next;
+    // Long texts may have the same hash and differ in their last byte.
+    const compared = typeof key === "string" ? key.length >>> 3 : 0;
+    for (; node !== undefined && node.key !== key; node = node.next) budget.steps -= stepsPerPlace + compared;
+    budget.steps -= compared;
     return node;
   }
 
@@ -175,8 +182,7 @@ export class Table {
   #layOut(added: Value): void {
     const { list } = this;
     const nodes = this.#nodes;
-    budget.steps -= stepsPerNode + 4 * (list.length + nodes.length);
-    if (budget.steps < 0) throw new Exhausted();
+    spend(stepsPerNode + stepsPerPlace * (list.length + nodes.length));
     countsByPower.fill(0);
     let keys = 1;
     let numbers = countNumber(added);
@@ -210,7 +216,9 @@ export class Table {
 }
 
 const noNodes: undefined[] = [];
-const stepsPerNode = 40;
+const stepsPerNode = 120;
+/** Steps for each place when a table is laid out anew, and for each node that a search passes. */
+const stepsPerPlace = 16;
 
 function emptyNodes(room: number): undefined[] {
   const nodes: undefined[] = [undefined];

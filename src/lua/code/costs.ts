@@ -8,6 +8,6 @@ export const costs = {
   operation: 4,
   index: 12,
   call: 25,
-  table: 60,
+  table: 150,
   closure: 60,
 } as const;

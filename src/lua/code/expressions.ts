@@ -25,7 +25,7 @@ export function writeExpression(writer: FunctionWriter, expression: Expression):
     case "string":
       return literal(expression.value);
     case "varargs":
-      return { text: "va[0]", all: "va" };
+      return { text: "va[0]", all: "copied(va)" };
     case "function":
       writer.steps += costs.closure;
       return { text: writer.script.writeFunction(expression.tree) };

@@ -1,4 +1,4 @@
-import { budget, spend } from "../budget.ts";
+import { budget, spend, spendBytes } from "../budget.ts";
 import { badArgument, fail, LuaError } from "../error.ts";
 import { identityOf } from "../identity.ts";
 import { isTrue, many, none, one, typeOf } from "../kinds.ts";
@@ -20,6 +20,7 @@ export function textOf(value: Value): Value {
   const handler = metamethod(value, "__tostring");
   if (handler !== undefined) return one(call(handler, value));
   if (value instanceof Userdata) return value.text;
+  spend(300);
   return `${typeOf(value)}: 0x${identityOf(value).toString(16).padStart(12, "0")}`;
 }
 
@@ -28,7 +29,7 @@ function readNumber(...args: Value[]): Value {
   if (base === 10) return toNumber(anyAt(args, 0, "tonumber"));
   const text = textAt(args, 0, "tonumber");
   if (base < 2 || base > 36) badArgument(2, "tonumber", "base out of range");
-  spend(200 + text.length);
+  spend(200 + 30 * text.length);
   const numeral = base === 16 ? /^\s*([-+]?)(?:0x)?([\da-f]+)\s*$/i : /^\s*([-+]?)([\da-z]+)\s*$/i;
   const [, sign, digits] = numeral.exec(text.split("\0", 1)[0]!) ?? [];
   if (digits === undefined) return undefined;
@@ -46,6 +47,7 @@ function readNumber(...args: Value[]): Value {
 /** Calls `body`. An error of the script gives false, and what `handle` makes of the error. */
 function protect(body: () => Values, handle: (error: Value) => Values): Value[] {
   const { depth } = budget;
+  spend(100);
   try {
     return [true, ...many(body())];
   } catch (error) {
@@ -132,7 +134,10 @@ export const baseLibrary: Readonly<Record<string, Value>> = {
     );
   },
   rawget: (...args) => tableAt(args, 0, "rawget").get(anyAt(args, 1, "rawget")),
-  rawequal: (...args) => anyAt(args, 0, "rawequal") === anyAt(args, 1, "rawequal"),
+  rawequal: (...args) => {
+    if (typeof args[0] === "string") spendBytes(args[0].length);
+    return anyAt(args, 0, "rawequal") === anyAt(args, 1, "rawequal");
+  },
   rawset: (...args) => {
     const table = tableAt(args, 0, "rawset");
     rawSet(table, anyAt(args, 1, "rawset"), anyAt(args, 2, "rawset"), 0);

@@ -1,3 +1,4 @@
+import { spend } from "../budget.ts";
 import type { LuaFunction, Value } from "../value.ts";
 import { numberAt } from "./arguments.ts";
 
@@ -21,6 +22,7 @@ function shifted(name: string, shift: (x: number, by: number) => number): LuaFun
 }
 
 function tohex(...args: Value[]): string {
+  spend(150);
   const count = args[1] === undefined ? 8 : bitsAt(args, 1, "tohex");
   const digits = (bitsAt(args, 0, "tohex") >>> 0).toString(16).padStart(8, "0");
   if (count === 0) return "";

@@ -6,7 +6,7 @@ import { Coroutine, type Value } from "../value.ts";
 function create(name: string, args: readonly Value[]): Coroutine {
   const [start] = args;
   if (typeof start !== "function") badArgument(1, name, "Lua function expected");
-  spend(500);
+  spend(1_500);
   return new Coroutine(start);
 }
 
@@ -33,6 +33,7 @@ export const coroutineLibrary: Readonly<Record<string, Value>> = {
     } catch (error) {
       if (!(error instanceof LuaError)) throw error;
       budget.depth = depth;
+      spend(4_000);
       return [false, error.value];
     }
   },

@@ -47,10 +47,11 @@ export class JsonTokens {
   }
 
   next(): string {
-    spend(20);
     const text = this.#text;
+    const before = this.at;
     let code = text.charCodeAt(this.at);
     while (code === 32 || code === 10 || code === 13 || code === 9) code = text.charCodeAt(++this.at);
+    spend(50 + 4 * (this.at - before));
     this.from = this.at;
     if (code === 34) this.type = this.#readText();
     else if (!(code > 0)) this.type = this.at >= text.length ? "T_END" : "invalid token";

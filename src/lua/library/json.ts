@@ -1,3 +1,4 @@
+import { spend } from "../budget.ts";
 import { badArgument, makeRoom } from "../error.ts";
 import { Table } from "../table.ts";
 import { Userdata, type Value } from "../value.ts";
@@ -36,6 +37,7 @@ function functions(settings: (mayChange: boolean) => JsonSettings): Readonly<Rec
     },
     ...settingFunctions(() => settings(true)),
     new: () => {
+      spend(3_000);
       const own = new JsonSettings();
       return Table.of(functions(() => own));
     },

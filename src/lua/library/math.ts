@@ -49,6 +49,7 @@ export function chanceFrom(seed: number): number {
 }
 
 function frexp(...args: Value[]): Value[] {
+  budget.steps -= 100;
   const x = numberAt(args, 0, "frexp");
   if (x === 0 || !Number.isFinite(x)) return [x, 0];
   let exponent = Math.max(-1023, Math.floor(Math.log2(Math.abs(x))) + 1);

@@ -46,6 +46,7 @@ export class Pattern {
 
   /** The end of the match that begins at `from`; -1: there is none. */
   match(subject: string, from: number): number {
+    budget.steps -= 60;
     this.#subject = subject;
     this.#starts.length = 0;
     this.#lengths.length = 0;

@@ -1,4 +1,4 @@
-import { spend } from "../budget.ts";
+import { spend, spendBytes } from "../budget.ts";
 import { badArgument, fail, makeRoom } from "../error.ts";
 import { formatFixed, formatGeneral, formatScientific } from "../numbers/format.ts";
 import type { Value } from "../value.ts";
@@ -14,12 +14,13 @@ export function format(...args: Value[]): string {
   const text = wanted.replace(
     directive,
     (whole, flags: string, width: string, precision: string | undefined, type) => {
+      spend(150);
       if (whole === "%%") return "%";
       if (++index >= args.length) badArgument(index + 1, "format", "no value");
       if (flags.length > 5) fail("invalid format (repeated flags)");
       if (width.length > 2 || (precision?.length ?? 0) > 2)
         fail("invalid format (width or precision too long)");
-      spend(300 + 10 * Number(width));
+      spend(500 + 10 * Number(width));
       if (!/[cdiouxXeEfgGqs]/.test(type)) fail(`invalid option '%${type}' to 'format'`);
       if (type === "q") return quoted(textAt(args, index, "format"));
       const digits = precision === undefined ? undefined : Number(precision);
@@ -42,6 +43,7 @@ export function format(...args: Value[]): string {
 function textPiece(args: readonly Value[], index: number, digits: number | undefined): string {
   const text = textAt(args, index, "format");
   // A long text is copied whole. Others end at a zero byte, as texts of C do.
+  spendBytes(text.length);
   if (digits === undefined && text.length >= 100) return text;
   const end = text.indexOf("\0");
   return (end < 0 ? text : text.slice(0, end)).slice(0, digits);
@@ -88,5 +90,11 @@ const escapes: ReadonlyMap<string, string> = new Map([
 
 /** `%q`: a text as Lua reads it. */
 function quoted(text: string): string {
-  return `"${text.replace(/["\\\n\r\0]/g, (character) => escapes.get(character) ?? `\\${character}`)}"`;
+  spend(2 * text.length);
+  return `"${text.replace(/["\\\n\r\0]/g, escaped)}"`;
+}
+
+function escaped(character: string): string {
+  spend(100);
+  return escapes.get(character) ?? `\\${character}`;
 }

@@ -39,7 +39,7 @@ function byte(...args: Value[]): Value[] {
 }
 
 function char(...args: Value[]): string {
-  spend(10 * args.length);
+  spend(50 + 20 * args.length);
   const codes = args.map((_, i) => {
     const code = integerAt(args, i, "char");
     return code >= 0 && code <= 255 ? code : badArgument(i + 1, "char", "invalid value");
@@ -58,13 +58,16 @@ function changeCase(name: string, letters: RegExp, change: (text: string) => str
   return (...args) => {
     const text = textAt(args, 0, name);
     makeRoom(2 * text.length);
-    return text.replace(letters, change);
+    return text.replace(letters, (run) => {
+      spend(150);
+      return change(run);
+    });
   };
 }
 
 function reverse(...args: Value[]): string {
   const text = textAt(args, 0, "reverse");
-  spend(20 * text.length);
+  spend(100 + 40 * text.length);
   return Array.from(text).reverse().join("");
 }
 
@@ -79,7 +82,8 @@ function search(name: "find" | "match"): LuaFunction {
     const place = integerAt(args, 2, name, 1);
     let at = Math.min(Math.max(place < 0 ? text.length + place : place - 1, 0), text.length);
     if (name === "find" && (isTrue(args[3]) || !special.test(source))) {
-      spendBytes(4 * (text.length - at + source.length));
+      // A long text may almost match at each place.
+      spendBytes((4 + (source.length >>> 7) * 32) * (text.length - at) + 4 * source.length);
       const found = text.indexOf(source, at);
       return found < 0 ? undefined : [found + 1, found + source.length];
     }
@@ -125,7 +129,7 @@ function gsub(...args: Value[]): Values {
     if (end >= 0) {
       count++;
       const piece = replaced(text.slice(at, end), pattern.captures(at, end), by);
-      spend(100 + piece.length);
+      spend(150 + piece.length);
       result += piece;
     }
     if (end > at) at = end;
@@ -150,6 +154,7 @@ function replaced(whole: string, captures: readonly Value[], by: Value): string 
 /** Puts captures in the place of %1, %2 … and the match in that of %0. */
 function expanded(whole: string, captures: readonly Value[], by: string): string {
   return by.replace(/%(.?)/gs, (_, character: string) => {
+    spend(150 + whole.length);
     if (character === "" || character === "0") return character === "" ? "\0" : whole;
     if (character < "1" || character > "9") return character;
     const capture = captures[Number(character) - 1] ?? fail("invalid capture index");

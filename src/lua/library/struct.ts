@@ -24,7 +24,7 @@ const signed: ReadonlySet<string> = new Set(["b", "h", "l", "i"]);
 function eachOption(format: string, name: string, visit: (option: Option) => number): void {
   let [isLittle, align, at] = [true, 1, 0];
   for (const [, type = "", digits = ""] of format.matchAll(/(.)(\d*)/gs)) {
-    spend(100);
+    spend(250);
     const count = digits === "" ? undefined : Number(digits);
     if (type === "<" || type === ">") isLittle = type === "<";
     else if (type === "!") {

@@ -2,6 +2,7 @@ import { budget } from "../budget.ts";
 
 /** Writes a number as Lua does: `%.14g` of C. */
 export function textOfNumber(value: number): string {
+  budget.steps -= 60;
   const text = String(value);
   const size = Math.abs(value);
   // With 14 digits or fewer, both languages write the same.
@@ -39,8 +40,10 @@ export function formatScientific(value: number, digits: number): string {
 export function formatFixed(value: number, digits: number): string {
   if (!Number.isFinite(value)) return notFinite(value);
   const size = Math.abs(value);
-  if (size >= 1e21) return `${minusOf(value)}${BigInt(size)}${digits > 0 ? `.${"0".repeat(digits)}` : ""}`;
-  return minusOf(value) + halfToEven(size, digits, (plain, n) => plain.toFixed(n));
+  if (size < 1e21) return minusOf(value) + halfToEven(size, digits, (plain, n) => plain.toFixed(n));
+  // There are up to 309 digits in front of the point.
+  budget.steps -= 3_000;
+  return `${minusOf(value)}${BigInt(size)}${digits > 0 ? `.${"0".repeat(digits)}` : ""}`;
 }
 
 /** The most digits that JavaScript writes behind the point. */
@@ -48,7 +51,8 @@ const digitsMax = 100;
 
 /** A number exactly between two others is rounded to the even one in C, and to the larger one in JavaScript. */
 function halfToEven(size: number, digits: number, write: (size: number, digits: number) => string): string {
-  budget.steps -= 400 + 60 * digits;
+  // Very large and very small numbers are written with long integers.
+  budget.steps -= (size > 1e21 || (size > 0 && size < 1e-21) ? 4 : 1) * (400 + 60 * digits);
   const rounded = write(size, digits);
   if (digits >= digitsMax || !/5(?:e|$)/.test(write(size, digits + 1))) return rounded;
   const longer = write(size, Math.min(digits + 30, digitsMax));

@@ -2,7 +2,7 @@ import { budget } from "../budget.ts";
 
 /** What strtod of C takes, and white space around it. */
 const numeral =
-  /^[ \t-\r]*([-+]?)(?:(\d+\.?\d*(?:e[-+]?\d+)?|\.\d+(?:e[-+]?\d+)?)|0x([\da-f]*)(?:\.([\da-f]*))?(?:p([-+]?\d+))?|(inf(?:inity)?)|nan)[ \t-\r]*$/i;
+  /^[ \t-\r]*([-+]?)(?:(\d+(?:\.\d*)?(?:e[-+]?\d+)?|\.\d+(?:e[-+]?\d+)?)|0x([\da-f]*)(?:\.([\da-f]*))?(?:p([-+]?\d+))?|(inf(?:inity)?)|nan)[ \t-\r]*$/i;
 const digitsRead = 15;
 
 /** Reads a number as Lua does: decimal or hexadecimal. Undefined: the text is none. */
@@ -18,7 +18,7 @@ export function parseNumber(text: string): number | undefined {
 }
 
 function parseNumeral(text: string): number | undefined {
-  budget.steps -= 200 + 4 * text.length;
+  budget.steps -= 400 + 10 * text.length;
   // A text of C ends at a zero byte.
   const match = numeral.exec(text.split("\0", 1)[0]!);
   if (match === null) return undefined;

@@ -1,3 +1,5 @@
+import { budget } from "../budget.ts";
+
 /**
  * x to the power of y. JavaScript's own power may differ in the last bit between releases of Node.js, and members of a cluster must
  * compute the same.
@@ -32,6 +34,7 @@ function wholePower(x: number, exponent: number): number {
   let square = x;
   let squareRest = 0;
   for (let n = Math.abs(exponent); n > 0; n = Math.floor(n / 2)) {
+    budget.steps -= 10;
     if (n % 2 === 1) {
       const product = result * square;
       resultRest = restOf(result, square, product) + (result * squareRest + resultRest * square);

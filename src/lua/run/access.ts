@@ -1,3 +1,4 @@
+import { spend } from "../budget.ts";
 import { fail } from "../error.ts";
 import { hashText } from "../hash.ts";
 import { one } from "../kinds.ts";
@@ -9,6 +10,8 @@ import { strings } from "./strings.ts";
 
 /** A chain of `__index` may lead through so many tables, each asked for what the one before does not have. */
 const tablesPassedMax = 100;
+/** Steps for each table of such a chain. */
+const stepsPerMeta = 50;
 
 export function unknownGlobal(name: string): never {
   fail(`Script attempted to access nonexistent global variable '${name}'`);
@@ -62,6 +65,7 @@ export function index(object: Value, key: Value, name?: string): Value {
 }
 
 function indexByMeta(object: Value, key: Value, name: string | undefined, passed: number): Value {
+  spend(stepsPerMeta);
   const handler = metamethod(object, "__index");
   if (handler === undefined) return object instanceof Table ? undefined : cannot("index", object, name);
   if (typeof handler === "function") return one(call(handler, object, key));
@@ -78,6 +82,7 @@ export function setIndex(object: Value, key: Value, value: Value, name?: string)
 
 function setByMeta(object: Value, key: Value, value: Value, name: string | undefined, passed: number): void {
   if (!(object instanceof Table)) cannot("index", object, name);
+  spend(stepsPerMeta);
   const handler = object.get(key) === undefined ? metamethod(object, "__newindex") : undefined;
   if (handler === undefined) rawSet(object, key, value);
   else if (typeof handler === "function") call(handler, object, key, value);

@@ -12,11 +12,17 @@ const wordsBetween = 120;
 export function call(value: Value, ...args: Value[]): Values {
   const words = wordsBetween + 4 * args.length;
   budget.depth -= words;
-  budget.steps -= 20;
+  budget.steps -= 50 + 4 * args.length;
   if (budget.steps < 0 || budget.depth < 0) exhausted();
   const result = callable(value)(...args);
   budget.depth += words;
   return result;
+}
+
+/** Takes the steps for all values of `...`, which the script is about to pass on. */
+export function copied(values: Value[]): Value[] {
+  budget.steps -= 4 * values.length;
+  return values;
 }
 
 /** The function that a call of this value runs. As in Lua, a call that cannot be made fails after its arguments are computed. */

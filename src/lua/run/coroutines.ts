@@ -1,4 +1,4 @@
-import { budget } from "../budget.ts";
+import { budget, spend } from "../budget.ts";
 import { exhausted, LuaError } from "../error.ts";
 import { many } from "../kinds.ts";
 import type { Coroutine, LuaFunction, PausableBody, PausableFunction, Value, Values } from "../value.ts";
@@ -32,12 +32,14 @@ export function yieldControl(): never {
 
 /** Calls a function in a script that uses coroutines. */
 export function* invoke(callee: PausableFunction, args: Value[], _line?: number): PausableBody {
+  budget.steps -= 150;
   if (callee === yieldControl) return yield args;
   return callee.body === undefined ? callee(...args) : yield* callee.body(...args);
 }
 
 /** Lets a coroutine go on until its next coroutine.yield, or to its end. Throws its errors. */
 export function resume(coroutine: Coroutine, args: Value[]): Value[] {
+  spend(500 + 10 * args.length);
   const outer = current;
   const { depth } = budget;
   budget.depth -= wordsToResume + coroutine.words;

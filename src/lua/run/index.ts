@@ -14,7 +14,7 @@ export {
   setIndex,
   unknownGlobal,
 } from "./access.ts";
-export { callable } from "./calls.ts";
+export { callable, copied } from "./calls.ts";
 export { invoke, pausable } from "./coroutines.ts";
 export { run } from "./current.ts";
 export { bound, Walk } from "./loops.ts";
