@@ -42,6 +42,25 @@ export const commandLimits = {
   /** Steps that a transaction may take, with all values that it reads and copies; beyond that it is undone. Its last command
    * may go over. Carrying it out and undoing it stays far below an election timeout. */
   transactionWorkMax: 20_000_000,
+  /** Steps of the scripts of one transaction, in ms, until CONFIG SET busy-reply-threshold says otherwise. Nobody can split the scripts
+   * of a job queue, and they pass thousands of jobs at once. Members check this and the next four while they apply scripts. */
+  scriptMs: 100,
+  /** The most that the setting may be: a leader sends no heartbeat while a script runs, some work takes twice as long as it counts, and
+   * the usual election timeout is 500 ms. */
+  scriptMsMax: 200,
+  /** What a script may take after it was stopped, and for how long: a client that repeats an endless script then takes about one
+   * per cent of the time. Ordinary runs of the same script still fit. */
+  stoppedScriptMs: 5,
+  stoppedScriptForMs: 10_000,
+  /** Stopped scripts that are remembered: as many as can use up the usual time within stoppedScriptForMs. */
+  stoppedScriptsMax: 100,
+  /** Lines that one run of a script writes with redis.log: every member writes them, in the same turn. */
+  scriptLogLinesMax: 100,
+  /** Pending entries that one XREADGROUP gives a consumer again, and entries of all kinds in the reply of XINFO STREAM FULL: about as
+   * long as a script may take. Members check this and the next one while they apply writes. */
+  streamListingMax: 50_000,
+  /** Entries times groups that one trimming with DELREF or ACKED looks at one by one: some 20 ms. */
+  trimmedReferencesMax: 10_000,
   /** Bytes of one script, or of one library of functions: compiling it takes some 20 ms. */
   scriptBytesMax: 262_144, // 256 KiB
   /** Scripts that EVAL has brought and that are kept for EVALSHA, and their bytes, as in Redis 7.4. The oldest give way. */

@@ -1,6 +1,6 @@
 import { StreamId } from "../../base/stream-id.ts";
 import type { Execution } from "../execution.ts";
-import type { Trim } from "../streams/trim.ts";
+import { type References, references, type Trim } from "../streams/trim.ts";
 import { readInteger } from "./access.ts";
 
 const invalidId = "ERR Invalid stream ID specified as stream command argument";
@@ -80,7 +80,9 @@ function readOptions(x: Execution, trim: Trim, addition: Addition | undefined): 
   trim.by = "nothing";
   trim.isRough = false;
   trim.limit = 0;
+  trim.references = "keepref";
   let hasLimit = false;
+  let hasReferences = false;
   let i = 2;
   for (; i < args.count; i++) {
     const hasNext = i + 1 < args.count;
@@ -88,7 +90,13 @@ function readOptions(x: Execution, trim: Trim, addition: Addition | undefined): 
       addition.open = "id";
       break;
     }
-    if (hasNext && (args.is(i, "maxlen") || args.is(i, "minid"))) {
+    const found: References | undefined = hasReferences
+      ? undefined
+      : references.find((word) => args.is(i, word));
+    if (found !== undefined) {
+      trim.references = found;
+      hasReferences = true;
+    } else if (hasNext && (args.is(i, "maxlen") || args.is(i, "minid"))) {
       i = readBound(x, i, trim);
       if (i === 0) return 0;
     } else if (hasNext && args.is(i, "limit")) {

@@ -14,6 +14,7 @@ import { stepsPerChange } from "../work.ts";
 import { openToWrite, readArgument, syntaxError } from "./access.ts";
 import { readEnd, readId } from "./stream-arguments.ts";
 import { replyEntry, replyId } from "./stream-reply.ts";
+import { isOutOfWork } from "./stream-work.ts";
 
 /** Commands by which a consumer takes over what others have pending. */
 export const streamClaimCommands: EngineCommands = {
@@ -66,6 +67,7 @@ function xclaim(x: Execution): void {
   const start = out.length;
   let count = 0;
   for (const id of ids) {
+    if (isOutOfWork(x)) break;
     if (!walk.find(stream, id)) {
       if (pending.find(stream, group.number, id)) pending.remove(stream);
       continue;
@@ -191,7 +193,8 @@ function xautoclaim(x: Execution): void {
   scratch.truncate(0);
   let isThere = seekPending();
   for (; isThere && looked < lookedMax && count + deleted.length < countMax; looked++) {
-    if (bytes > limits.deliveredBytesMax) break;
+    if (bytes > limits.deliveredBytesMax || isOutOfWork(x)) break;
+    x.work += stepsPerChange;
     if (!walk.find(stream, next)) {
       if (pending.find(stream, group.number, next)) pending.remove(stream);
       deleted.push(new StreamId().assign(next));
@@ -199,6 +202,7 @@ function xautoclaim(x: Execution): void {
       const taken = take(x, next, scratch);
       if (taken > 0) count++;
       bytes += taken;
+      x.work += taken;
     }
     isThere = next.forward() && seekPending();
   }
@@ -209,7 +213,6 @@ function xautoclaim(x: Execution): void {
   scratch.truncate(0);
   out.array(deleted.length);
   for (const id of deleted) replyId(out, id);
-  x.work += bytes + looked * stepsPerChange;
   endClaim();
 }
 

@@ -5,8 +5,9 @@ import type { EngineCommands, Execution } from "../execution.ts";
 import { deleteEntry } from "../streams/entries.ts";
 import { Group } from "../streams/group.ts";
 import { Pending } from "../streams/pending.ts";
-import { groupsPart } from "../streams/rows.ts";
+import { isNeeded, type Reader, readGroups } from "../streams/references.ts";
 import { Stream } from "../streams/stream.ts";
+import { type References, references } from "../streams/trim.ts";
 import { stepsPerChange } from "../work.ts";
 import { nameChanges, openToWrite, readArgument, syntaxError } from "./access.ts";
 import { mayTake } from "./long-work.ts";
@@ -29,8 +30,7 @@ type Outcome = (typeof outcomes)[keyof typeof outcomes];
 
 /** What the options say. */
 const request = {
-  /** Pending entries of other groups stay, go as well, or keep the entry. */
-  references: "keepref" as "keepref" | "delref" | "acked",
+  references: "keepref" as References,
   firstId: 0,
   ids: 0,
 };
@@ -41,7 +41,7 @@ let lastEvent: "xack" | "xdel" | undefined;
 function xdelex(x: Execution): void {
   if (!openToWrite(x, stream) || !readOptions(x, 2)) return;
   answerEach(x, (id, groups) =>
-    request.references === "acked" && isNeeded(id, groups) ? outcomes.kept : remove(x, id, groups),
+    request.references === "acked" && isNeeded(stream, id, groups) ? outcomes.kept : remove(x, id, groups),
   );
 }
 
@@ -50,7 +50,7 @@ function xackdel(x: Execution): void {
   readArgument(x, 2, name);
   answerEach(x, (id, groups) => {
     if (!acknowledge(x, group.number, id)) return outcomes.absent;
-    if (request.references === "acked" && isNeeded(id, groups)) return outcomes.kept;
+    if (request.references === "acked" && isNeeded(stream, id, groups)) return outcomes.kept;
     remove(x, id, groups);
     return outcomes.deleted;
   });
@@ -63,7 +63,7 @@ function readOptions(x: Execution, first: number): boolean {
   request.ids = 0;
   let isChosen = false;
   for (let i = first; i < args.count; i++) {
-    const found = (["keepref", "delref", "acked"] as const).find((word) => args.is(i, word));
+    const found = references.find((word) => args.is(i, word));
     if (found !== undefined && !isChosen) {
       request.references = found;
       isChosen = true;
@@ -97,7 +97,7 @@ function answerEach(x: Execution, each: (id: StreamId, groups: readonly Reader[]
   const isThere = stream.exists && (x.command.name === "xdelex" || group.find(stream, name));
   const ids = isThere ? readIds(x, firstId, firstId + count) : [];
   if (ids === undefined) return;
-  const groups = request.references === "keepref" ? [] : readGroups();
+  const groups = request.references === "keepref" ? [] : readGroups(stream);
   if (groups.length > 0 && !mayTake(x, groups.length * count)) return;
   lastEvent = undefined;
   out.array(count);
@@ -105,25 +105,6 @@ function answerEach(x: Execution, each: (id: StreamId, groups: readonly Reader[]
   for (let left = count - ids.length; left > 0; left--) out.integer(outcomes.absent);
   x.work += count * stepsPerChange;
   if (x.changed) stream.keep();
-}
-
-/** What must be known of each group. */
-type Reader = Pick<Group, "number" | "lastId">;
-
-function readGroups(): readonly Reader[] {
-  const groups: Group[] = [];
-  stream.seek(groupsPart);
-  for (; stream.isAt(groupsPart); stream.tree.leaf.forward()) {
-    const group = new Group();
-    group.read(stream);
-    groups.push(group);
-  }
-  return groups;
-}
-
-/** Whether a group has the entry pending, or is still to get it. */
-function isNeeded(id: StreamId, groups: readonly Reader[]): boolean {
-  return groups.some(({ number, lastId }) => id.compare(lastId) > 0 || pending.find(stream, number, id));
 }
 
 /** Deletes an entry, and with DELREF what is pending of it. */

@@ -3,6 +3,7 @@ import { limits } from "../../base/limits.ts";
 import { StreamId, streamIdBytes } from "../../base/stream-id.ts";
 import { viewOf } from "../../base/words.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
+import { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { Span } from "../collections/item.ts";
 import type { EngineCommands, Execution } from "../execution.ts";
 import { Consumer } from "../streams/consumer.ts";
@@ -18,6 +19,7 @@ import { openToWrite, readArgument, replySpan, wrongType } from "./access.ts";
 import { readId, readIds } from "./stream-arguments.ts";
 import { type ReadOptions, readReadOptions } from "./stream-read-options.ts";
 import { replyEntry, replyId } from "./stream-reply.ts";
+import { isOutOfWork } from "./stream-work.ts";
 import { waitFor } from "./waits.ts";
 
 /** Commands by which consumers get entries of their group, and acknowledge them. */
@@ -34,6 +36,7 @@ const walk = new EntryWalk();
 const groupName = new Span();
 const consumerName = new Span();
 const keyName = new Span();
+const pendingKey = new Span();
 const id = new StreamId();
 const firstId = new StreamId();
 const idKey = new IdKey();
@@ -46,6 +49,7 @@ function xreadgroup(x: Execution): void {
   const start = out.length;
   const isMap = out.protocol > 2;
   readArgument(x, options.group + 1, consumerName);
+  if (!mayRepeat(x, options, after)) return;
   let served = 0;
   for (const [i, from] of after.entries()) {
     openConsumer(x, options.firstKey + i);
@@ -53,11 +57,9 @@ function xreadgroup(x: Execution): void {
       served++;
       if (!isMap) out.array(2);
       replySpan(x, readArgument(x, options.firstKey + i, keyName));
-      const most = Math.min(
-        options.most || Number.POSITIVE_INFINITY,
-        Math.ceil(limits.deliveredMax / after.length),
-      );
-      if (from === undefined) deliver(x, most, options.isAcknowledged);
+      const most = options.most || Number.POSITIVE_INFINITY;
+      const share = Math.ceil(limits.deliveredMax / after.length);
+      if (from === undefined) deliver(x, Math.min(most, share), options.isAcknowledged);
       else repeat(x, from, most);
     }
     consumer.write(stream, group.number, consumerName);
@@ -180,10 +182,11 @@ function deliver(x: Execution, most: number, isAcknowledged: boolean): void {
   do {
     group.advance(stream, walk.id, firstId);
     keepId(count++, walk.id);
-    bytes += replyEntry(out, walk.block);
-  } while (count < most && bytes < limits.deliveredBytesMax && walk.next());
+    const size = replyEntry(out, walk.block);
+    bytes += size;
+    x.work += size + stepsPerChange;
+  } while (count < most && bytes < limits.deliveredBytesMax && !isOutOfWork(x) && walk.next());
   out.enclose(start, count);
-  x.work += bytes + count * stepsPerChange;
   group.write(stream, groupName);
   if (isAcknowledged) return;
   consumer.activeAt = x.now;
@@ -199,36 +202,88 @@ function deliver(x: Execution, most: number, isAcknowledged: boolean): void {
   }
 }
 
-/** Gives the consumer up to `most` entries once more that it has pending, behind an id. */
-function repeat(x: Execution, from: StreamId, most: number): void {
-  const { out } = x;
-  const start = out.length;
-  let count = 0;
-  from.forward();
-  stream.seek(consumer.number, idKey.of(from));
-  for (; count < most && stream.isAt(consumer.number); stream.tree.leaf.forward()) {
-    const { leaf } = stream.tree;
-    leaf.readKey(leaf.at, keyName);
-    keepId(count++, id.read(keyName.view, keyName.from));
-  }
+/**
+ * Whether all pending entries that the consumer asks for fit into one reply. If not, answers the error: a consumer that got a part of
+ * them would take it for the whole.
+ */
+function mayRepeat(
+  x: Execution,
+  options: Readonly<ReadOptions>,
+  after: readonly (StreamId | undefined)[],
+): boolean {
+  const { streamListingMax, listingBytesMax } = limits;
+  let entries = 0;
   let bytes = 0;
-  let i = 0;
-  for (; i < count && bytes < limits.deliveredBytesMax; i++) {
-    id.read(idsView, i * streamIdBytes);
-    if (!walk.find(stream, id)) {
-      out.array(2);
-      replyId(out, id);
-      out.nullArray();
-      continue;
+  for (const [i, from] of after.entries()) {
+    if (from === undefined) continue;
+    stream.open(x, options.firstKey + i);
+    group.find(stream, groupName);
+    if (!consumer.find(stream, group.number, consumerName)) continue;
+    const count = keepPending(from, Math.min(options.most || Number.POSITIVE_INFINITY, streamListingMax + 1));
+    entries += count;
+    x.work += count * stepsPerChange;
+    if (entries <= streamListingMax && !isOutOfWork(x)) {
+      const size = replyKept(nowhere, count, () => {});
+      bytes += size;
+      x.work += size;
     }
-    bytes += replyEntry(out, walk.block);
-    pending.find(stream, group.number, id);
+    if (entries > streamListingMax || bytes > listingBytesMax || isOutOfWork(x)) {
+      const most = `${streamListingMax} pending entries or ${listingBytesMax} bytes`;
+      x.out.error(`TOO_LARGE XREADGROUP would answer more than ${most}, use COUNT`);
+      return false;
+    }
+  }
+  return true;
+}
+
+/** Takes entries that are only measured. */
+const nowhere = new ReplyWriter();
+nowhere.muted = true;
+
+/** Gives the consumer up to `most` entries once more that it has pending, behind an id. `mayRepeat` has counted the work. */
+function repeat(x: Execution, from: StreamId, most: number): void {
+  const present: number[] = [];
+  replyKept(x.out, keepPending(from, most), (place) => present.push(place));
+  for (const place of present) {
+    pending.find(stream, group.number, id.read(idsView, place * streamIdBytes));
     pending.deliveredAt = x.now;
     pending.deliveries = addInt64(pending.deliveries, 1) ?? pending.deliveries;
     pending.write(stream, consumer.number);
   }
-  out.enclose(start, i);
-  x.work += bytes + i * stepsPerChange;
+}
+
+/** Keeps up to `most` ids that the consumer has pending behind an id. Returns how many. */
+function keepPending(from: StreamId, most: number): number {
+  let count = 0;
+  id.assign(from).forward();
+  stream.seek(consumer.number, idKey.of(id));
+  for (; count < most && stream.isAt(consumer.number); stream.tree.leaf.forward()) {
+    const { leaf } = stream.tree;
+    leaf.readKey(leaf.at, pendingKey);
+    keepId(count++, id.read(pendingKey.view, pendingKey.from));
+  }
+  return count;
+}
+
+/** Answers the entries whose ids are kept, and returns their bytes. Calls `found` with the place of each that is not deleted. */
+function replyKept(out: ReplyWriter, count: number, found: (place: number) => void): number {
+  let bytes = 0;
+  let isThere = false;
+  out.array(count);
+  for (let i = 0; i < count; i++) {
+    id.read(idsView, i * streamIdBytes);
+    // Pending entries often follow each other.
+    isThere = (isThere && walk.next() && walk.id.compare(id) === 0) || walk.find(stream, id);
+    if (isThere) {
+      bytes += replyEntry(out, walk.block);
+      found(i);
+    } else {
+      out.array(2);
+      replyId(out, id);
+      out.nullArray();
+    }
+  }
+  return bytes;
 }
 
 /** Ids that a command gathers before it changes rows. */

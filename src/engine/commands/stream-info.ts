@@ -1,3 +1,4 @@
+import { limits } from "../../base/limits.ts";
 import { StreamId } from "../../base/stream-id.ts";
 import { Span } from "../collections/item.ts";
 import type { EngineCommands, Execution } from "../execution.ts";
@@ -9,9 +10,11 @@ import { blocksPart, groupsPart, IdKey } from "../streams/rows.ts";
 import { Stream } from "../streams/stream.ts";
 import { stepsPerElement } from "../work.ts";
 import { openToReadStream, readArgument, readInteger, replyInteger, replySpan } from "./access.ts";
+import { isTooLong } from "./hash-listing.ts";
 import { noGroupOf, refuseSyntax } from "./stream-groups.ts";
 import { replyNameOf } from "./stream-pending.ts";
 import { replyEntry, replyId } from "./stream-reply.ts";
+import { isOutOfWork } from "./stream-work.ts";
 
 /** XINFO, which tells all about a stream, its groups and their consumers. */
 export const streamInfoCommands: EngineCommands = {
@@ -128,6 +131,8 @@ function info(x: Execution): void {
   if (args.count > 3 && most === undefined) return;
   const { length, lastId, deletedId, added } = stream.facts;
   const blocks = rowsOf(blocksPart);
+  const start = out.length;
+  listed = 0;
   out.map(most === undefined ? 10 : 9);
   out.bulkText("length");
   out.integer(length);
@@ -145,6 +150,20 @@ function info(x: Execution): void {
   replyId(out, firstId);
   if (most === undefined) replyEnds(x);
   else replyAll(x, most);
+  if (isTooLong(x, start, "use COUNT") || listed <= limits.streamListingMax) return;
+  out.truncate(start);
+  out.error(
+    `TOO_LARGE XINFO STREAM would list more than ${limits.streamListingMax} entries, use a smaller COUNT, or XRANGE and XPENDING`,
+  );
+}
+
+/** Entries that XINFO STREAM has listed, pending ones too. */
+let listed = 0;
+
+/** Counts one more entry. Returns false if the reply will be refused, so that the rest need not be written. */
+function mayList(x: Execution): boolean {
+  x.work += 4 * stepsPerElement;
+  return ++listed <= limits.streamListingMax && x.out.bulkBytes <= limits.listingBytesMax && !isOutOfWork(x);
 }
 
 /** Reads `FULL [COUNT count]`. If it is something else, answers the error and returns undefined. */
@@ -168,10 +187,10 @@ function replyEnds(x: Execution): void {
   out.bulkText("groups");
   out.integer(rowsOf(groupsPart));
   out.bulkText("first-entry");
-  if (walk.seek(aside, least)) replyEntry(out, walk.block);
+  if (walk.seek(aside, least)) x.work += replyEntry(out, walk.block);
   else out.null();
   out.bulkText("last-entry");
-  if (walk.seekBack(aside, greatest)) replyEntry(out, walk.block);
+  if (walk.seekBack(aside, greatest)) x.work += replyEntry(out, walk.block);
   else out.null();
 }
 
@@ -181,7 +200,11 @@ function replyAll(x: Execution, most: number): void {
   out.bulkText("entries");
   const start = out.length;
   let count = 0;
-  for (let isThere = walk.seek(aside, least); isThere && count < most; isThere = walk.next(), count++)
+  for (
+    let isThere = walk.seek(aside, least);
+    isThere && count < most && mayList(x);
+    isThere = walk.next(), count++
+  )
     x.work += replyEntry(out, walk.block);
   out.enclose(start, count);
   out.bulkText("groups");
@@ -225,14 +248,13 @@ function replyPending(x: Execution, owner: number, most: number): void {
   const isOfGroup = owner === group.number;
   let count = 0;
   least.fill(0);
-  for (let isThere = seekPending(owner, least); isThere && count < most; count++) {
+  for (let isThere = seekPending(owner, least); isThere && count < most && mayList(x); count++) {
     pending.find(aside, group.number, id);
     out.array(isOfGroup ? 4 : 3);
     replyId(out, id);
     if (isOfGroup) replyNameOf(x, aside, pending.consumer);
     out.integer(pending.deliveredAt + x.engine.wallAheadMs);
     replyInteger(x, pending.deliveries);
-    x.work += 4 * stepsPerElement;
     isThere = id.forward() && seekPending(owner, id);
   }
   out.enclose(start, count);

@@ -18,6 +18,7 @@ import {
 import { isTooLong } from "./hash-listing.ts";
 import { readEnd } from "./stream-arguments.ts";
 import { replyId } from "./stream-reply.ts";
+import { isOutOfWork } from "./stream-work.ts";
 
 /** XPENDING, which tells what the consumers of a group have not acknowledged. */
 export const streamPendingCommands: EngineCommands = {
@@ -116,7 +117,7 @@ function replyRange(x: Execution): void {
   const owner = isOfOne ? consumer.number : group.number;
   let count = 0;
   stream.seek(owner, idKey.of(range.first));
-  for (; count < range.most && stream.isAt(owner); stream.tree.leaf.forward()) {
+  for (; count < range.most && !isOutOfWork(x) && stream.isAt(owner); stream.tree.leaf.forward()) {
     if (readId().compare(range.last) > 0) break;
     x.work += stepsPerElement;
     if (isOfOne) pending.find(aside, group.number, id);
@@ -124,6 +125,7 @@ function replyRange(x: Execution): void {
     const idle = Math.max(0, now - pending.deliveredAt);
     if (idle < range.minIdle) continue;
     count++;
+    x.work += 4 * stepsPerElement;
     out.array(4);
     replyId(out, id);
     replyNameOf(x, aside, pending.consumer);
@@ -146,6 +148,7 @@ export function replyNameOf(x: Execution, stream: Stream, number: number): void 
   stream.seek(number);
   const { leaf } = stream.tree;
   leaf.readValue(leaf.at, name);
+  x.work += name.length;
   replySpan(x, name);
 }
 

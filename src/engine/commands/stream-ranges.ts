@@ -10,6 +10,7 @@ import { isTooLong, refuseLength } from "./hash-listing.ts";
 import { KeptExecution } from "./long-work.ts";
 import { readEnd } from "./stream-arguments.ts";
 import { replyEntry } from "./stream-reply.ts";
+import { isOutOfWork } from "./stream-work.ts";
 
 /** Commands that answer the entries from one id to another. */
 export const streamRangeCommands: EngineCommands = {
@@ -56,7 +57,6 @@ function replyRange(x: Execution, isReversed: boolean, most: number): void {
   const rest: Rest = { walk, isReversed, end: isReversed ? first : last, most: isThere ? most : 0, count: 0 };
   const isDone = replySome(x, rest, x.maySlice ? limits.elementsAtOnce : Number.POSITIVE_INFINITY);
   if (isTooLong(x, start, advice)) return;
-  x.work += out.bulkBytes;
   if (isDone) out.enclose(start, rest.count);
   else replyInSlices(x, rest, out.cut(start));
 }
@@ -77,9 +77,9 @@ function replySome(x: Execution, rest: Rest, fields: number): boolean {
   for (let left = fields; left > 0 && x.out.bulkBytes <= limits.listingBytesMax; ) {
     const order = entries.id.compare(end);
     if (most === 0 || (isReversed ? order < 0 : order > 0)) return true;
-    replyEntry(x.out, entries.block);
+    x.work += replyEntry(x.out, entries.block) + (3 + entries.block.fields) * stepsPerElement;
     left -= entries.block.fields;
-    x.work += (3 + entries.block.fields) * stepsPerElement;
+    if (isOutOfWork(x)) return true;
     if (++rest.count === most || !(isReversed ? entries.back() : entries.next())) return true;
   }
   return false;

@@ -12,6 +12,7 @@ import { isTooLong } from "./hash-listing.ts";
 import { readId } from "./stream-arguments.ts";
 import { type ReadOptions, readReadOptions } from "./stream-read-options.ts";
 import { replyEntry } from "./stream-reply.ts";
+import { isOutOfWork } from "./stream-work.ts";
 import { waitFor } from "./waits.ts";
 
 export const streamReadCommands: EngineCommands = {
@@ -88,7 +89,7 @@ function replyEntries(x: Execution, most: number, start: number): boolean {
   do {
     x.work += replyEntry(out, walk.block) + (3 + walk.block.fields) * stepsPerElement;
     if (isTooLong(x, start, "use COUNT")) return false;
-  } while (++count < most && walk.next());
+  } while (++count < most && !isOutOfWork(x) && walk.next());
   out.enclose(begin, count);
   return true;
 }

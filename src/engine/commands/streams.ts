@@ -3,6 +3,7 @@ import { StreamId } from "../../base/stream-id.ts";
 import type { EngineCommands, Execution } from "../execution.ts";
 import { addEntry, deleteEntry } from "../streams/entries.ts";
 import { EntryWalk } from "../streams/entry-walk.ts";
+import { trimByReferences } from "../streams/references.ts";
 import { Stream } from "../streams/stream.ts";
 import { Trim, trimStream } from "../streams/trim.ts";
 import { stepsPerChange } from "../work.ts";
@@ -15,7 +16,7 @@ export const streamCommands: EngineCommands = {
   xadd: { run: xadd, room: "elements", changes: "xadd" },
   xlen: { run: xlen, room: "none", changes: "nothing" },
   xdel: { run: xdel, room: "elements", changes: "xdel" },
-  xtrim: { run: xtrim, room: "elements", changes: "xtrim" },
+  xtrim: { run: xtrim, room: "result", changes: "xtrim" },
   xsetid: { run: xsetid, room: "elements", changes: "xsetid" },
 };
 
@@ -71,7 +72,8 @@ function chooseId({ out, now, engine }: Execution): boolean {
 
 /** Removes what the options say, and counts the work. Returns the number of entries. */
 function cut(x: Execution): number {
-  const removed = trimStream(stream, trim);
+  const removed =
+    trim.references === "keepref" ? trimStream(stream, trim) : trimByReferences(stream, trim, x);
   if (removed === 0) return 0;
   x.work += removed + stepsPerChange;
   stream.keep();

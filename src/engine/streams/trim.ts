@@ -16,7 +16,12 @@ export class Trim {
   isRough = false;
   /** The most entries that go, 0: any number. Only for `isRough`. */
   limit = 0;
+  references: References = "keepref";
 }
+
+/** When an entry goes, groups keep it as pending, or forget it; or it goes only when all groups have acknowledged it. */
+export const references = ["keepref", "delref", "acked"] as const;
+export type References = (typeof references)[number];
 
 /** Removes the first entries of a stream. Returns how many. Then the caller has to call `keep`. */
 export function trimStream(stream: Stream, trim: Trim): number {
@@ -25,14 +30,30 @@ export function trimStream(stream: Stream, trim: Trim): number {
   if (trim.by === "nothing" || length === 0 || (trim.by === "length" && length <= trim.length)) return 0;
   const first = stream.rowsBefore(blocksPart);
   findWhole(stream, trim, first);
-  const { blocks, entries } = whole;
-  if (blocks > 0) {
-    stream.touch();
-    stream.tree.removeRange(first, blocks);
-    facts.length -= entries;
-  }
+  removeWhole(stream, first);
   if (!trim.isRough && facts.length > 0) trimBlock(stream, trim);
   return length - facts.length;
+}
+
+/** Removes the first blocks that may go as a whole, and have only entries in front of `end`. Returns how many entries they had. */
+export function trimBlocksBefore(stream: Stream, trim: Trim, end: StreamId): number {
+  const first = stream.rowsBefore(blocksPart);
+  whole.blocks = 0;
+  whole.entries = 0;
+  takeFromFront(stream, first, (entries) => {
+    if (trim.limit > 0 && whole.entries + entries > trim.limit) return false;
+    block.last();
+    return block.id.compare(end) < 0 && mayGo(stream, trim);
+  });
+  removeWhole(stream, first);
+  return whole.entries;
+}
+
+function removeWhole(stream: Stream, first: number): void {
+  if (whole.blocks === 0) return;
+  stream.touch();
+  stream.tree.removeRange(first, whole.blocks);
+  stream.facts.length -= whole.entries;
 }
 
 /** The first blocks that go as a whole, and their entries. */

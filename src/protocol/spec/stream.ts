@@ -11,7 +11,7 @@ export const streamRows: readonly CommandRow[] = [
     summary: "Adds an entry to a stream, and may remove the first ones",
     complexity: "O(1), and O(N) for N entries that are removed",
     syntax:
-      "key [NOMKSTREAM] [<MAXLEN | MINID> [= | ~] threshold [LIMIT count]] <* | id> field value [field value ...]",
+      "key [NOMKSTREAM] [KEEPREF | DELREF | ACKED] [<MAXLEN | MINID> [= | ~] threshold [LIMIT count]] <* | id> field value [field value ...]",
     route: "write",
   },
   {
@@ -100,7 +100,7 @@ export const streamRows: readonly CommandRow[] = [
     since: "5.0.0",
     summary: "Removes the first entries of a stream, so that it gets no longer than wanted",
     complexity: "O(N) where N is the number of entries that are removed",
-    syntax: "key <MAXLEN | MINID> [= | ~] threshold [LIMIT count]",
+    syntax: "key <MAXLEN | MINID> [= | ~] threshold [LIMIT count] [KEEPREF | DELREF | ACKED]",
     route: "write",
   },
   {
