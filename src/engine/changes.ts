@@ -54,8 +54,13 @@ export class Changes {
   isHeard = false;
   /** Called for each key that a command wanted to read and did not find. */
   onMiss: ((miss: Miss) => void) | undefined;
-  /** What scripts publish. */
-  readonly messages: ScriptMessages = new ScriptMessages();
+  /**
+   * The entry that is being applied was in this member's log when it started, so the member may have applied it before. What is told
+   * once, such as a message, is not told of such an entry.
+   */
+  isRepeated = false;
+  /** What scripts and transactions publish. */
+  readonly messages: ScriptMessages = new ScriptMessages(() => this.#pending.length);
   readonly #listeners: Set<ChangeListener> = new Set();
   #pending: Omit<Change, "revision">[] = [];
   #names: ChangeNames = { set: "set", removed: usualRemoval };

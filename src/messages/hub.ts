@@ -16,7 +16,7 @@ export interface MessageHubParts {
   readonly relay: Relay | undefined;
   /** What becomes of keys here. */
   readonly events: Changes;
-  /** Old entries of the log are applied. */
+  /** The member loads its state, and answers no reads yet. */
   readonly isLoading: () => boolean;
 }
 
@@ -35,6 +35,7 @@ export class MessageHub {
 
   constructor({ clock, relay, events, isLoading }: MessageHubParts) {
     this.#clock = clock;
+    const isOld = (): boolean => events.isRepeated || isLoading();
     this.topics = {
       channel: new Topics("channel"),
       pattern: this.#patterns,
@@ -42,7 +43,7 @@ export class MessageHub {
     };
     this.notices = new Notices({
       events,
-      isLoading,
+      isOld,
       tell: (channel, message, isShared) => {
         const receivers = this.#deliver("channel", channel, message);
         if (!isShared && receivers > 0) this.#others?.publish("channel", channel, message);
@@ -50,7 +51,7 @@ export class MessageHub {
     });
     this.settings.follow(noticesSetting, (classes) => void this.notices.choose(classes));
     events.messages.deliver = ({ kind, channel, message }) => {
-      if (!isLoading()) this.#deliver(kind, channel, message);
+      if (!isOld()) this.#deliver(kind, channel, message);
     };
     this.#others =
       relay &&

@@ -3,8 +3,8 @@ import { classOf, readClasses, showClasses, unknownClass } from "./notice-classe
 
 export interface NoticesParts {
   readonly events: Changes;
-  /** Applies old entries of the log, whose events have been told before. */
-  readonly isLoading: () => boolean;
+  /** The member applies old entries of the log, whose events may have been told before. */
+  readonly isOld: () => boolean;
   /** Gives a notice to the subscribers of a channel. `isShared`: other members tell their own subscribers. */
   readonly tell: (channel: Buffer, message: Buffer, isShared: boolean) => void;
 }
@@ -59,8 +59,9 @@ export class Notices {
   }
 
   #changed(changes: readonly Change[]): void {
-    if (this.#parts.isLoading()) return;
+    if (this.#parts.isOld()) return;
     for (const [i, change] of changes.entries()) {
+      this.#parts.events.messages.sendBefore(i);
       const { db, key, event } = change;
       if (key === undefined) continue;
       // Redis makes the new key of RENAME and MOVE before it tells of the old one.
@@ -72,7 +73,7 @@ export class Notices {
   }
 
   #missed({ db, key, isShared }: Miss): void {
-    if (!this.#parts.isLoading()) this.#tell(db, key, "keymiss", isShared);
+    if (!this.#parts.isOld()) this.#tell(db, key, "keymiss", isShared);
   }
 
   #tell(db: number, key: Buffer, event: string, isShared = true): void {

@@ -72,9 +72,9 @@ export class Tracking {
     this.#clear();
   }
 
-  /** A client reads keys: remembers those, if it wants to hear of them. */
+  /** A client reads keys: remembers those, if it wants to hear of them. Of a script, its commands count and not its KEYS. */
   reads(tracker: Tracker, command: Command, args: Arguments): void {
-    if (!tracker.remembersReads || !(command.flags.includes("readonly") || command.group === "scripting"))
+    if (!tracker.remembersReads || !command.flags.includes("readonly") || command.script !== undefined)
       return;
     for (const spec of keySpecsOf(command))
       for (const at of keyPositions(spec, args, 0) ?? []) this.#remember(args.text(at), tracker);

@@ -95,3 +95,25 @@ test("each subscriber hears an event once, at any member", async () => {
   await becomes(again, ["config", "get", "notify-keyspace-events"], ["notify-keyspace-events", "AEm"]);
   for (const client of [...clients, ...listeners]) client[Symbol.dispose]();
 });
+
+test("a member that starts again tells nothing of its old entries, and all of new ones", async () => {
+  await using cluster = await Cluster.start(...ids);
+  const script = "redis.call('set', ARGV[1], 1) redis.call('publish', 'news', ARGV[1]) redis.log(3, ARGV[1])";
+  assert.equal(await cluster.call("n2", "config", "set", "lua-time-limit", "77"), "OK");
+  await cluster.call("n1", "eval", script, "0", "old");
+  for (const id of ids) await cluster.kill(id);
+  // Alone, the member cannot learn that the end of its log is committed.
+  cluster.start("n1");
+  await cluster.call("n1", "config", "set", "notify-keyspace-events", "EA");
+  await cluster.logs("n1", /recovered up to/);
+  using listener = await cluster.client("n1");
+  await listener.call("psubscribe", "*");
+  cluster.start("n2");
+  await cluster.call("n1", "eval", script, "0", "new");
+  assert.deepEqual(await listener.replies(2), [
+    ["pmessage", "*", "__keyevent@0__:set", "new"],
+    ["pmessage", "*", "news", "new"],
+  ]);
+  assert.doesNotMatch(await cluster.logs("n1", /script: new/), /script: old/);
+  assert.deepEqual(await cluster.call("n1", "config", "get", "lua-time-limit"), ["lua-time-limit", "77"]);
+});

@@ -69,6 +69,8 @@ export class ApplyLoop {
   #log: Wal | undefined;
   /** Entries up to here may be applied. */
   #target: LogIndex = 0;
+  /** The last entry of the log when this member started. A member applies only what its log has durably, so nothing behind it was. */
+  #lastAtStart: EntryId | undefined;
   #isPaused = false;
   /** The batch of an entry with local callers, if it is partly applied. */
   #begun: Batch | undefined;
@@ -96,6 +98,7 @@ export class ApplyLoop {
 
   begin(log: Wal, { term, index, placed }: AppliedState): void {
     this.#log = log;
+    this.#lastAtStart ??= { index: log.lastIndex, term: log.termOf(log.lastIndex) ?? term };
     this.applied = { term, index };
     this.placed = placed;
     this.#target = index;
@@ -149,7 +152,12 @@ export class ApplyLoop {
     assert(term !== undefined, "what is committed is in the log until it is applied");
     const batch = this.#begun ?? this.#parts.queue.oldestWrite;
     const isOurs = batch !== undefined && batch.index === index && batch.term === term;
-    if (isOurs ? !this.#applyOurs(batch) : !this.#applyEntry(index)) return false;
+    const { changes } = this.#parts.engine;
+    // An entry of a later term has taken the place of one that was never committed.
+    changes.isRepeated = index <= this.#lastAtStart!.index && term <= this.#lastAtStart!.term;
+    const isApplied = isOurs ? this.#applyOurs(batch) : this.#applyEntry(index);
+    changes.isRepeated = false;
+    if (!isApplied) return false;
     this.applied = { term, index };
     return true;
   }
