@@ -24,7 +24,7 @@ import { PagePool } from "./memory/pages.ts";
 import { createdOf, modifiedOf } from "./memory/record.ts";
 import { type LongArgument, LongArguments } from "./parted/long-arguments.ts";
 import { Functions } from "./scripts/functions.ts";
-import { scriptTookTooLong } from "./scripts/run-script.ts";
+import { ScriptTime } from "./scripts/script-time.ts";
 import { Scripts } from "./scripts/scripts.ts";
 import { Sessions } from "./sessions/session.ts";
 import type { Image } from "./snapshot/image.ts";
@@ -79,6 +79,8 @@ export class Engine {
   readonly waiters: Waiters;
   /** The scripts that clients may run by their names. */
   readonly scripts: Scripts;
+  /** How long scripts may take. */
+  readonly scriptTime: ScriptTime;
   /** The functions that clients may call. */
   readonly functions: Functions;
   /** Takes what scripts write to the log of this node, with a level from 0 (debug) to 3 (warning). Not part of the state. */
@@ -129,6 +131,7 @@ export class Engine {
     this.leases = new Leases(this.tables, this.#moment);
     this.waiters = new Waiters(this.tables, this.#moment);
     this.scripts = new Scripts(this.tables);
+    this.scriptTime = new ScriptTime(this.tables);
     this.functions = new Functions(this.tables);
     this.users = new Users(this.tables);
     this.sessions = new Sessions(this.#moment, this.users.sessionOwners);
@@ -265,6 +268,7 @@ export class Engine {
     this.leases.reload();
     this.waiters.reload();
     this.scripts.reload();
+    this.scriptTime.reload();
     this.users.changes++;
     this.functions.reload();
     for (const keyspace of this.keyspaces) if (this.history.isKept(keyspace.db)) keyspace.orderKeys();
@@ -378,7 +382,7 @@ export class Engine {
       const before = out.length;
       if (!this.transaction(out, (step) => step(command, args, db))) {
         out.truncate(before);
-        out.error(scriptTookTooLong);
+        out.error(this.scriptTime.reason);
       }
       return undefined;
     }
@@ -411,7 +415,10 @@ export class Engine {
     this.#prepare(command, args, db, out);
     const serve = commandsById[command.id]?.serve;
     assert(serve !== undefined, "a command that waits can be served");
+    // Nothing undoes the command, so it must not stop halfway.
+    x.workLeft = Number.POSITIVE_INFINITY;
     const isServed = serve(x, key);
+    x.workLeft = limits.transactionWorkMax;
     if (x.changed) this.#finishWrite(db);
     return isServed;
   }
@@ -463,8 +470,8 @@ export class Engine {
 
   /**
    * Carries out several commands as one transaction with one revision. `run` calls `step` for each command, and stops
-   * when `step` returns false. A transaction that takes more work than `limits.transactionWorkMax` is undone as a whole:
-   * then the result is false, and no key has changed.
+   * when `step` returns false. A transaction is undone as a whole if its scripts take more work than `scriptTime` allows, or
+   * its other commands more than `limits.transactionWorkMax`: then the result is false, and no key has changed.
    */
   transaction(
     out: ReplyWriter,
@@ -482,26 +489,35 @@ export class Engine {
     x.draws = Math.imul(this.revision, 0x9e3779b1);
     /** The database of each command that changed something. */
     const changes: number[] = [];
-    let work = 0;
+    const { scriptTime } = this;
+    let workLeft = workMax;
+    let scriptWorkLeft = scriptTime.steps;
+    scriptTime.reason = "";
     run((command, args, db) => {
-      x.workLeft = workMax - work;
+      const isScript = isTransactionById[command.id];
+      x.workLeft = isScript ? scriptWorkLeft : workLeft;
       const { misses } = out;
       this.#run(command, args, db, out);
       if (this.changes.onMiss !== undefined && out.misses > misses) this.#tellMisses(true);
       if (x.changed) changes.push(db);
-      work += x.work + requestWork(command, args);
-      return work <= workMax;
+      if (isScript) scriptWorkLeft -= x.work + requestWork(command, args);
+      else workLeft -= x.work + requestWork(command, args);
+      return workLeft >= 0 && scriptWorkLeft >= 0;
     });
     x.draws = drawn;
     x.workLeft = limits.transactionWorkMax;
-    const isDone = work <= workMax;
+    const isDone = workLeft >= 0 && scriptWorkLeft >= 0;
     if (isDone && !this.#isTrial) this.#commit();
     else this.#undo();
     moment.isUndoable = false;
-    this.changes.messages.end(isDone && !this.#isTrial);
-    if (!isDone || this.#isTrial || changes.length === 0) return isDone;
+    if (scriptWorkLeft < 0) scriptTime.undone(moment.now);
+    if (!isDone || this.#isTrial || changes.length === 0) {
+      this.changes.messages.end(isDone && !this.#isTrial);
+      return isDone;
+    }
     this.revision++;
     if (this.changes.isHeard) this.changes.flush(this.revision, out);
+    this.changes.messages.end(true);
     for (const db of changes) this.keyspaces[db]!.tidy();
     this.#serveWaiters();
     return true;
@@ -586,10 +602,17 @@ export class Engine {
     return known !== undefined && (known.since ?? 1) <= this.version;
   }
 
-  /** Carries out a command for another one that runs: a script, or KVORUM AS. Returns the steps of work that it took. */
-  executeInside(command: Command, args: Arguments, db: number, out: ReplyWriter): number {
+  /** Carries out a command for another one that runs: a script, or KVORUM AS. Returns how many of `steps` it took. */
+  executeInside(
+    command: Command,
+    args: Arguments,
+    db: number,
+    out: ReplyWriter,
+    steps: number = this.#execution.workLeft,
+  ): number {
     const x = this.#execution;
-    const { command: outerCommand, args: outerArgs, out: outerOut, db: outerDb, changed, work } = x;
+    const { command: outerCommand, args: outerArgs, out: outerOut, db: outerDb, changed, work, workLeft } = x;
+    x.workLeft = steps;
     this.#run(command, args, db, out);
     const taken = x.work + requestWork(command, args);
     x.command = outerCommand;
@@ -599,6 +622,7 @@ export class Engine {
     x.keyspace = this.keyspaces[outerDb]!;
     x.changed ||= changed;
     x.work = work;
+    x.workLeft = workLeft;
     return taken;
   }
 

@@ -252,6 +252,8 @@ export interface StoreView {
   readonly evictedKeys: number;
   /** Whether a session is open that numbers writes. */
   hasSession(id: number): boolean;
+  /** How many scripts, functions and libraries the cluster knows, and `busy-reply-threshold`. */
+  readonly scripting: Readonly<Record<"scripts" | "functions" | "libraries" | "limitMs", number>>;
   /** A hash that is equal on all members that have applied the same index. Walks through every record in one turn. */
   stateHash(): string;
 

@@ -51,6 +51,16 @@ export class EngineView implements StoreView {
     return this.#engine.evictedKeys;
   }
 
+  get scripting(): StoreView["scripting"] {
+    const { scripts, functions, scriptTime } = this.#engine;
+    return {
+      scripts: scripts.count,
+      functions: functions.functionCount,
+      libraries: functions.libraries.size,
+      limitMs: scriptTime.limitMs,
+    };
+  }
+
   get forms(): Readonly<FormLimits> {
     return this.#engine.forms;
   }

@@ -24,14 +24,14 @@ export class Monitors {
     client.state.isMonitor = false;
   }
 
-  /** Shows a command that has been carried out. Those of administrators stay hidden, as in Redis. */
+  /** Shows a command of a client or of a script. Those of administrators stay hidden, as in Redis. */
   show(
     { flags, secret }: Command,
     args: Arguments,
-    { db, remoteAddress }: ClientState,
+    { db, remoteAddress }: Pick<ClientState, "db" | "remoteAddress">,
     wallMs: number,
   ): void {
-    if (flags.includes("admin") || flags.includes("skip_monitor")) return;
+    if (flags.includes("admin")) return;
     const line = `${(wallMs / 1000).toFixed(6)} [${db} ${remoteAddress}] ${wordsOf(args, secret)}`;
     for (const client of this.#clients) client.tell(line);
   }

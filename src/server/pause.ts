@@ -45,10 +45,14 @@ export class Pause {
   /** Whether a command has to wait. `client` is told when the pause ends. */
   holds(client: Held, command: Command, mayWrite: boolean): boolean {
     if (this.#kind === undefined) return false;
-    if (this.#kind === "write" && !mayWrite && !command.isWrite && !writing.includes(command.fullName))
-      return false;
+    if (this.#kind === "write" && !mayWrite && !isSeenByOthers(command)) return false;
     this.#held.add(client);
     return true;
+  }
+
+  /** Whether a command of this client waits for the end of the pause. */
+  has(client: Held): boolean {
+    return this.#held.has(client);
   }
 
   forget(client: Held): void {
@@ -67,5 +71,7 @@ export class Pause {
 
 const timerMsMax = 2 ** 31 - 1;
 
-/** Commands without the flag "write" that Redis holds up as well, since others see what they do. */
-const writing: readonly string[] = ["eval", "evalsha", "fcall", "publish", "spublish", "pfcount"];
+/** Whether other clients may see what a command does. */
+function isSeenByOthers({ isWrite, publishes, pausesAsWrite }: Command): boolean {
+  return isWrite || publishes !== undefined || pausesAsWrite === true;
+}

@@ -36,7 +36,7 @@ test("a script that never ends is stopped and leaves nothing behind", () => {
   const client = newClient();
   client.run("SET", "k", "before");
   const reply = client.run("EVAL", "redis.call('set', 'k', 'after') while true do end", 0);
-  assert.match(reply, /^-TOO_LARGE the script takes longer than 20 ms/);
+  assert.match(reply, /^-TOO_LARGE the script takes longer than 100 ms \(busy-reply-threshold\)/);
   assert.equal(client.run("GET", "k"), '"before"');
   // Also in spite of pcall, and with commands in the loop.
   const stubborn = "while true do pcall(function() while true do redis.call('incr', 'n') end end) end";
@@ -80,7 +80,12 @@ test("read-only scripts cannot write", () => {
   const refused = /^-ERR Write commands are not allowed from read-only scripts\. script: /;
   assert.match(client.run("EVAL_RO", write, 1, "k"), refused);
   assert.match(client.run("EVAL", `#!lua flags=no-writes\n${write}`, 1, "k"), refused);
+  assert.match(client.run("EVAL_RO", "#!lua\nreturn 1", 0), /^-ERR Can not execute a script with write flag/);
   assert.equal(client.run("EXISTS", "k"), "0");
+});
+
+test("a script may ask for the slot of a key", () => {
+  assert.equal(newClient().run("EVAL", "return redis.call('cluster', 'keyslot', 'foo')", 0), "12182");
 });
 
 test("the first line of a script may say what it needs", () => {

@@ -2,7 +2,7 @@ import { Arguments } from "../../protocol/arguments.ts";
 import { commandNamed } from "../../protocol/spec/table.ts";
 import type { EngineCommands, Execution } from "../execution.ts";
 import { client } from "../scripts/redis-library.ts";
-import { runsScript, scriptBehindUser } from "../scripts/route.ts";
+import { runsScript } from "../scripts/route.ts";
 
 /**
  * Scripts of users who may not do everything. The member to which the client is connected puts the user's name in front:
@@ -19,7 +19,7 @@ export const scriptUserCommands: EngineCommands = {
 
 function runAs(x: Execution): void {
   const { args, db, engine, out } = x;
-  inner.takeRest(args, scriptBehindUser);
+  inner.takeRest(args, x.command.scriptAt!);
   const command = commandNamed(inner.text(0).toLowerCase());
   if (command === undefined || !runsScript(command)) {
     out.error("ERR KVORUM AS runs scripts and functions only");

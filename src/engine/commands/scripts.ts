@@ -13,6 +13,7 @@ export const scriptCommands: EngineCommands = {
   evalsha: { run: (x) => evaluateKnown(x, true), room: "script", changes: "nothing", isTransaction: true },
   evalsha_ro: { run: (x) => evaluateKnown(x, false), room: "none", changes: "nothing", isTransaction: true },
   "script|load": { run: load, room: "request", changes: "nothing" },
+  "kvorum|scripttime": { run: setTime, room: "request", changes: "nothing" },
   "script|exists": { run: exists, room: "none", changes: "nothing" },
   "script|flush": { run: flush, room: "none", changes: "nothing" },
 };
@@ -49,6 +50,10 @@ function evaluateKnown(x: Execution, mayWrite: boolean): void {
 
 function run(x: Execution, name: string, program: Program, keyCount: number, mayWrite: boolean): void {
   const { args } = x;
+  if (!mayWrite && program.hasFlags && !program.flags.has("no-writes")) {
+    x.out.error("ERR Can not execute a script with write flag using *_ro command.");
+    return;
+  }
   const keys: string[] = [];
   const argv: string[] = [];
   for (let i = 3; i < args.count; i++) (i < 3 + keyCount ? keys : argv).push(args.text(i));
@@ -88,6 +93,12 @@ function load(x: Execution): void {
   }
   scripts.add(name, text, true);
   x.out.bulkText(name);
+}
+
+/** KVORUM SCRIPTTIME ms, which a member writes to the log for CONFIG SET busy-reply-threshold. */
+function setTime({ args, engine, out }: Execution): void {
+  engine.scriptTime.setLimit(Number(args.text(2)));
+  out.ok();
 }
 
 function exists(x: Execution): void {

@@ -1,3 +1,5 @@
+import { limits } from "../../base/limits.ts";
+import { budget } from "../../lua/budget.ts";
 import { compile, type Globals } from "../../lua/compile.ts";
 import { fail } from "../../lua/error.ts";
 import { library, makeGlobals, makeOnlyGlobals } from "../../lua/libraries.ts";
@@ -40,7 +42,18 @@ export class LibraryProgram {
    * at a member that begins with a snapshot.
    */
   call(name: string): Values {
-    const found = (this.#functions ?? this.load()).get(name) ?? fail("Function not found", 0);
+    const found = (this.#functions ?? this.#loadForCall()).get(name) ?? fail("Function not found", 0);
     return found.callback(run.KEYS, run.ARGV);
+  }
+
+  /** Functions that are made once cost the call no steps, since other members have made them before. */
+  #loadForCall(): ReadonlyMap<string, RegisteredFunction> {
+    if (!this.#keepsNothing) return this.load();
+    const { steps } = budget;
+    // FUNCTION LOAD has run the same code within its bound.
+    budget.steps = limits.transactionWorkMax;
+    const functions = this.load();
+    budget.steps = steps;
+    return functions;
   }
 }

@@ -1,7 +1,9 @@
 import { parseInt64 } from "../../base/int64.ts";
 import { limits } from "../../base/limits.ts";
 import { spend } from "../../lua/budget.ts";
+import { keySlot } from "../../protocol/key-slot.ts";
 import type { Command } from "../../protocol/spec/row.ts";
+import { requestWork } from "../work.ts";
 import type { ScriptClient } from "./script-client.ts";
 
 /**
@@ -13,29 +15,25 @@ const answers: ReadonlyMap<string, (client: ScriptClient) => void> = new Map([
   ["echo", ({ out, args }) => out.bulk(args.bytes, args.start[1]!, args.end[1]!)],
   ["select", select],
   ["time", time],
-  ["publish", (client) => publish(client, "channel")],
-  ["spublish", (client) => publish(client, "shard")],
+  ["cluster|keyslot", ({ out, args }) => out.integer(keySlot(args.bytes, args.start[2]!, args.end[2]!))],
 ]);
 
-export function isOwn({ fullName }: Command): boolean {
-  return answers.has(fullName);
+export function isOwn({ fullName, publishes }: Command): boolean {
+  return publishes !== undefined || answers.has(fullName);
 }
 
-export function answerOwn(client: ScriptClient, { fullName }: Command): void {
-  answers.get(fullName)!(client);
+export function answerOwn(client: ScriptClient, command: Command): void {
+  spend(requestWork(command, client.args));
+  if (command.publishes === undefined) answers.get(command.fullName)!(client);
+  else publish(client, command.publishes);
 }
 
-/** A script that only reads runs at one member, so it may not publish. Redis forbids that, too. */
-export function publishes({ fullName }: Command): boolean {
-  return fullName === "publish" || fullName === "spublish";
-}
-
-/** Steps to copy a message and to find its subscribers, besides one for each byte. */
+/** Steps to copy a message and to find its subscribers. */
 const stepsPerMessage = 2_000;
 
 /** Answers 0: members count subscribers differently for a moment, and a script could store the number. */
 function publish({ engine, args, out }: ScriptClient, kind: "channel" | "shard"): void {
-  spend(stepsPerMessage + args.lengthOf(1) + args.lengthOf(2));
+  spend(stepsPerMessage);
   engine.changes.messages.add({ kind, channel: args.copyOf(1), message: args.copyOf(2) });
   out.integer(0);
 }

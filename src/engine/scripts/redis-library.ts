@@ -1,3 +1,4 @@
+import { limits } from "../../base/limits.ts";
 import { Sha1, sha1Bytes } from "../../base/sha1.ts";
 import { spend } from "../../lua/budget.ts";
 import { fail, LuaError } from "../../lua/error.ts";
@@ -30,6 +31,7 @@ function call(...args: Value[]): Value {
 function reply(name: "ok" | "err"): LuaFunction {
   return (...args) => {
     const [text] = args;
+    spend(500 + (typeof text === "string" ? text.length >>> 3 : 0));
     if (args.length !== 1 || typeof text !== "string")
       return Table.of({ err: "ERR wrong number or type of arguments", ignore_error_stats_update: true });
     if (name === "ok") return Table.of({ ok: text });
@@ -42,13 +44,21 @@ function reply(name: "ok" | "err"): LuaFunction {
   };
 }
 
+/** Steps for a call of redis.log, besides its bytes. They are the same on all members, whichever of them writes the line. */
+const stepsPerLogLine = 5_000;
+const tooManyLines = `the rest is left out: one run may log ${limits.scriptLogLinesMax} lines`;
+
 function log(...args: Value[]): Value[] {
   if (args.length < 2) fail("redis.log() requires two arguments or more.", 0);
   const [level] = args;
   if (typeof level !== "number") fail("First argument must be a number (log level).", 0);
   if (level < 0 || level > 3) fail("Invalid debug level.", 0);
   const words = args.slice(1).filter((word) => typeof word === "string" || typeof word === "number");
-  client.engine.onScriptLog(level, words.join(" "));
+  spend(stepsPerLogLine + words.reduce((sum: number, word) => sum + 50 + String(word).length, 0));
+  const { engine } = client;
+  const line = ++client.logged;
+  if (engine.changes.isRepeated || line > limits.scriptLogLinesMax + 1) return none;
+  engine.onScriptLog(level, line > limits.scriptLogLinesMax ? tooManyLines : words.join(" "));
   return none;
 }
 
@@ -61,7 +71,7 @@ function checkCommand(...args: Value[]): boolean {
 function sha1hex(...args: Value[]): string {
   if (args.length !== 1) fail("wrong number of arguments", 0);
   const text = textAt(args, 0, "sha1hex");
-  spend(1_000 + 10 * text.length);
+  spend(2_000 + 10 * text.length);
   return sha1Of(text);
 }
 

@@ -13,7 +13,7 @@ const depthMax = 100;
  * values are numbers in RESP2.
  */
 export function writeValue(out: ReplyWriter, value: Value, protocol: number, depth = 0): void {
-  spend(20);
+  spend(typeof value === "string" ? 20 + value.length : 20);
   if (typeof value === "string") out.bulkText(value);
   else if (typeof value === "number") writeInteger(out, value);
   else if (typeof value === "boolean") writeBoolean(out, value, protocol);
@@ -37,12 +37,13 @@ function writeBoolean(out: ReplyWriter, value: boolean, protocol: number): void 
 
 /** Fields with these names make a table a reply of another kind than an array. The first one that is there counts. */
 function writeTable(out: ReplyWriter, table: Table, protocol: number, depth: number): void {
-  const error = fieldOf(table, "err");
+  spend(100);
+  const error = textOf(table, "err");
   if (typeof error === "string") {
     out.error(error);
     return;
   }
-  const status = fieldOf(table, "ok");
+  const status = textOf(table, "ok");
   if (typeof status === "string") {
     out.simple(status.replace(/[\r\n]/g, " "));
     return;
@@ -62,14 +63,14 @@ function writeTable(out: ReplyWriter, table: Table, protocol: number, depth: num
     writeEntries(out, set, protocol, depth, false);
     return;
   }
-  const big = fieldOf(table, "big_number");
+  const big = textOf(table, "big_number");
   if (typeof big === "string") {
     out.bigNumber(big.replace(/[\r\n]/g, " "));
     return;
   }
   const verbatim = fieldOf(table, "verbatim_string");
   if (verbatim instanceof Table) {
-    const text = fieldOf(verbatim, "string");
+    const text = textOf(verbatim, "string");
     const format = fieldOf(verbatim, "format");
     if (typeof text === "string" && typeof format === "string") {
       out.verbatim(format.slice(0, 3).padEnd(3), text);
@@ -77,6 +78,13 @@ function writeTable(out: ReplyWriter, table: Table, protocol: number, depth: num
     }
   }
   writeArray(out, table, protocol, depth);
+}
+
+/** A field that is written to the reply if it is a text, which takes steps. */
+function textOf(table: Table, name: string): Value {
+  const value = fieldOf(table, name);
+  if (typeof value === "string") spend(2 * value.length);
+  return value;
 }
 
 function writeEntries(out: ReplyWriter, table: Table, protocol: number, depth: number, isMap: boolean): void {

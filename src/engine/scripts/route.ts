@@ -1,6 +1,6 @@
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/spec/row.ts";
-import { commandNamed, routed } from "../../protocol/spec/table.ts";
+import { commands, findCommand, routed } from "../../protocol/spec/table.ts";
 import type { Engine } from "../engine.ts";
 import { nameOfScript, scriptPrograms } from "./programs.ts";
 
@@ -10,21 +10,16 @@ interface Routes {
   readonly write: Command;
 }
 
-const runners: readonly string[] = ["eval", "eval_ro", "evalsha", "evalsha_ro", "fcall", "fcall_ro"];
-const withUser: readonly string[] = ["kvorum|as", "kvorum|full"];
-/** The argument of KVORUM AS at which the command begins that runs the script. */
-export const scriptBehindUser = 3;
-
 /** By the ids of commands. */
-const routes: (Routes | undefined)[] = [];
-for (const name of [...runners, ...withUser]) {
-  const command = commandNamed(name)!;
-  routes[command.id] = { read: routed(command, "read"), write: routed(command, "write") };
-}
+const routes: readonly (Routes | undefined)[] = commands.map((command) =>
+  runsScript(command) || command.scriptAt !== undefined
+    ? { read: routed(command, "read"), write: routed(command, "write") }
+    : undefined,
+);
 
 /** Whether a command runs a script or a function. */
-export function runsScript({ fullName }: Command): boolean {
-  return runners.includes(fullName);
+export function runsScript({ script }: Command): boolean {
+  return script !== undefined;
 }
 
 /**
@@ -34,19 +29,17 @@ export function runsScript({ fullName }: Command): boolean {
 export function routedScript(engine: Engine, command: Command, args: Arguments): Command {
   const route = command.isPlain ? undefined : routes[command.id];
   if (route === undefined) return command;
-  const isRead = withUser.includes(command.fullName)
-    ? isReading(engine, args.text(scriptBehindUser).toLowerCase(), args.text(scriptBehindUser + 1))
-    : isReading(engine, command.name, args.text(1));
-  return isRead ? route.read : route.write;
+  const at = command.scriptAt ?? 0;
+  const runner = at === 0 ? command : findCommand(args, at)!;
+  return isReading(engine, runner, args.text(at + 1)) ? route.read : route.write;
 }
 
-function isReading(engine: Engine, command: string, script: string): boolean {
-  if (command.startsWith("fcall")) {
+function isReading(engine: Engine, { script: namedBy, flags }: Command, script: string): boolean {
+  if (namedBy === "function") {
     const known = engine.functions.find(script);
     return known === undefined || known.facts.flags.includes("no-writes");
   }
-  const isByText = !command.startsWith("evalsha");
-  const name = isByText ? nameOfScript(script) : script.toLowerCase();
-  if (isByText && !engine.scripts.has(name)) return false;
-  return command.endsWith("_ro") || scriptPrograms.find(name)?.flags.has("no-writes") === true;
+  const name = namedBy === "text" ? nameOfScript(script) : script.toLowerCase();
+  if (namedBy === "text" && !engine.scripts.has(name)) return false;
+  return flags.includes("readonly") || scriptPrograms.find(name)?.flags.has("no-writes") === true;
 }

@@ -1,4 +1,3 @@
-import { limits } from "../../base/limits.ts";
 import { budget, Exhausted } from "../../lua/budget.ts";
 import { LuaError } from "../../lua/error.ts";
 import { one } from "../../lua/kinds.ts";
@@ -30,27 +29,31 @@ export interface Run {
  * work is too much for any.
  */
 export function runScript(x: Execution, { name, keys, argv, mayWrite, allowsFullMemory, body }: Run): void {
-  const { engine, out, workLeft } = x;
+  const { engine, out, now } = x;
   if (client.isMemoryFull && mayWrite && allowsFullMemory === false) {
     out.error(overMaxmemory);
     return;
   }
   if (allowsFullMemory === true) client.isMemoryFull = false;
   const before = out.length;
-  start({ keys, argv, steps: workLeft, seed: engine.drawSeed() });
+  const isRead = !engine.isInTransaction;
+  const allowed = engine.scriptTime.stepsOf(name, now, isRead);
+  const steps = isRead ? allowed : Math.min(allowed, x.workLeft);
+  start({ keys, argv, steps, seed: engine.drawSeed() });
   const { chance } = luaRun;
   client.begin(engine, x.db, mayWrite);
   client.callerOut = out;
   try {
     writeValue(out, one(body()), client.out.protocol);
-    x.work += workLeft - budget.steps;
+    x.work += steps - budget.steps;
   } catch (error) {
     out.truncate(before);
     if (error instanceof Exhausted) {
       x.work = Number.POSITIVE_INFINITY;
-      out.error(scriptTookTooLong);
+      engine.scriptTime.stop(name, steps, now, isRead);
+      out.error(engine.scriptTime.reason);
     } else if (error instanceof LuaError) {
-      x.work += workLeft - budget.steps;
+      x.work += steps - budget.steps;
       out.error(`${messageOf(error)} script: ${name}, on ${error.source}:${error.line}.`);
     } else throw error;
   } finally {
@@ -66,6 +69,3 @@ export function messageOf({ value }: LuaError): string {
   if (typeof message === "string") return message;
   return `ERR ${value instanceof Table ? "unknown error" : textOf(value)}`;
 }
-
-/** The error of a script that was undone. */
-export const scriptTookTooLong: string = `TOO_LARGE the script takes longer than ${limits.transactionWorkMax / 1e6} ms: it was stopped and has changed nothing. Split its work`;

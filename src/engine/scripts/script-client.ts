@@ -11,8 +11,8 @@ import { writeText } from "../../protocol/text-bytes.ts";
 import type { Engine } from "../engine.ts";
 import type { Denial } from "../users/permissions.ts";
 import { denialOf, type User } from "../users/rights.ts";
-import { requestWork } from "../work.ts";
-import { answerOwn, isOwn, publishes } from "./own-commands.ts";
+import { requestWork, stepsPerArgument, stepsPerCommand } from "../work.ts";
+import { answerOwn, isOwn } from "./own-commands.ts";
 import { ReplyReader } from "./reply-reader.ts";
 
 /** The client that a script is for redis.call: it has a database, a protocol and rights of its own. */
@@ -27,6 +27,8 @@ export class ScriptClient {
   mayWrite = true;
   /** Commands that take memory are refused. As in Redis, the script's first write ends that: it is not stopped halfway. */
   isMemoryFull = false;
+  /** Lines that the script has written to the log of the node. */
+  logged = 0;
   readonly out: ReplyWriter = new ReplyWriter();
   /** Takes the reply of the client that runs the script. */
   callerOut: ReplyWriter = this.out;
@@ -40,6 +42,7 @@ export class ScriptClient {
     this.db = db;
     this.mayWrite = mayWrite;
     this.isLoading = false;
+    this.logged = 0;
     this.out.protocol = 2;
   }
 
@@ -52,14 +55,16 @@ export class ScriptClient {
   /** Carries out one command. An error is a table with the field `err`. */
   call(words: readonly Value[]): Value {
     const refusal = this.#encode(words);
-    if (refusal !== "") return errorOf(refusal);
+    if (refusal !== "") return this.#refuse(refusal, words);
     const { out } = this;
     const command = this.#find();
     const error = this.#refusalOf(command);
-    if (error !== "") return errorOf(error);
+    if (error !== "") return this.#refuse(error, words);
+    const { errors } = out;
     if (isOwn(command!)) answerOwn(this, command!);
     else this.#execute(command!);
     if (out.overflowed) throw new Exhausted();
+    this.callerOut.ranInScript(command!, this.args, this.db, out.errors !== errors);
     spend(out.length);
     const value = this.#reader.read(out);
     if (out.buffer.length > bytesKept) out.flush(() => true);
@@ -67,8 +72,14 @@ export class ScriptClient {
     return value;
   }
 
+  #refuse(message: string, words: readonly Value[]): Table {
+    spend(stepsOfWords(words));
+    return errorOf(message);
+  }
+
   /** Whether the user of the script may carry out a command. A text says what is wrong with the command. */
   mayCall(words: readonly Value[]): boolean | string {
+    spend(stepsOfWords(words));
     const refusal = this.#encode(words);
     if (refusal !== "") return refusal;
     const command = this.#find();
@@ -86,7 +97,7 @@ export class ScriptClient {
 
   #execute(command: Command): void {
     if (command.isWrite) this.isMemoryFull = false;
-    budget.steps -= this.engine.executeInside(command, this.args, this.db, this.out);
+    budget.steps -= this.engine.executeInside(command, this.args, this.db, this.out, budget.steps);
     if (budget.steps < 0) throw new Exhausted();
   }
 
@@ -148,7 +159,8 @@ export class ScriptClient {
       engine.users.onDenied({ reason, object, user: this.user!.name, out: this.callerOut });
       return denied[reason];
     }
-    if ((command.isWrite || publishes(command)) && !this.mayWrite)
+    // A script that only reads runs at one member, so it may not publish. Redis forbids that, too.
+    if ((command.isWrite || command.publishes !== undefined) && !this.mayWrite)
       return "ERR Write commands are not allowed from read-only scripts.";
     if (command.denyOom && this.isMemoryFull) return overMaxmemory;
     return this.#refusalOfSize(command);
@@ -165,6 +177,13 @@ export class ScriptClient {
         return `TOO_LARGE a key may have ${limits.keyBytesMax} bytes`;
     return "";
   }
+}
+
+/** Steps for a command that is encoded and not carried out. */
+function stepsOfWords(words: readonly Value[]): number {
+  let steps = stepsPerCommand;
+  for (const word of words) steps += stepsPerArgument + (typeof word === "string" ? word.length : 0);
+  return steps;
 }
 
 function lastKeyOf({ lastKey }: Command, { count }: Arguments): number {

@@ -71,6 +71,14 @@ export interface CommandRow {
   readonly carriesAt?: number;
   /** The command opens a session, or names one by its first argument. A user with limited rights has only its own sessions. */
   readonly session?: "opens" | "names";
+  /** The command runs a script, which its first argument names: by its text, by the hash of that, or as a function. */
+  readonly script?: "text" | "hash" | "function";
+  /** A command that runs a script begins at this argument: KVORUM AS. */
+  readonly scriptAt?: number;
+  /** The command sends a message to this kind of channel. */
+  readonly publishes?: "channel" | "shard";
+  /** CLIENT PAUSE WRITE holds up this read, since Redis may write for it: PFCOUNT. */
+  readonly pausesAsWrite?: true;
   /** The option with which a command of the engine waits for a key. Absent: one with the flag "blocking" always may. */
   readonly waitsWith?: "block";
   /**

@@ -31,6 +31,7 @@ export const scriptingRows: readonly CommandRow[] = [
   {
     ...runs,
     name: "eval",
+    script: "text",
     since: "2.6.0",
     summary: "Runs a Lua script",
     syntax: "script numkeys [key [key ...]] [arg [arg ...]]",
@@ -38,6 +39,7 @@ export const scriptingRows: readonly CommandRow[] = [
   {
     ...runs,
     name: "evalsha",
+    script: "hash",
     since: "2.6.0",
     summary: "Runs a Lua script that is known already, by the SHA1 of its text",
     syntax: "sha1 numkeys [key [key ...]] [arg [arg ...]]",
@@ -45,6 +47,7 @@ export const scriptingRows: readonly CommandRow[] = [
   {
     ...reads,
     name: "eval_ro",
+    script: "text",
     since: "7.0.0",
     summary: "Runs a Lua script that only reads",
     syntax: "script numkeys [key [key ...]] [arg [arg ...]]",
@@ -52,6 +55,7 @@ export const scriptingRows: readonly CommandRow[] = [
   {
     ...reads,
     name: "evalsha_ro",
+    script: "hash",
     since: "7.0.0",
     summary: "Runs a known Lua script that only reads",
     syntax: "sha1 numkeys [key [key ...]] [arg [arg ...]]",
@@ -59,6 +63,7 @@ export const scriptingRows: readonly CommandRow[] = [
   {
     ...runs,
     name: "fcall",
+    script: "function",
     since: "7.0.0",
     summary: "Calls a function",
     syntax: "function numkeys [key [key ...]] [arg [arg ...]]",
@@ -66,6 +71,7 @@ export const scriptingRows: readonly CommandRow[] = [
   {
     ...reads,
     name: "fcall_ro",
+    script: "function",
     since: "7.0.0",
     summary: "Calls a function that only reads",
     syntax: "function numkeys [key [key ...]] [arg [arg ...]]",
@@ -127,7 +133,8 @@ export const scriptingRows: readonly CommandRow[] = [
         arity: 2,
         flags: [known, "allow_busy"],
         since: "7.0.0",
-        summary: "Ends the running function: there is none, since functions end within milliseconds",
+        summary:
+          "Ends the running function: there is none, since functions are stopped at busy-reply-threshold",
         complexity: "O(1)",
         syntax: "",
         route: "local",
@@ -239,7 +246,7 @@ export const scriptingRows: readonly CommandRow[] = [
         arity: 2,
         flags: [known, "allow_busy"],
         since: "2.6.0",
-        summary: "Ends the running script: there is none, since scripts end within milliseconds",
+        summary: "Ends the running script: there is none, since scripts are stopped at busy-reply-threshold",
         complexity: "O(1)",
         syntax: "",
         route: "local",

@@ -81,9 +81,9 @@ export class ClientReplies extends ReplyWriter {
     return this.#isInTransaction || this.#depth > 1;
   }
 
-  /** Calls `action` when the reply that is being written is complete, and not at all if the transaction is undone. */
+  /** Calls `action` when the running transaction is carried out, and not at all if it is undone. */
   afterReply(action: () => void): void {
-    this.#held.push(action);
+    this.#server.replica.events.messages.whenCommitted(action);
   }
 
   /** A reply is complete: goes on with what waited for it, unless another reply around it is not complete. */
@@ -103,6 +103,8 @@ export class ClientReplies extends ReplyWriter {
     const { tracker, noTouch } = this.#connection.state;
     if (noTouch) this.#muteUses(true);
     if (tracker?.isOn) this.#server.tracking.reads(tracker, command, args);
+    // People who watch see a script in front of its commands.
+    if (this.#monitors.areThere && command.script !== undefined) this.#showScript(command, args);
     this.#errorsBefore = this.errors;
     this.#timing = this.#server.timingOf(command, args);
     if (this.#timing > 0) this.#startMs = this.#server.clock.monotonicMs();
@@ -118,6 +120,15 @@ export class ClientReplies extends ReplyWriter {
       this.#server.noteTime(this.#connection, command, args, spentMs, this.#timing);
     }
     if (this.#held.length > 0) this.#release();
+  }
+
+  override ranInScript(command: Command, args: Arguments, db: number, hasFailed: boolean): void {
+    this.#stats.calls[command.id]!++;
+    if (hasFailed) this.#stats.failed[command.id]!++;
+    const { tracker } = this.#connection.state;
+    if (tracker?.isOn) this.#server.tracking.reads(tracker, command, args);
+    if (this.#monitors.areThere)
+      this.#monitors.show(command, args, { db, remoteAddress: "lua" }, this.#server.clock.wallMs());
   }
 
   override goesOn(
@@ -194,8 +205,12 @@ export class ClientReplies extends ReplyWriter {
   }
 
   #show(command: Command, args: Arguments): void {
-    if (this.#monitors.areThere)
+    if (this.#monitors.areThere && !command.flags.includes("skip_monitor"))
       this.#monitors.show(command, args, this.#connection.state, this.#server.clock.wallMs());
+  }
+
+  #showScript(command: Command, args: Arguments): void {
+    this.#monitors.show(command, args, this.#connection.state, this.#server.clock.wallMs());
   }
 
   #count({ id }: Command): void {

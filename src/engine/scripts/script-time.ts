@@ -1,0 +1,117 @@
+import { limits } from "../../base/limits.ts";
+import { Span } from "../collections/item.ts";
+import { RowKey } from "../tables/row-key.ts";
+import { Rows, type Tables, tables } from "../tables/tables.ts";
+
+/** Scripts that were stopped, by name, each with the cluster time until which it gets little time. The oldest comes first. */
+type Stopped = Map<string, number>;
+
+/**
+ * How long scripts may take: `busy-reply-threshold`, and less for a script that was stopped a moment ago. Both are state, since every
+ * member has to stop a script at the same place.
+ *
+ * They stand in one row without a key, as JSON: [limit in ms, [[name, time] …]]. The row is absent until one of them is needed.
+ */
+export class ScriptTime {
+  /** Why the last script was stopped, for its client. Each transaction begins with "". */
+  reason = "";
+  readonly #tables: Tables;
+  readonly #rows: Rows;
+  #limitMs: number = limits.scriptMs;
+  #stopped: Stopped = new Map();
+  /** Scripts that were stopped as reads, of which other members know nothing. Not part of the state. */
+  readonly #stoppedReads: Stopped = new Map();
+  /** The script that the running transaction has stopped. */
+  #culprit: string | undefined;
+
+  constructor(tablesOfEngine: Tables) {
+    this.#tables = tablesOfEngine;
+    this.#rows = new Rows(tablesOfEngine);
+  }
+
+  get limitMs(): number {
+    return this.#limitMs;
+  }
+
+  /** Steps that all scripts of one transaction may take together. */
+  get steps(): number {
+    return this.#limitMs * stepsPerMs;
+  }
+
+  /** Sets the limit, and gives it to all scripts. As in Redis, 0 asks for as much as there is. */
+  setLimit(ms: number): void {
+    this.#limitMs = Math.min(ms || limits.scriptMsMax, limits.scriptMsMax);
+    this.#stopped.clear();
+    this.#stoppedReads.clear();
+    this.#write();
+  }
+
+  /** Steps that this script may take now. */
+  stepsOf(name: string, now: number, isRead: boolean): number {
+    return this.#isStopped(name, now, isRead) ? Math.min(this.steps, stoppedSteps) : this.steps;
+  }
+
+  /** Notes that a script has used up `steps`. */
+  stop(name: string, steps: number, now: number, isRead: boolean): void {
+    if (steps === stoppedSteps && this.#isStopped(name, now, isRead)) this.reason = stoppedBefore;
+    else this.reason = this.#usualReason;
+    // Scripts in front of this one may have used up the time of the transaction.
+    if (steps <= Math.max(stoppedSteps, this.steps / 2)) return;
+    if (isRead) remember(this.#stoppedReads, name, now);
+    else this.#culprit = name;
+  }
+
+  get #usualReason(): string {
+    const orRaise =
+      this.#limitMs < limits.scriptMsMax ? `, or raise that setting up to ${limits.scriptMsMax}` : "";
+    return `TOO_LARGE the script takes longer than ${this.#limitMs} ms (busy-reply-threshold): ${undone}. Split its work${orRaise}`;
+  }
+
+  /** A transaction was undone since its scripts took too long: remembers the one that was stopped. */
+  undone(now: number): void {
+    this.reason ||= this.#usualReason;
+    if (this.#culprit === undefined) return;
+    remember(this.#stopped, this.#culprit, now);
+    this.#culprit = undefined;
+    this.#write();
+  }
+
+  /** Reads the row, after a snapshot was loaded or a transaction undone. */
+  reload(): void {
+    const isThere = this.#rows.seek(tables.scriptTime, noKey);
+    const text = isThere ? this.#rows.readValue(found).copy().toString("latin1") : `[${limits.scriptMs},[]]`;
+    const [limitMs, stopped] = JSON.parse(text) as [number, [string, number][]];
+    this.#limitMs = limitMs;
+    this.#stopped = new Map(stopped);
+  }
+
+  #isStopped(name: string, now: number, isRead: boolean): boolean {
+    return has(this.#stopped, name, now) || (isRead && has(this.#stoppedReads, name, now));
+  }
+
+  #write(): void {
+    const bytes = Buffer.from(JSON.stringify([this.#limitMs, [...this.#stopped]]), "latin1");
+    this.#tables.set(tables.scriptTime, noKey, value.clear().rest(bytes, 0, bytes.length));
+  }
+}
+
+function has(stopped: Stopped, name: string, now: number): boolean {
+  return stopped.size > 0 && (stopped.get(name.slice(0, nameBytes)) ?? now) > now;
+}
+
+function remember(stopped: Stopped, name: string, now: number): void {
+  for (const [each, until] of stopped)
+    if (until <= now || stopped.size >= limits.stoppedScriptsMax) stopped.delete(each);
+  stopped.set(name.slice(0, nameBytes), now + limits.stoppedScriptForMs);
+}
+
+/** So much of a name is remembered: that of a function may be as long as its library. */
+const nameBytes = 128;
+const stepsPerMs = 1_000_000;
+const stoppedSteps: number = limits.stoppedScriptMs * stepsPerMs;
+const undone = "it was stopped and has changed nothing";
+const stoppedBefore = `TOO_LARGE the script takes longer than ${limits.stoppedScriptMs} ms, which is all that it gets for ${limits.stoppedScriptForMs / 1000} s after it has passed busy-reply-threshold: ${undone}. Try again later`;
+
+const noKey: RowKey = new RowKey();
+const value: RowKey = new RowKey();
+const found: Span = new Span();

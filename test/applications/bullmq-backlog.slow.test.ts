@@ -1,0 +1,66 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { after, before, test } from "node:test";
+import { FlowProducer, Queue, Worker } from "bullmq";
+import { LiveServer } from "../server/live-server.ts";
+import { RawClient } from "../server/raw-client.ts";
+
+let node: LiveServer;
+let queue: Queue;
+const options = () => ({ connection: { host: "127.0.0.1", port: node.port } });
+before(async () => {
+  node = await LiveServer.start();
+  queue = new Queue("mails", options());
+});
+after(async () => {
+  await queue.close();
+  await node[Symbol.asyncDispose]();
+});
+
+/** Writes jobs as BullMQ keeps them, in a fraction of the time that it takes to add them and to do them. */
+async function fill(state: "wait" | "completed", jobs: number): Promise<void> {
+  using client = await RawClient.connect(node.port);
+  await client.call("FLUSHALL");
+  const place = state === "wait" ? "'lpush', KEYS[1], id" : "'zadd', KEYS[1], i, id";
+  const script = `for i = ARGV[1] + 1, ARGV[1] + 1000 do local id = 'job' .. i
+    redis.call('hset', 'bull:mails:' .. id, 'name', 'mail', 'data', '{}', 'opts', '{"attempts":0}', 'timestamp', 1700000000000 + i, 'delay', 0, 'priority', 0)
+    redis.call(${place}) end return 1`;
+  for (let from = 0; from < jobs; from += 1_000)
+    assert.equal(await client.call("EVAL", script, 1, `bull:mails:${state}`, from), 1);
+}
+
+test("a worker that keeps 100 completed jobs finishes one behind 5,000 others", async () => {
+  await fill("completed", 5_000);
+  const worker = new Worker("mails", async () => {}, { ...options(), removeOnComplete: { count: 100 } });
+  try {
+    await Promise.all([once(worker, "completed"), queue.add("mail", {})]);
+    assert.equal(await queue.getCompletedCount(), 100);
+  } finally {
+    await worker.close(true);
+  }
+});
+
+test("3,000 jobs are drained, and cleaned, at once", async () => {
+  await fill("wait", 3_000);
+  await queue.drain();
+  assert.equal(await queue.getWaitingCount(), 0);
+  await fill("wait", 3_000);
+  assert.equal((await queue.clean(0, 0, "wait")).length, 3_000);
+});
+
+test("10,000 jobs are listed at once", async () => {
+  await fill("wait", 10_000);
+  assert.equal((await queue.getJobs(["waiting"])).length, 10_000);
+});
+
+test("a flow has 1,000 children", async () => {
+  const flows = new FlowProducer(options());
+  try {
+    const children = Array.from({ length: 1_000 }, () => ({ name: "child", queueName: "mails" }));
+    const waiting = await queue.getWaitingCount();
+    await flows.add({ name: "parent", queueName: "parents", children });
+    assert.equal(await queue.getWaitingCount(), waiting + 1_000);
+  } finally {
+    await flows.close();
+  }
+});

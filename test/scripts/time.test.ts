@@ -1,0 +1,97 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { limits } from "../../src/base/limits.ts";
+import { reloadFault } from "../../src/engine/snapshot/reload.ts";
+import { type EngineClient, newestClient } from "../engine-harness.ts";
+
+/** Counts as about a millisecond for each thousand of its argument, and takes far less. */
+const busy = "for i = 1, ARGV[1] do string.rep('a', 2000) end return 1";
+
+function withLimit(ms: number): EngineClient {
+  const client = newestClient();
+  assert.equal(client.run("KVORUM", "SCRIPTTIME", ms), "OK");
+  return client;
+}
+
+test("scripts have a time of their own, which those of one transaction share", () => {
+  const client = newestClient();
+  assert.equal(client.run("EVAL", busy, 0, 80_000), "1");
+  const half = ["EVAL", busy, 0, 40_000];
+  assert.deepEqual(client.transaction(half, ["SET", "k", 1], half), ["1", "OK", "1"]);
+  assert.match(client.transaction(["SET", "k", 2], half, half, half).at(-1)!, /^-TOO_LARGE .* 100 ms/);
+  assert.equal(client.run("GET", "k"), '"1"');
+  // The last script of that transaction was not to blame.
+  assert.equal(client.run(...half), "1");
+});
+
+test("a script that was stopped gets little time for a while, also where the state is read anew", () => {
+  const client = withLimit(30);
+  assert.match(client.run("EVAL", busy, 0, 40_000), /longer than 30 ms \(busy-reply-threshold\)/);
+  assert.equal(reloadFault(client.engine), "");
+  client.engine.reloadTables();
+  assert.match(client.run("EVAL", busy, 0, 20_000), /longer than 5 ms.*busy-reply-threshold/);
+  assert.equal(client.run("EVAL", busy, 0, 2_000), "1");
+  assert.equal(client.run("EVAL", `${busy} -- another one`, 0, 20_000), "1");
+  client.now += limits.stoppedScriptForMs;
+  assert.equal(client.run("EVAL", busy, 0, 20_000), "1");
+  assert.match(client.run("EVAL", busy, 0, 40_000), /longer than 30 ms/);
+  client.run("KVORUM", "SCRIPTTIME", 50);
+  assert.equal(client.run("EVAL", busy, 0, 40_000), "1");
+});
+
+test("one run of a script logs a bounded number of lines, and none for an entry that is repeated", () => {
+  const client = withLimit(5);
+  const lines: string[] = [];
+  client.engine.onScriptLog = (_level, line) => void lines.push(line);
+  assert.match(client.run("EVAL", "while true do redis.log(redis.LOG_WARNING, 'x') end", 0), /^-TOO_LARGE/);
+  assert.equal(lines.length, limits.scriptLogLinesMax + 1);
+  assert.match(lines.at(-1)!, /left out/);
+  client.engine.changes.isRepeated = true;
+  client.run("EVAL", "redis.log(redis.LOG_WARNING, 'x')", 0);
+  assert.equal(lines.length, limits.scriptLogLinesMax + 1);
+});
+
+test("a function takes the same steps at a member that calls it for the first time", () => {
+  const client = newestClient();
+  const code = "#!lua name=l\nredis.register_function('f', function() return tostring(os.clock()) end)";
+  client.run("FUNCTION", "LOAD", code);
+  const steps = client.run("FCALL", "f", 0);
+  client.engine.reloadTables();
+  assert.equal(client.run("FCALL", "f", 0), steps);
+});
+
+const long = "local s = string.rep('aB', 10000)";
+const chain = (event: string): string =>
+  `local t = {} for i = 1, 90 do t = setmetatable({}, {${event} = t}) end`;
+/** What is prepared, what is counted, and the steps that this takes at least: a part of the nanoseconds that it was measured at. */
+const work: readonly (readonly [string, string, number])[] = [
+  ["", "redis.log(redis.LOG_DEBUG, 'x')", 2_000],
+  ["local function f() return 1 + f() end", "pcall(f)", 1_000_000],
+  [
+    `${long} local t = {} for i = 100, 199 do t[s .. i .. 'xx'] = 1 end s = s .. '200xx'`,
+    "local x = t[s]",
+    2_000,
+  ],
+  ["", "string.format('%.99f', 1e300)", 3_000],
+  ["local t = {}", "for i = 1, 1000 do t[i + 0.5] = i end", 300_000],
+  ["", "coroutine.wrap(function() coroutine.yield() end)()", 2_000],
+  ["local s = string.rep('%%', 1000)", "string.format(s)", 100_000],
+  ["local s = string.rep('\\n', 1000)", "string.format('%q', s)", 50_000],
+  [long, "s:upper()", 1_000_000],
+  ["local s = string.rep('%%', 1000)", "string.gsub('a', 'a', s)", 100_000],
+  ["local t = {} for i = 1, 5000 do t[i] = i end for i = 1, 4999 do t[i] = nil end", "next(t)", 10_000],
+  [chain("__index"), "local x = t.a", 3_000],
+  [chain("__newindex"), "t.a = nil", 3_000],
+  ["local s = string.rep(' ', 20000) .. '1'", "cjson.decode(s)", 40_000],
+];
+for (const [before, counted, least] of work)
+  test(`steps are counted for ${counted}`, () => {
+    const script = `${before} local from = os.clock() do ${counted} end return (os.clock() - from) * 1e9`;
+    const steps = newestClient().run("EVAL", script, 0);
+    assert.ok(Number(steps) >= least, steps);
+  });
+
+test("long texts in the reply of a script count as its work", () => {
+  const script = "local s, t = string.rep('a', 100000), {} for i = 1, 100 do t[i] = s end return t";
+  assert.match(withLimit(5).run("EVAL", script, 0).slice(0, 20), /^-TOO_LARGE/);
+});
