@@ -18,8 +18,8 @@ type Entries<Value> = AsyncGenerator<[string, Awaited<Value> | undefined], void>
  * cluster's clock.
  *
  * Key "1" of the namespace "users" is stored as `users:1`: Keyv adds the namespace. With `useKeyPrefix: false` the store adds it, and
- * the key is `:users::1`. Keyv does not tell a store who calls. So a store that serves several namespaces rejects what names none of
- * them: `clear`, keys without their namespace, and the `iterator` of all but the last Keyv.
+ * the key is `:users::1`. Keyv does not tell a store who calls. So a store that serves several namespaces takes `clear` and keys without
+ * their namespace for those of the last Keyv, with a warning. It rejects the `iterator` of the others.
  */
 export class KvorumKeyv extends EventEmitter implements KeyvStoreAdapter {
   /** Keyv can iterate only over stores with certain dialects. "redis" fits, since keys are found in the same way. */
@@ -30,6 +30,7 @@ export class KvorumKeyv extends EventEmitter implements KeyvStoreAdapter {
   readonly #namespaces = new Set<string>();
   /** How many more misses are checked for a key that release 0.1.0 has stored without its namespace. */
   #looksLeft = 100;
+  #hasWarned = false;
 
   constructor(keys: Keyspace, ...options: readonly never[]) {
     super();
@@ -102,7 +103,7 @@ export class KvorumKeyv extends EventEmitter implements KeyvStoreAdapter {
 
   /** Deletes all keys of the namespace, or all keys of the store if there is no namespace. */
   async clear(): Promise<void> {
-    this.#refuseIfShared("clear()");
+    this.#warnIfShared("clear()");
     for (const { prefix } of placesOf(this.namespace)) await deleteAll(this.#keys.prefix(prefix));
   }
 
@@ -114,7 +115,7 @@ export class KvorumKeyv extends EventEmitter implements KeyvStoreAdapter {
 
   /** Keyv asks for the namespace that was set last, which may be that of another Keyv. */
   async *#entries<Value>(namespace: string | undefined, ofCaller: string | undefined): Entries<Value> {
-    if (ofCaller !== this.#namespace) this.#refuseIfShared("iterator()");
+    if (ofCaller !== this.#namespace && this.#namespaces.size > 1) throw new Error(ambiguous("iterator()"));
     for (const { prefix, prefixInKeyv } of placesOf(namespace)) {
       const keys = this.#keys.prefix(prefix);
       for await (const batch of inBatches(keys.scan())) {
@@ -132,15 +133,15 @@ export class KvorumKeyv extends EventEmitter implements KeyvStoreAdapter {
     if (!this.#namespace || this.#namespaces.has("")) return key;
     for (let end = key.indexOf(":"); end >= 0; end = key.indexOf(":", end + 1))
       if (this.#namespaces.has(key.slice(0, end))) return key;
-    this.#refuseIfShared(`the key "${key}"`);
+    this.#warnIfShared("a key without its namespace");
     return ownPrefixOf(this.#namespace) + key;
   }
 
-  #refuseIfShared(what: string): void {
-    if (this.#namespaces.size > 1)
-      throw new Error(
-        `KvorumKeyv serves several namespaces, and cannot tell which one ${what} is meant for: give each Keyv its own store`,
-      );
+  /** Programs whose last Keyv is the one that calls work as they are, so this is no error. */
+  #warnIfShared(what: string): void {
+    if (this.#namespaces.size <= 1 || this.#hasWarned) return;
+    this.#hasWarned = true;
+    process.emitWarning(`${ambiguous(what)}. It uses "${this.#namespace ?? ""}", which was set last`);
   }
 
   #namesOf(keys: readonly string[]): string[] {
@@ -197,4 +198,8 @@ function serialized(value: unknown): string {
 /** A stored value for Keyv, which parses it itself. */
 function stored<Value>(value: string | null): StoredData<Value> {
   return (value ?? undefined) as StoredData<Value>;
+}
+
+function ambiguous(what: string): string {
+  return `KvorumKeyv serves several namespaces, and cannot tell which one ${what} is meant for: give each Keyv its own store`;
 }

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { after, afterEach, before, beforeEach, describe, test } from "node:test";
 import suite, { keyvIteratorTests } from "@keyv/test-suite";
 import Keyv, { type KeyvOptions } from "keyv";
@@ -21,10 +22,9 @@ after(async () => {
   await node[Symbol.asyncDispose]();
 });
 
-/** The suite is written for vitest, of which it uses these. `leftOut` names a test that does not apply. */
-function asVitest(leftOut?: string): Parameters<typeof suite>[0] {
+/** The suite is written for vitest, of which it uses these. */
+function asVitest(): Parameters<typeof suite>[0] {
   const it = (name: string, body: (t: object) => unknown): void => {
-    if (name === leftOut) return;
     test(name, async () => {
       let checks = 0;
       let planned: number | undefined;
@@ -59,10 +59,8 @@ class BareKeyv extends Keyv {
 describe("@keyv/test-suite", () => suite(asVitest(), Keyv, store));
 describe("@keyv/test-suite: iterators", () => keyvIteratorTests(asVitest(), Keyv, store));
 describe("@keyv/test-suite, useKeyPrefix: false", () => suite(asVitest(), BareKeyv as typeof Keyv, store));
-/** This test shares one store between two namespaces, which the store refuses for keys that come without theirs. */
-const sharesStore = "iterator() doesn't yield values from other namespaces";
 describe("@keyv/test-suite, useKeyPrefix: false: iterators", () =>
-  keyvIteratorTests(asVitest(sharesStore), BareKeyv as typeof Keyv, store));
+  keyvIteratorTests(asVitest(), BareKeyv as typeof Keyv, store));
 
 for (const useKeyPrefix of [true, false]) {
   const options = { useKeyPrefix, throwOnErrors: true };
@@ -159,18 +157,16 @@ test("Keyvs that share a store keep their keys apart, as long as Keyv puts the n
   await store().clear();
 });
 
-test("a store that serves several namespaces refuses what names none of them", async () => {
+test("a store that serves several namespaces warns when it has to guess which one is meant", async () => {
   const shared = store();
-  const [a, b] = ["a", "b"].map(
-    (namespace) => new Keyv({ store: shared, namespace, throwOnErrors: true }),
-  ) as [Keyv, Keyv];
+  const [a, b] = ["a", "b"].map((namespace) => new Keyv({ store: shared, namespace })) as [Keyv, Keyv];
+  await a.set("1", "A");
   await b.set("1", "B");
-  const refusal = /give each Keyv its own store/;
-  await assert.rejects(a.clear(), refusal);
-  await assert.rejects(gather(a.iterator!(undefined)), refusal);
-  a.useKeyPrefix = false;
-  await assert.rejects(a.set("1", "A"), refusal);
-  assert.equal(await b.get("1"), "B");
+  const advice = /give each Keyv its own store/;
+  await assert.rejects(gather(a.iterator!(undefined)), advice);
+  const [[warning]] = await Promise.all([once(process, "warning"), b.clear()]);
+  assert.match(warning.message, advice);
+  assert.deepEqual([await a.get("1"), await b.get("1")], ["A", undefined]);
   await store().clear();
 });
 
