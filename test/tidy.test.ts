@@ -130,3 +130,16 @@ function anchorsOf(markdown: string): string[] {
       .replace(/\s/g, "-"),
   );
 }
+
+test("no two classes of the node have the same name", () => {
+  // The client names what users know, such as Hash and Stream, as the engine does.
+  const sources = code.filter((path) => /^src\/(?!client\/).*(?<!\.test)\.ts$/.test(relative(root, path)));
+  const names = sources.flatMap(
+    (path) => read(path).match(/(?<=^(?:export )?(?:abstract )?class )\w+/gm) ?? [],
+  );
+  assert.ok(names.length > 100);
+  assert.deepEqual(
+    names.filter((name, i) => names.indexOf(name) !== i),
+    [],
+  );
+});

@@ -18,7 +18,7 @@ import { Newcomers } from "./access/newcomers.ts";
 import { Backups } from "./backups.ts";
 import { endTracking } from "./commands/client-tracking.ts";
 import { followCacheSettings, tellWhetherLeaderEvicts } from "./commands/config-cache.ts";
-import { localHandlers, promptHandlers, queueableCommands } from "./commands/index.ts";
+import { localHandlers, promptHandlers } from "./commands/index.ts";
 import type { ClientState } from "./connection/client-state.ts";
 import { Connection } from "./connection/connection.ts";
 import { dispatch } from "./connection/dispatch.ts";
@@ -221,9 +221,12 @@ export class Server implements ServerContext {
     return promptHandlers[fullName] !== undefined && !this.monitors.areThere;
   }
 
-  /** Whether a local command may wait in the replica's queue, behind writes of the same client. */
-  mayQueue({ fullName }: Command): boolean {
-    return queueableCommands.includes(fullName);
+  /**
+   * Whether a local command has to see what the client has written before it, and answers at once. Behind writes it waits in the
+   * replica's queue, so that a pipeline which mixes both does not stop for each.
+   */
+  mayQueue({ publishes }: Command): boolean {
+    return publishes !== undefined;
   }
 
   /**

@@ -9,7 +9,7 @@ const capturesMax = 32;
 const levelsMax = 200;
 /** Patterns that are kept ready. */
 const keptMax = 256;
-const kept = new Map<string, Pattern>();
+const kept = new Map<string, LuaPattern>();
 
 /** Length of a capture that is not closed yet. */
 const isOpen = -1;
@@ -17,7 +17,7 @@ const isOpen = -1;
 const isPosition = -2;
 
 /** A Lua pattern. It matches one subject at a time, and knows the captures of its last match. */
-export class Pattern {
+export class LuaPattern {
   /** The pattern begins with "^": it matches at one place only. */
   readonly isAnchored: boolean;
   readonly #items: readonly Item[];
@@ -33,12 +33,12 @@ export class Pattern {
   }
 
   /** Takes the same steps whether the pattern was kept or not. */
-  static of(source: string, mayAnchor = true): Pattern {
+  static of(source: string, mayAnchor = true): LuaPattern {
     spend(500 + 100 * source.length);
     const name = mayAnchor ? source : `\0${source}`;
     const known = kept.get(name);
     if (known !== undefined) return known;
-    const pattern = new Pattern(source, mayAnchor);
+    const pattern = new LuaPattern(source, mayAnchor);
     if (kept.size >= keptMax) kept.clear();
     kept.set(name, pattern);
     return pattern;

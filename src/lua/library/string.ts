@@ -7,7 +7,7 @@ import { call } from "../run/calls.ts";
 import { Table } from "../table.ts";
 import type { LuaFunction, Value, Values } from "../value.ts";
 import { integerAt, textAt } from "./arguments.ts";
-import { Pattern } from "./pattern.ts";
+import { LuaPattern } from "./pattern.ts";
 import { format } from "./string-format.ts";
 
 /** `from` and `to` of a text as Lua counts them, negative ones from the end, as those of slice(). */
@@ -87,7 +87,7 @@ function search(name: "find" | "match"): LuaFunction {
       const found = text.indexOf(source, at);
       return found < 0 ? undefined : [found + 1, found + source.length];
     }
-    const pattern = Pattern.of(source);
+    const pattern = LuaPattern.of(source);
     do {
       const end = pattern.match(text, at);
       if (end < 0) continue;
@@ -100,7 +100,7 @@ function search(name: "find" | "match"): LuaFunction {
 
 function gmatch(...args: Value[]): Value {
   const text = textAt(args, 0, "gmatch");
-  const pattern = Pattern.of(textAt(args, 1, "gmatch"), false);
+  const pattern = LuaPattern.of(textAt(args, 1, "gmatch"), false);
   let at = 0;
   return () => {
     for (; at <= text.length; at++) {
@@ -116,7 +116,7 @@ function gmatch(...args: Value[]): Value {
 
 function gsub(...args: Value[]): Values {
   const text = textAt(args, 0, "gsub");
-  const pattern = Pattern.of(textAt(args, 1, "gsub"));
+  const pattern = LuaPattern.of(textAt(args, 1, "gsub"));
   const by = typeof args[2] === "number" ? textOfNumber(args[2]) : args[2];
   if (typeof by !== "string" && typeof by !== "function" && !(by instanceof Table))
     badArgument(3, "gsub", "string/function/table expected");

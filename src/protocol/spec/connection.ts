@@ -3,6 +3,7 @@ import type { CommandRow } from "./row.ts";
 export const connectionRows: readonly CommandRow[] = [
   {
     name: "ping",
+    whileSubscribed: true,
     arity: -1,
     flags: ["fast"],
     group: "connection",
@@ -61,6 +62,7 @@ export const connectionRows: readonly CommandRow[] = [
   },
   {
     name: "quit",
+    whileSubscribed: true,
     arity: -1,
     flags: ["noscript", "loading", "stale", "fast", "no_auth", "allow_busy"],
     group: "connection",
@@ -73,6 +75,7 @@ export const connectionRows: readonly CommandRow[] = [
   },
   {
     name: "reset",
+    whileSubscribed: true,
     arity: 1,
     flags: ["noscript", "loading", "stale", "fast", "no_auth", "allow_busy"],
     group: "connection",

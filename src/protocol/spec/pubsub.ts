@@ -24,6 +24,7 @@ const shardChannels = { keys: [1, -1, 1], keyUse: ["not_key"] } as const satisfi
 export const pubsubRows: readonly CommandRow[] = [
   {
     name: "subscribe",
+    whileSubscribed: true,
     arity: -2,
     since: "2.0.0",
     summary: "Sends the messages of channels to this connection",
@@ -32,6 +33,7 @@ export const pubsubRows: readonly CommandRow[] = [
   },
   {
     name: "unsubscribe",
+    whileSubscribed: true,
     arity: -1,
     since: "2.0.0",
     summary: "Ends the subscriptions of channels, by default of all",
@@ -40,6 +42,7 @@ export const pubsubRows: readonly CommandRow[] = [
   },
   {
     name: "psubscribe",
+    whileSubscribed: true,
     arity: -2,
     since: "2.0.0",
     summary: "Sends the messages of all channels that match a pattern to this connection",
@@ -48,6 +51,7 @@ export const pubsubRows: readonly CommandRow[] = [
   },
   {
     name: "punsubscribe",
+    whileSubscribed: true,
     arity: -1,
     since: "2.0.0",
     summary: "Ends the subscriptions of patterns, by default of all",
@@ -56,6 +60,7 @@ export const pubsubRows: readonly CommandRow[] = [
   },
   {
     name: "ssubscribe",
+    whileSubscribed: true,
     arity: -2,
     since: "7.0.0",
     summary: "Sends the messages of shard channels to this connection",
@@ -65,6 +70,7 @@ export const pubsubRows: readonly CommandRow[] = [
   },
   {
     name: "sunsubscribe",
+    whileSubscribed: true,
     arity: -1,
     since: "7.0.0",
     summary: "Ends the subscriptions of shard channels, by default of all",

@@ -77,6 +77,8 @@ export interface CommandRow {
   readonly scriptAt?: number;
   /** The command sends a message to this kind of channel. */
   readonly publishes?: "channel" | "shard";
+  /** A client of RESP2 may send the command while it is subscribed. */
+  readonly whileSubscribed?: true;
   /** CLIENT PAUSE WRITE holds up this read, since Redis may write for it: PFCOUNT. */
   readonly pausesAsWrite?: true;
   /** The option with which a command of the engine waits for a key. Absent: one with the flag "blocking" always may. */

@@ -145,6 +145,7 @@ function toCommand(row: CommandRow, id: number, fullName: string, children: Comm
     insideMulti: row.insideMulti,
     carriesAt: row.carriesAt,
     session: row.session,
+    whileSubscribed: row.whileSubscribed,
     isOfMembers: row.isOfMembers,
     script: row.script,
     scriptAt: row.scriptAt,

@@ -40,12 +40,6 @@ export const promptHandlers: LocalHandlers = {
   ...promptConnectionHandlers,
 };
 
-/**
- * Commands that have to see what the client has written before them, and answer at once. Behind writes they wait in the replica's
- * queue, so that a pipeline which mixes them with writes does not stop for each.
- */
-export const queueableCommands: readonly string[] = ["publish", "spublish"];
-
 /** HELP of every command that has subcommands. */
 const helpHandlers: LocalHandlers = Object.fromEntries(
   topCommands

@@ -209,15 +209,10 @@ function refusalOf(
 }
 
 /** In RESP2 a client cannot tell messages from other replies, so while it is subscribed it may send few commands. */
-function refusalOfSubscriber({ out }: Connection, { fullName }: Command): string {
-  if (out.protocol === 3 || commandsOfSubscribers.includes(fullName)) return "";
+function refusalOfSubscriber({ out }: Connection, { fullName, whileSubscribed }: Command): string {
+  if (out.protocol === 3 || whileSubscribed) return "";
   return `ERR Can't execute '${fullName}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context`;
 }
-
-const commandsOfSubscribers: readonly string[] = [
-  ...["subscribe", "psubscribe", "ssubscribe", "unsubscribe", "punsubscribe", "sunsubscribe"],
-  ...["ping", "quit", "reset"],
-];
 
 /** Checks the command behind SESSION ID like any other. A refused command does not use up its number. */
 function refusalOfCarried(server: Server, connection: Connection, args: Arguments, at: number): string {

@@ -9,7 +9,7 @@ import type { ClientContext } from "../context.ts";
 /** The watches of one client, which gets a push message for each batch of changes: WATCHKEYS. */
 export class KeyWatches {
   readonly client: ClientContext;
-  readonly #watches = new Map<number, KeyWatch>();
+  readonly #watches = new Map<number, PushedWatch>();
   readonly #notes: Timer;
   #lastId = 0;
 
@@ -26,7 +26,7 @@ export class KeyWatches {
 
   /** Begins a watch, and returns its number. `begun` is called later: when the watch has begun, or with why it could not. */
   add(range: KeyRange, fromRevision: number, begun: (answer: Begun | WatchEnd) => void): number {
-    const watch = new KeyWatch(this, ++this.#lastId, begun);
+    const watch = new PushedWatch(this, ++this.#lastId, begun);
     this.#watches.set(watch.id, watch);
     watch.begin(range, fromRevision);
     return watch.id;
@@ -60,7 +60,7 @@ export interface Begun {
   readonly revision: number;
 }
 
-class KeyWatch implements Watcher {
+class PushedWatch implements Watcher {
   readonly id: number;
   readonly #all: KeyWatches;
   readonly #answer: (answer: Begun | WatchEnd) => void;
