@@ -62,5 +62,5 @@ const host: HostProcess = {
   memoryBytes: 2 ** 33,
   residentBytes: () => 0,
   cpuSeconds: () => ({ user: 0, system: 0 }),
-  watchLoop: () => ({ delayMsMax: 0, reset() {}, stop() {} }),
+  watchLoop: () => ({ delayMsMax: 0, recentDelayMsMax: 0, reset() {}, stop() {} }),
 };

@@ -78,6 +78,7 @@ export async function startNode(
       runId: platform.random.bytes(20).toString("hex"),
       process: platform.process,
       scheduledBackups: backups,
+      tls: tls?.facts,
       requestShutdown: ({ saves }) => void stop(saves),
     },
     config.server,

@@ -6,7 +6,7 @@ import { type CertificateFiles, Certificates } from "../platform/net/certificate
 import { MemberNames } from "../platform/net/member-names.ts";
 import type { Net } from "../platform/net/net.ts";
 import type { ConnectHandler, ConnectOptions, Dialer, DialledStream } from "../platform/net/net-connect.ts";
-import type { TlsTerms } from "../platform/net/tls-port.ts";
+import type { TlsFacts, TlsTerms } from "../platform/net/tls-port.ts";
 import type { Platform } from "../platform/platform.ts";
 import type { ServerSettings } from "../server/settings.ts";
 
@@ -32,6 +32,7 @@ export class NodeTls {
   readonly net: Net;
   /** For connections between members. */
   readonly members: Pick<Platform, "net" | "dialer">;
+  readonly facts: TlsFacts;
   readonly #timer: Timer;
 
   /** Throws KvorumError if the certificate cannot be used. */
@@ -43,8 +44,9 @@ export class NodeTls {
   ) {
     const certificates = new Certificates(files);
     const handshakeMsMax = limits.tlsHandshakeMsMax;
+    this.facts = { certificates, refusals: { handshake: 0, plain: 0, address: 0 } };
     this.net = withTls(net, {
-      certificates,
+      ...this.facts,
       clients,
       plain,
       handshakeMsMax: Math.min(handshakeMsMax, loginMsMax || handshakeMsMax),
@@ -87,7 +89,13 @@ export class NodeTls {
 }
 
 function withTls(net: Net, tls: TlsTerms): Net {
-  return { listen: (options) => net.listen({ ...options, tls: { ...tls, protocols: options.protocols } }) };
+  return {
+    listen: (options) =>
+      net.listen({
+        ...options,
+        tls: { ...tls, protocols: options.protocols, answerProbe: options.answerProbe },
+      }),
+  };
 }
 
 type MemberCheck = MemberNames["refusalOf"];

@@ -4,6 +4,7 @@ import type { Relay } from "../peers/contract.ts";
 import type { Clock } from "../platform/clock.ts";
 import type { Logger } from "../platform/logger.ts";
 import type { Net, Stream, StreamHandler } from "../platform/net/net.ts";
+import type { TlsFacts } from "../platform/net/tls-port.ts";
 import type { HostProcess, LoopWatch } from "../platform/process.ts";
 import type { Arguments } from "../protocol/arguments.ts";
 import type { PushMessage } from "../protocol/push-message.ts";
@@ -131,6 +132,8 @@ export interface ServerParts {
   readonly process: HostProcess;
   /** The backups that the node makes by itself; undefined: it makes none. */
   readonly scheduledBackups?: BackupState | undefined;
+  /** Undefined without a certificate. */
+  readonly tls?: TlsFacts | undefined;
   /** Called by SHUTDOWN. `saves`: take a last snapshot, if there is a disk. */
   readonly requestShutdown: (how: { readonly saves: boolean }) => void;
 }

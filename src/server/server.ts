@@ -130,7 +130,7 @@ export class Server implements ServerContext {
     this.messages.notices.choose(settings.notifyClasses);
     followCacheSettings(this);
     this.pause = new Pause(parts.clock);
-    this.#newcomers = new Newcomers(this.settings);
+    this.#newcomers = new Newcomers(this.settings, this.stats);
     this.slowlog = new SlowLog();
     this.latency = new LatencyMonitor();
     this.backups = new Backups(parts.clock);
@@ -256,7 +256,7 @@ export class Server implements ServerContext {
   }
 
   mustAuthenticate(state: ClientState): boolean {
-    return !state.isAuthenticated && this.access.needsPassword;
+    return this.access.isStranger(state);
   }
 
   /** Whether memory is over maxmemory, so that a command that may take more is refused. A cache makes room for it instead. */

@@ -29,7 +29,7 @@ const usualSettings: ServerSettings = {
 /** This process, whose event loop several servers share: none of them watches it. */
 const sharedProcess: HostProcess = {
   ...systemProcess,
-  watchLoop: () => ({ delayMsMax: 0, reset() {}, stop() {} }),
+  watchLoop: () => ({ delayMsMax: 0, recentDelayMsMax: 0, reset() {}, stop() {} }),
 };
 
 /** Servers of this process, so that each has a name of its own. */

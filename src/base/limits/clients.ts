@@ -72,11 +72,14 @@ export const clientLimits = {
   /** Users of a cluster, and the rules of one: more than teams have, and read again by each node with every change of a user. */
   usersMax: 10_000,
   userBytesMax: 65_536,
-  /** Logins whose slow password check waits for others: some seconds. */
+  /** Logins of one connection of etcd that wait for each other: some seconds. */
   loginsWaitingMax: 100,
+  /** Different passwords that wait for their slow hash: of one host, about a second, and of all hosts, which take turns. */
+  hashesOfHostMax: 32,
+  hashesWaitingMax: 1_000,
   /** Right passwords that a node recognises without the slow check. */
   passwordsKnownMax: 10_000,
-  /** Addresses whose wrong passwords are counted. */
+  /** Pairs of a host and a user whose wrong passwords are counted. */
   addressesRemembered: 10_000,
   /** Passwords: 512 characters that the configuration takes, in UTF-8. Longer ones are wrong unseen. */
   passwordBytesMax: 2_048,

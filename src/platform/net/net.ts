@@ -55,6 +55,8 @@ export interface ListenOptions {
   readonly tls?: TlsTerms | undefined;
   /** What the port speaks, by the names of TLS' ALPN, the preferred one first; absent: none is agreed on. */
   readonly protocols?: readonly string[];
+  /** Answers health checks that come without TLS where the port needs it. */
+  readonly answerProbe?: TlsTerms["answerProbe"];
   /** Returns the handler for a new stream. */
   accept(stream: Stream): StreamHandler;
 }

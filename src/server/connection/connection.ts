@@ -105,8 +105,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     this.out = new ClientReplies(this);
     this.#replies = new ReplyQueue(this.out);
     this.state = new ClientState(id, stream, server.coarseMs);
-    this.state.isAuthenticated = !server.access.needsPassword;
-    server.access.logInCertified(this.state, stream.certifiedName);
+    server.access.greet(this.state, stream.certifiedName);
     this.#input = new Input({
       clock: server.clock,
       inlineProtocol: server.settings.inlineProtocol,

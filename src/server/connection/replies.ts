@@ -164,8 +164,12 @@ export class ClientReplies extends ReplyWriter {
     const kept = args.copy();
     this.#depth--;
     if (this.#mutesUses) this.#muteUses(false);
+    const { clock } = this.#server;
+    const spentMs = clock.monotonicMs() - this.#startMs;
     return () => {
       this.#depth++;
+      // The wait holds up nobody else, so it does not count. That of DEBUG SLEEP does: it stands for a slow command.
+      if (!command.fullName.startsWith("debug")) this.#startMs = clock.monotonicMs() - spentMs;
       this.ends(command, kept);
     };
   }
