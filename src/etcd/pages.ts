@@ -51,7 +51,9 @@ function metrics(server: ServerContext): string {
   const committed = status?.commitIndex ?? store.revision;
   const applied = status?.applyIndex ?? store.revision;
   const id = self === undefined ? "0" : numberOf(self.name).toString(16);
-  return new MetricsText()
+  const text = new MetricsText();
+  server.stats.etcd?.writeTo(text);
+  return text
     .gauge("etcd_server_id", "The id of this member.", [1, { server_id: id }])
     .gauge("etcd_server_version", "Whose API this is.", [1, { server_version: etcdVersion }])
     .gauge("etcd_server_has_leader", "Whether a leader is known.", [leader !== undefined])

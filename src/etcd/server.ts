@@ -1,6 +1,6 @@
 import { type Address, isEverywhere } from "../base/address.ts";
 import { limits } from "../base/limits.ts";
-import { pause, type Timer } from "../platform/clock.ts";
+import { type Clock, pause, type Timer } from "../platform/clock.ts";
 import type { Listener, Stream, StreamHandler } from "../platform/net/net.ts";
 import type { Random } from "../platform/random.ts";
 import { OutputPool } from "../protocol/reply-writer.ts";
@@ -8,6 +8,7 @@ import type { MemberChanges } from "../replica/contract.ts";
 import { PortGuard } from "../server/access/port-guard.ts";
 import { standingOf } from "../server/cluster/standing.ts";
 import type { ServerContext } from "../server/context.ts";
+import { EtcdStats } from "../server/stats/etcd-stats.ts";
 import type { Watches } from "../watches/contract.ts";
 import { Answers } from "./calls/answers.ts";
 import type { Call, CallHost, Method } from "./calls/call.ts";
@@ -48,6 +49,7 @@ const lookMs = 100;
 /** Serves etcd's API: gRPC and JSON on one port. */
 export class EtcdServer implements CallHost {
   readonly answers: Answers = new Answers();
+  readonly clock: Clock;
   readonly longCalls: Set<Call> = new Set();
   /** Where clients of etcd reach this node; undefined until it listens, or if nobody else could connect there. */
   address: Address | undefined;
@@ -58,6 +60,7 @@ export class EtcdServer implements CallHost {
   readonly #services: Services;
   readonly #firstRanges: FirstRanges;
   readonly #guard: PortGuard;
+  readonly #stats = new EtcdStats();
   readonly #gateway: Gateway;
   readonly #outputPool = new OutputPool(limits.outputSpareBytes);
   readonly #open = new Map<Stream, EtcdOpening>();
@@ -77,6 +80,8 @@ export class EtcdServer implements CallHost {
     { secret, changes, hasPeerTls = false }: ClusterOfEtcd = alone,
   ) {
     this.#server = server;
+    this.clock = server.clock;
+    server.stats.etcd = this.#stats;
     this.#guard = new PortGuard(server);
     this.#ownClient = new Client(server, this.#outputPool);
     this.#services = new Services({
@@ -128,6 +133,7 @@ export class EtcdServer implements CallHost {
     const { path } = pass;
     const found = this.#services.methods.get(path);
     if (found === undefined) throw unknownMethod(path);
+    this.#stats.began(path);
     const rights = this.#services.auth.check(client, pass);
     pass.rights = rights;
     pass.checkedAt = this.#server.replica.users.changes;
@@ -135,6 +141,11 @@ export class EtcdServer implements CallHost {
     if (!this.#keepsHistory && !client.isStranger) this.#keepHistory();
     if (needsLeader && standingOf(this.#server)?.leader === undefined) throw noLeader;
     return path === "/etcdserverpb.KV/Range" ? this.#firstRanges.behindHistory(method) : method;
+  }
+
+  answered({ path }: Pass, method: Method | undefined, startMs: number, isFailed: boolean): void {
+    const isTimed = method?.answer !== undefined && !method.isMany && !method.isLong;
+    this.#stats.ended(path, isFailed, isTimed ? this.clock.monotonicMs() - startMs : undefined);
   }
 
   review(call: Call): void {
@@ -168,6 +179,7 @@ export class EtcdServer implements CallHost {
     const client = new Client(this.#server, this.#outputPool, stream);
     const closed = (): void => {
       this.#open.delete(stream);
+      this.#stats.openConnections = this.#open.size;
       this.#guard.leave(stream);
       client.close();
     };
@@ -175,6 +187,8 @@ export class EtcdServer implements CallHost {
       isHttp2 ? this.#acceptGrpc(stream, client) : this.#gateway.accept(stream, client),
     );
     this.#open.set(stream, opening);
+    this.#stats.openConnections = this.#open.size;
+    this.#stats.connections++;
     const refusal = this.#guard.enter(stream, () => this.#services.auth.isAwaited(client));
     if (refusal !== "" || this.#isClosing) stream.destroy();
     return opening;

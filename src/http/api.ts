@@ -57,6 +57,9 @@ export interface Figures {
   readonly appliedIndex: number;
   readonly lastIndex: number;
   readonly keys: number;
+  /** Memory of the keys and their values. */
+  readonly dataBytes: number;
+  /** Memory in use, with that of the process and its clients. */
   readonly usedBytes: number;
   /** 0: no limit. */
   readonly usedBytesMax: number;

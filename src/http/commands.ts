@@ -71,7 +71,7 @@ async function logIn(
   const { access } = server;
   const login = loginOf(request);
   const isProven = login !== undefined && access.isSecured(login.user);
-  const isCertified = access.isCertified(stream.certifiedName);
+  const isCertified = access.userNamedBy(stream.certifiedName) !== undefined;
   if (!isProven && !isCertified && !access.needsPassword && !isAtHome(request, stream)) throw notAtHome;
   const words = login && ["AUTH", Buffer.from(login.user, "latin1"), login.password];
   const [hello, select] = await client.call([

@@ -3,6 +3,7 @@ import { type Address, isEverywhere } from "../base/address.ts";
 import { limits } from "../base/limits.ts";
 import { Bridge } from "../platform/net/bridge.ts";
 import type { Listener, Stream, StreamHandler } from "../platform/net/net.ts";
+import { lastHttpAnswer } from "../platform/net/tls-port.ts";
 import { hostOf } from "../server/access/host.ts";
 import { type Access, accessOf, loginChallenge } from "../server/access/http-login.ts";
 import { unreadiness } from "../server/cluster/readiness.ts";
@@ -52,6 +53,7 @@ export class HttpServer {
       ...{ host, port, flag: "--http-listen" },
       protocols: ["http/1.1", "http/1.0"],
       keepAliveMs: this.#server.settings.tcpKeepAliveMs,
+      answerProbe: (first) => this.#answerProbe(first),
       accept: (stream) => this.#accept(stream),
     });
     const own = { host, port: this.#listener.port };
@@ -118,9 +120,8 @@ export class HttpServer {
     if (request.method !== "GET" && request.method !== "HEAD")
       return { status: 405, text: "only GET and HEAD are answered here\n", headers: { allow: "GET, HEAD" } };
     switch (path) {
-      // An answer alone shows that the process works.
       case "/healthz":
-        return { status: 200, text: "ok\n" };
+        return healthy;
       case "/readyz":
         return this.#readiness();
       case "/metrics": {
@@ -173,9 +174,17 @@ export class HttpServer {
     }
   }
 
+  /** Supervisors have no certificate, so their two pages are answered without TLS whatever the port asks of others. */
+  #answerProbe(first: Buffer): string | undefined {
+    const [, page] = /^GET \/(healthz|readyz)[ ?]/.exec(first.toString("latin1", 0, 16)) ?? [];
+    if (page === undefined) return undefined;
+    const { status, text } = page === "healthz" ? healthy : this.#readiness();
+    return lastHttpAnswer(status, text);
+  }
+
   #readiness(): Answer {
     const reason = unreadiness(this.#server);
-    return reason === "" ? { status: 200, text: "ok\n" } : { status: 503, text: `${reason}\n` };
+    return reason === "" ? healthy : { status: 503, text: `${reason}\n` };
   }
 
   async #accessOf(request: IncomingMessage): Promise<Access> {
@@ -183,6 +192,9 @@ export class HttpServer {
     return stream === undefined ? "unknown" : accessOf(this.#server, request, stream);
   }
 }
+
+/** An answer alone shows that the process works. */
+const healthy: Answer = { status: 200, text: "ok\n" };
 
 function json(value: unknown, status = 200): Answer {
   return { status, type: "application/json", text: JSON.stringify(value) };

@@ -6,6 +6,7 @@ import { unreadiness } from "../server/cluster/readiness.ts";
 import { type Standing, standingOf } from "../server/cluster/standing.ts";
 import { lastSaveMs } from "../server/commands/persistence.ts";
 import type { ServerContext } from "../server/context.ts";
+import { endedConnectionsOf } from "./refusals.ts";
 
 /** All figures of a node, for Prometheus. docs/operations.md says which of them call for action. */
 export function metricsOf(server: ServerContext): string {
@@ -13,6 +14,7 @@ export function metricsOf(server: ServerContext): string {
   aboutProcess(text, server);
   aboutClients(text, server);
   aboutCommands(text, server);
+  server.stats.etcd?.writeTo(text);
   aboutData(text, server);
   aboutCluster(text, server);
   aboutDisk(text, server);
@@ -33,9 +35,11 @@ function aboutProcess(text: MetricsText, server: ServerContext): void {
     ])
     .counter("process_cpu_seconds_total", "Processor time that the process has used.", [user + system])
     .gauge("process_resident_memory_bytes", "Memory of the process.", [parts.process.residentBytes()])
-    .gauge("kvorum_event_loop_delay_seconds_max", "The longest time for which all clients had to wait.", [
-      loop.delayMsMax / 1000,
-    ]);
+    .gauge(
+      "kvorum_event_loop_delay_seconds_max",
+      "The longest time for which all clients had to wait, in the last minute or so.",
+      [loop.recentDelayMsMax / 1000],
+    );
 }
 
 function aboutClients(text: MetricsText, server: ServerContext): void {
@@ -50,10 +54,20 @@ function aboutClients(text: MetricsText, server: ServerContext): void {
     .counter(
       "kvorum_connections_ended_total",
       "Connections that the node has refused or cut off, by reason.",
-      [stats.rejectedClients, { reason: "maxclients" }],
-      [stats.evictedClients, { reason: "maxmemory-clients" }],
-      [stats.overflowedClients, { reason: "client-output-buffer-limit" }],
-      [stats.protocolErrors, { reason: "protocol error" }],
+      ...endedConnectionsOf(server).map(([reason, count]): Sample => [count, { reason }]),
+    )
+    .counter(
+      "kvorum_logins_failed_total",
+      "Logins at any port that have failed: by a wrong name or password, or since too many others waited.",
+      [stats.wrongLogins, { reason: "wrong" }],
+      [stats.busyLogins, { reason: "busy" }],
+    )
+    .gauge(
+      "kvorum_certificate_expiry_time_seconds",
+      "When the certificates in a file for TLS expire, in seconds since 1970.",
+      ...Object.entries(server.parts.tls?.certificates.expiryMs ?? {}).map(
+        ([file, ms]): Sample => [ms / 1000, { file }],
+      ),
     )
     .counter("kvorum_received_bytes_total", "Bytes from clients.", [stats.receivedBytes])
     .counter("kvorum_sent_bytes_total", "Bytes to clients.", [stats.sentBytes])

@@ -96,6 +96,7 @@ function figuresOf(server: ServerContext): Figures {
     appliedIndex: status?.applyIndex ?? store.revision,
     lastIndex: status?.lastIndex ?? store.revision,
     keys,
+    dataBytes: store.residentBytes,
     usedBytes: server.usedBytes(),
     usedBytesMax: settings.maxmemoryBytes,
     clients: clients.size,

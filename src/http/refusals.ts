@@ -3,21 +3,49 @@ import type { ServerContext } from "../server/context.ts";
 /** How often the node has refused something since it started, by reason, with the words that follow the number. */
 export type Refusals = ReadonlyMap<string, { readonly count: number; readonly text: string }>;
 
-export function refusalsOf({ stats }: ServerContext): Refusals {
-  const connections: readonly [string, number, string][] = [
-    ["maxclients", stats.rejectedClients, "connections were refused: maxclients are connected"],
+/** Connections that the node has refused or cut off, at all ports for clients. */
+export function endedConnectionsOf({
+  stats,
+  parts,
+}: ServerContext): [reason: string, count: number, text: string][] {
+  const { handshake = 0, plain = 0, address = 0 } = parts.tls?.refusals ?? {};
+  return [
+    [
+      "maxclients",
+      stats.rejectedClients - stats.rejectedForAddress,
+      "connections were refused: maxclients are connected",
+    ],
+    [
+      "clients-per-address",
+      stats.rejectedForAddress + address,
+      "connections were refused: their host has clients-per-address",
+    ],
+    ["login-timeout", stats.loginTimeouts, "clients were disconnected: they did not log in in time"],
+    ["tls handshake", handshake, "connections were ended: their TLS handshake failed"],
+    ["tls-plain", plain, "connections were refused: they had no TLS"],
     [
       "maxmemory-clients",
       stats.evictedClients,
       "clients were disconnected: all took more than maxmemory-clients",
     ],
-    ["output", stats.overflowedClients, "clients were cut off: they did not read what they had asked for"],
-    ["protocol", stats.protocolErrors, "connections were ended: they did not speak Redis' protocol"],
+    [
+      "client-output-buffer-limit",
+      stats.overflowedClients,
+      "clients were cut off: they did not read what they had asked for",
+    ],
+    ["protocol error", stats.protocolErrors, "connections were ended: they did not speak Redis' protocol"],
   ];
+}
+
+export function refusalsOf(server: ServerContext): Refusals {
+  const { stats } = server;
+  const logins = ["WRONGPASS", stats.wrongLogins, "logins failed: unknown user or wrong password"] as const;
   const commands = Object.entries(reasons).map(
     ([code, text]) => [code, stats.errors.get(code) ?? 0, text] as const,
   );
-  return new Map([...connections, ...commands].map(([key, count, text]) => [key, { count, text }]));
+  return new Map(
+    [...endedConnectionsOf(server), logins, ...commands].map(([key, count, text]) => [key, { count, text }]),
+  );
 }
 
 /** By the first word of the error. Errors that tell of a mistake in a command are no refusal. */
@@ -30,7 +58,6 @@ const reasons: Readonly<Record<string, string>> = {
   UNDER_REPLICATED: "writes were applied, and too few members confirmed them in time",
   BUSY: "commands were refused: too much was under way",
   TOO_LARGE: "commands were refused: they were over a limit of size",
-  WRONGPASS: "logins failed: unknown user or wrong password",
   NOAUTH: "commands were refused: the client had not logged in",
   NOPERM: "commands were refused: their user has no right to them",
 };

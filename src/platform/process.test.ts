@@ -32,6 +32,18 @@ test("a loop watch sees how long the event loop was held, until it is reset or s
   }
 });
 
+test("a pause is no recent one any more after a minute and a half", async (t) => {
+  t.mock.timers.enable({ apis: ["setInterval"] });
+  const watch = systemProcess.watchLoop();
+  t.after(() => watch.stop());
+  await blockSeenBy(watch);
+  t.mock.timers.tick(60_000);
+  assert.ok(watch.recentDelayMsMax >= 60);
+  t.mock.timers.tick(30_000);
+  assert.equal(watch.recentDelayMsMax, 0);
+  assert.ok(watch.delayMsMax >= 60);
+});
+
 test("the process tells its memory and its time, which only grows", () => {
   const { user } = systemProcess.cpuSeconds();
   block(30);

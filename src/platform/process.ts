@@ -24,6 +24,8 @@ export interface HostProcess {
 export interface LoopWatch {
   /** The longest delay since the start or the last reset. */
   readonly delayMsMax: number;
+  /** The longest delay of the last 60 to 90 seconds. */
+  readonly recentDelayMsMax: number;
   reset(): void;
   stop(): void;
 }
@@ -67,14 +69,35 @@ function readOpenFilesMax(): number {
 /** Time between two looks at the event loop. The histogram contains the whole time between looks. */
 const lookMs = 10;
 
+/** The recent delay is that of the period that runs and of the two before it. */
+const periodMs = 30_000;
+
 function watchLoop(): LoopWatch {
   const histogram = monitorEventLoopDelay({ resolution: lookMs });
   histogram.enable();
+  const presentMs = (): number => Math.max(0, histogram.max / 1e6 - lookMs);
+  let earlierMs = 0;
+  let periodsMs: number[] = [];
+  const periods = setInterval(() => {
+    earlierMs = Math.max(earlierMs, presentMs());
+    periodsMs = [...periodsMs.slice(-1), presentMs()];
+    histogram.reset();
+  }, periodMs).unref();
   return {
     get delayMsMax() {
-      return Math.max(0, histogram.max / 1e6 - lookMs);
+      return Math.max(earlierMs, presentMs());
     },
-    reset: () => histogram.reset(),
-    stop: () => void histogram.disable(),
+    get recentDelayMsMax() {
+      return Math.max(...periodsMs, presentMs());
+    },
+    reset() {
+      earlierMs = 0;
+      periodsMs = [];
+      histogram.reset();
+    },
+    stop() {
+      clearInterval(periods);
+      histogram.disable();
+    },
   };
 }

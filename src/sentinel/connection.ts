@@ -1,6 +1,5 @@
 import { KvorumError } from "../base/errors.ts";
 import { limits } from "../base/limits.ts";
-import { defaultUser } from "../engine/users/users.ts";
 import type { Subscriber } from "../messages/contract.ts";
 import type { MessageHub } from "../messages/hub.ts";
 import { Subscriptions } from "../messages/subscriptions.ts";
@@ -52,13 +51,12 @@ export class SentinelConnection implements StreamHandler, Subscriber {
     this.#perform = perform;
     this.#closed = closed;
     this.#access = access;
-    if (access.isCertified(stream.certifiedName)) this.user = stream.certifiedName;
-    else if (!access.needsPassword) this.user = defaultUser;
+    this.user = access.userWithoutLogin(stream.certifiedName);
   }
 
   /** The client has to log in before it learns anything. */
   get isStranger(): boolean {
-    return this.user === undefined && this.#access.needsPassword;
+    return this.user === undefined && this.#access.needsLogin(this.#stream.certifiedName);
   }
 
   /** Logs the client in. If that fails, writes the error and resolves with false. */

@@ -119,9 +119,8 @@ test("wrong passwords are logged, and hold up the logins behind them", async () 
     String(await admin.call("ACL", "LOG", "1")),
     /^count,6,reason,auth,.*object,etcd,username,default,.*addr=127/,
   );
-  ok(
-    front.redis.server.access.failedLogins.failed("127.0.0.1:1", front.redis.server.clock.monotonicMs()) > 0,
-  );
+  const caller = { remoteAddress: "127.0.0.1:1", localAddress: "" };
+  ok(!front.redis.server.access.logins.isPrompt(caller, "default"));
   await Promise.allSettled(
     ["7", password].map((word) => logIn(client, "root", word).finally(() => answered.push(word))),
   );

@@ -1,3 +1,4 @@
+import type { Clock } from "../../platform/clock.ts";
 import type { MessageName } from "../messages/schema.ts";
 import type { Answers } from "./answers.ts";
 import type { Client } from "./client.ts";
@@ -37,6 +38,9 @@ export interface CallHost {
   admit(client: Client, pass: Pass, needsLeader: boolean): Method;
   /** Ends a call whose user has lost rights since it was admitted. */
   review(call: Call): void;
+  readonly clock: Clock;
+  /** Counts a call that is answered. `method` is undefined if it was not admitted. */
+  answered(pass: Pass, method: Method | undefined, startMs: number, isFailed: boolean): void;
 }
 
 /** Takes the messages of a client that may send many. */

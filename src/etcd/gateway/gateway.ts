@@ -76,6 +76,7 @@ export class Gateway {
     try {
       method = this.#host.admit(client, pass, false);
     } catch (error) {
+      this.#host.answered(pass, undefined, 0, true);
       JsonCall.refuse(response, errorOf(error));
       return;
     }

@@ -24,6 +24,7 @@ export class JsonCall implements Call {
   readonly #response: ServerResponse;
   readonly #method: Method;
   readonly #host: CallHost;
+  readonly #startMs: number;
 
   constructor(client: Client, pass: Pass, response: ServerResponse, method: Method, host: CallHost) {
     this.client = client;
@@ -31,6 +32,7 @@ export class JsonCall implements Call {
     this.#response = response;
     this.#method = method;
     this.#host = host;
+    this.#startMs = host.clock.monotonicMs();
     if (method.isMany || method.isLong) host.longCalls.add(this);
     response.on("drain", () => this.onDrained());
     response.on("close", () => this.#close());
@@ -81,12 +83,14 @@ export class JsonCall implements Call {
 
   end(): void {
     this.#response.end(this.#only);
+    if (!this.isOver) this.#host.answered(this.pass, this.#method, this.#startMs, false);
     this.#close();
   }
 
   refused(error: EtcdError): void {
     if (this.isOver) return;
     JsonCall.refuse(this.#response, error);
+    this.#host.answered(this.pass, this.#method, this.#startMs, true);
     this.#close();
   }
 

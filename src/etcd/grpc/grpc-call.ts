@@ -30,12 +30,14 @@ export class GrpcCall implements StreamHandler, Call {
   /** Bytes that the next message has, as far as that is known. */
   #wantedBytes = headBytes;
   #hasBegun = false;
+  readonly #startMs: number;
 
   constructor(stream: Http2Stream, client: Client, host: CallHost) {
     this.#stream = stream;
     this.client = client;
     this.#parts = new Parts(client);
     this.#host = host;
+    this.#startMs = host.clock.monotonicMs();
   }
 
   field(name: string, value: string): void {
@@ -105,6 +107,7 @@ export class GrpcCall implements StreamHandler, Call {
   #finish(trailer: Header): void {
     if (this.isOver) return;
     this.#stream.end(trailer);
+    this.#host.answered(this.pass, this.#method, this.#startMs, trailer !== okTrailer);
     this.#close();
   }
 

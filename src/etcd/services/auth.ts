@@ -92,7 +92,7 @@ export class Auth {
    * Throws EtcdError if the client must log in before it calls a method. Returns what its user may do; undefined: everything.
    */
   check(client: Client, { path, token }: Pass): Rights | undefined {
-    if (!this.#isOn) {
+    if (!this.#needsUser(client)) {
       client.isStranger = false;
       return undefined;
     }
@@ -103,7 +103,9 @@ export class Auth {
     const proven = `${token} ${settings.requirepass}`;
     if (client.proven === proven && client.provenBy === users) return undefined;
     const user =
-      token === "" ? this.#certified(client) : this.#tokens.ownerOf(token, (name) => this.#userNamed(name));
+      token === "" || !this.#isOn
+        ? this.#certified(client)
+        : this.#tokens.ownerOf(token, (name) => this.#userNamed(name));
     if (user === undefined) {
       // Patroni asks the gateway for the addresses of members before it logs in.
       if (path === memberList && client.usesGateway) return noRights;
@@ -118,7 +120,12 @@ export class Auth {
 
   /** Whether a connection still has to show a user. */
   isAwaited(client: Client): boolean {
-    return client.isStranger && this.#isOn && this.#certified(client) === undefined;
+    return client.isStranger && this.#needsUser(client) && this.#certified(client) === undefined;
+  }
+
+  /** A certificate that names a user binds its holder to that user's rights, also where others need no login. */
+  #needsUser({ stream }: Client): boolean {
+    return this.#isOn || this.#server.access.userNamedBy(stream?.certifiedName) !== undefined;
   }
 
   /** The user whom the certificate of a client names. */

@@ -1,3 +1,4 @@
+import { X509Certificate } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";
 import { createSecureContext, type SecureContextOptions } from "node:tls";
 import { KvorumError } from "../../base/errors.ts";
@@ -14,6 +15,8 @@ export interface CertificateFiles {
 export class Certificates {
   /** For tls.createServer and tls.connect. */
   options: Required<Pick<SecureContextOptions, "cert" | "key">> & Pick<SecureContextOptions, "ca">;
+  /** When each file expires, in ms since 1970: the node's own with the first certificate of its chain, the authorities' with the last. */
+  expiryMs: Readonly<Record<string, number>> = {};
   readonly #files: CertificateFiles;
   readonly #listeners: Set<() => void> = new Set();
   #version: string;
@@ -71,8 +74,25 @@ export class Certificates {
       const why = error instanceof Error ? error.message : String(error);
       throw new KvorumError("ERR", `the certificate ${cert} cannot be used with the key ${key}: ${why}`);
     }
+    const [own, authorities] = [expiriesIn(options.cert), expiriesIn(options.ca)];
+    this.expiryMs = {
+      ...(own.length > 0 && { "tls-cert-file": Math.min(...own) }),
+      ...(authorities.length > 0 && { "tls-ca-cert-file": Math.max(...authorities) }),
+    };
     return options;
   }
+}
+
+/** When each certificate in a text of PEM expires. TLS passes over a damaged authority, and so does this. */
+function expiriesIn(pem: Buffer | undefined): number[] {
+  const blocks = String(pem).match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
+  return blocks.flatMap((block) => {
+    try {
+      return [Date.parse(new X509Certificate(block).validTo)];
+    } catch {
+      return [];
+    }
+  });
 }
 
 function readPem(path: string, setting: string): Buffer {

@@ -19,7 +19,17 @@ export interface TlsTerms {
   readonly protocols?: readonly string[] | undefined;
   /** Whether the owner of a rightly signed certificate may connect; absent: all may. */
   readonly admits?: (certificate: PeerCertificate) => boolean;
+  /** The answer to the first bytes of a connection that lacks TLS and needs it, if they ask for nothing secret. It is closed then. */
+  readonly answerProbe?: ((first: Buffer) => string | undefined) | undefined;
+  /** Where the port counts whom it turns away. */
+  readonly refusals?: TlsRefusals;
 }
+
+/** Connections that were turned away: their handshake failed, they had no TLS, or their host was opening too many. */
+export type TlsRefusals = Record<"handshake" | "plain" | "address", number>;
+
+/** What monitoring tells about the TLS of a node. */
+export type TlsFacts = Pick<TlsTerms, "certificates" | "refusals">;
 
 /** The first byte of a connection with TLS. No command of Redis, no line of text and no request of HTTP begins with it. */
 const handshakeByte = 0x16;
@@ -57,14 +67,14 @@ export class TlsPort {
     this.#stop = certificates.onChange(() => this.#server.setSecureContext(certificates.options));
     this.#server.on("secureConnection", (socket) => this.#handshakeDone(socket));
     // Node.js leaves a connection open whose handshake has taken too long.
-    this.#server.on("tlsClientError", (_error, socket) => socket.destroy());
+    this.#server.on("tlsClientError", (_error, socket) => this.#refuse(socket, "handshake"));
   }
 
   /** Waits for the first byte of a new connection, which must be paused. */
   take(socket: Socket): void {
     const drop = (): void => void socket.destroy();
     if (!this.#count(socket)) {
-      drop();
+      this.#refuse(socket, "address");
       return;
     }
     const mayBePlain = this.#mayBePlain(socket);
@@ -83,7 +93,7 @@ export class TlsPort {
       const first = socket.read() as Buffer | null;
       if (first === null || socket.writableEnded) return;
       if (mayBePlain || first[0] === handshakeByte) handOver(first);
-      else socket.end("-ERR this port takes only connections with TLS\r\n");
+      else socket.end(this.#terms.answerProbe?.(first) ?? this.#refusePlain());
     };
     // A client of TLS speaks at once. A silent client is a plain one, to which the bounds of its port apply from then on.
     const timer = systemClock.after(this.#terms.handshakeMsMax, () =>
@@ -95,6 +105,19 @@ export class TlsPort {
 
   close(): void {
     this.#stop();
+  }
+
+  #refuse(socket: Socket, reason: keyof TlsRefusals): void {
+    if (this.#terms.refusals !== undefined) this.#terms.refusals[reason]++;
+    socket.destroy();
+  }
+
+  /** Counts a connection without TLS, and returns the error for it in the protocol of the port. */
+  #refusePlain(): string {
+    const { refusals, protocols } = this.#terms;
+    if (refusals !== undefined) refusals.plain++;
+    const reason = "this port takes only connections with TLS";
+    return protocols?.includes("http/1.1") ? lastHttpAnswer(400, `${reason}\n`) : `-ERR ${reason}\r\n`;
   }
 
   /** Counts a connection as opening. Returns false if its host has too many of them. */
@@ -123,7 +146,7 @@ export class TlsPort {
     const hasShown =
       this.#terms.clients === "optional" && Object.keys(socket.getPeerCertificate()).length > 0;
     if ((hasShown && !socket.authorized) || this.#terms.admits?.(socket.getPeerCertificate()) === false) {
-      socket.destroy();
+      this.#refuse(socket, "handshake");
       return;
     }
     this.#forget(socket);
@@ -133,6 +156,12 @@ export class TlsPort {
     socket.once("close", () => encrypted.delete(ends));
     this.#secured(socket);
   }
+}
+
+/** A whole answer of HTTP, behind which the connection closes. */
+export function lastHttpAnswer(status: number, text: string): string {
+  const head = "Content-Type: text/plain; charset=utf-8\r\nConnection: close";
+  return `HTTP/1.1 ${status} ${status === 200 ? "OK" : "Refused"}\r\n${head}\r\nContent-Length: ${Buffer.byteLength(text)}\r\n\r\n${text}`;
 }
 
 /** Both ends of each accepted connection with TLS. */

@@ -104,7 +104,7 @@ export const aclRows: readonly CommandRow[] = [
         summary: "Makes a user, or changes its rules",
         complexity: "O(N) where N is the number of rules",
         syntax: "username [rule [rule ...]]",
-        secret: "all",
+        secret: { behind: "setuser", count: Number.POSITIVE_INFINITY },
       },
       {
         ...forAdmins,

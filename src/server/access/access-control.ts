@@ -1,12 +1,9 @@
-import { createHash, timingSafeEqual } from "node:crypto";
-import { limits } from "../../base/limits.ts";
 import { runsScript } from "../../engine/scripts/route.ts";
 import { encodeArguments, type Queued } from "../../engine/transaction.ts";
 import type { Denial } from "../../engine/users/permissions.ts";
 import { denialOf, noUser, type User, userOf } from "../../engine/users/rights.ts";
 import { UserRules } from "../../engine/users/user-rules.ts";
 import { defaultRules, defaultUser, roleMark } from "../../engine/users/users.ts";
-import { pause } from "../../platform/clock.ts";
 import type { Stream } from "../../platform/net/net.ts";
 import { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/spec/row.ts";
@@ -16,7 +13,7 @@ import { describeClient } from "../commands/client-list.ts";
 import type { ClientState } from "../connection/client-state.ts";
 import type { ClientContext, ServerContext } from "../context.ts";
 import { AccessLog, type DeniedEntry } from "./access-log.ts";
-import { FailedLogins } from "./failed-logins.ts";
+import { type Caller, Logins } from "./logins.ts";
 import { Passwords } from "./passwords.ts";
 
 /**
@@ -26,7 +23,7 @@ import { Passwords } from "./passwords.ts";
 export class AccessControl {
   readonly log: AccessLog = new AccessLog();
   readonly passwords: Passwords = new Passwords();
-  readonly failedLogins: FailedLogins = new FailedLogins();
+  readonly logins: Logins;
   readonly #server: ServerContext;
   #users: Map<string, User> = new Map();
   #roles: Map<string, UserRules> = new Map();
@@ -40,9 +37,14 @@ export class AccessControl {
   #mustEnforce = false;
   /** Users whose rights have changed since `enforce`, and are less than all. */
   readonly #restricted: Set<string> = new Set();
+  /** The names in the certificates of clients. */
+  readonly #certifiedNames = new WeakMap<ClientState, string>();
+  /** Clients whose certificate named no user when they came, and that have not logged in since. */
+  readonly #unnamed = new WeakSet<ClientState>();
 
   constructor(server: ServerContext) {
     this.#server = server;
+    this.logins = new Logins(server);
     server.replica.users.onDenied = ({ reason, object, user, out }) => {
       for (const client of server.clients.values())
         if (client.out === out) this.note(client, reason, object, user, "lua");
@@ -82,6 +84,11 @@ export class AccessControl {
       this.#users = new Map([...all].sort(([a], [b]) => (a < b ? -1 : 1)));
       this.#isOpen = [...all.values()].every(({ isAll }) => isAll);
       this.#mustEnforce = true;
+      // A client may have come before its user was made, or loaded.
+      for (const { state } of this.#server.clients.values()) {
+        const name = this.#unnamed.has(state) ? this.#certifiedNames.get(state) : undefined;
+        if (this.userNamedBy(name) !== undefined) this.greet(state);
+      }
     }
     return this.#users;
   }
@@ -105,59 +112,71 @@ export class AccessControl {
     return this.users.get(name)?.rules.needsNoPassword !== true;
   }
 
-  /**
-   * Finds out whether a user may log in with a password. Answers at once where the password is that of the setting `requirepass`, and
-   * later where it is compared with slow hashes.
-   */
-  mayLogIn(name: string, password: Buffer): boolean | Promise<boolean> {
-    const user = this.users.get(name);
-    if (user === undefined || !user.rules.isOn || password.length > limits.passwordBytesMax) return false;
-    if (name === defaultUser && !this.#isDefaultChanged) return this.#isRequired(password);
-    if (user.rules.needsNoPassword) return true;
-    return this.passwords.find(password, user.rules.passwords).then((hash) => hash !== undefined);
-  }
-
-  /**
-   * Checks a password that has come to another port than that of Redis. A wrong one is noted for ACL LOG, with `port` as its object,
-   * and answered late, as by AUTH.
-   */
+  /** Checks a password that has come to another port than that of Redis. A wrong one is noted for ACL LOG, with `port` as its object. */
   async checkLogin(
     port: "etcd" | "http" | "sentinel",
-    { remoteAddress, localAddress }: Stream,
+    stream: Stream,
     name: string,
     password: Buffer,
   ): Promise<boolean> {
     const { clock, settings } = this.#server;
-    if (await this.mayLogIn(name, password)) {
-      this.failedLogins.succeeded(remoteAddress);
-      return true;
-    }
-    const atMs = clock.monotonicMs();
-    const client = `addr=${remoteAddress} laddr=${localAddress}`;
+    if (await this.logins.check(stream, name, password)) return true;
+    const client = `addr=${stream.remoteAddress} laddr=${stream.localAddress}`;
     this.log.add(
-      { reason: "auth", context: "toplevel", object: port, user: name, atMs, client },
+      { reason: "auth", context: "toplevel", object: port, user: name, atMs: clock.monotonicMs(), client },
       settings.acllogMaxLen,
     );
-    await pause(clock, this.failedLogins.failed(remoteAddress, atMs));
     return false;
   }
 
-  /** Whether the name in a certificate is that of a user who may log in. Any other name means nothing. */
-  isCertified(name: string | undefined): name is string {
-    return name !== undefined && this.users.get(name)?.rules.isOn === true;
+  /** The user whom the name in a certificate means, whether it is on or off. */
+  userNamedBy(certifiedName: string | undefined): User | undefined {
+    // Names of users have one character for each byte.
+    return certifiedName === undefined
+      ? undefined
+      : this.users.get(Buffer.from(certifiedName).toString("latin1"));
   }
 
-  /** Logs a client in whose certificate names a user. */
-  logInCertified(state: ClientState, name: string | undefined): void {
-    if (!this.isCertified(name)) return;
-    state.user = name;
+  /**
+   * The user of a connection that has given no password; undefined: a stranger. A certificate that names a user makes its holder that
+   * user or a stranger, and never "default".
+   */
+  userWithoutLogin(certifiedName: string | undefined): string | undefined {
+    const named = this.userNamedBy(certifiedName);
+    if (named !== undefined) return named.rules.isOn ? named.name : undefined;
+    return this.needsPassword ? undefined : defaultUser;
+  }
+
+  /** Whether a connection with this certificate, or with none, is a stranger until it has a user. */
+  needsLogin(certifiedName: string | undefined): boolean {
+    return this.needsPassword || this.userNamedBy(certifiedName) !== undefined;
+  }
+
+  /** Gives a client the user that it has without a password: when it comes, and after RESET. */
+  greet(state: ClientState, certifiedName: string | undefined = this.#certifiedNames.get(state)): void {
+    const user = this.userWithoutLogin(certifiedName);
+    state.user = user ?? defaultUser;
+    state.isAuthenticated = user !== undefined;
+    if (certifiedName === undefined) return;
+    this.#certifiedNames.set(state, certifiedName);
+    if (this.userNamedBy(certifiedName) === undefined) this.#unnamed.add(state);
+    else this.#unnamed.delete(state);
+  }
+
+  /** A client has given the password of a user. */
+  logIn(state: ClientState, user: string): void {
+    state.user = user;
     state.isAuthenticated = true;
+    if (this.isSecured(user)) this.#unnamed.delete(state);
   }
 
-  /** Compares digests in constant time, so that a client cannot find the password out by measuring time. */
-  #isRequired(password: Buffer): boolean {
-    const { requirepass } = this.#server.settings;
-    return requirepass === "" || timingSafeEqual(digest(Buffer.from(requirepass)), digest(password));
+  callerOf(state: ClientState): Caller {
+    const { remoteAddress, localAddress } = state;
+    return { remoteAddress, localAddress, certifiedName: this.#certifiedNames.get(state) };
+  }
+
+  isStranger(state: ClientState): boolean {
+    return !state.isAuthenticated && this.needsLogin(this.#certifiedNames.get(state));
   }
 
   /** Why a client may not carry out a command, as an error; "" if it may. */
@@ -246,10 +265,6 @@ function selectorsOf({ rules }: User): string {
 
 function watchesKeys({ state, late }: ClientContext): boolean {
   return (state.keyWatches?.size ?? 0) > 0 || (late.isBlocked && state.lastCommand === "changes");
-}
-
-function digest(bytes: Buffer): Buffer {
-  return createHash("sha256").update(bytes).digest();
 }
 
 function errorOf({ reason }: Denial, { fullName }: Command): string {

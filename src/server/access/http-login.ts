@@ -39,8 +39,7 @@ export async function senderOf(
   const login = loginOf(request);
   if (login !== undefined)
     return (await access.checkLogin("http", stream, login.user, login.password)) ? login.user : undefined;
-  if (access.isCertified(stream.certifiedName)) return stream.certifiedName;
-  return access.needsPassword ? undefined : defaultUser;
+  return access.userWithoutLogin(stream.certifiedName);
 }
 
 /** Whether the sender of a request may see figures of the node: a user who may use INFO. */

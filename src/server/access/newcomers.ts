@@ -1,5 +1,6 @@
 import type { Connection } from "../connection/connection.ts";
 import type { Settings } from "../settings.ts";
+import type { Stats } from "../stats/stats.ts";
 import { hostOf } from "./host.ts";
 
 export interface Newcomer {
@@ -10,19 +11,24 @@ export interface Newcomer {
 /** Bounds what a port gives to those who may be anybody: connections from one address, and time before the login. */
 export class Newcomers<Client extends Newcomer = Connection> {
   readonly #settings: Settings;
+  readonly #stats: Stats;
   readonly #counted = new Set<Client>();
   readonly #byHost = new Map<string, number>();
   /** Clients that have to log in. */
   readonly #strangers = new Set<Client>();
+  readonly #timedOut = new WeakSet<Client>();
 
-  constructor(settings: Settings) {
+  constructor(settings: Settings, stats: Stats) {
+    this.#stats = stats;
     this.#settings = settings;
   }
 
-  /** Whether one more connection may come from the host of this address. */
+  /** Whether one more connection may come from the host of this address. Counts the refusal if not. */
   hasRoomFor(address: string): boolean {
     const { maxclientsPerAddress: most } = this.#settings;
-    return most === 0 || (this.#byHost.get(hostOf(address)) ?? 0) < most;
+    if (most === 0 || (this.#byHost.get(hostOf(address)) ?? 0) < most) return true;
+    this.#stats.rejectedForAddress++;
+    return false;
   }
 
   add(connection: Client): void {
@@ -47,7 +53,13 @@ export class Newcomers<Client extends Newcomer = Connection> {
     const { loginMsMax } = this.#settings;
     for (const connection of this.#strangers) {
       if (!isStranger(connection)) this.#strangers.delete(connection);
-      else if (loginMsMax > 0 && nowMs - connection.state.connectedMs > loginMsMax) connection.timeOut();
+      else if (loginMsMax > 0 && nowMs - connection.state.connectedMs > loginMsMax) this.#timeOut(connection);
     }
+  }
+
+  #timeOut(connection: Client): void {
+    if (!this.#timedOut.has(connection)) this.#stats.loginTimeouts++;
+    this.#timedOut.add(connection);
+    connection.timeOut();
   }
 }

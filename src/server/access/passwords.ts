@@ -1,6 +1,6 @@
 import { createHash, createHmac, randomBytes, scrypt, timingSafeEqual } from "node:crypto";
-import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
+import { HostTurns } from "./host-turns.ts";
 
 /**
  * Hashes passwords slowly, so that stolen hashes are of little use, and checks them. One is hashed at a time: all threads that Node.js
@@ -10,28 +10,41 @@ export class Passwords {
   /** Marks of passwords that were right, with a key that only this process knows. */
   readonly #known: Set<string> = new Set();
   readonly #key: Buffer = randomBytes(32);
-  #waiting = 0;
-  #last: Promise<unknown> = Promise.resolve();
+  readonly #turns = new HostTurns();
+  /** Slow hashes under way, by mark: the connections of a pool log in side by side, and share one. */
+  readonly #underWay = new Map<string, Promise<Buffer>>();
 
   /** The hash of a new password, with a salt of its own. */
   async hash(password: Buffer): Promise<string> {
     const salt = randomBytes(16);
-    return `scrypt-${salt.toString("hex")}-${(await this.#digest(password, salt)).toString("hex")}`;
+    const digest = await this.#turns.run(thisNode, () => slowDigest(password, salt));
+    return `scrypt-${salt.toString("hex")}-${digest.toString("hex")}`;
   }
 
-  /** Finds the hash of a password among others; undefined: there is none. Rejects with BUSY if too many wait for that. */
-  async find(password: Buffer, hashes: Iterable<string>): Promise<string | undefined> {
+  /**
+   * Finds the hash of a password among others; undefined: there is none. `host` is who asks. Rejects with BUSY if too many wait for
+   * that.
+   */
+  async find(
+    password: Buffer,
+    hashes: Iterable<string>,
+    host: string = thisNode,
+  ): Promise<string | undefined> {
     const quick = createHash("sha256").update(password).digest();
+    const markOf = (hash: string): string =>
+      createHmac("sha256", this.#key).update(quick).update(hash).digest("base64");
+    const slow: string[] = [];
     for (const hash of hashes) {
-      const [kind, salt, digest] = hash.split("-");
-      if (digest === undefined) {
-        if (timingSafeEqual(quick, Buffer.from(kind!, "hex"))) return hash;
-        continue;
-      }
-      const mark = createHmac("sha256", this.#key).update(quick).update(hash).digest("base64");
-      if (this.#known.has(mark)) return hash;
-      const found = await this.#digest(password, Buffer.from(salt!, "hex"));
-      if (!timingSafeEqual(found, Buffer.from(digest, "hex"))) continue;
+      if (!isSlow(hash)) {
+        if (timingSafeEqual(quick, Buffer.from(hash, "hex"))) return hash;
+      } else if (this.#known.has(markOf(hash))) return hash;
+      else slow.push(hash);
+    }
+    for (const hash of slow) {
+      const [, salt, digest] = hash.split("-");
+      const mark = markOf(hash);
+      const found = await this.#digest(mark, host, password, Buffer.from(salt!, "hex"));
+      if (!timingSafeEqual(found, Buffer.from(digest!, "hex"))) continue;
       if (this.#known.size >= limits.passwordsKnownMax) this.#known.clear();
       this.#known.add(mark);
       return hash;
@@ -39,21 +52,31 @@ export class Passwords {
     return undefined;
   }
 
-  #digest(password: Buffer, salt: Buffer): Promise<Buffer> {
-    if (this.#waiting >= limits.loginsWaitingMax)
-      return Promise.reject(new KvorumError("BUSY", "too many clients log in at the same time: try again"));
-    this.#waiting++;
-    const digest = this.#last.then(() => slowDigest(password, salt));
-    this.#last = digest.then(
-      () => this.#ended(),
-      () => this.#ended(),
-    );
-    return digest;
+  /**
+   * Whether a password has one of the hashes of a user. A wrong one takes a slow hash also where there is none to compare it with, so
+   * that the time does not tell who is a user.
+   */
+  async isRight(name: string, password: Buffer, hashes: readonly string[], host: string): Promise<boolean> {
+    const salt = createHmac("sha256", this.#key).update(name).digest("hex");
+    const all = hashes.some(isSlow) ? hashes : [...hashes, `scrypt-${salt}-${"0".repeat(64)}`];
+    return (await this.find(password, all, host)) !== undefined;
   }
 
-  #ended(): void {
-    this.#waiting--;
+  #digest(mark: string, host: string, password: Buffer, salt: Buffer): Promise<Buffer> {
+    const key = `${host} ${mark}`;
+    const digest =
+      this.#underWay.get(key) ??
+      this.#turns.run(host, () => slowDigest(password, salt)).finally(() => this.#underWay.delete(key));
+    this.#underWay.set(key, digest);
+    return digest;
   }
+}
+
+/** Stands for a host where users are changed. */
+const thisNode = "";
+
+function isSlow(hash: string): boolean {
+  return hash.startsWith("scrypt-");
 }
 
 /** About 30 ms and 16 MiB for each guess: Node.js' own costs. */

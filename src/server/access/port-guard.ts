@@ -14,7 +14,7 @@ export class PortGuard {
 
   constructor(server: ServerContext) {
     this.#server = server;
-    this.#newcomers = new Newcomers(server.settings);
+    this.#newcomers = new Newcomers(server.settings, server.stats);
   }
 
   /** Counts a new connection and returns "", or returns why there is no room. `isStranger` tells whether it still has to log in. */

@@ -1,4 +1,3 @@
-import { defaultUser } from "../../engine/users/users.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { ClientContext, LocalHandler } from "../context.ts";
 import { endTracking } from "./client-tracking.ts";
@@ -64,8 +63,7 @@ function reset(connection: ClientContext): void {
   state.db = 0;
   state.noTouch = false;
   state.name = "";
-  state.isAuthenticated = !server.access.needsPassword;
-  state.user = defaultUser;
+  server.access.greet(state);
   // A CLIENT REPLY SKIP right before RESET still silences the reply to RESET.
   if (state.replyMode !== "skipping") {
     state.replyMode = "on";

@@ -1,5 +1,4 @@
 import { defaultUser } from "../../engine/users/users.ts";
-import { pause } from "../../platform/clock.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import { isLedBySelf, standingOf } from "../cluster/standing.ts";
 import type { ClientContext, LocalHandler } from "../context.ts";
@@ -36,15 +35,12 @@ function auth(client: ClientContext, args: Arguments): void {
 
 /** Answers at once or later, as the result comes. */
 function answer(
-  { late, out, mayAnswerLater }: ClientContext,
+  { late }: ClientContext,
   result: string | Promise<string>,
   write: (problem: string) => void,
 ): void {
   if (typeof result === "string") write(result);
-  else if (!mayAnswerLater) {
-    result.catch(() => {});
-    out.error("ERR log in outside of a transaction");
-  } else {
+  else {
     let problem = "";
     const work = result.then((found) => {
       problem = found;
@@ -55,21 +51,15 @@ function answer(
 
 /** Logs a client in. Gives an error, or "": later, if the password is compared with slow hashes or others were wrong before. */
 function logIn(client: ClientContext, name: string, password: Buffer): string | Promise<string> {
-  const { access, clock } = client.server;
-  const result = access.mayLogIn(name, password);
-  const judge = (isRight: boolean): string | Promise<string> => {
-    const { remoteAddress } = client.state;
-    if (isRight) {
-      access.failedLogins.succeeded(remoteAddress);
-      client.state.user = name;
-      client.state.isAuthenticated = true;
-      return "";
-    }
-    access.note(client, "auth", client.state.lastCommand.toUpperCase(), name);
-    const delayMs = client.mayAnswerLater
-      ? access.failedLogins.failed(remoteAddress, clock.monotonicMs())
-      : 0;
-    return delayMs === 0 ? wrongPassword : pause(clock, delayMs).then(() => wrongPassword);
+  const { access } = client.server;
+  const caller = access.callerOf(client.state);
+  if (!client.mayAnswerLater && !access.logins.isPrompt(caller, name))
+    return "ERR log in outside of a transaction";
+  const result = access.logins.check(caller, name, password);
+  const judge = (isRight: boolean): string => {
+    if (isRight) access.logIn(client.state, name);
+    else access.note(client, "auth", client.state.lastCommand.toUpperCase(), name);
+    return isRight ? "" : wrongPassword;
   };
   return typeof result === "boolean" ? judge(result) : result.then(judge);
 }

@@ -77,6 +77,6 @@ function wordOf(args: Arguments, index: number): string {
 export function isSecret(args: Arguments, index: number, secret: Command["secret"]): boolean {
   if (secret === undefined || secret === "all") return secret === "all" && index > 0;
   const { behind, count } = secret;
-  for (let i = Math.max(2, index - count); i < index; i++) if (args.is(i, behind)) return true;
+  for (let i = Math.max(1, index - count); i < index; i++) if (args.is(i, behind)) return true;
   return false;
 }

@@ -3,6 +3,7 @@ import type { Clock } from "../../platform/clock.ts";
 import type { Command } from "../../protocol/spec/row.ts";
 import { commands } from "../../protocol/spec/table.ts";
 import type { StoreView } from "../../replica/contract.ts";
+import type { EtcdStats } from "./etcd-stats.ts";
 
 /** Counters that INFO shows. CONFIG RESETSTAT sets them back. */
 export class Stats {
@@ -14,6 +15,13 @@ export class Stats {
   peakBytes = 0;
   acceptedClients = 0;
   rejectedClients = 0;
+  /** Those of the rejected clients whose host had `clients-per-address` connections. */
+  rejectedForAddress = 0;
+  /** Clients that were disconnected because they did not log in in time. */
+  loginTimeouts = 0;
+  /** Logins at any port with a wrong name or password, and those for whose slow hash too many others waited. */
+  wrongLogins = 0;
+  busyLogins = 0;
   /** Clients that were disconnected because they did not take their replies. */
   overflowedClients = 0;
   /** Clients that were disconnected because all clients together held too much memory. */
@@ -38,6 +46,8 @@ export class Stats {
   readonly rejected: Float64Array = new Float64Array(commands.length);
   /** Error replies by their code. */
   readonly errors: Map<string, number> = new Map();
+  /** Undefined where the node does not serve etcd's API. */
+  etcd: EtcdStats | undefined;
   readonly commandRate: Rate;
   readonly receivedRate: Rate;
   readonly sentRate: Rate;
@@ -86,6 +96,10 @@ export class Stats {
     this.peakBytes = 0;
     this.acceptedClients = 0;
     this.rejectedClients = 0;
+    this.rejectedForAddress = 0;
+    this.loginTimeouts = 0;
+    this.wrongLogins = 0;
+    this.busyLogins = 0;
     this.overflowedClients = 0;
     this.evictedClients = 0;
     this.protocolErrors = 0;

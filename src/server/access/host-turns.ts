@@ -1,0 +1,31 @@
+import { KvorumError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
+
+/** Runs slow jobs one at a time. Hosts take turns, so a host with many jobs holds up another one for one job only. */
+export class HostTurns {
+  /** The jobs of each host. The first job of the first host runs. */
+  readonly #lines = new Map<string, (() => void)[]>();
+  #waiting = 0;
+
+  /** Resolves with the result of `job`. Rejects with BUSY if too many wait, of this host or of all. */
+  async run<Result>(host: string, job: () => Promise<Result>): Promise<Result> {
+    const line = this.#lines.get(host) ?? [];
+    if (line.length >= limits.hashesOfHostMax || this.#waiting >= limits.hashesWaitingMax)
+      throw new KvorumError("BUSY", "too many clients log in at the same time: try again");
+    this.#lines.set(host, line);
+    await new Promise<void>((begin) => {
+      line.push(begin);
+      if (this.#waiting++ === 0) begin();
+    });
+    try {
+      return await job();
+    } finally {
+      this.#waiting--;
+      line.shift();
+      this.#lines.delete(host);
+      if (line.length > 0) this.#lines.set(host, line);
+      const [next] = this.#lines.values();
+      next?.[0]?.();
+    }
+  }
+}

@@ -1,0 +1,91 @@
+import { createHash, timingSafeEqual } from "node:crypto";
+import { limits } from "../../base/limits.ts";
+import { defaultUser } from "../../engine/users/users.ts";
+import { pause } from "../../platform/clock.ts";
+import type { Stream } from "../../platform/net/net.ts";
+import type { ServerContext } from "../context.ts";
+import { FailedLogins } from "./failed-logins.ts";
+import { hostOf } from "./host.ts";
+import { LoginReport } from "./login-report.ts";
+
+/** The connection on which a password has come. */
+export type Caller = Pick<Stream, "remoteAddress" | "localAddress" | "certifiedName">;
+
+/** Checks the passwords that come to any port, and slows down, counts and logs the wrong ones. */
+export class Logins {
+  readonly #server: ServerContext;
+  readonly #failures = new FailedLogins();
+  readonly #report: LoginReport;
+
+  constructor(server: ServerContext) {
+    this.#server = server;
+    this.#report = new LoginReport(server.parts.logger, server.clock);
+  }
+
+  /** Whether `check` would answer at once. */
+  isPrompt(caller: Caller, name: string): boolean {
+    return this.#delayMs(caller, name) === 0 && !this.#needsHash(name);
+  }
+
+  /** Whether a user may log in with a password. Rejects with BUSY if too many wait for that. */
+  check(caller: Caller, name: string, password: Buffer): boolean | Promise<boolean> {
+    const delayMs = this.#delayMs(caller, name);
+    if (delayMs === 0) return this.#checkNow(caller, name, password);
+    return pause(this.#server.clock, delayMs).then(() => this.#checkNow(caller, name, password));
+  }
+
+  #delayMs({ remoteAddress }: Caller, name: string): number {
+    return this.#failures.delayMs(remoteAddress, name, this.#server.clock.monotonicMs());
+  }
+
+  /** An unknown name takes as long as a known one, once there are names to hide. */
+  #needsHash(name: string): boolean {
+    const { users, isDefaultChanged } = this.#server.access;
+    const rules = users.get(name)?.rules;
+    if (rules === undefined) return users.size > 1;
+    if (name === defaultUser && !isDefaultChanged) return false;
+    return !rules.isOn || !rules.needsNoPassword;
+  }
+
+  #checkNow(caller: Caller, name: string, password: Buffer): boolean | Promise<boolean> {
+    const { access, stats } = this.#server;
+    if (password.length > limits.passwordBytesMax) return this.#note(caller, name, false);
+    if (!this.#needsHash(name)) return this.#note(caller, name, this.#isRight(caller, name, password));
+    const rules = access.users.get(name)?.rules;
+    const hashes = rules?.isOn ? [...rules.passwords] : [];
+    return access.passwords.isRight(name, password, hashes, hostOf(caller.remoteAddress)).then(
+      (isRight) => this.#note(caller, name, isRight),
+      (error: unknown) => {
+        stats.busyLogins++;
+        throw error;
+      },
+    );
+  }
+
+  /** For users without hashes. The holder of a user's certificate becomes another user only with a password. */
+  #isRight({ certifiedName }: Caller, name: string, password: Buffer): boolean {
+    const { access, settings } = this.#server;
+    if (!access.users.has(name)) return false;
+    if (!access.isSecured(name)) return (access.userNamedBy(certifiedName)?.name ?? name) === name;
+    // Digests are compared in constant time, so that a client cannot find the password out by measuring time.
+    return timingSafeEqual(digest(Buffer.from(settings.requirepass)), digest(password));
+  }
+
+  #note({ remoteAddress, localAddress }: Caller, name: string, isRight: boolean): boolean {
+    const { access, clock, stats } = this.#server;
+    if (isRight) {
+      this.#failures.succeeded(remoteAddress, name);
+      return true;
+    }
+    this.#failures.failed(remoteAddress, name, clock.monotonicMs());
+    stats.wrongLogins++;
+    // An unknown name may be a password that was typed in the wrong place.
+    const user = access.users.has(name) ? `the user ${JSON.stringify(name)}` : "an unknown user";
+    this.#report.failed(`${user} from ${remoteAddress} at ${localAddress}`);
+    return false;
+  }
+}
+
+function digest(bytes: Buffer): Buffer {
+  return createHash("sha256").update(bytes).digest();
+}

@@ -1,0 +1,63 @@
+import { Histogram } from "../../base/histogram.ts";
+import type { MetricsText, Sample } from "../../base/metrics-text.ts";
+
+interface MethodStats {
+  /** Such as KV/Put. */
+  readonly method: string;
+  calls: number;
+  failed: number;
+  readonly times: Histogram;
+}
+
+/** The calls and connections of etcd's API, by gRPC and by the gateway. */
+export class EtcdStats {
+  connections = 0;
+  openConnections = 0;
+  /** By the paths of methods that exist and were called. */
+  readonly #methods = new Map<string, MethodStats>();
+
+  /** A call of a method has come. */
+  began(path: string): void {
+    const known = this.#methods.get(path);
+    if (known !== undefined) known.calls++;
+    else
+      this.#methods.set(path, {
+        method: path.split(".").at(-1)!,
+        calls: 1,
+        failed: 0,
+        times: new Histogram(),
+      });
+  }
+
+  /** A call is answered. `ms` is undefined where its time says nothing about the node. */
+  ended(path: string, isFailed: boolean, ms: number | undefined): void {
+    const known = this.#methods.get(path);
+    if (known === undefined) return;
+    if (isFailed) known.failed++;
+    if (ms !== undefined) known.times.add(ms);
+  }
+
+  writeTo(text: MetricsText): MetricsText {
+    const all = [...this.#methods.values()];
+    return text
+      .gauge("kvorum_etcd_clients", "Connected clients of etcd's API.", [this.openConnections])
+      .counter("kvorum_etcd_connections_total", "Connections to etcd's API.", [this.connections])
+      .counter(
+        "kvorum_etcd_calls_total",
+        "Calls of etcd's API.",
+        ...all.map(({ method, calls }): Sample => [calls, { method }]),
+      )
+      .counter(
+        "kvorum_etcd_calls_failed_total",
+        "Calls of etcd's API that were answered with an error.",
+        ...all.map(({ method, failed }): Sample => [failed, { method }]),
+      )
+      .histogram(
+        "kvorum_etcd_call_duration_seconds",
+        "Time from a call until its answer. Streams, and calls that wait for a lock, are left out.",
+        ...all
+          .filter(({ times }) => times.count > 0)
+          .map(({ method, times }) => [times, { method }] as const),
+      );
+  }
+}

@@ -1,0 +1,70 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { limits } from "../../src/base/limits.ts";
+import { LiveServer } from "./live-server.ts";
+import { RawClient } from "./raw-client.ts";
+
+const caller = { remoteAddress: "127.0.0.1:1", localAddress: "127.0.0.1:2" };
+const secret = Buffer.from("secret");
+
+test("wrong passwords delay the check of the next one, whoever else logs in from that host", async () => {
+  await using node = await LiveServer.start({ requirepass: "secret" });
+  const { logins } = node.server.access;
+  using client = await RawClient.connect(node.port);
+  await client.call("AUTH", "secret");
+  await client.call("ACL", "SETUSER", "other", "on", "nopass", "+@all");
+  // Guesses in a transaction count as well.
+  await client.call("MULTI");
+  for (let i = 0; i < 6; i++) await client.call("AUTH", "wrong");
+  assert.match(
+    String(await client.call("EXEC")),
+    /^(-WRONGPASS[^,]*,){5}-ERR log in outside of a transaction$/,
+  );
+  assert.equal(await client.call("AUTH", "other", "any"), "OK");
+  assert.equal(logins.check({ ...caller, remoteAddress: "127.0.0.2:1" }, "default", secret), true);
+  const late = logins.check(caller, "default", secret);
+  assert.ok(late instanceof Promise);
+  assert.equal(await late, true);
+  assert.equal(logins.check(caller, "default", secret), true);
+});
+
+test("every wrong login takes a slow hash, and the logins of a pool share one", async () => {
+  await using node = await LiveServer.start({ requirepass: "secret" });
+  const { access, stats } = node.server;
+  using client = await RawClient.connect(node.port);
+  await client.call("AUTH", "secret");
+  await client.call("ACL", "SETUSER", "shop", "on", ">secret");
+  await client.call("ACL", "SETUSER", "gone", "off", "nopass");
+  await client.call("ACL", "SETUSER", "quick", "on", `#${"a".repeat(64)}`);
+  for (const name of ["nobody", "gone", "quick"]) {
+    const isRight = access.logins.check(caller, name, secret);
+    // The answer of another thread cannot come before the promises that are settled now.
+    const soon = (async () => {
+      for (let i = 0; i < 20; i++) await undefined;
+    })();
+    assert.equal(await Promise.race([isRight, soon]), undefined, name);
+    assert.equal(await isRight, false);
+  }
+  assert.equal(stats.wrongLogins, 3);
+  const pool = Array.from({ length: 2 * limits.hashesOfHostMax }, () =>
+    access.logins.check(caller, "shop", secret),
+  );
+  assert.deepEqual(new Set(await Promise.all(pool)), new Set([true]));
+});
+
+test("the slow log names ACL SETUSER, hides its rules, and leaves out the wait for the hash", async (t) => {
+  await using node = await LiveServer.start({ slowlogMicros: 0 });
+  const { access, clock, slowlog } = node.server;
+  const [now, hash] = [clock.monotonicMs.bind(clock), access.passwords.hash.bind(access.passwords)];
+  const hourMs = 3_600_000;
+  t.mock.method(access.passwords, "hash", async (password: Buffer) => {
+    const made = await hash(password);
+    t.mock.method(clock, "monotonicMs", () => now() + hourMs);
+    return made;
+  });
+  using client = await RawClient.connect(node.port);
+  await client.call("ACL", "SETUSER", "shop", ">secret");
+  const { words, micros } = slowlog.latest(10).find((entry) => entry.words[0] === "ACL")!;
+  assert.deepEqual(words, ["ACL", "SETUSER", "(redacted)", "(redacted)"]);
+  assert.ok(micros < hourMs * 1000);
+});
