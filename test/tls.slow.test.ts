@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
+import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { copyFileSync, mkdirSync, writeFileSync } from "node:fs";
-import { get } from "node:https";
+import { get, request } from "node:https";
 import { join } from "node:path";
 import { test } from "node:test";
 import { connect, type TLSSocket } from "node:tls";
@@ -12,6 +13,7 @@ import { KvClient } from "../src/client/index.ts";
 import { systemFiles } from "../src/platform/disk/files.ts";
 import { Certificates } from "../src/platform/net/certificates.ts";
 import { systemNet } from "../src/platform/net/net-system.ts";
+import { encodeRequest } from "../src/protocol/request-encoder.ts";
 import { Cluster } from "./cluster/cluster.ts";
 import { runKvorum } from "./command-line.ts";
 import { requireProgram } from "./programs.ts";
@@ -101,6 +103,121 @@ test("clients without TLS, or without a certificate, are refused where they must
   assert.equal(node.lastWords(), "");
 });
 
+test("where certificates are the only login, the holder of a user's never becomes default", async () => {
+  using temporary = new TemporaryFolder();
+  const made = await makeCertificates(join(temporary.path, "made"));
+  for (const user of ["shöp", "guest"]) await makeCertificates(made, "--user", user);
+  const [etcd, http, sentinel] = [await freePort(), await freePort(), await freePort()];
+  await using node = await SpawnedNode.start(
+    ...settings(made, "--tls-plain", "no", "--tls-auth-clients", "yes"),
+    ...Object.entries({ etcd, http, sentinel }).flatMap(([name, port]) => [
+      `--${name}-listen`,
+      `127.0.0.1:${port}`,
+    ]),
+  );
+  const shop = "client-sh%C3%B6p";
+  const as = (name: string, port: number) => ({
+    ...{ host: "127.0.0.1", port, ca: read(made, "ca.crt") },
+    ...{ cert: read(made, `${name}.crt`), key: read(made, `${name}.key`) },
+  });
+  const call = async (socket: TLSSocket, line: string): Promise<string> => {
+    socket.write(encodeRequest(line.split(" ")));
+    return String((await once(socket, "data"))[0]);
+  };
+  const ask = async (
+    name: string,
+    port: number,
+    path: string,
+    body?: object,
+    auth?: string,
+  ): Promise<string> => {
+    const headers = { "content-type": "application/json" };
+    const asked = request({
+      ...as(name, port),
+      path,
+      method: body ? "POST" : "GET",
+      headers,
+      auth,
+      agent: false,
+    });
+    const [response] = await once(asked.end(JSON.stringify(body)), "response");
+    return `${response.statusCode} ${(await response.toArray()).join("")}`;
+  };
+  const put = (name: string): Promise<string> => ask(name, etcd, "/v3/kv/put", { key: btoa("a") });
+  const set = (auth?: string): Promise<string> =>
+    ask(shop, http, "/api/commands", { commands: [["SET", "a", "1"]] }, auth);
+
+  const [admin, early] = [connect(as("client", node.port)), connect(as(shop, node.port))];
+  assert.match(await call(early, "ACL WHOAMI"), /default/);
+  await call(admin, "ACL SETUSER shöp on +acl|whoami");
+  await call(admin, "ACL SETUSER boss on nopass +@all ~*");
+  for (const line of ["PING", "RESET", "AUTH default x", "HELLO 2 AUTH default x", "AUTH boss x"]) {
+    await call(early, line);
+    assert.match(await call(early, "ACL WHOAMI"), /shöp/, line);
+  }
+  assert.match(await put(shop), /^403/);
+  assert.match(await put("client-guest"), /^200/);
+  assert.match(await set(), /NOPERM/);
+  assert.match(await set("default:x"), /^401/);
+  assert.match(await ask(shop, http, "/metrics", undefined, "default:x"), /^401/);
+
+  await call(admin, "ACL SETUSER shöp off");
+  await call(early, "RESET");
+  const [late, asking] = [connect(as(shop, node.port)), connect(as(shop, sentinel))];
+  for (const socket of [early, late, asking]) {
+    assert.match(await call(socket, "AUTH default x"), /^-WRONGPASS/);
+    assert.match(await call(socket, "INFO"), /^-NOAUTH/);
+    socket.destroy();
+  }
+  assert.match(await put(shop), /^400.*user name is empty/);
+  assert.match(await set(), /^401/);
+  for (const port of [etcd, http]) assert.match(await ask(shop, port, "/metrics"), /^401/);
+  await node.running.sees(/a login has failed: the user \W+default\W+ from 127.0.0.1:/, "stderr");
+
+  // Probes have neither TLS nor a certificate, and get nothing but their pages.
+  const plain = async (path: string): Promise<number> =>
+    (await fetch(`http://127.0.0.1:${http}${path}`)).status;
+  assert.deepEqual(
+    [await plain("/healthz"), await plain("/readyz"), await plain("/metrics")],
+    [200, 200, 400],
+  );
+  await new Promise((closed) =>
+    connect({ ...as(shop, node.port), cert: "", key: "" })
+      .on("error", () => {})
+      .on("close", closed)
+      .resume(),
+  );
+
+  await call(admin, "ACL SETUSER default resetpass");
+  assert.match(await put("client-guest"), /^400/);
+  admin.destroy();
+  let metrics = "";
+  while (!metrics.includes('{reason="tls handshake"} 1')) metrics = await ask("client", http, "/metrics");
+  const expiry = Date.parse(new X509Certificate(read(made, "node.crt")).validTo) / 1000;
+  for (const line of [
+    'kvorum_connections_ended_total{reason="tls-plain"} 1',
+    'kvorum_logins_failed_total{reason="wrong"} 8',
+    `kvorum_certificate_expiry_time_seconds{file="tls-cert-file"} ${expiry}`,
+    'kvorum_etcd_calls_total{method="KV/Put"} 4',
+    'kvorum_etcd_calls_failed_total{method="KV/Put"} 3',
+    "kvorum_etcd_connections_total 5",
+  ])
+    assert.ok(metrics.includes(`\n${line}\n`), line);
+});
+
+test("the authority of a directory renews the certificate of nodes, and replaces none unasked", async () => {
+  using temporary = new TemporaryFolder();
+  const made = await makeCertificates(join(temporary.path, "made"), "--host", "db.example,10.0.0.7,::1");
+  const certificate = (file: string): X509Certificate => new X509Certificate(read(made, file));
+  const [authority, before] = [certificate("ca.crt"), certificate("node.crt")];
+  assert.match((await runKvorum(["cert", made])).stderr, /has certificates: .*--user NAME.*--renew/);
+  await makeCertificates(made, "--renew");
+  const after = certificate("node.crt");
+  assert.notEqual(after.serialNumber, before.serialNumber);
+  assert.equal(after.subjectAltName, before.subjectAltName);
+  assert.ok(after.checkIssued(authority) && after.verify(authority.publicKey));
+});
+
 test("renewed certificates are in force without a restart", async () => {
   using temporary = new TemporaryFolder();
   const folder = temporary.path;
@@ -187,6 +304,9 @@ test(
     assert.ok((await list(...secure, ...showing("client"))).includes(`https://${etcd}`));
     await assert.rejects(list(...secure, ...showing("node")), /user name is empty/);
     assert.ok((await list("--endpoints", etcd, "--user", "root:secret")).includes(`http://${etcd}`));
+    const headers = { authorization: `Basic ${btoa(":secret")}` };
+    const metrics = await (await fetch(`http://${etcd}/metrics`, { headers })).text();
+    assert.match(metrics, /^kvorum_etcd_call_duration_seconds_count\{method="Cluster\/MemberList"\} 2$/m);
   },
 );
 

@@ -1,4 +1,12 @@
-import { createHash, generateKeyPairSync, type KeyObject, randomBytes, sign } from "node:crypto";
+import {
+  createHash,
+  createPrivateKey,
+  generateKeyPairSync,
+  type KeyObject,
+  randomBytes,
+  sign,
+  X509Certificate,
+} from "node:crypto";
 import { bits, der, integer, objectId, octets, sequence, set, text, time, yes } from "./der.ts";
 
 /** A certificate with its private key, both in PEM. */
@@ -28,6 +36,20 @@ export function makeAuthority(name: string, days: number): Authority {
     extension("2.5.29.15", bits(Buffer.from([0b0000_0110]), 1), true),
   ];
   return { ...own, certificate: certify(own, own, days, mayOnlySign), key: pemOf(privateKey) };
+}
+
+/** Reads an authority that `makeAuthority` has made under this name; undefined: the texts are something else. */
+export function readAuthority(name: string, certificate: string, key: string): Authority | undefined {
+  try {
+    const [read, privateKey] = [new X509Certificate(certificate), createPrivateKey(key)];
+    const isOwn =
+      read.subject === `CN=${name}` &&
+      privateKey.asymmetricKeyType === "ec" &&
+      read.checkPrivateKey(privateKey);
+    return isOwn ? { name, certificate, key, privateKey, publicKey: read.publicKey } : undefined;
+  } catch {
+    return undefined;
+  }
 }
 
 /** Makes a certificate for a server or a client. `hosts` are the names and addresses under which a server is reached. */
