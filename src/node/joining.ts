@@ -6,7 +6,7 @@ import { type Clock, pause } from "../platform/clock.ts";
 import type { Logger } from "../platform/logger.ts";
 
 export interface JoiningParts {
-  /** Address of any node of the cluster: its peer port or its client port. */
+  /** Address of any node of the cluster: its peer port, or its client port if the peer port is the usual one. */
   readonly address: Address;
   /** This node's addresses, incarnation and wish to vote. */
   readonly about: () => MemberAbout;
@@ -27,6 +27,8 @@ export interface Joined {
 }
 
 const askEveryMs = 500;
+/** Nothing tells a joining node the peer port of a member that has chosen its own. */
+const whichAddress = " (where that member has set peer-listen or peer-announce, --join needs that address)";
 
 /**
  * Asks a running cluster to add this node, again and again until it does. Then the node is a learner, and receives the log from
@@ -45,7 +47,7 @@ export async function join(parts: JoiningParts): Promise<Binding> {
       else problems.push(outcome);
     }
     const text = problems.join("; ");
-    if (text !== told && text !== "") logger.info(`not a member yet: ${text}`);
+    if (text !== told && text !== "") logger.info(`not a member yet: ${text}${whichAddress}`);
     told = text;
     await pause(clock, askEveryMs);
   }

@@ -33,7 +33,7 @@ test("who is stopped while waiting for others has stopped in order", async () =>
   await cluster.logs("n1", /waiting for the first members: n2/);
   assert.equal(await cluster.stop("n1"), 0);
   cluster.start("n3", "--join", cluster.clientsOf("n2"));
-  await cluster.logs("n3", /not a member yet: /);
+  await cluster.logs("n3", /not a member yet: .*has set peer-listen.*--join needs that address/);
   assert.equal(await cluster.stop("n3"), 0);
 });
 
