@@ -58,3 +58,12 @@ groups:
         for: 5m
         labels: { severity: info }
         annotations: { summary: "{{ $labels.instance }} refuses or cuts off clients: {{ $labels.reason }}" }
+      - alert: KvorumLoginsFail
+        expr: rate(kvorum_logins_failed_total[5m]) > 0.1
+        for: 10m
+        labels: { severity: info }
+        annotations: { summary: "logins at {{ $labels.instance }} keep failing: {{ $labels.reason }}" }
+      - alert: KvorumCertificateExpires
+        expr: kvorum_certificate_expiry_time_seconds - time() < 14 * 86400
+        labels: { severity: warning }
+        annotations: { summary: "the {{ $labels.file }} of {{ $labels.instance }} expires within two weeks" }

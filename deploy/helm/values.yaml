@@ -16,6 +16,21 @@ existingSecret: ""
 # Settings of kvorum (docs/configuration.md), as in { maxmemory: 2gb, history-age: 600 }.
 settings: {}
 
+tls:
+  # The name of a Secret with the keys `tls.crt`, `tls.key` and `ca.crt`, as cert-manager makes it. Empty: no TLS.
+  # The certificate must name the service, RELEASE.NAMESPACE.svc, and the members, *.RELEASE-members.NAMESPACE.svc.
+  secret: ""
+  # The settings tls-plain, tls-auth-clients and tls-cluster (docs/tls.md).
+  plain: local
+  authClients: "no"
+  cluster: "yes"
+
+# More for the container, in the words of Kubernetes: envFrom: [{ secretRef: { name: aws } }] gives backups their keys for S3.
+env: []
+envFrom: []
+volumes: []
+volumeMounts: []
+
 storage:
   size: 10Gi
   className: ""
@@ -29,3 +44,5 @@ antiAffinity: required
 
 # A ServiceMonitor for the operator of Prometheus.
 serviceMonitor: false
+# With TLS, more for its tlsConfig: `cert` and `keySecret` where authClients is "yes".
+serviceMonitorTls: {}

@@ -42,7 +42,7 @@ test("the chart's monitor has the job of the alerts, and reads only secrets that
   const [label] = found(monitor, /jobLabel: (\S+)/g);
   for (const job of found(texts.get("alerts.yaml"), /job="(\w+)"/g))
     assert.ok(texts.get("_helpers.tpl")!.includes(`${label}: ${job}\n`), job);
-  for (const key of found(monitor, /key: ([\w-]+)/g))
+  for (const key of found(monitor, /key: ([\w.-]+)/g))
     assert.ok(texts.get("values.yaml")!.includes(`\`${key}\``), key);
 });
 
@@ -70,6 +70,8 @@ test("dashboard and alerts read figures that a leader gives", async () => {
   const given = new Set([...text.matchAll(/^# TYPE (\S+)/gm)].map(([, name]) => name));
   // A node on its own has no other members.
   given.add("kvorum_member_lag_entries");
+  // This one has no certificate: test/tls.slow.test.ts reads the figure.
+  given.add("kvorum_certificate_expiry_time_seconds");
   const read = files
     .filter(([name]) => name === "grafana.json" || name === "alerts.yaml")
     .flatMap(([, content]) => [...content.matchAll(/\bkvorum_[a-z_]+/g)].map(([name]) => name));

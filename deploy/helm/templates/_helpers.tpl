@@ -13,3 +13,8 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{- if $i }},{{ end }}{{ $.Release.Name }}-{{ $i }}={{ $.Release.Name }}-{{ $i }}.{{ $.Release.Name }}-members.{{ $.Release.Namespace }}.svc:16379
 {{- end }}
 {{- end }}
+
+{{/* The word of a setting, in quotes. YAML reads a bare yes or no as true or false. */}}
+{{- define "kvorum.word" -}}
+{{ kindIs "bool" . | ternary (eq (toString .) "true" | ternary "yes" "no") (toString .) | quote }}
+{{- end }}

@@ -46,14 +46,27 @@ spec:
             - { name: KVORUM_ANNOUNCE, value: "$(KVORUM_ID).{{ .Release.Name }}-members.{{ .Release.Namespace }}.svc:6379" }
             - { name: KVORUM_REQUIREPASS, valueFrom: { secretKeyRef: { name: {{ include "kvorum.secret" . }}, key: password } } }
             - { name: KVORUM_CLUSTER_SECRET, valueFrom: { secretKeyRef: { name: {{ include "kvorum.secret" . }}, key: cluster-secret } } }
+            {{- if .Values.tls.secret }}
+            - { name: KVORUM_TLS_CERT_FILE, value: /tls/tls.crt }
+            - { name: KVORUM_TLS_KEY_FILE, value: /tls/tls.key }
+            - { name: KVORUM_TLS_CA_CERT_FILE, value: /tls/ca.crt }
+            - { name: KVORUM_TLS_PLAIN, value: {{ include "kvorum.word" .Values.tls.plain }} }
+            - { name: KVORUM_TLS_AUTH_CLIENTS, value: {{ include "kvorum.word" .Values.tls.authClients }} }
+            - { name: KVORUM_TLS_CLUSTER, value: {{ include "kvorum.word" .Values.tls.cluster }} }
+            {{- end }}
             {{- range $name, $value := .Values.settings }}
             - { name: KVORUM_{{ $name | upper | replace "-" "_" }}, value: {{ $value | toString | quote }} }
             {{- end }}
+            {{- with .Values.env }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+          envFrom: {{- toYaml .Values.envFrom | nindent 12 }}
           ports:
             - { name: redis, containerPort: 6379 }
             - { name: peers, containerPort: 16379 }
             - { name: etcd, containerPort: 2379 }
             - { name: http, containerPort: 8379 }
+          # Both pages are answered without TLS, whatever the port asks of others.
           livenessProbe:
             httpGet: { path: /healthz, port: http }
             periodSeconds: 10
@@ -64,6 +77,21 @@ spec:
           resources: {{- toYaml .Values.resources | nindent 12 }}
           volumeMounts:
             - { name: data, mountPath: /data }
+            {{- if .Values.tls.secret }}
+            - { name: tls, mountPath: /tls, readOnly: true }
+            {{- end }}
+            {{- with .Values.volumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+      {{- if or .Values.tls.secret .Values.volumes }}
+      volumes:
+        {{- with .Values.tls.secret }}
+        - { name: tls, secret: { secretName: {{ . }}, defaultMode: 0440 } }
+        {{- end }}
+        {{- with .Values.volumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+      {{- end }}
   volumeClaimTemplates:
     - metadata: { name: data }
       spec:

@@ -11,6 +11,15 @@ spec:
     matchLabels: {{- include "kvorum.labels" . | nindent 6 }}
   endpoints:
     - port: http
+      {{- if .Values.tls.secret }}
+      scheme: https
+      tlsConfig:
+        serverName: {{ .Release.Name }}.{{ .Release.Namespace }}.svc
+        ca: { secret: { name: {{ .Values.tls.secret }}, key: ca.crt } }
+        {{- with .Values.serviceMonitorTls }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+      {{- end }}
       basicAuth:
         username: { name: {{ include "kvorum.secret" . }}, key: user }
         password: { name: {{ include "kvorum.secret" . }}, key: password }
