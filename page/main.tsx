@@ -7,7 +7,7 @@ import { useSignal } from "./parts/signal.ts";
 import "./style.css";
 import { ChangesPage } from "./views/changes.tsx";
 import { KeysPage } from "./views/keys.tsx";
-import { LoginDialog } from "./views/login.tsx";
+import { LoginDialog, LoginPage } from "./views/login.tsx";
 import { OverviewPage } from "./views/overview.tsx";
 import { SlowPage } from "./views/slow.tsx";
 
@@ -29,6 +29,9 @@ function Page() {
   }, []);
   const name = place.slice(1).split("/")[0]! as keyof typeof views;
   const { show: View } = views[name] ?? views.cluster;
+  const isStranger = failure?.status === 401;
+  // Only the figures of the cluster need INFO: the other views go by the rights of their own commands.
+  const lacksFigures = failure?.needsLogin === true && !isStranger;
   return (
     <>
       <header class="top">
@@ -42,23 +45,30 @@ function Page() {
             </a>
           ))}
         </nav>
-        <button type="button" class="quiet" onClick={() => (user === "" ? login.ask(true) : login.end())}>
-          {user === "" ? "Log in" : `Log out ${user}`}
-        </button>
+        {!isStranger && (
+          <button type="button" class="quiet" onClick={() => (user === "" ? login.ask(true) : login.end())}>
+            {user === "" ? "Log in" : `Log out ${user}`}
+          </button>
+        )}
       </header>
       <main>
-        {facts !== undefined ? (
+        {facts !== undefined || (lacksFigures && View !== OverviewPage) ? (
           <View />
+        ) : isStranger ? (
+          <LoginPage />
+        ) : lacksFigures ? (
+          <section class="verdict warning">
+            <h1>The figures are for users who may use INFO</h1>
+            <p>
+              The user {user || "default"} may not. <a href="#keys">Keys</a> and the other views show what its
+              rights allow.
+            </p>
+          </section>
         ) : (
           failure !== undefined && (
             <section class="verdict bad">
-              <h1>{failure.needsLogin ? "Log in to see the cluster" : "No member answers"}</h1>
-              <p>{failure.message}</p>
-              {failure.needsLogin && (
-                <button type="button" class="main" onClick={() => login.ask(true)}>
-                  Log in
-                </button>
-              )}
+              <h1>No member answers</h1>
+              <p>The last try: {failure.message}. The page goes on trying.</p>
             </section>
           )
         )}

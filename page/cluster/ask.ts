@@ -4,9 +4,12 @@ import { login } from "./login.ts";
 /** A request that was refused, or that reached nobody. */
 export class Failure extends Error {
   readonly needsLogin: boolean;
+  /** HTTP's status; 0: there was none. */
+  readonly status: number;
 
-  constructor(message: string, needsLogin = false) {
+  constructor(message: string, needsLogin = false, status = 0) {
     super(message);
+    this.status = status;
     this.needsLogin = needsLogin;
   }
 }
@@ -24,7 +27,30 @@ export async function ask(base: string, path: string, options: RequestInit = {})
   }
   if (response.ok) return response;
   const refusal = (await response.json().catch(() => undefined)) as Refusal | undefined;
-  throw new Failure(refusal?.error ?? `the answer was ${response.status}`, refusal?.needsLogin);
+  throw new Failure(
+    refusal?.error ?? `the answer was ${response.status}`,
+    refusal?.needsLogin,
+    response.status,
+  );
+}
+
+/** Logs in, once a member has taken name and password. Rejects with Failure. */
+export async function logIn(base: string, user: string, password: string): Promise<void> {
+  const credentials = btoa(
+    String.fromCharCode(...new TextEncoder().encode(`${user || "default"}:${password}`)),
+  );
+  const request = post(0, [["PING"]]);
+  try {
+    await ask(base, "commands", {
+      ...request,
+      headers: { ...request.headers, authorization: `Basic ${credentials}` },
+    });
+  } catch (error) {
+    throw error instanceof Failure && error.status === 401
+      ? new Failure("The user or the password is wrong.")
+      : error;
+  }
+  login.keep(credentials);
 }
 
 export type Word = Text | number;

@@ -19,6 +19,8 @@ const everyMs = 1_000;
 const patienceMs = 2_500;
 /** A member that has said nothing for so long is not shown as if it had. */
 const staleMs = 3_500;
+/** A member that wants another login is asked again when there is one, or after so long. */
+const refusedMs = 30_000;
 const keptMs = 900_000;
 
 /** Asks one address again and again. Whoever answers there is known by the id that it gives. */
@@ -30,6 +32,7 @@ class Source {
   samples: readonly Sample[] = [];
   happenings = new Map<string, Happening>();
   #lastEvent = 0;
+  #refused = { credentials: "", untilMs: 0 };
   #isAsking = false;
 
   constructor(base: string) {
@@ -41,8 +44,11 @@ class Source {
   }
 
   async ask(): Promise<void> {
-    if (this.#isAsking) return;
+    const { credentials } = login;
+    const isRefused = credentials === this.#refused.credentials && performance.now() < this.#refused.untilMs;
+    if (this.#isAsking || isRefused) return;
     this.#isAsking = true;
+    this.#refused.untilMs = 0;
     try {
       const since = this.samples.at(-1)?.atMs ?? 0;
       const path = `overview?since=${since}&event=${this.#lastEvent}`;
@@ -51,6 +57,9 @@ class Source {
       this.failure = undefined;
     } catch (error) {
       this.failure = error instanceof Failure ? error : new Failure("the answer broke off");
+      if (this.failure.needsLogin) this.overview = undefined;
+      if (this.failure.status === 401)
+        this.#refused = { credentials, untilMs: performance.now() + refusedMs };
     }
     this.#isAsking = false;
   }

@@ -25,16 +25,11 @@ class Login extends Signal {
     this.changed();
   }
 
-  set(user: string, password: string): void {
-    const bytes = new TextEncoder().encode(`${user || "default"}:${password}`);
-    this.#keep(btoa(String.fromCharCode(...bytes)));
-  }
-
   end(): void {
-    this.#keep("");
+    this.keep("");
   }
 
-  #keep(credentials: string): void {
+  keep(credentials: string): void {
     this.#credentials = credentials;
     sessionStorage.setItem("credentials", credentials);
     this.changed();

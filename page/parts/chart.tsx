@@ -65,7 +65,8 @@ export function Chart({ title, now, remark, times, lines, format }: ChartProps) 
         series: [
           {},
           ...shown.current.lines.map((line) => ({
-            ...{ label: line.name, width: 1.5, points: { show: false } },
+            ...{ label: line.name, width: 1.5 },
+            points: { show: false, filter: lonely, size: 6, fill: () => color(`--member-${line.place}`) },
             stroke: () => color(`--member-${line.place}`),
           })),
         ],
@@ -101,6 +102,12 @@ export function Chart({ title, now, remark, times, lines, format }: ChartProps) 
       </p>
     </section>
   );
+}
+
+/** The samples without a neighbour, which no line shows. */
+function lonely({ data }: uPlot, series: number): number[] {
+  const has = (at: number): boolean => typeof data[series]![at] === "number";
+  return Array.from(data[0], (_, at) => at).filter((at) => has(at) && !has(at - 1) && !has(at + 1));
 }
 
 function color(name: string): string {

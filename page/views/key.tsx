@@ -157,7 +157,7 @@ interface StringProps {
 function StringValue({ name, content, db, done }: StringProps) {
   const { value, length } = content;
   const [text, setText] = useState(typeof value === "string" ? value : "");
-  const [error, setError] = useState<unknown>();
+  const [isAsking, setAsking] = useState(false);
   useEffect(() => setText(typeof value === "string" ? value : ""), [value]);
   if (length > shownBytes || typeof value !== "string")
     return (
@@ -167,14 +167,9 @@ function StringValue({ name, content, db, done }: StringProps) {
       </>
     );
   const save = async (): Promise<void> => {
-    try {
-      const reply = await call(cluster.base, db, "SET", name, text, "IFEQ", value, "KEEPTTL");
-      if (reply === null) throw new Failure("somebody has changed this key meanwhile: read it again first");
-      setError(undefined);
-      done();
-    } catch (failure) {
-      setError(failure);
-    }
+    const reply = await call(cluster.base, db, "SET", name, text, "IFEQ", value, "KEEPTTL");
+    if (reply === null) throw new Failure("somebody has changed this key meanwhile: read it again first");
+    done();
   };
   return (
     <>
@@ -183,10 +178,22 @@ function StringValue({ name, content, db, done }: StringProps) {
         rows={Math.min(20, Math.max(3, text.split("\n").length + 1))}
         onInput={(event) => setText(event.currentTarget.value)}
       />
-      <Failed error={error} />
+      {isAsking && (
+        <Dialog
+          {...{
+            title: `Overwrite ${shown(name) || "(empty name)"}?`,
+            action: "Overwrite",
+            isDangerous: true,
+          }}
+          close={() => setAsking(false)}
+          act={save}
+        >
+          <p>The value that it has now is gone from all members, for good.</p>
+        </Dialog>
+      )}
       {text !== value && (
         <div class="buttons">
-          <button type="button" class="main" onClick={() => void save()}>
+          <button type="button" class="main" onClick={() => setAsking(true)}>
             Save
           </button>
           <button type="button" onClick={() => setText(value)}>

@@ -28,6 +28,8 @@ interface Search {
 const pageKeys = 60;
 /** A search that finds little stops after so many steps, and goes on when it is asked to. */
 const stepsMax = 20;
+/** Puts user:2 before user:10. */
+const byName = new Intl.Collator("en", { numeric: true });
 const types = ["string", "hash", "list", "set", "zset", "stream"];
 
 /** Looks for keys, and shows and changes the one that is chosen. */
@@ -46,7 +48,8 @@ export function KeysPage() {
       const found = await scan(search, from);
       if (!isWanted()) return;
       const known = new Set(before.map(({ key }) => nameOf(key)));
-      setRows([...before, ...found.rows.filter(({ key }) => !known.has(nameOf(key)))]);
+      const all = [...before, ...found.rows.filter(({ key }) => !known.has(nameOf(key)))];
+      setRows(all.sort((a, b) => byName.compare(shown(a.key), shown(b.key))));
       setCursor(found.cursor);
       setError(undefined);
     } catch (failure) {

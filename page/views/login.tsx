@@ -1,22 +1,42 @@
-import { callAll } from "../cluster/ask.ts";
+import { useEffect, useRef, useState } from "preact/hooks";
+import { logIn } from "../cluster/ask.ts";
 import { cluster } from "../cluster/cluster.ts";
-import { login } from "../cluster/login.ts";
 import { Dialog } from "../parts/dialog.tsx";
+import { Failed } from "../parts/failed.tsx";
 
 export function LoginDialog({ close }: { readonly close: () => void }) {
   return (
-    <Dialog
-      {...{ title: "Log in", action: "Log in", close }}
-      act={async (form) => {
-        login.set(String(form.get("user")), String(form.get("password")));
-        try {
-          await callAll(cluster.base, 0, [["PING"]]);
-        } catch (error) {
-          login.end();
-          throw error;
-        }
-      }}
-    >
+    <Dialog {...{ title: "Log in", action: "Log in", close }} act={logInBy}>
+      <Fields />
+    </Dialog>
+  );
+}
+
+/** Stands in the place of all views where nothing can be seen without a login. */
+export function LoginPage() {
+  const form = useRef<HTMLFormElement>(null);
+  const [error, setError] = useState<unknown>();
+  useEffect(() => form.current!.querySelector("input")!.focus(), []);
+  const submit = (event: SubmitEvent): void => {
+    event.preventDefault();
+    setError(undefined);
+    logInBy(new FormData(form.current!)).catch(setError);
+  };
+  return (
+    <form class="login" ref={form} onSubmit={submit}>
+      <h2>Log in</h2>
+      <Fields />
+      <Failed error={error} />
+      <button type="submit" class="main">
+        Log in
+      </button>
+    </form>
+  );
+}
+
+function Fields() {
+  return (
+    <>
       <p>As a user of the store, with the rights that ACL gives. This tab forgets it when it is closed.</p>
       <label>
         User
@@ -26,6 +46,10 @@ export function LoginDialog({ close }: { readonly close: () => void }) {
         Password
         <input name="password" type="password" required autocomplete="current-password" />
       </label>
-    </Dialog>
+    </>
   );
+}
+
+function logInBy(form: FormData): Promise<void> {
+  return logIn(cluster.base, String(form.get("user")), String(form.get("password")));
 }

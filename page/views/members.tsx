@@ -76,7 +76,11 @@ function Member({ member, facts, place, choose }: MemberProps) {
           <>
             <dt>Data</dt>
             <dd>
-              {count(figures.keys, "key")}, {bytes(figures.usedBytes)}
+              {count(figures.keys, "key")}, {bytes(figures.dataBytes)}
+            </dd>
+            <dt>Memory</dt>
+            <dd>
+              {bytes(figures.usedBytes)}
               {figures.usedBytesMax > 0 && ` of ${bytes(figures.usedBytesMax)}`}
             </dd>
             <dt>Disk</dt>

@@ -58,7 +58,7 @@ export function SlowPage() {
         <p>There is none.</p>
       ) : (
         <div class="wide">
-          <table>
+          <table class="slow">
             <thead>
               <tr>
                 <th>Time</th>
@@ -89,7 +89,9 @@ export function SlowPage() {
 }
 
 async function slowCommands(): Promise<{ commands: SlowCommand[]; limitMs: number | undefined }> {
-  const members = cluster.members.filter(({ overview }) => overview !== undefined);
+  const answering = cluster.members.filter(({ overview }) => overview !== undefined);
+  // A user without INFO knows only the member that has served the page.
+  const members = answering.length > 0 ? answering : [{ id: "this one", base: "" }];
   let limitMs: number | undefined;
   const lists = await Promise.all(
     members.map(async ({ id, base = "" }) => {

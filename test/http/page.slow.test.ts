@@ -122,30 +122,42 @@ test("keys are seen and changed after the login, and what they hold stays text",
   const evil = "<img src=x onerror=alert(1)>";
   await client.call("SET", evil, evil);
   await client.call("HSET", "user", "name", evil);
+  await client.call("ACL", "SETUSER", "shop", "on", ">own", "+@all", "-info", "~*");
+  await client.call("MSET", "a:10", "", "a:2", "", "a:1", "");
   const faults: string[] = [];
   const browser = await browse();
   try {
     const page = await open(browser, `http://127.0.0.1:${port}/#keys`, [`127.0.0.1:${port}`], faults);
     const button = (name: string) => page.getByRole("button", { name, exact: true });
-    await page.getByRole("main").getByRole("button", { name: "Log in" }).click(patience);
-    await page.getByLabel("Password").fill("wrong");
-    await page.getByRole("dialog").getByRole("button", { name: "Log in" }).click();
-    await page.getByText("invalid username-password pair").waitFor(patience);
-    await page.getByLabel("Password").fill("secret");
+    await page.getByLabel("Password").fill("wrong", patience);
+    await button("Log in").click();
+    await page.getByText("The user or the password is wrong.").waitFor(patience);
+    await page.getByLabel("User").fill("shop");
+    await page.getByLabel("Password").fill("own");
     await page.keyboard.press("Enter");
     await page.getByRole("button", { name: "user hash" }).click(patience);
     await page.getByRole("cell", { name: evil }).waitFor(patience);
+    assert.deepEqual(await page.locator(".keys strong").allTextContents(), [
+      evil,
+      "a:1",
+      "a:2",
+      "a:10",
+      "user",
+    ]);
 
     await page.getByRole("button", { name: evil }).click();
     const value = page.getByRole("textbox", { name: "Value" });
     await value.fill("better");
     await client.call("SET", evil, "changed by somebody else");
     await button("Save").click();
+    await button("Overwrite").click();
     await page.getByText("somebody has changed this key meanwhile").waitFor(patience);
+    await button("Cancel").click();
     await button("Read again").click();
     while ((await value.inputValue()) !== "changed by somebody else");
     await value.fill("better");
     await button("Save").click();
+    await button("Overwrite").click();
     await button("Save").waitFor({ ...patience, state: "detached" });
     assert.equal(String(await client.call("GET", evil)), "better");
 
@@ -158,6 +170,26 @@ test("keys are seen and changed after the login, and what they hold stays text",
     await page.getByRole("dialog").getByRole("button", { name: "Delete" }).click();
     await page.getByText("This key is gone").waitFor(patience);
     assert.equal(await client.call("EXISTS", evil), 0);
+    await page.getByRole("link", { name: "Cluster" }).click();
+    await page.getByText("The user shop may not.").waitFor(patience);
+
+    await client.call("ACL", "SETUSER", "shop", "+info");
+    await page.getByRole("heading", { name: "All is well" }).waitFor(patience);
+    await client.call("CONFIG", "SET", "slowlog-log-slower-than", "0");
+    await client.call("SET", "long", "x".repeat(100));
+    await client.call("CONFIG", "SET", "slowlog-log-slower-than", "-1");
+    const ground = () => page.evaluate("getComputedStyle(document.body).color");
+    const light = await ground();
+    await page.emulateMedia({ colorScheme: "dark" });
+    assert.notEqual(await ground(), light);
+    await page.setViewportSize({ width: 380, height: 800 });
+    for (const name of ["Keys", "Changes", "Cluster", "Slow commands"]) {
+      await page.getByRole("link", { name }).click();
+      await page.locator("[aria-current=page]", { hasText: name }).waitFor(patience);
+      await page.waitForFunction("document.documentElement.scrollWidth <= 380", undefined, patience);
+    }
+    const command = await page.getByRole("cell", { name: "SET long" }).boundingBox(patience);
+    assert.ok(command!.width > 300, "a slow command has the width of the phone");
     assert.deepEqual(faults, []);
   } finally {
     await browser.close();
