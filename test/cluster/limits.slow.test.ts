@@ -1,12 +1,16 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
+import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { Redis } from "ioredis";
 import { limits } from "../../src/base/limits.ts";
 import type { Reply } from "../../src/protocol/reply.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
+import { runKvorum } from "../command-line.ts";
+import { GrpcClient } from "../etcd/grpc.ts";
 import { RawClient } from "../server/raw-client.ts";
+import { TemporaryFolder } from "../temporary-folder.ts";
 import { Cluster } from "./cluster.ts";
 
 /** Each limit of a cluster's leader, exceeded once: it goes on leading, and another client goes on being served. */
@@ -19,21 +23,33 @@ let leader: string;
 let term: string;
 let neighbour: RawClient;
 
-before(async () => {
+function start(id: string, ...more: readonly string[]): void {
   const bounds = ["--maxclients", "60", "--clients-per-address", "50", "--login-timeout", "2"];
   const memory = ["--maxmemory-clients", `${64 * mib}`];
   const secrets = ["--requirepass", password, "--cluster-secret", "a secret of members"];
   // On a busy machine everybody is slow. A leader that one client keeps from its members for so long is still found.
   const patience = ["--election-timeout", "2000"];
+  const others = (["etcd", "sentinel", "http"] as const).flatMap((name) => [
+    `--${name}-listen`,
+    `${cluster.hostOf(id)}:${ports[name]}`,
+  ]);
+  cluster.start(
+    id,
+    "--cluster",
+    cluster.list,
+    ...others,
+    ...bounds,
+    ...memory,
+    ...secrets,
+    ...patience,
+    ...more,
+  );
+}
+
+before(async () => {
   const ids = ["n1", "n2", "n3"];
   cluster = new Cluster(ids);
-  for (const id of ids) {
-    const others = (["etcd", "sentinel", "http"] as const).flatMap((name) => [
-      `--${name}-listen`,
-      `${cluster.hostOf(id)}:${ports[name]}`,
-    ]);
-    cluster.start(id, "--cluster", cluster.list, ...others, ...bounds, ...memory, ...secrets, ...patience);
-  }
+  for (const id of ids) start(id);
   for (const id of ids) await cluster.serving(id);
   using asking = await loggedIn("n1");
   let found: string | undefined;
@@ -83,6 +99,15 @@ function excess(name: string, play: () => Promise<void>): void {
   });
 }
 
+/** How many connections a member has refused or cut off for a reason. */
+async function endedAt(id: string, reason: string): Promise<number> {
+  const headers = { authorization: `Basic ${btoa(`:${password}`)}` };
+  const text = await (await fetch(`http://${cluster.hostOf(id)}:${ports.http}/metrics`, { headers })).text();
+  return Number(
+    new RegExp(`^kvorum_connections_ended_total{reason="${reason}"} (\\d+)$`, "m").exec(text)?.[1],
+  );
+}
+
 async function connected(count: number): Promise<RawClient[]> {
   return Promise.all(Array.from({ length: count }, () => cluster.client(leader)));
 }
@@ -96,6 +121,10 @@ excess("more connections from one address than it may have", async () => {
   const refused = await Promise.all(clients.slice(49).map((client) => client.rest()));
   for (const { text, replies } of refused)
     assert.match(`${text}${replies}`, /ERR max number of clients from your address reached/);
+  assert.deepEqual(
+    [await endedAt(leader, "clients-per-address"), await endedAt(leader, "maxclients")],
+    [6, 0],
+  );
   leave(clients);
 });
 
@@ -176,11 +205,25 @@ excess("a stranger at the port for Sentinel", async () => {
   }
 });
 
+excess("a stranger at the port for etcd, with long requests and many calls", async () => {
+  const host = cluster.hostOf(leader);
+  await using stranger = await GrpcClient.connect(ports.etcd, host);
+  const long = { name: "root", password: "x".repeat(2 * limits.strangerRequestBytesMax) };
+  const logIn = (login: typeof long) =>
+    stranger.call("Auth/Authenticate", ["AuthenticateRequest", login], "AuthenticateResponse");
+  await assert.rejects(logIn(long), { code: 8 });
+  for (let i = 0; i < limits.strangerCallsMax; i++) stranger.open("Auth/Authenticate", "Nothing", "Nothing");
+  await assert.rejects(logIn({ name: "root", password }), /REFUSED_STREAM/);
+  const request = { method: "POST", body: JSON.stringify(long) };
+  assert.equal((await fetch(`http://${host}:${ports.etcd}/v3/auth/authenticate`, request)).status, 413);
+});
+
 excess("a storm of connections that come and go", async () => {
   for (let wave = 0; wave < 20; wave++) leave(await connected(100));
 });
 
 excess("strangers that do not log in, and one that sends a byte now and then", async () => {
+  const before = await endedAt(leader, "login-timeout");
   const clients = await connected(10);
   for (const port of [ports.etcd, ports.sentinel])
     clients.push(await RawClient.connect(port, cluster.hostOf(leader)));
@@ -191,6 +234,7 @@ excess("strangers that do not log in, and one that sends a byte now and then", a
   await Promise.all(clients.map((client) => client.rest()));
   clearInterval(sending);
   assert.ok(at < bytes.length);
+  assert.equal(await endedAt(leader, "login-timeout"), before + clients.length);
 });
 
 excess("a request that is too large, and one that never ends", async () => {
@@ -222,4 +266,35 @@ excess("readers that do not read, and requests under way beyond the memory of cl
   const evicted = /^evicted_clients:[1-9]/m;
   while (!evicted.test(String(await watcher.call("INFO", "stats"))));
   leave(clients);
+});
+
+excess("more wrong passwords of one host than may wait for their slow hash", async () => {
+  using admin = await loggedIn(leader);
+  await admin.call("ACL", "SETUSER", "shop", "on", ">own");
+  await using crowd = new Crowd(ports.redis);
+  const logIn = (host: string, ...login: string[]) =>
+    crowd.ask(host, String(encodeRequest(["AUTH", ...login])));
+  const wrong = Array.from({ length: 50 }, (_, i) => logIn("127.0.0.2", `user${i}`, "wrong"));
+  await Promise.any(wrong.map(async (answer) => assert.match(await answer, /^-BUSY/)));
+  assert.equal(await logIn("127.0.0.3", "shop", "own"), "+OK\r\n");
+  await Promise.all(wrong);
+});
+
+excess("more handshakes of TLS than a host may begin at a follower, and none that ends", async () => {
+  using folder = new TemporaryFolder();
+  await runKvorum(["cert", folder.path]);
+  const id = leader === "n1" ? "n2" : "n1";
+  await cluster.stop(id);
+  start(
+    id,
+    "--tls-cert-file",
+    join(folder.path, "node.crt"),
+    "--tls-key-file",
+    join(folder.path, "node.key"),
+  );
+  await cluster.serving(id);
+  const clients = await Promise.all(Array.from({ length: 55 }, () => cluster.client(id)));
+  for (const client of clients) client.send("\x16");
+  await Promise.all(clients.map((client) => client.rest()));
+  assert.deepEqual([await endedAt(id, "clients-per-address"), await endedAt(id, "tls handshake")], [5, 50]);
 });

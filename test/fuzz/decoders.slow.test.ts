@@ -3,12 +3,13 @@ import { Prng } from "../../sim/prng.ts";
 import { decoders, spoiled } from "./decoders.ts";
 
 /**
- * Bytes that somebody spoiled, for each decoder of what comes from outside. The same in each run, unless these variables say otherwise:
+ * Bytes that somebody spoiled, for each decoder of what comes from outside. The same in each run, unless KVORUM_FRESH_SEED of
+ * .ci/run or these variables say otherwise:
  *
  *     KVORUM_FUZZ_MINUTES=10 KVORUM_FUZZ_SEED=1000000 npm test -- test/fuzz
  */
 const minutes = Number(process.env.KVORUM_FUZZ_MINUTES ?? 0);
-const firstSeed = Number(process.env.KVORUM_FUZZ_SEED ?? 1);
+const firstSeed = Number(process.env.KVORUM_FUZZ_SEED ?? process.env.KVORUM_FRESH_SEED ?? 1);
 const inputs = 20_000;
 
 for (const [name, decoder] of Object.entries(decoders)) {
