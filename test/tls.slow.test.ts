@@ -188,7 +188,11 @@ test("where certificates are the only login, the holder of a user's never become
       .resume(),
   );
 
+  const guest = connect(as("client-guest", node.port));
+  assert.match(await call(guest, "PING"), /PONG/);
   await call(admin, "ACL SETUSER default resetpass");
+  assert.match(await call(guest, "PING"), /^-NOAUTH/);
+  guest.destroy();
   assert.match(await put("client-guest"), /^400/);
   admin.destroy();
   let metrics = "";

@@ -52,6 +52,21 @@ test("every wrong login takes a slow hash, and the logins of a pool share one", 
   assert.deepEqual(new Set(await Promise.all(pool)), new Set([true]));
 });
 
+test("a client that has come while the users were being loaded needs the password of default", async () => {
+  await using node = await LiveServer.start({});
+  const { replica } = node.server;
+  using admin = await RawClient.connect(node.port);
+  await admin.call("PING");
+  const loading = { value: { everything: "LOADING" }, configurable: true, writable: true };
+  Object.defineProperty(replica, "trouble", loading);
+  using early = await RawClient.connect(node.port);
+  await early.call("PING");
+  Object.defineProperty(replica, "trouble", { ...loading, value: undefined });
+  await admin.call("ACL", "SETUSER", "default", "resetpass", ">secret");
+  assert.match(String(await early.call("GET", "a")), /^-NOAUTH/);
+  assert.equal(await admin.call("GET", "a"), null);
+});
+
 test("the slow log names ACL SETUSER, hides its rules, and leaves out the wait for the hash", async (t) => {
   await using node = await LiveServer.start({ slowlogMicros: 0 });
   const { access, clock, slowlog } = node.server;

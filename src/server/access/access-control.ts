@@ -39,8 +39,11 @@ export class AccessControl {
   readonly #restricted: Set<string> = new Set();
   /** The names in the certificates of clients. */
   readonly #certifiedNames = new WeakMap<ClientState, string>();
-  /** Clients whose certificate named no user when they came, and that have not logged in since. */
-  readonly #unnamed = new WeakSet<ClientState>();
+  /**
+   * Clients that are "default" for want of something better: their certificate named no user, or they came while the users were being
+   * loaded. They are greeted again when a login is needed.
+   */
+  readonly #provisional = new WeakSet<ClientState>();
 
   constructor(server: ServerContext) {
     this.#server = server;
@@ -84,11 +87,9 @@ export class AccessControl {
       this.#users = new Map([...all].sort(([a], [b]) => (a < b ? -1 : 1)));
       this.#isOpen = [...all.values()].every(({ isAll }) => isAll);
       this.#mustEnforce = true;
-      // A client may have come before its user was made, or loaded.
-      for (const { state } of this.#server.clients.values()) {
-        const name = this.#unnamed.has(state) ? this.#certifiedNames.get(state) : undefined;
-        if (this.userNamedBy(name) !== undefined) this.greet(state);
-      }
+      for (const { state } of this.#server.clients.values())
+        if (this.#provisional.has(state) && this.needsLogin(this.#certifiedNames.get(state)))
+          this.greet(state);
     }
     return this.#users;
   }
@@ -157,17 +158,18 @@ export class AccessControl {
     const user = this.userWithoutLogin(certifiedName);
     state.user = user ?? defaultUser;
     state.isAuthenticated = user !== undefined;
-    if (certifiedName === undefined) return;
-    this.#certifiedNames.set(state, certifiedName);
-    if (this.userNamedBy(certifiedName) === undefined) this.#unnamed.add(state);
-    else this.#unnamed.delete(state);
+    if (certifiedName !== undefined) this.#certifiedNames.set(state, certifiedName);
+    const isLoading = this.#server.replica.trouble?.everything !== undefined;
+    const isUnnamed = certifiedName !== undefined && this.userNamedBy(certifiedName) === undefined;
+    if (isLoading || isUnnamed) this.#provisional.add(state);
+    else this.#provisional.delete(state);
   }
 
   /** A client has given the password of a user. */
   logIn(state: ClientState, user: string): void {
     state.user = user;
     state.isAuthenticated = true;
-    if (this.isSecured(user)) this.#unnamed.delete(state);
+    if (user !== defaultUser || this.needsPassword) this.#provisional.delete(state);
   }
 
   callerOf(state: ClientState): Caller {
