@@ -1,5 +1,4 @@
 import { X509Certificate } from "node:crypto";
-import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { Command } from "commander";
 import { KvorumError } from "../../base/errors.ts";
@@ -62,12 +61,12 @@ async function makeCertificates(directory: string, options: CertOptions): Promis
     );
   if (user === memberName)
     throw new UsageError(`--user: "${user}" is the name of members; choose another one`);
-  if (renew || ["ca", "node", "client"].some((name) => isThere(join(directory, name)))) {
-    await write(process.stdout, makeOneMore(directory, options, days));
+  if (!renew) await systemDisk.makeDirectory(directory);
+  if (renew || (await hasAny(directory, "ca", "node", "client"))) {
+    await write(process.stdout, await makeOneMore(directory, options, days));
     return;
   }
   const authority = makeAuthority(authorityName, limits.certificateDaysMax);
-  await systemDisk.makeDirectory(directory);
   save(join(directory, "ca"), authority);
   save(join(directory, "node"), makeCertificate(authority, memberName, hostsIn(host), days));
   save(join(directory, "client"), makeCertificate(authority, user, [], days));
@@ -75,7 +74,11 @@ async function makeCertificates(directory: string, options: CertOptions): Promis
 }
 
 /** Has the authority of a directory sign the certificate of a user, or a new one for the nodes. Returns what to print. */
-function makeOneMore(directory: string, { host, user, renew }: CertOptions, days: number): string {
+async function makeOneMore(
+  directory: string,
+  { host, user, renew }: CertOptions,
+  days: number,
+): Promise<string> {
   if (user === undefined && !renew)
     throw new KvorumError(
       "ERR",
@@ -92,8 +95,10 @@ function makeOneMore(directory: string, { host, user, renew }: CertOptions, days
       "ERR",
       `ca.crt and ca.key in ${directory} are no authority that this command has made: have your own authority sign`,
     );
-  const base = join(directory, user === undefined ? "node" : `client-${encodeURIComponent(user)}`);
-  if (!renew && isThere(base)) throw new KvorumError("ERR", `${base}.crt exists: replace it with --renew`);
+  const name = user === undefined ? "node" : `client-${encodeURIComponent(user)}`;
+  const base = join(directory, name);
+  if (!renew && (await hasAny(directory, name)))
+    throw new KvorumError("ERR", `${base}.crt exists: replace it with --renew`);
   const hosts = user === undefined ? hostsIn(host ?? hostsOf(read("node.crt"))) : [];
   save(base, makeCertificate(authority, user ?? memberName, hosts, days));
   const { validTo } = new X509Certificate(authority.certificate);
@@ -111,11 +116,13 @@ function hostsIn(list: string): string[] {
   return list.split(",").map((name) => name.trim().replace(/^\[(.*)\]$/, "$1"));
 }
 
-/** `base` is the path of a certificate and its key without the ending. */
-function isThere(base: string): boolean {
-  return existsSync(`${base}.crt`) || existsSync(`${base}.key`);
+/** Whether a directory has the certificate or the key of one of these names. */
+async function hasAny(directory: string, ...names: readonly string[]): Promise<boolean> {
+  const files = await systemDisk.list(directory);
+  return names.some((name) => files.includes(`${name}.crt`) || files.includes(`${name}.key`));
 }
 
+/** `base` is the path without the ending. */
 function save(base: string, { certificate, key }: Certified): void {
   systemFiles.writePrivate(`${base}.crt`, certificate);
   systemFiles.writePrivate(`${base}.key`, key);
