@@ -11,6 +11,7 @@ export function short(value: number): string {
 }
 
 export function bytes(value: number): string {
+  if (value === 1) return "1 byte";
   const units = ["bytes", "KiB", "MiB", "GiB", "TiB"];
   const power = value < 1024 ? 0 : Math.min(units.length - 1, Math.floor(Math.log2(value) / 10));
   return `${power === 0 ? value : trim(value / 1024 ** power)} ${units[power]}`;
