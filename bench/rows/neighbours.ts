@@ -2,6 +2,7 @@ import { once } from "node:events";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { connect } from "../load/connect.ts";
 import { fill } from "../load/fill.ts";
+import { misbehave } from "../load/neighbour.ts";
 import { type OpenLoopResult, openLoop, openLoopCommand } from "../load/open-loop.ts";
 import { loadCore, pinned, shown } from "../programs.ts";
 import type { Figure, Findings } from "../results.ts";
@@ -26,13 +27,18 @@ const burdens: { readonly [what: string]: Burden } = {
   "a script that never ends": (port) => repeat(port, ["EVAL", "while true do end", 0], againMs),
   "a script that fills the memory": (port) => repeat(port, ["EVAL", filling, 0], againMs),
   "subscribers that do not read": publish,
+  "a storm of connections": (port) => misbehave(port, "storm"),
+  "giant pipelines": (port) => misbehave(port, "pipeline"),
+  "one byte a second": (port) => misbehave(port, "drip"),
+  "oversized requests": (port) => misbehave(port, "oversize"),
+  "slow readers": (port) => misbehave(port, "slowRead"),
 };
 const filling = "local all = {} while true do all[#all + 1] = string.rep(tostring(#all), 100000) end";
 
 /** What a client does to the others. Redis is left out: such scripts stop it until somebody kills them. */
 export const neighbours: Row = {
   name: "neighbours",
-  work: `GET and SET by 20 connections at a fixed rate, while another client runs a script that never ends, or one that fills the memory, twice a second, and while ${subscribers} subscribers do not read; one node in memory on one core`,
+  work: `GET and SET by 20 connections at a fixed rate, while another client runs a script that never ends, or one that fills the memory, twice a second, while ${subscribers} subscribers do not read, and beside a storm of connections, giant pipelines, one byte a second, oversized requests and slow readers; one node in memory on one core`,
   peer: "the same load alone",
   run: measure,
 };
