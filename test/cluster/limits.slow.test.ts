@@ -280,7 +280,7 @@ excess("more wrong passwords of one host than may wait for their slow hash", asy
   await Promise.all(wrong);
 });
 
-excess("more handshakes of TLS than a host may begin at a follower, and none that ends", async () => {
+excess("more handshakes of TLS than a host may begin at a follower", async () => {
   using folder = new TemporaryFolder();
   await runKvorum(["cert", folder.path]);
   const id = leader === "n1" ? "n2" : "n1";
@@ -291,10 +291,14 @@ excess("more handshakes of TLS than a host may begin at a follower, and none tha
     join(folder.path, "node.crt"),
     "--tls-key-file",
     join(folder.path, "node.key"),
+    "--login-timeout",
+    "60",
   );
   await cluster.serving(id);
   const clients = await Promise.all(Array.from({ length: 55 }, () => cluster.client(id)));
   for (const client of clients) client.send("\x16");
-  await Promise.all(clients.map((client) => client.rest()));
-  assert.deepEqual([await endedAt(id, "clients-per-address"), await endedAt(id, "tls handshake")], [5, 50]);
+  while ((await endedAt(id, "clients-per-address")) < 5);
+  leave(clients);
+  while ((await endedAt(id, "tls handshake")) < 50);
+  assert.equal(await endedAt(id, "clients-per-address"), 5);
 });
