@@ -60,6 +60,81 @@ export function filled(): Engine {
   return engine;
 }
 
+/** Collections that only some commands need, by their keys, since they take long to make. */
+const collections: Readonly<Record<string, (from: number) => Words>> = {
+  "many:set": (from) => ["SADD", "many:set", ...thousands(from, (i) => [`m${i}`])],
+  "many:list": (from) => ["RPUSH", "many:list", ...thousands(from, (i) => [(i * 7919) % 100_003])],
+  "many:zset": (from) => ["ZADD", "many:zset", ...thousands(from, (i) => [(i * 7919) % 100_003, `m${i}`])],
+  "many:places": (from) => [
+    ...["GEOADD", "many:places"],
+    ...thousands(from, (i) => [(i % 331) / 100, (i % 337) / 100, `m${i}`]),
+  ],
+  "long:set": (from) => ["SADD", "long:set", long(from)],
+  "long:list": (from) => ["RPUSH", "long:list", long(from)],
+  "long:zset": (from) => ["ZADD", "long:zset", 0, long(from)],
+  "long:hash": (from) => ["HSET", "long:hash", from, long(from)],
+};
+const perPart = 5_000;
+const parts = 8;
+
+function thousands(from: number, wordsOf: (i: number) => Words): Word[] {
+  return Array.from({ length: perPart }, (_, i) => wordsOf(from + i)).flat();
+}
+
+/** Long elements differ only at their ends, which makes them slow to sort. */
+function long(number: number): string {
+  return `${"x".repeat(200_000)}${number}`;
+}
+
+/** Gives an engine those of the collections that a command names: 40,000 short elements each, or 8 long ones. */
+export function addCollections(engine: Engine, words: Words): void {
+  for (const [name, make] of Object.entries(collections)) {
+    if (!words.includes(name)) continue;
+    for (let part = 0; part < parts; part++) carryOut(engine, itemOf([make(part * perPart)]));
+  }
+}
+
+/** Commands that pass whole collections, in which "SIZE" stands for "many" or "long". */
+const passing: readonly string[] = [
+  ...["SUNIONSTORE to SIZE:set", "SDIFFSTORE to SIZE:set", "SINTER SIZE:set SIZE:set", "SMEMBERS SIZE:set"],
+  ...["ZUNIONSTORE to 1 SIZE:set", "ZINTER 2 SIZE:zset SIZE:set WITHSCORES", "ZRANGESTORE to SIZE:zset 0 -1"],
+  ...["ZRANGE SIZE:zset 0 -1 WITHSCORES", "LRANGE SIZE:list 0 -1", "COPY SIZE:list to REPLACE"],
+  ...["SORT SIZE:set ALPHA STORE to", "SORT SIZE:list BY key:* ALPHA GET key:*", "DUMP SIZE:zset"],
+];
+
+export const passingCommands: readonly string[] = [
+  ...["many", "long"].flatMap((size) => passing.map((line) => line.replaceAll("SIZE", size))),
+  ...["SORT many:list", "SRANDMEMBER many:set 9000", "ZRANDMEMBER long:zset -1000", "HGETALL long:hash"],
+  ...["SPOP many:set 9000", "ZPOPMIN many:zset 30000", "ZREMRANGEBYRANK many:zset 1 -1"],
+  "GEOSEARCH many:places FROMLONLAT 1 1 BYRADIUS 900 km ASC WITHDIST WITHCOORD",
+  "GEOSEARCHSTORE to many:places FROMLONLAT 1 1 BYRADIUS 900 km",
+];
+
+/** Gives an engine all collections that `passingCommands` name. */
+export function addAllCollections(engine: Engine): void {
+  addCollections(engine, Object.keys(collections));
+}
+
+/** Everyday commands of each family, of which a transaction holds as many as it may have commands. */
+export const ordinary: Readonly<Record<string, (i: number) => Words>> = {
+  "SET with a deadline": (i) => ["SET", `session:${i}`, "v".repeat(64), "EX", 60, "NX"],
+  EXPIRE: (i) => ["EXPIRE", key(i), 60],
+  SETBIT: (i) => ["SETBIT", "bits", i, 1],
+  HSET: (i) => ["HSET", "fields", `field:${i}`, "v".repeat(32)],
+  HINCRBY: (i) => ["HINCRBY", "counters", `field:${i}`, 1],
+  HDEL: (i) => ["HDEL", "hash", `f${i}`],
+  RPUSH: (i) => ["RPUSH", "queue", `job:${i}`],
+  LPOP: () => ["LPOP", "many:list"],
+  SPOP: () => ["SPOP", "many:set"],
+  ZPOPMIN: () => ["ZPOPMIN", "many:zset"],
+  SADD: (i) => ["SADD", "members", `member:${i}`],
+  ZADD: (i) => ["ZADD", "scores", (i * 7919) % 10_007, `member:${i}`],
+  ZINCRBY: (i) => ["ZINCRBY", "scores", i, `member:${i % 1_000}`],
+  GEOADD: (i) => ["GEOADD", "places", 13.361389 + (i % 97), 38.115556 - (i % 89), `place:${i}`],
+  PFADD: (i) => ["PFADD", "visitors", `visitor:${i}`],
+  XADD: (i) => ["XADD", "events", "*", "field", i],
+};
+
 const hundreds = (i: number): string[] => Array.from({ length: 300 }, (_, j) => `f${(i * 300 + j) % 20_000}`);
 
 /** Commands of every kind of cost, each by its place in a transaction. */
@@ -142,8 +217,7 @@ function longest(make: (i: number) => Words): Arguments {
  * How much of the time that a transaction may take the longest one of such commands takes, in processor time, whether it is
  * carried out or undone.
  */
-export function shareOfTime(make: (i: number) => Words): number {
-  const engine = filled();
+export function shareOfTime(make: (i: number) => Words, engine: Engine = filled()): number {
   const item = longest(make);
   const startMs = workedMs();
   carryOut(engine, item);

@@ -1,3 +1,4 @@
+import { limits } from "../../src/base/limits.ts";
 import { journalKey, queueKey } from "../checkers/lists.ts";
 import type { Commands } from "../history/wire.ts";
 import { epochMs } from "../machine/machine.ts";
@@ -11,12 +12,15 @@ import type { Numbers, WorkloadOptions } from "./workload.ts";
 export class CollectionSource {
   readonly #random: Prng;
   readonly #padding: string;
+  /** Only the runs with longer elements have the long list, since it takes time to send and to compare. */
+  readonly #hasLongList: boolean;
   readonly #ttlsMs: readonly number[];
   readonly #numbers: Numbers;
 
   constructor(random: Prng, { elementBytes = 0, ttlsMs }: WorkloadOptions, numbers: Numbers) {
     this.#random = random;
     this.#padding = "-".repeat(elementBytes);
+    this.#hasLongList = elementBytes > 64;
     this.#ttlsMs = ttlsMs;
     this.#numbers = numbers;
   }
@@ -25,6 +29,7 @@ export class CollectionSource {
 
   draw(): Commands {
     const random = this.#random;
+    if (this.#hasLongList && random.chance(0.05)) return this.#onLongList();
     if (random.chance(0.25)) return this.#onJudgedList();
     if (random.chance(0.1)) return { type: "commands", argument: [this.#words(reads)], isWrite: false };
     if (random.chance(0.7)) return { type: "commands", argument: [this.#words(writes)], isWrite: true };
@@ -34,6 +39,14 @@ export class CollectionSource {
     argument.push(this.#words(reads));
     if (random.chance(0.3)) argument.push(...tooMuch);
     return { type: "commands", argument, isWrite: true };
+  }
+
+  /** Makes a list that is long enough for commands to go on in slices, or sends such a command. */
+  #onLongList(): Commands {
+    const random = this.#random;
+    if (random.chance(0.2)) return { type: "commands", argument: longList, isWrite: true };
+    const isWrite = random.chance(0.7);
+    return { type: "commands", argument: [this.#words(isWrite ? longWrites : longReads)], isWrite };
   }
 
   #onJudgedList(): Commands {
@@ -112,7 +125,7 @@ const writes: readonly string[] = [
   ...["ZUNIONSTORE zset 2 zset set WEIGHTS 2 3", "ZRANGESTORE zset zset 0 number"],
   ...["SORT set ALPHA STORE list", "PFADD sketch elements", "PFMERGE sketch sketch", "SETBIT bits number 1"],
   ...["DEL any", "RENAME any any", "COPY any any REPLACE", "COPY any any DB 1 REPLACE"],
-  ...["PEXPIRE any ttl", "PERSIST any"],
+  ...["PEXPIRE any ttl", "PERSIST any", "MOVE any 1"],
 ];
 
 /** Those with a random choice, whose draws must not change what members draw for writes; and long ones. */
@@ -120,6 +133,16 @@ const reads: readonly string[] = [
   ...["HRANDFIELD hash 3 WITHVALUES", "SRANDMEMBER set", "SRANDMEMBER set -5", "ZRANDMEMBER zset 3"],
   ...["HGETALL hash", "LRANGE list 0 -1", "SINTER set set", "ZRANGE zset 0 -1 WITHSCORES"],
 ];
+
+const longList: readonly (readonly string[])[] = [
+  ["DEL", "LONG"],
+  ["RPUSH", "LONG", ...Array.from({ length: limits.elementsAtOnce + 300 }, (_, i) => String(i % elements))],
+];
+const longWrites: readonly string[] = [
+  ...["LREM LONG 0 number", "LINSERT LONG AFTER element number", "LTRIM LONG -9 -1"],
+  ...["COPY LONG LONG DB 1 REPLACE", "MOVE LONG 2", "SORT LONG LIMIT 0 50 STORE list"],
+];
+const longReads: readonly string[] = ["LPOS LONG number COUNT 0", "SORT_RO LONG LIMIT 0 3"];
 
 /** More work than a transaction may take, though it is refused at once: so the transaction is undone. */
 const tooMuch: readonly (readonly string[])[] = [

@@ -1,9 +1,20 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { carryOut, filled, itemOf, makers, shareOfTime, type Words } from "../../test/costly-transactions.ts";
+import {
+  addAllCollections,
+  addCollections,
+  carryOut,
+  filled,
+  itemOf,
+  makers,
+  ordinary,
+  passingCommands,
+  shareOfTime,
+  type Words,
+} from "../../test/costly-transactions.ts";
 import { Chance } from "../../test/differential/chance.ts";
 import { dump, firstDifference } from "../../test/engine-dump.ts";
-import { EngineClient } from "../../test/engine-harness.ts";
+import { EngineClient, newestClient } from "../../test/engine-harness.ts";
 import { anyWrite } from "../../test/random-writes.ts";
 import { slowness } from "../../test/work.ts";
 import { limits } from "../base/limits.ts";
@@ -30,10 +41,26 @@ for (const [what, make] of Object.entries(makers)) {
   });
 }
 
+test("nor does a transaction of commands that pass whole collections", () => {
+  // Each of the transactions is undone, so one engine serves all.
+  const engine = newestClient().engine;
+  addAllCollections(engine);
+  const slow = slowness();
+  for (const line of passingCommands) {
+    const words = line.split(" ");
+    let shares = shareOfTime(() => words, engine) / slow;
+    for (let i = 1; i < tries && shares > sharesMax; i++)
+      shares = shareOfTime(() => words, engine) / slowness();
+    assert.ok(shares <= sharesMax, `${line}: ${shares.toFixed(2)} times as long`);
+  }
+});
+
 test("the usual transactions of as many commands as there may be are carried out", () => {
   const engine = filled();
-  for (const what of ["SET of a new key", "GET", "INCR", "DEL"]) {
-    const queued = Array.from({ length: limits.transactionCommandsMax }, (_, i) => makers[what]!(i));
+  const plain = ["SET of a new key", "GET", "INCR", "DEL"].map((what) => [what, makers[what]!] as const);
+  for (const [what, make] of [...Object.entries(ordinary), ...plain]) {
+    addCollections(engine, make(0));
+    const queued = Array.from({ length: limits.transactionCommandsMax }, (_, i) => make(i));
     assert.match(carryOut(engine, itemOf(queued)), /^\*10000\r\n/, what);
   }
 });

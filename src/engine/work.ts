@@ -27,7 +27,12 @@ function keysOf({ firstKey, lastKey, keyStep, keyCount, keysBehind }: Command, a
   return Math.floor((last - firstKey) / keyStep) + 1 + counted;
 }
 
-export const stepsPerCommand = 1_000;
+/** Steps for changes of so many elements. The steps of the command and its key include the first one. */
+export function stepsOfChanges(elements: number): number {
+  return elements > 1 ? (elements - 1) * stepsPerChange : 0;
+}
+
+export const stepsPerCommand = 600;
 const stepsPerKey = 500;
 export const stepsPerArgument = 100;
 
@@ -45,6 +50,10 @@ export const stepsPerWalkedKey = 500;
 export const stepsPerPatternStep = 2;
 /** Steps for one element of a collection that a command reads or passes. */
 export const stepsPerElement = 50;
+/** Steps for one byte of an element whose hash is computed. A byte that is copied takes one step. */
+export const stepsPerHashedByte = 2;
+/** Steps for one element that is looked for in a large collection. */
+export const stepsPerLookup = 400;
 /** Steps for one element that a command adds, removes or moves in a large hash or sorted set. */
 export const stepsPerChange = 1_000;
 /** Steps for one element that is drawn at random, with the way to it. */

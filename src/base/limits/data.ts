@@ -60,14 +60,21 @@ export const dataLimits = {
   listingBytesMax: 134_217_728, // 128 MiB
   /** Elements of collections that SINTER, ZUNION and their like look at without a pause: 2 to 5 ms. */
   elementsAtOnce: 5_000,
-  /** Elements in one slice of a command that looks at more: half a millisecond. */
+  /** Bytes of elements that such a command copies without a pause, however few they are: about as long. */
+  elementBytesAtOnce: 1_048_576, // 1 MiB
+  /** Elements in one slice of a command that looks at more: half a millisecond. Long elements are fewer. */
   elementsPerSlice: 1_000,
   /** Time that one long read takes in one turn before others get theirs. */
   readMsPerTurn: 2,
-  /** Members that SINTERSTORE, ZUNIONSTORE and their like may look at, those of several sets added up. The same holds for SINTER and
-   * ZUNION in a transaction, where they cannot answer in slices. Members of a cluster check this, and listingBytesMax for LPOP
-   * and SPOP, while they apply writes: change them only with a later engine version. */
+  /** Members that SINTERSTORE, ZUNIONSTORE and their like may look at, those of several sets added up. Members of a cluster check
+   * this, and listingBytesMax for LPOP and SPOP, while they apply writes: change them only with a later engine version. */
   setMembersMax: 1_000_000,
+  /** Steps (engine/work.ts) of a SORT_RO that reads other keys, which it must do at one moment: some 30,000 elements, and far less than
+   * an election timeout. */
+  sortAtOnceWorkMax: 50_000_000,
+  /** Elements that one BLMPOP or BZMPOP takes, since a command that may wait has no slices: some 20 ms. Clients ask again for the rest.
+   * Members check this while they apply writes: change it only with a later engine version. */
+  waitingPopMax: 10_000,
   /** Elements that one command draws at random where the same one may come again: under 20 ms. */
   drawsMax: 65_536,
   /** Entries of streams, and bytes of them, that one XREADGROUP or XAUTOCLAIM hands out: clients ask again until none is left. Some

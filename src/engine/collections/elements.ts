@@ -4,6 +4,7 @@ import type { Keyspace } from "../keys/keyspace.ts";
 import { bytesOf, isCollection, valueLength, valueStart, viewOfPage } from "../memory/record.ts";
 import {
   encodingShift,
+  itemBytesAt,
   type Kind,
   kinds,
   openTree,
@@ -51,6 +52,8 @@ export class Elements {
   /** Index of the argument that names the key. */
   #key = 0;
   #encoding = 0;
+  /** Bytes of the items in the first tree. */
+  #treeBytes = 0;
   #isTouched = false;
   /** Set while changes of the trees are kept from the key's record: `openAside`. */
   #aside: "unchanged" | "changed" | undefined = undefined;
@@ -133,6 +136,7 @@ export class Elements {
     this.isTree = true;
     openTree(this.#tree, keyspace.nodes, view, start);
     this.count = this.#tree.count;
+    this.#treeBytes = view.getFloat64(start + itemBytesAt(this.kind), true);
     this.pack = this.#tree.leaf;
     if (secondShapes[this.kind] !== undefined) openTree(this.members, keyspace.nodes, view, start, true);
     return true;
@@ -146,6 +150,28 @@ export class Elements {
   /** What Redis' limits would make of the collection: a number that each kind reads in its own way. */
   get encoding(): number {
     return this.#encoding;
+  }
+
+  /** Bytes of all elements, as they stand in the packs. */
+  get bytes(): number {
+    if (this.isTree) return this.#treeBytes;
+    return this.count === 0 ? 0 : this.#small.end - this.#small.first;
+  }
+
+  /** How many of `count` elements from a rank on fit into so many bytes. The place is lost: seek again. */
+  countWithin(rank: number, count: number, bytes: number): number {
+    if (this.bytes <= bytes) return count;
+    this.seekRank(rank);
+    for (let passed = 0, room = bytes; passed < count && this.isAtElement; ) {
+      const { pack } = this;
+      const { at, slot } = pack;
+      if (pack.end - at <= room) pack.toSlot(pack.count);
+      else pack.forward();
+      room -= pack.at - at;
+      if (room < 0) return passed;
+      passed += pack.slot - slot;
+    }
+    return count;
   }
 
   /** Announces bytes that the command is about to add, so that they get their place at once. */
@@ -228,6 +254,7 @@ export class Elements {
     }
     this.touch();
     this.#tree.insert(item);
+    this.#treeBytes += this.pack.bytesFor(item);
     if (wasTree) this.#enter(item);
     else this.#enterNew(item);
     this.#keepTree();
@@ -238,6 +265,7 @@ export class Elements {
     this.touch();
     if (this.isTree) {
       if (this.kind === kinds.hash) this.#second.leaveDeadline(this.pack);
+      this.#treeBytes += this.pack.bytesFor(this.item) - this.#bytesOfNext(1);
       this.#tree.replace(this.item);
       this.#enter(this.item);
       this.#keepTree();
@@ -286,6 +314,7 @@ export class Elements {
     this.touch();
     if (this.isTree) {
       if (this.kind === kinds.hash) this.#second.leaveDeadline(this.pack);
+      this.#treeBytes -= this.#bytesOfNext(most);
       const removed = this.#tree.remove(most);
       this.#keepTree();
       return removed;
@@ -295,6 +324,15 @@ export class Elements {
     if (this.#small.count > 0) this.#resize(smallHeadBytes + this.#small.end - this.#small.first);
     this.#keepSmall();
     return removed;
+  }
+
+  /** Bytes of up to `most` elements from the present one on, as far as they are in its pack. */
+  #bytesOfNext(most: number): number {
+    const { pack } = this;
+    if (most >= pack.count - pack.slot) return pack.end - pack.at;
+    let end = pack.at;
+    for (let left = most; left > 0; left--) end = pack.after(end);
+    return end - pack.at;
   }
 
   /** Sets what OBJECT ENCODING answers, if that goes up: Redis never goes back to a smaller form. */
@@ -324,6 +362,7 @@ export class Elements {
   append(from: Pack): void {
     const tree = this.#tree;
     tree.seekRank(tree.count);
+    this.#treeBytes += from.end - from.at;
     for (; from.slot < from.count; from.forward()) {
       from.readItem(from.at, moving);
       tree.insert(moving);
@@ -425,7 +464,7 @@ export class Elements {
     const tree = this.#tree;
     this.count = tree.count;
     if (this.#aside !== undefined) return;
-    writeTrees(this.keyspace.arena, this.#handle, this.kind, tree, this.members);
+    writeTrees(this.keyspace.arena, this.#handle, this.kind, tree, this.members, this.#treeBytes);
     if (tree.count === 0) this.clear();
   }
 
@@ -445,6 +484,7 @@ export class Elements {
     const second = secondShapes[this.kind];
     if (second !== undefined) this.members.open(nodes, second, 0, 0, 0);
     small.toSlot(0);
+    this.#treeBytes = 0;
     for (; small.slot < count; small.forward()) {
       small.readItem(small.at, moving);
       if (this.kind === kinds.list) tree.seekRank(tree.count);
@@ -453,6 +493,7 @@ export class Elements {
         tree.seek(moving);
       }
       tree.insert(moving);
+      this.#treeBytes += tree.leaf.bytesFor(moving);
       this.#enterNew(moving);
     }
     this.isTree = true;

@@ -1,6 +1,6 @@
 import type { Keyspace } from "../keys/keyspace.ts";
 import type { Arena } from "../memory/arena.ts";
-import { isCollection, valueStart, viewOfPage } from "../memory/record.ts";
+import { isCollection, valueLength, valueStart, viewOfPage } from "../memory/record.ts";
 import type { Shape } from "./item.ts";
 import type { Nodes } from "./nodes.ts";
 import type { Tree } from "./tree.ts";
@@ -26,6 +26,7 @@ export const kindNames: readonly string[] = ["string", "list", "set", "hash", "z
  *            10  u8   height           ┐ of a sorted set: its members by hash, with their scores
  *            11  u32  root             ┘ of a hash: its fields that expire, by deadline
  *            15  u32  number of fields that expire: only of a hash
+ *          last  f64  bytes of the items in the first tree. Snapshots lack them: a member counts them while it loads
  *
  * A stream is always a tree, also an empty one. Its rows are counted instead of elements, and what the stream is beside them stands
  * in front of the height: ../streams/facts.ts.
@@ -67,7 +68,12 @@ export const secondShapes: readonly (Shape | undefined)[] = [
 
 /** Bytes of the value of a collection that is a tree. */
 export function treeHeadBytes(kind: number): number {
-  if (secondShapes[kind] === undefined) return savedTreeBytes(kind) + 5;
+  return kind === kinds.stream ? savedTreeBytes(kind) + 5 : itemBytesAt(kind) + 8;
+}
+
+/** The place in the head of a large collection that tells the bytes of its items. Not for streams. */
+export function itemBytesAt(kind: number): number {
+  if (secondShapes[kind] === undefined) return 10;
   return kind === kinds.hash ? 19 : 15;
 }
 
@@ -94,12 +100,14 @@ export function writeTrees(
   kind: number,
   { root, height, count }: TreeFacts,
   second: TreeFacts,
+  itemBytes: number,
 ): void {
   const view = viewOfPage(arena, handle);
   const start = valueStart(arena, handle);
   view.setUint32(start + 1, count, true);
   view.setUint8(start + 5, height);
   view.setUint32(start + 6, root, true);
+  view.setFloat64(start + itemBytesAt(kind), itemBytes, true);
   if (secondShapes[kind] === undefined) return;
   view.setUint8(start + 10, second.height);
   view.setUint32(start + 11, second.root, true);
@@ -131,15 +139,12 @@ export function countOf(arena: Arena, handle: number): number {
   return isTree(arena, handle) ? view.getUint32(start, true) : view.getUint16(start, true);
 }
 
-/**
- * Bytes of a large collection's elements, as a new copy of them would take on the average: the places that they have differ
- * between members.
- */
-export function treeBytesOf(arena: Arena, handle: number): number {
-  return isTree(arena, handle) ? countOf(arena, handle) * bytesPerElement : 0;
+/** Bytes of the items of a collection, as they stand in its packs. Not for streams. */
+export function itemBytesOf(arena: Arena, handle: number): number {
+  if (!isTree(arena, handle)) return valueLength(arena, handle) - smallHeadBytes;
+  const at = valueStart(arena, handle) + itemBytesAt(kindOf(arena, handle));
+  return viewOfPage(arena, handle).getFloat64(at, true);
 }
-
-const bytesPerElement = 48;
 
 /** What Redis would answer to OBJECT ENCODING by its usual limits, but for long lists: forms.ts. */
 export function collectionEncodingOf(arena: Arena, handle: number): string {

@@ -48,7 +48,7 @@ export class NewCollection {
       valueStart(arena, handle),
       this.#kind | treeBit | (encoding << encodingShift),
     );
-    writeTrees(arena, handle, this.#kind, this.elements, this.members);
+    writeTrees(arena, handle, this.#kind, this.elements, this.members, this.elements.bytes);
     x.changed = true;
   }
 }

@@ -9,6 +9,8 @@ import { childrenMin, Node, type Nodes, nodeBytesMax, nodeHeaderBytes } from "./
 export class TreeBuilder {
   /** Number of elements. */
   count = 0;
+  /** Bytes of their items. */
+  bytes = 0;
   readonly #nodes: Nodes;
   readonly #shape: Shape;
   /** The last node of each level, from the leaf up to the root. In an upper one, the present item leads to the node before. */
@@ -34,15 +36,16 @@ export class TreeBuilder {
   /** Adds an element that comes after all others. */
   add(item: Item): void {
     const leaf = this.#path[0]!;
-    const bytes = leaf.bytesFor(item);
     if (this.count === 0) this.#open(0, leaf, nodeHeaderBytes + itemBytes(item));
-    else if (leaf.size + bytes > nodeBytesMax) {
+    const bytes = leaf.bytesFor(item);
+    if (this.count > 0 && leaf.size + bytes > nodeBytesMax) {
       leaf.readItem(leaf.at, last);
       border.between(last, item, this.#shape.prefixBytes);
       this.#goOn(0, nodeHeaderBytes + bytes);
     }
     append(leaf, item);
     this.count++;
+    this.bytes += bytes;
   }
 
   /** Ends the tree, which has one element at least. */

@@ -41,11 +41,6 @@ export class TreeCopy {
     }
   }
 
-  /** Whether a tree has more leaves than one node leads to. Few elements make such a tree if they are long. */
-  get isHigh(): boolean {
-    return this.#roots.some(({ height }) => height > 1);
-  }
-
   /** Copies all nodes, with pauses. The trees must not change meanwhile. */
   *steps(): Generator<void, void> {
     for (const root of this.#roots) root.handle = yield* this.#copy(root.handle, root.height, root.shape);

@@ -2,6 +2,7 @@ import { parseInt64 } from "../../base/int64.ts";
 import { limits } from "../../base/limits.ts";
 import { countOf, isTree } from "../collections/head.ts";
 import { Span } from "../collections/item.ts";
+import { treeBytesOf } from "../collections/size.ts";
 import { TreeCopy } from "../collections/tree-copy.ts";
 import type { EngineCommands, Execution } from "../execution.ts";
 import type { Keyspace } from "../keys/keyspace.ts";
@@ -19,8 +20,8 @@ import {
   sameObjects,
   syntaxError,
 } from "./access.ts";
-import { givesUp } from "./long-walk.ts";
 import { KeptExecution } from "./long-work.ts";
+import { givesUp, needsSlices } from "./pace.ts";
 
 /** Commands on whole databases, or on keys in two of them. */
 export const databaseCommands: EngineCommands = {
@@ -92,11 +93,12 @@ function finishMove(x: Execution, source: number, target: Keyspace, trees: TreeC
 function copyTrees(x: Execution, source: number, target: Keyspace, finish: typeof finishCopy): void {
   const { keyspace } = x;
   const count = isTree(keyspace.arena, source) ? countOf(keyspace.arena, source) : 0;
-  x.work += count * stepsPerElement;
+  const bytes = treeBytesOf(keyspace, source);
+  x.work += count * stepsPerElement + bytes;
   if (count > 0 && givesUp(x)) return;
   const trees = new TreeCopy(keyspace, source, target);
   const steps = trees.steps();
-  if (!x.maySlice || (count <= limits.elementsAtOnce && !trees.isHigh)) {
+  if (!x.maySlice || !needsSlices(count, bytes)) {
     while (steps.next().done !== true);
     finish(x, source, target, trees);
     return;

@@ -7,11 +7,13 @@ import { kindOf, kinds } from "../collections/head.ts";
 import type { EngineCommands, Execution } from "../execution.ts";
 import { calendarDeadline } from "../keys/deadline.ts";
 import { broughtBy } from "../version.ts";
+import { stepsPerChange, stepsPerHashedByte } from "../work.ts";
 import { findKey, hasPassed, readInteger, readKey, removeRecord, syntaxError } from "./access.ts";
 import { putStream, takeStream, writeStream } from "./dumped-stream.ts";
 import { DumpSize, dumpBytesMaxOf, giveValue, hasFieldDeadlines } from "./dumped-value.ts";
 import { GatheredValue } from "./gathered-value.ts";
 import { KeptExecution, type Steps } from "./long-work.ts";
+import { givesUp, needsSlices } from "./pace.ts";
 import { RestoredValue, ValueCheck } from "./restored-value.ts";
 import { refuseTime } from "./string-options.ts";
 
@@ -105,12 +107,14 @@ function restore(x: Execution): void {
 function putChecked(x: Execution, old: number, deadline: number): void {
   const { args } = x;
   if (deadline === 0 || !hasPassed(x, deadline)) {
-    if (x.maySlice && check.elements > limits.elementsAtOnce && !check.hasDeadlines) {
+    if (x.maySlice && needsSlices(check.elements, check.bytes) && !check.hasDeadlines) {
       const own = new KeptExecution(x);
       const steps = putInSlices(own, deadline, { ...options });
       x.slice = x.engine.sliceOfWrite(own, () => steps.next().done === true);
       return;
     }
+    x.work += check.elements * stepsPerChange + check.bytes * stepsPerHashedByte;
+    if (givesUp(x)) return;
     restored.begins(x, deadline);
     decodeDump(args.bytes, args.start[3]!, args.end[3]!, restored);
   }

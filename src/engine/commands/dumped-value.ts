@@ -10,7 +10,7 @@ import { SortedSet } from "../collections/sorted-set.ts";
 import type { Execution } from "../execution.ts";
 import { wallTimeOf } from "../keys/deadline.ts";
 import { bytesOf, valueLength, valueStart } from "../memory/record.ts";
-import { stepsPerElement } from "../work.ts";
+import { hasNoWorkLeft, takesTooLong } from "./pace.ts";
 
 const list = new List();
 const set = new MemberSet();
@@ -110,14 +110,15 @@ export class DumpSize {
   /** Counts an element with so many bytes. Throws KvorumError for one that is too much. */
   add(bytes: number): void {
     this.#elements++;
-    this.#x.work += stepsPerElement;
+    this.#x.work += stepsPerDumped;
     this.addBytes(bytes);
   }
 
   /** Counts bytes of elements that were counted already. */
   addBytes(bytes: number): void {
     this.#bytes += bytes;
-    this.#x.work += bytes;
+    this.#x.work += bytes * stepsPerDumpedByte;
+    if (hasNoWorkLeft(this.#x)) throw new KvorumError("TOO_LARGE", takesTooLong(this.#x));
     const { dumpElementsMax } = limits;
     const dumpBytesMax = dumpBytesMaxOf(this.#x);
     if (this.#elements <= dumpElementsMax && this.#bytes <= dumpBytesMax) return;
@@ -128,5 +129,9 @@ export class DumpSize {
     );
   }
 }
+
+/** Steps for an element that is encoded or decoded, and for each of its bytes, of which a checksum is computed, too. */
+const stepsPerDumped = 200;
+const stepsPerDumpedByte = 4;
 
 const size = new DumpSize();

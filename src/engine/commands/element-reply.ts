@@ -4,6 +4,7 @@ import type { Span } from "../collections/item.ts";
 import type { Execution } from "../execution.ts";
 import { stepsPerElement } from "../work.ts";
 import { replySpan } from "./access.ts";
+import { givesUp } from "./pace.ts";
 
 /**
  * Writes the elements of a reply, and refuses a reply that becomes too long. Counts the bytes itself: on members that only
@@ -27,13 +28,14 @@ export class ElementReply {
     this.#bytes = 0;
   }
 
-  /** Writes an element. If the reply would be too long, an error takes its place and the result is false. */
+  /** Writes an element. If the reply would be too long, or no work is left, an error takes its place and the result is false. */
   write(element: Span): boolean {
     const x = this.#x;
     const bytes = element.to - element.from + bulkBytes;
     this.#bytes += bytes;
     if (this.#bytes > limits.listingBytesMax) return this.#refuse();
     x.work += stepsPerElement + bytes;
+    if (givesUp(x, this.#start)) return false;
     replySpan(x, element);
     return true;
   }

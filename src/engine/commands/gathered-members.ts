@@ -1,5 +1,7 @@
 import { copyRange, viewOf } from "../../base/words.ts";
 import type { Span } from "../collections/item.ts";
+import { stepsPerElement, stepsPerHashedByte } from "../work.ts";
+import type { Pace } from "./pace.ts";
 import { sortByWords, type Worded } from "./sort-by-words.ts";
 
 /**
@@ -85,9 +87,9 @@ export class GatheredMembers {
     return word >>> 0;
   }
 
-  /** The indexes of all members in the order of their hashes. Pauses after each `most` steps. */
-  orderByHash(most: number): Generator<"replying", Uint32Array> {
-    return sortByWords(this.count, new ByHash(this), most);
+  /** The indexes of all members in the order of their hashes. */
+  orderByHash(pace: Pace): Generator<"replying", Uint32Array> {
+    return sortByWords(this.count, new ByHash(this), pace);
   }
 
   #addChunk(length: number): void {
@@ -109,6 +111,11 @@ export class GatheredMembers {
     this.#starts = grown(new Uint32Array(count * 2), this.#starts);
     this.#ends = grown(new Uint32Array(count * 2), this.#ends);
   }
+}
+
+/** Steps to read a member, to compute its hash, and to gather it. */
+export function stepsToGather({ length }: Span): number {
+  return 3 * stepsPerElement + length * (1 + stepsPerHashedByte);
 }
 
 /** Orders members by their hashes, and by their bytes where those are equal. */

@@ -1,9 +1,9 @@
-import { limits } from "../../base/limits.ts";
 import type { ValueKind, ValueSink } from "../../rdb/value.ts";
 import { Span } from "../collections/item.ts";
 import type { Execution } from "../execution.ts";
 import { GatheredMembers } from "./gathered-members.ts";
 import type { Steps } from "./long-work.ts";
+import { Pace } from "./pace.ts";
 import { ScoredMembers } from "./scored-members.ts";
 import { storeHash, storeList, storeSet, storeSortedSet } from "./stored-members.ts";
 
@@ -47,10 +47,10 @@ export class GatheredValue implements ValueSink {
 
   /** Puts the collection in the place of the first key. `deadline` is that of the key; 0: none. */
   store(deadline: number): Steps {
-    const [x, elements, most] = [this.#x, this.#elements, limits.elementsPerSlice];
-    if (this.#kind === "set") return storeSet(x, 1, elements, most, deadline);
-    if (this.#kind === "zset") return storeSortedSet(x, 1, elements, most, deadline);
-    if (this.#kind === "hash") return storeHash(x, 1, elements, this.#values, most, deadline);
-    return storeList(x, 1, elements.count, (index, into) => elements.read(index, into), most, deadline);
+    const [x, elements, pace] = [this.#x, this.#elements, new Pace(this.#x)];
+    if (this.#kind === "set") return storeSet(x, 1, elements, pace, deadline);
+    if (this.#kind === "zset") return storeSortedSet(x, 1, elements, pace, deadline);
+    if (this.#kind === "hash") return storeHash(x, 1, elements, this.#values, pace, deadline);
+    return storeList(x, 1, elements.count, (index, into) => elements.read(index, into), pace, deadline);
   }
 }

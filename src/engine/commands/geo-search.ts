@@ -2,14 +2,16 @@ import { limits } from "../../base/limits.ts";
 import { Span } from "../collections/item.ts";
 import { SortedSet } from "../collections/sorted-set.ts";
 import type { EngineCommands, Execution } from "../execution.ts";
+import { stepsPerElement } from "../work.ts";
 import { replySpan, wrongType } from "./access.ts";
 import { tooLong } from "./element-reply.ts";
+import { stepsToGather } from "./gathered-members.ts";
 import { type Area, distanceWithin, scoresWithin } from "./geo-area.ts";
 import { placeOf } from "./geo-cells.ts";
 import { Search, type SearchForm } from "./geo-options.ts";
 import { replyDistance, replyPlace } from "./geo-text.ts";
 import { carryOut, forEachBelow, type LongWork, type Steps } from "./long-work.ts";
-import { mergedPerLookup } from "./merged-sets.ts";
+import { isLongRange, needsSlices, type Pace } from "./pace.ts";
 import { orderedHalf, ScoredMembers } from "./scored-members.ts";
 import { sortByWords, unordered } from "./sort-by-words.ts";
 import type { Part } from "./sorted-set-bounds.ts";
@@ -49,6 +51,7 @@ class SearchTask implements LongWork {
   readonly endOfKeys: number;
   /** Places that have to be compared with the area. */
   readonly elements: number;
+  readonly isLong: boolean;
   readonly #asked: Search;
   readonly #zset = new SortedSet();
   readonly #parts: readonly Part[];
@@ -62,48 +65,52 @@ class SearchTask implements LongWork {
     this.reopen();
     this.#parts = this.#zset.count === 0 ? [] : partsWithin(this.#zset, asked.area);
     this.elements = this.#parts.reduce((sum, { from, to }) => sum + to - from, 0);
+    this.isLong =
+      needsSlices(this.elements, 0) ||
+      this.#parts.some(({ from, to }) => isLongRange(this.#zset.elements, from, to - from));
   }
 
   reopen(): void {
     this.#zset.open(this.x, this.firstKey);
   }
 
-  *steps(most: number): Steps {
+  *steps(pace: Pace): Steps {
     const found = this.#found;
     const { direction, count, storeKey } = this.#asked;
-    yield* this.#find(most);
-    const order = yield* found.byDistance(direction, most * mergedPerLookup);
+    yield* this.#find(pace);
+    const order = yield* found.byDistance(direction, pace);
     const chosen = order.subarray(0, Math.min(count, order.length));
-    if (storeKey > 0) yield* this.#store(chosen, most);
-    else yield* this.#answer(chosen, most);
+    if (storeKey > 0) yield* this.#store(chosen, pace);
+    else yield* this.#answer(chosen, pace);
   }
 
   /** Finds the places in the area, or as many as are wanted if any will do. */
-  *#find(most: number): Generator<"reading", void> {
+  *#find(pace: Pace): Generator<"reading", void> {
     const { isAny, count } = this.#asked;
     const { area } = this.#asked;
     const found = this.#found;
     const wanted = isAny ? count : Number.POSITIVE_INFINITY;
-    this.x.work += this.elements * stepsPerPlace;
     for (const { from, to } of this.#parts) {
-      for (let rank = from; rank < to; rank += most) {
-        if (found.count > 0 || rank > from) yield "reading";
-        this.#zset.forEach(rank, Math.min(to, rank + most), false, (place, score) => {
-          const distance = distanceWithin(area, placeOf(score));
-          if (distance >= 0) found.addPlace(place, score, distance);
-          return found.count < wanted;
-        });
+      let rank = from;
+      const compare = (place: Span, score: number): boolean => {
+        rank++;
+        const distance = distanceWithin(area, placeOf(score));
+        if (distance >= 0) found.addPlace(place, score, distance);
+        return found.count < wanted && !pace.isDueAfter(stepsPerPlace + (distance >= 0 ? place.length : 0));
+      };
+      while (!this.#zset.forEach(rank, to, false, compare)) {
         if (found.count >= wanted) return;
+        yield "reading";
       }
     }
   }
 
-  *#store(order: Uint32Array, most: number): Steps {
+  *#store(order: Uint32Array, pace: Pace): Steps {
     const { x } = this;
     const { storeKey, storesDistance, unit } = this.#asked;
     const found = this.#found;
     const stored = new ScoredMembers();
-    yield* forEachBelow(order.length, most, (i) => {
+    yield* forEachBelow(order.length, pace, (i) => {
       const index = order[i]!;
       const score = storesDistance ? found.distances[index]! / unit : found.scores[index]!;
       stored.addScored(
@@ -111,12 +118,13 @@ class SearchTask implements LongWork {
         score,
         x.keyspace.hashElement(member.bytes, member.from, member.to),
       );
+      return stepsToGather(member);
     });
-    yield* storeSortedSet(x, storeKey, stored, most * mergedPerLookup);
+    yield* storeSortedSet(x, storeKey, stored, pace);
     x.out.integer(stored.count);
   }
 
-  *#answer(order: Uint32Array, most: number): Steps {
+  *#answer(order: Uint32Array, pace: Pace): Steps {
     const { x } = this;
     const { out, command } = x;
     const { hasDistance, hasHash, hasPlace, unit } = this.#asked;
@@ -127,13 +135,14 @@ class SearchTask implements LongWork {
       return;
     }
     out.array(order.length);
-    yield* forEachBelow(order.length, most, (i) => {
+    yield* forEachBelow(order.length, pace, (i) => {
       const index = order[i]!;
       if (parts > 1) out.array(parts);
       replySpan(x, found.read(index, member));
       if (hasDistance) replyDistance(out, found.distances[index]! / unit);
       if (hasHash) out.integer(found.scores[index]!);
       if (hasPlace) replyPlace(out, placeOf(found.scores[index]!));
+      return stepsPerElement + member.length + (parts - 1) * stepsPerNumber;
     });
   }
 }
@@ -160,16 +169,18 @@ class FoundPlaces extends ScoredMembers {
   }
 
   /** The indexes of all places in the order that the client wants. Places at the same distance stay as they were found. */
-  byDistance(direction: Search["direction"], most: number): Generator<"replying", Uint32Array> {
+  byDistance(direction: Search["direction"], pace: Pace): Generator<"replying", Uint32Array> {
     const halves = new Uint32Array(this.distances.buffer);
     const wordAt = (index: number, place: number): number =>
       place > 1 ? 0 : orderedHalf(halves[index * 2 + 1]!, halves[index * 2]!, place);
     const things = direction === 0 ? unordered : { leastWords: 2, wordAt };
-    return sortByWords(this.count, things, most, direction < 0);
+    return sortByWords(this.count, things, pace, direction < 0);
   }
 }
 
 /** Steps for a place that is compared with an area. */
 const stepsPerPlace = 300;
+/** Steps for a distance, a hash or the coordinates of a place, which are written as text. */
+const stepsPerNumber = 2_000;
 /** At least as many bytes as stand around a place in a reply, with all that can be asked for. */
 const bytesPerPlace = 150;

@@ -3,10 +3,11 @@ import type { Elements } from "../collections/elements.ts";
 import { Hash } from "../collections/hash.ts";
 import { Span } from "../collections/item.ts";
 import type { EngineCommands, Execution } from "../execution.ts";
-import { openToRead } from "./access.ts";
+import { stepsPerDraw } from "../work.ts";
+import { openToRead, replySpan } from "./access.ts";
 import { ElementReply } from "./element-reply.ts";
-import { writeKey } from "./long-listing.ts";
 import { type Paused, pausesAfter, walk } from "./long-walk.ts";
+import { Pace } from "./pace.ts";
 import { drawBelow, drawDifferent, readDraws } from "./random.ts";
 
 /** The command that chooses fields of a hash at random. */
@@ -40,7 +41,9 @@ function hrandfield(x: Execution): void {
     return;
   }
   goToAny(x, hash.elements, x.keyspace.expiredNow());
-  writeKey(x.out, hash.elements.pack);
+  hash.readField(field);
+  x.work += field.length;
+  replySpan(x, field);
 }
 
 /** HRANDFIELD key count [WITHVALUES]. */
@@ -73,8 +76,9 @@ function* answerDrawn(x: Execution, elements: Elements, draws: Draws): Paused {
   reply.begin(x);
   x.out.array(hasValues && !isNested ? drawn * 2 : drawn);
   const ranks = areDifferent ? yield* drawRanks(x, elements, draws) : undefined;
+  const pace = new Pace(x);
   for (let i = 0; i < drawn; i++) {
-    if (pausesAfter(i)) yield;
+    if (pace.isDueAfter(stepsPerDraw)) yield;
     if (ranks === undefined) goToAny(x, elements, isOver);
     else elements.seekRank(ranks[i]!);
     if (isNested) x.out.array(2);

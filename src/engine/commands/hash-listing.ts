@@ -15,6 +15,7 @@ import {
   writeKey,
   writeValue as writeValueOf,
 } from "./long-listing.ts";
+import { givesUp } from "./pace.ts";
 import { readCursor, readScanOptions } from "./scan-options.ts";
 
 /** Commands that answer fields of a hash which the request does not name. */
@@ -56,15 +57,16 @@ function hgetall(x: Execution): void {
   }
   out.map(count);
   x.work += count * stepsPerElement;
-  if (!writeAtOnce(out)) {
+  if (writeAtOnce(out)) x.work += out.bulkBytes;
+  else {
     for (let isThere = hash.first(); isThere; ) {
       isThere = hash.take(part, value);
       out.bulk(part.bytes, part.from, part.to, part.view);
       out.bulk(value.bytes, value.from, value.to, value.view);
+      x.work += stepsPerElement + part.length + value.length;
       if (isTooLong(x, start)) return;
     }
   }
-  x.work += out.bulkBytes;
 }
 
 /** Writes all fields and values of a small hash where they stand as the reply needs them. Returns false, and writes nothing, if not. */
@@ -111,14 +113,14 @@ function writeAll(x: Execution, start: number, write: Write): void {
   x.work += hash.count * stepsPerElement;
   for (let isThere = hash.first(); isThere; isThere = hash.next()) {
     write(x.out);
+    x.work += part.length;
     if (isTooLong(x, start)) return;
   }
-  x.work += x.out.bulkBytes;
 }
 
-/** Whether the reply that begins at `start` has become too long. If so, puts an error in its place. */
+/** Whether the reply that begins at `start` has become too long, or no work is left. If so, puts an error in its place. */
 export function isTooLong(x: Execution, start: number, advice: string = "use HSCAN"): boolean {
-  if (x.out.bulkBytes <= limits.listingBytesMax) return false;
+  if (x.out.bulkBytes <= limits.listingBytesMax) return givesUp(x, start);
   x.out.truncate(start);
   refuseLength(x, advice);
   return true;

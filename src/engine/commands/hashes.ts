@@ -4,7 +4,7 @@ import { absent, elsewhere, findInPlace, lengthInPlace } from "../collections/ha
 import { Span } from "../collections/item.ts";
 import type { EngineCommands, Execution } from "../execution.ts";
 import { bytesOf, valueLength, valueStart, viewOfPage } from "../memory/record.ts";
-import { stepsPerChange } from "../work.ts";
+import { stepsOfChanges } from "../work.ts";
 import { findKey, openToRead, openToWrite, readArgument, readKey, replySpan, wrongType } from "./access.ts";
 import { isTooLong } from "./hash-listing.ts";
 
@@ -140,7 +140,7 @@ function hdel(x: Execution): void {
 
 /** Counts the work of changes: fields of a large hash lie far apart. */
 function countChanges(x: Execution, fields: number): void {
-  if (hash.elements.isTree) x.work += fields * stepsPerChange;
+  if (hash.elements.isTree) x.work += stepsOfChanges(fields);
 }
 
 function hexists(x: Execution): void {

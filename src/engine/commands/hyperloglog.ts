@@ -92,7 +92,7 @@ function addToSparse(x: Execution, handle: number): void {
     const index = indexOf(place);
     const rank = rankOf(place);
     if (isMany && rank <= highest[index]!) continue;
-    if (!sketch.isDense) x.work += sketch.length;
+    if (!sketch.isDense) x.work += sketch.length >>> 1;
     const isRaised = sketch.raise(index, rank);
     if (isRaised === undefined) {
       refuseCorrupted(x);
@@ -123,7 +123,7 @@ export function loadSketch(x: Execution, handle: number, target: Sketch): boolea
   }
   const { arena } = x.keyspace;
   const start = valueStart(arena, handle);
-  x.work += valueLength(arena, handle);
+  x.work += valueLength(arena, handle) >>> 3;
   const isWhole = target.load(bytesOf(arena, handle), start, start + valueLength(arena, handle));
   if (!isWhole) refuseCorrupted(x);
   return isWhole;
@@ -133,7 +133,7 @@ export function loadSketch(x: Execution, handle: number, target: Sketch): boolea
 export function storeSketch(x: Execution, handle: number, source: Sketch): void {
   const { arena } = x.keyspace;
   x.changed = true;
-  x.work += source.length;
+  x.work += source.length >>> 3;
   const target = handle === 0 ? growValue(x, 0, source.length) : x.keyspace.resize(handle, source.length);
   source.bytes.copy(bytesOf(arena, target), valueStart(arena, target), 0, source.length);
 }

@@ -1,6 +1,6 @@
 import { parseInt64 } from "../../base/int64.ts";
 import { type FormLimits, formNameOf, usualForms } from "../collections/forms.ts";
-import { kindOf, kinds, treeBytesOf } from "../collections/head.ts";
+import { treeBytesOf } from "../collections/size.ts";
 import type { EngineCommands, Execution } from "../execution.ts";
 import type { Keyspace } from "../keys/keyspace.ts";
 import {
@@ -17,7 +17,6 @@ import {
   wordsOf,
 } from "../memory/record.ts";
 import { placeBytes } from "../memory/size-classes.ts";
-import { rowBytesOf } from "../streams/size.ts";
 import { readInteger, syntaxError } from "./access.ts";
 import { inspectKey, peekKey } from "./peek.ts";
 
@@ -129,8 +128,7 @@ function bytesTakenBy(x: Execution, handle: number): number {
   const { arena } = x.keyspace;
   const shape = wordsOf(arena, handle)[firstWord(handle)]!;
   const place = placeBytes(recordBytes(shape, keyLength(arena, handle), valueLength(arena, handle)));
-  const elements =
-    kindOf(arena, handle) === kinds.stream ? rowBytesOf(x.keyspace, handle) : treeBytesOf(arena, handle);
+  const elements = treeBytesOf(x.keyspace, handle);
   return place + elements + entryBytes + (deadlineOf(arena, handle) === 0 ? 0 : heapEntryBytes);
 }
 

@@ -12,7 +12,8 @@ import {
   wrongType,
 } from "./access.ts";
 import { ElementReply } from "./element-reply.ts";
-import { type Paused, pausesAfter, walk } from "./long-walk.ts";
+import { mostToPop, type Paused, walk } from "./long-walk.ts";
+import { Pace } from "./pace.ts";
 import { removeElements } from "./range-removal.ts";
 
 /** Commands that add elements at an end of a list, take them out there, or both. */
@@ -80,6 +81,7 @@ function take(x: Execution, end: End, most: number, key: number): void {
   const count = Math.min(most, list.count);
   walk(x, list, {
     elements: count,
+    from: end === "left" ? 0 : list.count - count,
     event: end === "left" ? "lpop" : "rpop",
     steps: (own, opened) => answerAndRemove(own, opened, end, count, key),
   });
@@ -94,8 +96,9 @@ function* answerAndRemove(x: Execution, opened: List, end: End, count: number, k
   }
   x.out.array(count);
   opened.elements.seekRank(end === "left" ? 0 : opened.count - 1);
+  const pace = new Pace(x);
   for (let done = 0; done < count; done++) {
-    if (pausesAfter(done)) yield;
+    if (pace.isDue()) yield;
     if (!reply.write(opened.read(element))) return;
     if (end === "left") opened.next();
     else opened.elements.back();
@@ -150,7 +153,7 @@ export function popFirst(x: Execution, { firstKey, endKey, end, most }: ListPop)
       return true;
     }
     if (list.count === 0) continue;
-    take(x, end, most, key);
+    take(x, end, mostToPop(x, most), key);
     return true;
   }
   return false;

@@ -6,6 +6,7 @@ import { stepsPerElement } from "../work.ts";
 import { openToRead, openToWrite, readArgument, readCount, readInteger, syntaxError } from "./access.ts";
 import { tooLong } from "./element-reply.ts";
 import { type Paused, pausesAfter, walk } from "./long-walk.ts";
+import { Pace } from "./pace.ts";
 
 /** Commands that go through a list in search of an element. */
 export const listSearchCommands: EngineCommands = {
@@ -39,6 +40,11 @@ function step(opened: List, passed: number, isFromEnd: boolean): void {
   else opened.next();
 }
 
+/** Steps to compare an element with the one that is sought. Most differ in their length or in their first bytes. */
+function stepsToCompare({ length }: Span): number {
+  return stepsPerElement + (length >>> 5);
+}
+
 function linsert(x: Execution): void {
   if (!x.args.is(2, "after") && !x.args.is(2, "before")) {
     x.out.error(syntaxError);
@@ -51,8 +57,9 @@ function linsert(x: Execution): void {
 
 function* insertAtPivot(x: Execution, opened: List): Paused {
   const pivot = readArgument(x, 3, new Span());
-  for (let rank = 0; rank < opened.count; rank++, x.work += stepsPerElement) {
-    if (pausesAfter(rank)) yield;
+  const pace = new Pace(x);
+  for (let rank = 0; rank < opened.count; rank++) {
+    if (pace.isDueAfter(stepsToCompare(pivot)) || pausesAfter(rank)) yield;
     step(opened, rank, false);
     if (!opened.isAt(pivot)) continue;
     opened.insert(x.args.is(2, "after") ? rank + 1 : rank, readArgument(x, 4, element));
@@ -76,11 +83,11 @@ function lrem(x: Execution): void {
 function* removeEqual(x: Execution, opened: List, most: number, isFromEnd: boolean): Paused {
   const { elements } = opened;
   const sought = readArgument(x, 3, new Span());
+  const pace = new Pace(x);
   let removed = 0;
   elements.seekRank(isFromEnd ? opened.count : 0);
   for (let passed = 0; removed < most && (isFromEnd ? elements.back() : elements.isAtElement); passed++) {
-    if (pausesAfter(passed)) yield;
-    x.work += stepsPerElement;
+    if (pace.isDueAfter(stepsToCompare(sought)) || pausesAfter(passed)) yield;
     if (opened.isAt(sought)) {
       const { rank } = elements;
       elements.remove();
@@ -140,10 +147,10 @@ function* findMatches(x: Execution, opened: List, { rank, count = 1, most }: Sea
   const wanted = Math.min(count || opened.count, limits.listingBytesMax / 4 + 1);
   const sought = readArgument(x, 2, new Span());
   const found: number[] = [];
+  const pace = new Pace(x);
   let skipped = Math.abs(rank) - 1;
   for (let passed = 0; passed < compared && found.length < wanted; passed++) {
-    if (pausesAfter(passed)) yield;
-    x.work += stepsPerElement;
+    if (pace.isDueAfter(stepsToCompare(sought)) || pausesAfter(passed)) yield;
     step(opened, passed, isFromEnd);
     if (opened.isAt(sought) && skipped-- <= 0) found.push(isFromEnd ? opened.count - passed - 1 : passed);
   }

@@ -52,7 +52,7 @@ function lrange(x: Execution): void {
   if (!readRange(x) || !openToRead(x, list)) return;
   cutRange();
   const { from, to } = range;
-  if (isLongListing(x, list.elements, to - from)) {
+  if (isLongListing(x, list.elements, to - from, from)) {
     const begin = (out: ReplyWriter): void => out.array(to - from);
     answerInSlices(x, list.elements, { from, to, advice, begin, write: writeKey });
     return;

@@ -10,6 +10,7 @@ import type { Engine } from "../engine.ts";
 import type { Execution } from "../execution.ts";
 import type { Keyspace } from "../keys/keyspace.ts";
 import { tooLong } from "./element-reply.ts";
+import { isLongRange } from "./pace.ts";
 
 /** What a command answers of a large collection. */
 export interface Listing {
@@ -25,9 +26,9 @@ export interface Listing {
   readonly write: (out: ReplyWriter, pack: Pack) => void;
 }
 
-/** Whether a command should answer so many elements by `answerInSlices`. */
-export function isLongListing(x: Execution, { isTree }: Elements, count: number): boolean {
-  return isTree && x.maySlice && count > limits.elementsAtOnce;
+/** Whether a command should answer `count` elements, from a rank on, by `answerInSlices`. */
+export function isLongListing(x: Execution, elements: Elements, count: number, from: number = 0): boolean {
+  return elements.isTree && x.maySlice && isLongRange(elements, from, count);
 }
 
 /**
@@ -87,25 +88,12 @@ class ListingInSlices {
     // The handlers' own object opens other collections between two slices.
     this.#elements = new Elements(kind);
     this.#elements.openRecord(keyspace, handle);
-    this.#isMeasured = this.#storedBytes() <= limits.listingBytesMax;
+    const count = listing.to - listing.from;
+    const room = limits.listingBytesMax - count * bytesBeside;
+    this.#isMeasured = this.#elements.countWithin(listing.from, count, room) === count;
     if (this.#isMeasured) listing.begin(out);
     this.#rewind();
     this.#hold = keyspace.nodes.beginRead(engine.revision);
-  }
-
-  /** At least as many bytes as the reply will have. The packs tell theirs, without a look at each element. */
-  #storedBytes(): number {
-    const elements = this.#elements;
-    const { from, to } = this.#listing;
-    let bytes = (to - from) * bytesBeside;
-    elements.seekRank(from);
-    for (let left = to - from; left > 0 && elements.isAtElement; ) {
-      const { pack } = elements;
-      bytes += pack.end - pack.at;
-      left -= pack.count - pack.slot;
-      pack.slot = pack.count;
-    }
-    return bytes;
   }
 
   #rewind(): void {

@@ -4,8 +4,9 @@ import type { Elements } from "../collections/elements.ts";
 import type { Execution } from "../execution.ts";
 import { nameChanges } from "./access.ts";
 import { KeptExecution } from "./long-work.ts";
+import { givesUp, isLongRange, needsSlices } from "./pace.ts";
 
-/** Work that pauses after about limits.elementsPerSlice elements. */
+/** Work that pauses after about limits.elementsPerSlice elements, or as its Pace says. */
 export type Paused<Result = void> = Generator<void, Result>;
 
 /** A List, a MemberSet, a Hash or a SortedSet. */
@@ -17,6 +18,8 @@ interface Collection {
 export interface Walk<Opened extends Collection> {
   /** How many elements the command passes at most. */
   readonly elements: number;
+  /** The rank of the first of them, if it reads them in a row. Else they are taken to be as long as the average. */
+  readonly from?: number;
   /** The event that listeners hear, where the command's own one does not fit. */
   readonly event?: string;
   /**
@@ -32,8 +35,7 @@ export interface Walk<Opened extends Collection> {
  */
 export function walk<Opened extends Collection>(x: Execution, opened: Opened, plan: Walk<Opened>): void {
   // KVORUM WAIT, which carries BLMPOP and BZMPOP, takes no slices.
-  const isLong = plan.elements > limits.elementsAtOnce && opened.elements.isTree;
-  if (!isLong || !x.maySlice || x.engine.waiters.caller !== undefined) {
+  if (!x.maySlice || !isLong(opened.elements, plan) || x.engine.waiters.caller !== undefined) {
     if (plan.event !== undefined) nameChanges(x, plan.event);
     walkAtOnce(x, plan.steps(x, opened));
     return;
@@ -67,20 +69,20 @@ export function walk<Opened extends Collection>(x: Execution, opened: Opened, pl
   };
 }
 
+function isLong(opened: Elements, { elements, from }: Pick<Walk<Collection>, "elements" | "from">): boolean {
+  if (!opened.isTree || elements <= 1) return false;
+  if (from !== undefined) return isLongRange(opened, from, elements);
+  return needsSlices(elements, (elements * opened.bytes) / opened.count);
+}
+
 function walkAtOnce(x: Execution, steps: Paused): void {
   const start = x.out.length;
   while (steps.next().done !== true) if (givesUp(x, start)) return;
 }
 
-/**
- * Whether a command has counted more work than its transaction has left. The transaction will be undone then, so the command
- * may stop halfway. An error takes the place of the reply, which begins at `start`.
- */
-export function givesUp(x: Execution, start: number = x.out.length): boolean {
-  if (x.work <= x.workLeft || !x.engine.isInTransaction) return false;
-  x.out.truncate(start);
-  x.out.error(`TOO_LARGE ${x.command.name.toUpperCase()} takes too long for a transaction: send it alone`);
-  return true;
+/** How many of the wanted elements a pop takes. BLMPOP and BZMPOP take fewer than LMPOP and ZMPOP, since they have no slices. */
+export function mostToPop({ command }: Execution, wanted: number): number {
+  return wanted > limits.waitingPopMax && command.flags.includes("blocking") ? limits.waitingPopMax : wanted;
 }
 
 /** Whether a walk pauses after so many elements. */

@@ -5,6 +5,8 @@ import type { Command } from "../../protocol/spec/row.ts";
 import type { Engine } from "../engine.ts";
 import type { Execution, Handler, Slice } from "../execution.ts";
 import type { Keyspace } from "../keys/keyspace.ts";
+import { stepsPerLookup } from "../work.ts";
+import { givesUp, Pace } from "./pace.ts";
 
 /**
  * The work of a command that may look at very many elements. Much of it is done in slices:
@@ -22,10 +24,12 @@ export interface LongWork {
   readonly endOfKeys: number;
   /** How many elements it looks at. */
   readonly elements: number;
+  /** Whether they are too many, or too long, for one turn. */
+  readonly isLong: boolean;
   /** Opens the collections of its keys again, which commands between two slices may have moved. */
   reopen(): void;
-  /** Does the work and writes the reply. Pauses after each `most` elements. */
-  steps(most: number): Steps;
+  /** Does the work and writes the reply. Counts all of its work, and pauses as `pace` says. */
+  steps(pace: Pace): Steps;
 }
 
 /** Tells at each pause what comes next: reading the keys, or only replying with what was copied of them. */
@@ -33,11 +37,11 @@ export type Steps = Generator<"reading" | "replying", void>;
 
 /**
  * Does long work: a little at once, much in slices. Where a command must not answer later, as in a transaction, everything is done
- * at once, and too much is refused. `run` is the handler of the command, by which a read begins anew.
+ * at once, as far as work is left. `run` is the handler of the command, by which a read begins anew.
  */
 export function carryOut(work: LongWork, run: Handler): void {
-  const { x, elements } = work;
-  if (!x.maySlice || elements <= limits.elementsAtOnce) finish(work);
+  const { x } = work;
+  if (!x.maySlice || !work.isLong) finish(work);
   else if (x.command.isWrite) writeInSlices(work);
   else {
     const own = x instanceof KeptExecution ? x : new KeptExecution(x);
@@ -48,10 +52,10 @@ export function carryOut(work: LongWork, run: Handler): void {
 
 function writeInSlices(work: LongWork): void {
   const { x } = work;
-  if (!mayTake(x, work.elements)) return;
+  if (isTooMany(x, work.elements)) return;
   const own = new KeptExecution(x);
   work.x = own;
-  const steps = work.steps(limits.elementsPerSlice);
+  const steps = work.steps(new Pace(own));
   x.slice = x.engine.sliceOfWrite(own, () => steps.next().done === true);
 }
 
@@ -75,28 +79,33 @@ function nothingToPrepare(): Slice {
   return () => true;
 }
 
-/** Calls `visit` for each number below `count`. Pauses after each `most` of them. */
-export function* forEachBelow(count: number, most: number, visit: (index: number) => void): Steps {
-  for (let i = 0; i < count; ) {
-    for (const end = Math.min(count, i + most); i < end; i++) visit(i);
-    if (i < count) yield "replying";
-  }
+/** Calls `visit` for each number below `count`. It returns the steps of work that it has not counted itself. */
+export function* forEachBelow(count: number, pace: Pace, visit: (index: number) => number): Steps {
+  for (let i = 0; i < count; i++) if (pace.isDueAfter(visit(i))) yield "replying";
 }
 
 /** Does all of the work at once, or refuses it. */
-export function finish(work: LongWork): void {
-  if (!mayTake(work.x, work.elements)) return;
-  const steps = work.steps(Number.POSITIVE_INFINITY);
-  while (steps.next().done !== true);
+function finish(work: LongWork): void {
+  const { x } = work;
+  if (isTooMany(x, work.elements)) return;
+  const start = x.out.length;
+  const steps = work.steps(new Pace(x));
+  while (steps.next().done !== true) if (givesUp(x, start)) return;
 }
 
-/** Whether a command may look at so many elements at once. If that would take too long, answers the error. */
+/** Counts the work to look for so many elements at once. Returns false, and answers the error, if that would take too long. */
 export function mayTake(x: Execution, elements: number): boolean {
-  x.work += Math.min(elements, limits.setMembersMax) * stepsPerLookup;
-  if (elements <= limits.setMembersMax) return true;
-  const name = x.command.name.toUpperCase();
-  x.out.error(`TOO_LARGE ${name} may look at ${limits.setMembersMax} members, here it would be ${elements}`);
-  return false;
+  if (isTooMany(x, elements)) return false;
+  x.work += elements * stepsPerLookup;
+  return !givesUp(x);
+}
+
+/** Whether these are more elements than a command may look at. If so, answers the error. */
+function isTooMany({ command, out }: Execution, elements: number): boolean {
+  if (elements <= limits.setMembersMax) return false;
+  const name = command.name.toUpperCase();
+  out.error(`TOO_LARGE ${name} may look at ${limits.setMembersMax} members, here it would be ${elements}`);
+  return true;
 }
 
 /** The execution of a command that goes on in slices. The engine uses its own one for the commands in between. */
@@ -154,7 +163,7 @@ export class KeptExecution implements Execution {
     this.#run = run;
     // Each slice looks for all keys again.
     const least = work.endOfKeys - work.firstKey;
-    this.#steps = work.steps(Math.max(this.#elementsPerSlice, least));
+    this.#steps = work.steps(new Pace(this, Math.max(this.#elementsPerSlice, least)));
     this.#isReading = true;
     this.#revisions = this.#revisionsNow();
     this.#revision = this.engine.revision;
@@ -202,5 +211,3 @@ export class KeptExecution implements Execution {
 
 /** Keys that one slice enters into their order: some 5 ms. */
 const keysOrderedPerSlice = 3_000;
-/** Steps for an element that is looked up in a large collection, or gathered. */
-const stepsPerLookup = 250;

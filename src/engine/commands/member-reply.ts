@@ -6,6 +6,7 @@ import { scoreOf } from "../collections/scores.ts";
 import type { Execution } from "../execution.ts";
 import { stepsPerElement } from "../work.ts";
 import { answerInSlices, writeKey } from "./long-listing.ts";
+import { givesUp } from "./pace.ts";
 import type { Part } from "./sorted-set-bounds.ts";
 
 /**
@@ -33,15 +34,17 @@ export class MemberReply {
     this.#isNested = hasScores && isNested;
     this.#start = start;
     this.#bytes = 0;
-    x.work += count * stepsPerElement;
     x.out.array(hasScores && !isNested ? count * 2 : count);
   }
 
-  /** Writes a member. If the reply would be too long, an error takes its place and the result is false. */
+  /** Writes a member. If the reply would be too long, or no work is left, an error takes its place and the result is false. */
   write({ bytes, from, to, view }: Span, score: number): boolean {
-    const { out } = this.#x;
+    const x = this.#x;
+    const { out } = x;
     this.#bytes += to - from + bytesBeside;
     if (this.#bytes > limits.listingBytesMax) return this.#refuse();
+    x.work += stepsPerElement + to - from + (this.#hasScores ? stepsPerScore : 0);
+    if (givesUp(x, this.#start)) return false;
     if (this.#isNested) out.array(2);
     out.bulk(bytes, from, to, view);
     if (this.#hasScores) out.double(formatDouble(score));
@@ -93,6 +96,8 @@ function tooLong(name: string): string {
   return `TOO_LARGE ${name.toUpperCase()} would answer more than ${limits.listingBytesMax} bytes, ${advice}`;
 }
 
+/** Steps for a score that is written as text. */
+const stepsPerScore = 200;
 const advice = "ask for fewer members";
 
 /** At least as many bytes as stand around a member, with its score. */

@@ -2,7 +2,7 @@ import { limits } from "../../base/limits.ts";
 import type { List } from "../collections/list.ts";
 import type { SortedSet } from "../collections/sorted-set.ts";
 import type { Execution } from "../execution.ts";
-import { stepsPerChange } from "../work.ts";
+import { stepsOfChanges, stepsPerHashedByte } from "../work.ts";
 import type { Paused } from "./long-walk.ts";
 
 /** Removes members of a sorted set from one rank on. All members go at once, with the key: no pause may follow then. */
@@ -11,13 +11,23 @@ export function* removeMembers(x: Execution, zset: SortedSet, rank: number, coun
     zset.elements.empty();
     return;
   }
-  for (let left = count; left > 0; left -= limits.elementsPerSlice) {
+  const { elements } = zset;
+  for (let left = count; left > 0; ) {
     if (left < count) yield;
-    const some = Math.min(left, limits.elementsPerSlice);
+    const some = Math.max(
+      1,
+      elements.countWithin(rank, Math.min(left, limits.elementsPerSlice), bytesPerSlice),
+    );
+    const { bytes } = elements;
     zset.removeRange(rank, some);
-    x.work += some * stepsPerChange;
+    // Each member is looked for by its hash.
+    x.work += stepsOfChanges(some) + (bytes - elements.bytes) * stepsPerHashedByte;
+    left -= some;
   }
 }
+
+/** Bytes of members whose hashes are computed in half a millisecond. */
+const bytesPerSlice = 262_144;
 
 /** Removes elements of a list, as `removeMembers` does those of a sorted set. */
 export function* removeElements(list: List, rank: number, count: number): Paused {

@@ -8,7 +8,6 @@ import { MemberSet } from "../collections/member-set.ts";
 import { SortedSet } from "../collections/sorted-set.ts";
 import type { Execution } from "../execution.ts";
 import { calendarDeadline } from "../keys/deadline.ts";
-import { stepsPerChange } from "../work.ts";
 import { hasPassed, putBytes } from "./access.ts";
 import { DumpSize } from "./dumped-value.ts";
 import { MemberTable } from "./member-table.ts";
@@ -17,6 +16,8 @@ import { MemberTable } from "./member-table.ts";
 export class ValueCheck implements ValueSink {
   /** The number of elements of the value. */
   elements = 0;
+  /** Their bytes; 0 for a string. */
+  bytes = 0;
   /** Whether the value is a hash of which fields may expire. */
   hasDeadlines = false;
   readonly #size = new DumpSize();
@@ -39,6 +40,7 @@ export class ValueCheck implements ValueSink {
   begin(kind: ValueKind, _count: number, hasDeadlines: boolean): void {
     this.#kind = kind;
     this.elements = 0;
+    this.bytes = 0;
     this.hasDeadlines = hasDeadlines;
   }
 
@@ -74,6 +76,7 @@ export class ValueCheck implements ValueSink {
       throw new KvorumError("TOO_LARGE", `a value may have ${most} bytes, this one has ${bytes}`);
     this.#size.add(bytes + more);
     this.elements++;
+    if (this.#kind !== "string") this.bytes += bytes + more;
   }
 
   #enter(bytes: Buffer, from: number, to: number): void {
@@ -121,7 +124,6 @@ export class RestoredValue implements ValueSink {
       putBytes(this.#x, 1, bytes, from, to, this.#deadline);
       return;
     }
-    this.#x.work += stepsPerChange;
     const element = this.#element.set(bytes, from, to);
     if (this.#kind === "list") this.#list.insert(this.#list.count, element);
     else this.#set.add(element);
@@ -133,14 +135,12 @@ export class RestoredValue implements ValueSink {
 
   value(bytes: Buffer, from: number, to: number, deadlineMs: number): void {
     const x = this.#x;
-    x.work += stepsPerChange;
     const deadline = deadlineMs === 0 ? 0 : calendarDeadline(deadlineMs, x.engine.version);
     if (deadline !== 0 && hasPassed(x, deadline)) return;
     this.#hash.set(this.#element, this.#value.set(bytes, from, to), deadline);
   }
 
   member(bytes: Buffer, from: number, to: number, score: number): void {
-    this.#x.work += stepsPerChange;
     this.#sorted.set(this.#element.set(bytes, from, to), score);
   }
 

@@ -1,5 +1,6 @@
 import type { Span } from "../collections/item.ts";
 import { MemberTable } from "./member-table.ts";
+import type { Pace } from "./pace.ts";
 import { sortByWords, type Worded } from "./sort-by-words.ts";
 
 /** Members with scores on their way into a reply or into a new sorted set. */
@@ -27,9 +28,9 @@ export class ScoredMembers extends MemberTable {
     this.scores[index] = index < before ? aggregate(this.scores[index]!, score) : score;
   }
 
-  /** The indexes of all members in the order of a sorted set. Pauses after each `most` steps. */
-  order(most: number): Generator<"replying", Uint32Array> {
-    return sortByWords(this.count, new ByScore(this), most);
+  /** The indexes of all members in the order of a sorted set. */
+  order(pace: Pace): Generator<"replying", Uint32Array> {
+    return sortByWords(this.count, new ByScore(this), pace);
   }
 
   #makeRoom(): void {

@@ -3,6 +3,7 @@ import type { HashMerge } from "../collections/hash-merge.ts";
 import { Span } from "../collections/item.ts";
 import { MemberSet } from "../collections/member-set.ts";
 import type { EngineCommands, Execution, Handler } from "../execution.ts";
+import { stepsPerElement } from "../work.ts";
 import { readCount, replySpan, syntaxError, wrongType } from "./access.ts";
 import { bulkBytes, tooLong } from "./element-reply.ts";
 import { carryOut, forEachBelow, type LongWork, type Steps } from "./long-work.ts";
@@ -10,24 +11,23 @@ import { MemberTable } from "./member-table.ts";
 import {
   eachMerged,
   fewMembers,
+  isLongWork,
   isQuicker,
-  mergedPerLookup,
+  stepsToLookUp,
   sumOf,
   workOfDifference,
   workOfIntersection,
   workOfMerge,
 } from "./merged-sets.ts";
+import type { Pace } from "./pace.ts";
 import { storeSet } from "./stored-members.ts";
 
 /** Makes one set of several: merged-sets.ts. */
 interface Operation {
   /** The work in sets of these sizes, counted in members that are looked for. */
   readonly elements: (counts: readonly number[]) => number;
-  /**
-   * Gathers the members of the result in `task.result`. Pauses after work for each `most` members. The result is false after an
-   * error, which is answered then.
-   */
-  readonly gather: (task: SetTask, most: number) => Gathering;
+  /** Gathers the members of the result in `task.result`. The result is false after an error, which is answered then. */
+  readonly gather: (task: SetTask, pace: Pace) => Gathering;
 }
 
 type Gathering = Generator<"reading", boolean>;
@@ -64,7 +64,7 @@ function storing(operation: Operation): Handler {
 }
 
 /** What a command does with the result in place of answering its members. */
-type Ending = (task: SetTask, most: number) => Steps | [];
+type Ending = (task: SetTask, pace: Pace) => Steps | [];
 
 /** Opens the sets of several keys and carries out the command. If a key holds something else, answers the error. */
 function begin(
@@ -90,6 +90,7 @@ class SetTask implements LongWork {
   firstKey = 0;
   endOfKeys = 0;
   elements = 0;
+  isLong = false;
   /** In the order of their keys, absent ones as empty sets. */
   readonly sets: MemberSet[] = [];
   counts: readonly number[] = [];
@@ -119,6 +120,11 @@ class SetTask implements LongWork {
     }
     this.counts = sets.map(({ count }) => count);
     this.elements = operation.elements(this.counts);
+    this.isLong = isLongWork(
+      x,
+      sets.map(({ elements }) => elements.handle),
+      this.elements,
+    );
     return true;
   }
 
@@ -133,15 +139,18 @@ class SetTask implements LongWork {
     this.result.clear();
   }
 
-  *steps(most: number): Steps {
-    if (!(yield* this.#operation.gather(this, most))) return;
+  *steps(pace: Pace): Steps {
+    if (!(yield* this.#operation.gather(this, pace))) return;
     if (this.#ending !== undefined) {
-      yield* this.#ending(this, most);
+      yield* this.#ending(this, pace);
       return;
     }
     const { x, result } = this;
     x.out.set(result.count);
-    yield* forEachBelow(result.count, most * mergedPerLookup, (i) => replySpan(x, result.read(i, member)));
+    yield* forEachBelow(result.count, pace, (i) => {
+      replySpan(x, result.read(i, member));
+      return stepsPerElement + member.length;
+    });
   }
 
   /** Adds `member` to the result. Returns false, and answers the error, if the result becomes too long. */
@@ -159,9 +168,9 @@ class SetTask implements LongWork {
 }
 
 /** Gives the first key the members of the result, whatever it held. */
-function* store({ x, result }: SetTask, most: number): Steps {
+function* store({ x, result }: SetTask, pace: Pace): Steps {
   yield "replying";
-  yield* storeSet(x, 1, result, most * mergedPerLookup);
+  yield* storeSet(x, 1, result, pace);
   x.out.integer(result.count);
 }
 
@@ -178,8 +187,8 @@ function sintercard(x: Execution): void {
   let found = 0;
   const counting: Operation = {
     elements: workOfIntersection,
-    *gather(task, most) {
-      yield* eachCommon(task, most, () => ++found < limit);
+    *gather(task, pace) {
+      yield* eachCommon(task, pace, () => ++found < limit);
       return true;
     },
   };
@@ -205,45 +214,48 @@ function readLimit(x: Execution, first: number): number | undefined {
   return most === 0 ? Number.POSITIVE_INFINITY : most;
 }
 
-/** Visits the members of a set until `visit` returns false; then the result is false. Pauses after each `most` members. */
-function* eachMember(set: MemberSet, most: number, visit: () => boolean): Gathering {
-  for (let rank = 0; rank < set.count; ) {
-    const end = Math.min(set.count, rank + most);
+/** Visits the members of a set until `visit` returns false; then the result is false. It looks for each in `lookups` other sets. */
+function* eachMember(set: MemberSet, lookups: number, pace: Pace, visit: () => boolean): Gathering {
+  set.elements.seekRank(0);
+  for (let rank = 1; set.elements.isAtElement; rank++) {
+    set.read(member);
+    if (!visit()) return false;
+    set.elements.forward();
+    if (!pace.isDueAfter(stepsToLookUp(member, lookups))) continue;
+    yield "reading";
     set.elements.seekRank(rank);
-    for (; rank < end && set.elements.isAtElement; rank++) {
-      set.read(member);
-      if (!visit()) return false;
-      set.elements.forward();
-    }
-    if (rank < set.count) yield "reading";
   }
   return true;
 }
 
 /** Visits the members of all sets, each once, in the order of their hashes: `eachMerged`. */
-function merged({ x, sets }: SetTask, most: number, visit: (merge: HashMerge) => boolean): Gathering {
-  return eachMerged(x, sets.length, (i) => sets[i]!.elements.handle, most, visit);
+function merged({ x, sets }: SetTask, pace: Pace, visit: (merge: HashMerge) => boolean): Gathering {
+  return eachMerged(x, sets.length, (i) => sets[i]!.elements.handle, pace, visit);
 }
 
-function* unite(task: SetTask, most: number): Gathering {
+function* unite(task: SetTask, pace: Pace): Gathering {
   const { sets, counts, result } = task;
   if (sumOf(counts) > fewMembers) {
-    return yield* merged(task, most, (merge) => {
+    return yield* merged(task, pace, (merge) => {
       merge.read(member);
       return task.gather(merge.hash);
     });
   }
-  for (const set of sets)
-    for (let isThere = set.first(); isThere; isThere = set.next()) result.addNew(set.read(member), set.hash);
+  for (const set of sets) {
+    yield* eachMember(set, 1, pace, () => {
+      result.addNew(member, set.hash);
+      return true;
+    });
+  }
   return !task.isTooLong();
 }
 
-function intersect(task: SetTask, most: number): Gathering {
-  return eachCommon(task, most, (hash) => task.gather(hash));
+function intersect(task: SetTask, pace: Pace): Gathering {
+  return eachCommon(task, pace, (hash) => task.gather(hash));
 }
 
 /** Calls `take` for each member that all sets have, with its hash, until it returns false; then the result is false. */
-function eachCommon(task: SetTask, most: number, take: (hash: number) => boolean): Gathering {
+function eachCommon(task: SetTask, pace: Pace, take: (hash: number) => boolean): Gathering {
   const { sets, counts } = task;
   // The smallest set leads. A member is missed soonest in the next smallest ones.
   const [smallest, ...others] = sets.toSorted((a, b) => a.count - b.count);
@@ -251,11 +263,12 @@ function eachCommon(task: SetTask, most: number, take: (hash: number) => boolean
   if (isQuicker(smallest!.count * lookups, counts)) {
     return eachMember(
       smallest!,
-      Math.ceil(most / lookups),
+      lookups,
+      pace,
       () => !others.every((set) => set.has(member)) || take(smallest!.hash),
     );
   }
-  return merged(task, most, (merge) => {
+  return merged(task, pace, (merge) => {
     if (merge.found < sets.length) return true;
     merge.read(member);
     return take(merge.hash);
@@ -263,17 +276,18 @@ function eachCommon(task: SetTask, most: number, take: (hash: number) => boolean
 }
 
 /** Gathers the members of the first set that no other one has. */
-function subtract(task: SetTask, most: number): Gathering {
+function subtract(task: SetTask, pace: Pace): Gathering {
   const { sets, counts } = task;
   const [first, ...others] = sets;
   if (isQuicker(counts[0]! * others.length, counts)) {
     return eachMember(
       first!,
-      Math.ceil(most / Math.max(1, others.length)),
+      Math.max(1, others.length),
+      pace,
       () => others.some((set) => set.has(member)) || task.gather(first!.hash),
     );
   }
-  return merged(task, most, (merge) => {
+  return merged(task, pace, (merge) => {
     if (merge.found > 1 || merge.having[0]!.index > 0) return true;
     merge.read(member);
     return task.gather(merge.hash);

@@ -2,10 +2,11 @@ import { limits } from "../../base/limits.ts";
 import { Span } from "../collections/item.ts";
 import { MemberSet } from "../collections/member-set.ts";
 import type { EngineCommands, Execution } from "../execution.ts";
-import { stepsPerElement } from "../work.ts";
+import { stepsPerElement, stepsPerLookup } from "../work.ts";
 import { openToRead, openToWrite, readCount, readInteger, replySpan, syntaxError } from "./access.ts";
 import { ElementReply } from "./element-reply.ts";
 import { type Paused, pausesAfter, walk } from "./long-walk.ts";
+import { Pace } from "./pace.ts";
 import { drawBelow, drawDifferent, seedWrite } from "./random.ts";
 
 /** Commands that choose members of a set at random. */
@@ -42,17 +43,18 @@ function* answerAndRemove(x: Execution, opened: MemberSet, drawn: number): Pause
   const reply = beginReply(x);
   if (x.args.count > 2) x.out.set(drawn);
   if (drawn === count) {
-    if ((yield* replyAll(opened, reply)) && count > 0) elements.empty();
+    if ((yield* replyAll(x, opened, reply)) && count > 0) elements.empty();
     return;
   }
   const ranks = yield* drawDifferent(x, drawn, count);
+  const pace = new Pace(x);
   for (let i = 0; i < drawn; i++) {
-    if (pausesAfter(i)) yield;
+    if (pausesAfter(i) || pace.isDue()) yield;
     if (!reply.write(opened.readAt(ranks[i]!, member))) return;
   }
   // From the last to the first, so that the others keep their ranks.
   for (let i = drawn - 1; i >= 0; i--) {
-    if (pausesAfter(i)) yield;
+    if (i > 0 && pace.isDueAfter(stepsPerLookup)) yield;
     elements.seekRank(ranks[i]!);
     elements.remove();
   }
@@ -76,7 +78,11 @@ function srandmember(x: Execution): void {
   }
   if (!openToRead(x, set)) return;
   if (set.count === 0) out.null();
-  else replySpan(x, set.readAt(drawBelow(x, set.count), member));
+  else {
+    set.readAt(drawBelow(x, set.count), member);
+    x.work += member.length;
+    replySpan(x, member);
+  }
 }
 
 function drawSeveral(x: Execution): void {
@@ -100,20 +106,22 @@ function* answerDrawn(x: Execution, opened: MemberSet, drawn: number, areDiffere
   const reply = beginReply(x);
   x.out.array(drawn);
   if (areDifferent && drawn === count) {
-    yield* replyAll(opened, reply);
+    yield* replyAll(x, opened, reply);
     return;
   }
   const ranks = areDifferent ? yield* drawDifferent(x, drawn, count) : undefined;
+  const pace = new Pace(x);
   for (let i = 0; i < drawn; i++) {
-    if (pausesAfter(i)) yield;
+    if (pausesAfter(i) || pace.isDue()) yield;
     if (!reply.write(opened.readAt(ranks?.[i] ?? drawBelow(x, count), member))) return;
   }
 }
 
 /** Writes all members. Returns false if they are too long for a reply. */
-function* replyAll(opened: MemberSet, reply: ElementReply): Paused<boolean> {
+function* replyAll(x: Execution, opened: MemberSet, reply: ElementReply): Paused<boolean> {
+  const pace = new Pace(x);
   for (let isThere = opened.first(), passed = 0; isThere; isThere = opened.next(), passed++) {
-    if (pausesAfter(passed)) yield;
+    if (pausesAfter(passed) || pace.isDue()) yield;
     if (!reply.write(opened.read(member))) return false;
   }
   return true;
@@ -121,7 +129,7 @@ function* replyAll(opened: MemberSet, reply: ElementReply): Paused<boolean> {
 
 /** Whether a command would draw so many members that others wait too long. If so, answers the error. */
 function isTooMany(x: Execution, drawn: number): boolean {
-  x.work += Math.min(drawn, limits.drawsMax) * stepsPerDraw;
+  if (drawn > 1) x.work += Math.min(drawn, limits.drawsMax) * stepsPerDraw;
   if (drawn <= limits.drawsMax) return false;
   x.out.error(
     `TOO_LARGE ${x.command.name.toUpperCase()} draws ${limits.drawsMax} members at a time, use several calls`,

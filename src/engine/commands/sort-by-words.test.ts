@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Chance } from "../../../test/differential/chance.ts";
 import { Span } from "../collections/item.ts";
+import { Pace } from "./pace.ts";
 import { ScoredMembers } from "./scored-members.ts";
 import { sortByWords } from "./sort-by-words.ts";
 
@@ -42,7 +43,7 @@ test("members are sorted by scores and bytes, and equal ones stay in their order
     const all = Array.from({ length: count }, () => ({ text: textOf(chance), score: scoreOf(chance) }));
     for (const { text, score } of all) members.addScored(new Span().set(text, 0, text.length), score);
     const most = chance.pick([7, 100, Number.POSITIVE_INFINITY]);
-    const { result, pauses } = finish(members.order(most));
+    const { result, pauses } = finish(members.order(new Pace({ work: 0 }, most / 20)));
     const expected = all.map((_, i) => i);
     expected.sort((a, b) => {
       const [one, other] = [all[a]!, all[b]!];
@@ -61,7 +62,7 @@ test("the other direction keeps the order of equal ones, too", () => {
     leastWords: 1,
     wordAt: (index: number, place: number) => (place === 0 ? numbers[index]! : 0),
   };
-  const { result } = finish(sortByWords(numbers.length, things, 100, true));
+  const { result } = finish(sortByWords(numbers.length, things, new Pace({ work: 0 }, 5), true));
   const expected = numbers.map((_, i) => i).sort((a, b) => numbers[b]! - numbers[a]! || a - b);
   assert.deepEqual([...result], expected);
 });

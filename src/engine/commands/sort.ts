@@ -1,3 +1,4 @@
+import { limits } from "../../base/limits.ts";
 import { parseTextDouble } from "../../base/parse-double.ts";
 import { Elements } from "../collections/elements.ts";
 import { Hash } from "../collections/hash.ts";
@@ -7,11 +8,12 @@ import type { EngineCommands, Execution } from "../execution.ts";
 import { bytesOf, valueLength, valueStart } from "../memory/record.ts";
 import { client } from "../scripts/redis-library.ts";
 import { broughtBy } from "../version.ts";
-import { stepsPerElement } from "../work.ts";
+import { stepsPerElement, stepsPerHashedByte } from "../work.ts";
 import { findKey, readInteger, readKey, replySpan, syntaxError, wrongType } from "./access.ts";
 import { GatheredMembers } from "./gathered-members.ts";
-import { carryOut, finish, forEachBelow, type LongWork, type Steps } from "./long-work.ts";
+import { carryOut, forEachBelow, type LongWork, type Steps } from "./long-work.ts";
 import { sumOf } from "./merged-sets.ts";
+import { needsSlices, Pace } from "./pace.ts";
 import { orderedHalf } from "./scored-members.ts";
 import { sortByWords, unordered, type Worded } from "./sort-by-words.ts";
 import { storeList } from "./stored-members.ts";
@@ -48,11 +50,26 @@ function sort(x: Execution): void {
   if (kind === kinds.set && options.isUnsorted && (options.store > 0 || x.out === client.out))
     Object.assign(options, { isUnsorted: false, isAlpha: true, by: undefined });
   const task = new SortTask(x, kind, handle, options);
-  const { by, gets } = options;
-  const readsKeys = [by, ...gets].some((pattern) => pattern?.readsKeys);
   // Values of other keys must all be read at one moment: beside a read in slices, they could change.
-  if (readsKeys && !x.command.isWrite) finish(task);
+  if (readsKeys(options) && !x.command.isWrite && x.maySlice) sortAtOnce(task);
   else carryOut(task, sort);
+}
+
+function readsKeys({ by, gets }: SortOptions): boolean {
+  return [by, ...gets].some((pattern) => pattern?.readsKeys);
+}
+
+/** Sorts without slices, and refuses to go on if others would wait too long. */
+function sortAtOnce(task: SortTask): void {
+  const { x } = task;
+  const start = x.out.length;
+  const steps = task.steps(new Pace(x));
+  while (steps.next().done !== true) {
+    if (x.work <= limits.sortAtOnceWorkMax) continue;
+    x.out.truncate(start);
+    x.out.error("TOO_LARGE SORT_RO would read too many other keys at once: use SORT, which works in slices");
+    return;
+  }
 }
 
 /** One SORT on its way. */
@@ -61,6 +78,7 @@ class SortTask implements LongWork {
   readonly firstKey = 1;
   readonly endOfKeys = 2;
   readonly elements: number;
+  readonly isLong: boolean;
   readonly #collection: Elements;
   readonly #options: SortOptions;
   readonly #found = new GatheredMembers();
@@ -73,6 +91,9 @@ class SortTask implements LongWork {
     this.#collection = new Elements(kind);
     this.#collection.openRecord(x.keyspace, handle);
     this.elements = this.#collection.count;
+    // Each GET makes one more answer of each element. The values of other keys may have any length.
+    const times = Math.max(1, options.gets.length);
+    this.isLong = readsKeys(options) || needsSlices(this.elements * times, this.#collection.bytes * times);
     this.#options = options;
     this.#scores = new Float64Array(options.isAlpha || options.isUnsorted ? 0 : this.elements);
   }
@@ -81,19 +102,19 @@ class SortTask implements LongWork {
     this.#collection.openRecord(this.x.keyspace, findKey(this.x, 1));
   }
 
-  *steps(most: number): Steps {
+  *steps(pace: Pace): Steps {
     const { x } = this;
     const found = this.#found;
     const { isDescending, offset, count, gets, store: target } = this.#options;
     while (found.count < this.elements) {
-      if (!this.#weigh(Math.min(this.elements, found.count + most))) {
+      if (!this.#weigh(pace)) {
         x.out.error("ERR One or more scores can't be converted into double");
         return;
       }
       if (found.count < this.elements) yield "reading";
     }
     const { isUnsorted } = this.#options;
-    const order = yield* sortByWords(found.count, this.#order(), most, isDescending && !isUnsorted);
+    const order = yield* sortByWords(found.count, this.#order(), pace, isDescending && !isUnsorted);
     // A set has no order that could be turned round.
     if (isUnsorted && isDescending && this.#collection.kind !== kinds.set) order.reverse();
     const from = Math.min(Math.max(offset, 0), order.length);
@@ -105,30 +126,32 @@ class SortTask implements LongWork {
     };
     const answers = chosen.length * parts;
     if (target > 0) {
-      yield* storeList(x, target, answers, (i, into) => read(i, into) || into.set(none, 0, 0), most);
+      yield* storeList(x, target, answers, (i, into) => read(i, into) || into.set(none, 0, 0), pace);
       x.out.integer(answers);
       return;
     }
     x.out.array(answers);
-    yield* forEachBelow(answers, most, (i) => {
+    yield* forEachBelow(answers, pace, (i) => {
       if (read(i, span)) replySpan(x, span);
       else x.out.null();
+      return stepsPerElement + span.length;
     });
   }
 
-  /** Copies and weighs the next elements, up to `end`. Returns false if a weight is no number. */
-  #weigh(end: number): boolean {
+  /** Copies and weighs the next elements, up to the next pause. Returns false if a weight is no number. */
+  #weigh(pace: Pace): boolean {
     const { x } = this;
     const { isAlpha, isUnsorted, by, store: target } = this.#options;
     const elements = this.#collection;
     const found = this.#found;
-    x.work += (end - found.count) * stepsPerSorted;
-    for (elements.seekRank(found.count); found.count < end && elements.isAtElement; elements.forward()) {
+    for (elements.seekRank(found.count); elements.isAtElement && !pace.isDue(); elements.forward()) {
       elements.pack.readKey(elements.pack.at, span);
       const index = found.count;
       found.add(span);
+      x.work += stepsPerWeighed + span.length;
       if (isUnsorted) continue;
       const isThere = by === undefined || by.read(x, span);
+      if (isThere) x.work += span.length;
       if (isAlpha) {
         // Redis compares texts that it answers as those of C, which end at a zero byte, and texts that it stores as a whole.
         if (isThere && target === 0) cutAtZero(span);
@@ -223,10 +246,12 @@ class Pattern {
   }
 
   /** Reads the value that the pattern names for an element, in the place of the element. Returns false if there is none. */
-  read({ keyspace }: Execution, element: Span): boolean {
+  read(x: Execution, element: Span): boolean {
     if (this.#isElement) return true;
     if (this.isConstant) return false;
     const key = Buffer.concat([this.#before, element.bytes.subarray(element.from, element.to), this.#after]);
+    const { keyspace } = x;
+    x.work += stepsPerNamedKey + key.length * (1 + stepsPerHashedByte);
     const handle = keyspace.find(key, 0, key.length);
     if (handle === 0) return false;
     const { arena } = keyspace;
@@ -243,8 +268,9 @@ class Pattern {
   }
 }
 
-/** Steps for one element that is copied, weighed and sorted. */
-const stepsPerSorted: number = 10 * stepsPerElement;
+/** Steps for one element that is copied and weighed, and for a key that a pattern names. */
+const stepsPerWeighed = 250;
+const stepsPerNamedKey = 1_000;
 const hash: Buffer = Buffer.from("#");
 const none: Buffer = Buffer.alloc(0);
 const span: Span = new Span();

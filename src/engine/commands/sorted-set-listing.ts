@@ -3,10 +3,12 @@ import { limits } from "../../base/limits.ts";
 import { Item, Span } from "../collections/item.ts";
 import { SortedSet } from "../collections/sorted-set.ts";
 import type { EngineCommands, Execution } from "../execution.ts";
+import { stepsPerDraw } from "../work.ts";
 import { openToRead, replySpan } from "./access.ts";
 import { type Scanned, scanElements } from "./element-scan.ts";
-import { type Paused, pausesAfter, walk } from "./long-walk.ts";
+import { type Paused, walk } from "./long-walk.ts";
 import { MemberReply } from "./member-reply.ts";
+import { Pace } from "./pace.ts";
 import { drawBelow, drawDifferent, readDraws } from "./random.ts";
 import { readCursor, readScanOptions, type ScanOptions } from "./scan-options.ts";
 
@@ -30,6 +32,7 @@ function zrandmember(x: Execution): void {
   else {
     zset.elements.seekRank(drawBelow(x, zset.count));
     zset.readMember(member);
+    x.work += member.length;
     replySpan(x, member);
   }
 }
@@ -49,8 +52,9 @@ function* answerDrawn(x: Execution, opened: SortedSet, drawn: number, areDiffere
   const reply = new MemberReply();
   reply.begin(x, drawn, x.args.count === 4);
   const ranks = areDifferent ? yield* drawDifferent(x, drawn, opened.count) : undefined;
+  const pace = new Pace(x);
   for (let i = 0; i < drawn; i++) {
-    if (pausesAfter(i)) yield;
+    if (pace.isDueAfter(stepsPerDraw)) yield;
     opened.elements.seekRank(ranks?.[i] ?? drawBelow(x, opened.count));
     opened.readMember(member);
     opened.readScore();

@@ -1,10 +1,10 @@
-import { limits } from "../../base/limits.ts";
 import { Span } from "../collections/item.ts";
 import { SortedSet } from "../collections/sorted-set.ts";
 import type { EngineCommands, Execution } from "../execution.ts";
 import { openToWrite, readArgument, readCount, replySpan, syntaxError, wrongType } from "./access.ts";
-import { type Paused, walk } from "./long-walk.ts";
+import { mostToPop, type Paused, walk } from "./long-walk.ts";
 import { MemberReply } from "./member-reply.ts";
+import { Pace } from "./pace.ts";
 import { removeMembers } from "./range-removal.ts";
 
 /** Commands that take members with the lowest or the highest scores out of a sorted set. */
@@ -81,7 +81,7 @@ export function popMembers(x: Execution, { firstKey, endKey, isMax, most }: Memb
       return true;
     }
     if (zset.count === 0) continue;
-    take(x, { most, isMax, isNested: true, key });
+    take(x, { most: mostToPop(x, most), isMax, isNested: true, key });
     return true;
   }
   return false;
@@ -97,8 +97,10 @@ interface Taking extends Pick<MemberPop, "most" | "isMax"> {
 
 /** Takes members out of the sorted set that is open, and answers them with their scores. */
 function take(x: Execution, taking: Taking): void {
+  const elements = Math.min(taking.most, zset.count);
   walk(x, zset, {
-    elements: Math.min(taking.most, zset.count),
+    elements,
+    from: taking.isMax ? zset.count - elements : 0,
     event: taking.isMax ? "zpopmax" : "zpopmin",
     steps: (own, opened) => answerAndRemove(own, opened, taking),
   });
@@ -113,11 +115,15 @@ function* answerAndRemove(x: Execution, opened: SortedSet, { most, isMax, isNest
   }
   const reply = new MemberReply();
   reply.begin(x, count, true, isNested, start);
-  for (let done = 0; done < count; done += limits.elementsPerSlice) {
-    if (done > 0) yield;
-    const some = Math.min(count - done, limits.elementsPerSlice);
-    const from = isMax ? opened.count - done - some : done;
-    if (!opened.forEach(from, from + some, isMax, (popped, score) => reply.write(popped, score))) return;
+  const pace = new Pace(x);
+  opened.elements.seekRank(isMax ? opened.count - 1 : 0);
+  for (let done = 0; done < count && opened.elements.isAtElement; done++) {
+    if (pace.isDue()) yield;
+    opened.readMember(member);
+    opened.readScore();
+    if (!reply.write(member, opened.score)) return;
+    if (isMax) opened.elements.back();
+    else opened.elements.forward();
   }
   yield* removeMembers(x, opened, isMax ? opened.count - count : 0, count);
 }

@@ -1,11 +1,14 @@
 import type { Int64 } from "../../base/int64.ts";
+import type { Span } from "../collections/item.ts";
 import { SortedSet } from "../collections/sorted-set.ts";
 import type { EngineCommands, Execution } from "../execution.ts";
 import { openToRead, openToWrite, readInteger, syntaxError, wrongType } from "./access.ts";
+import { stepsToGather } from "./gathered-members.ts";
 import { countBetweenRanks, isLongListing } from "./long-listing.ts";
 import { type Paused, walk } from "./long-walk.ts";
 import { carryOut, type LongWork, type Steps } from "./long-work.ts";
 import { answerMembersInSlices, MemberReply } from "./member-reply.ts";
+import { isLongRange, type Pace } from "./pace.ts";
 import { removeMembers } from "./range-removal.ts";
 import { ScoredMembers } from "./scored-members.ts";
 import { type Bounds, type Part, readMembers, readRanks, readScores } from "./sorted-set-bounds.ts";
@@ -62,7 +65,7 @@ function remove(x: Execution, bounds: Bounds | undefined): void {
   if (bounds === undefined || !openToWrite(x, zset)) return;
   const { from, to } = bounds(zset);
   const elements = to - from === zset.count ? 0 : to - from;
-  walk(x, zset, { elements, steps: (own, opened) => removeBetween(own, opened, from, to) });
+  walk(x, zset, { elements, from, steps: (own, opened) => removeBetween(own, opened, from, to) });
 }
 
 function* removeBetween(x: Execution, opened: SortedSet, from: number, to: number): Paused {
@@ -74,7 +77,7 @@ function range(x: Execution, order: Order | undefined, isReversed: boolean): voi
   const asked = readRange(x, 1, order, isReversed, false);
   if (asked === undefined || !openToRead(x, zset)) return;
   const { from, to } = partOf(asked);
-  if (isLongListing(x, zset.elements, to - from)) {
+  if (isLongListing(x, zset.elements, to - from, from)) {
     answerMembersInSlices(x, zset.elements, { from, to }, asked.isReversed, asked.hasScores);
     return;
   }
@@ -111,6 +114,7 @@ class StoringTask implements LongWork {
   readonly firstKey = 2;
   readonly endOfKeys = 3;
   readonly elements: number;
+  readonly isLong: boolean;
   readonly #part: Part;
   readonly #zset = new SortedSet();
 
@@ -119,24 +123,24 @@ class StoringTask implements LongWork {
     this.#part = part;
     this.elements = part.to - part.from;
     this.reopen();
+    this.isLong = isLongRange(this.#zset.elements, part.from, this.elements);
   }
 
   reopen(): void {
     this.#zset.open(this.x, this.firstKey);
   }
 
-  *steps(most: number): Steps {
+  *steps(pace: Pace): Steps {
     const { x } = this;
     const { from, to } = this.#part;
     const { keyspace } = x;
     const result = new ScoredMembers();
-    for (let rank = from; rank < to; rank += most) {
-      if (rank > from) yield "reading";
-      this.#zset.forEach(rank, Math.min(to, rank + most), false, (member, score) => {
-        return result.addScored(member, score, keyspace.hashElement(member.bytes, member.from, member.to));
-      });
-    }
-    yield* storeSortedSet(x, 1, result, most);
+    const copy = (member: Span, score: number): boolean => {
+      result.addScored(member, score, keyspace.hashElement(member.bytes, member.from, member.to));
+      return !pace.isDueAfter(stepsToGather(member));
+    };
+    while (!this.#zset.forEach(from + result.count, to, false, copy)) yield "reading";
+    yield* storeSortedSet(x, 1, result, pace);
     x.out.integer(result.count);
   }
 }

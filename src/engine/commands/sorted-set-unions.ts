@@ -7,13 +7,15 @@ import { isTooLong, MemberReply } from "./member-reply.ts";
 import {
   eachMerged,
   fewMembers,
+  isLongWork,
   isQuicker,
-  mergedPerLookup,
+  stepsToLookUp,
   sumOf,
   workOfDifference,
   workOfIntersection,
   workOfMerge,
 } from "./merged-sets.ts";
+import type { Pace } from "./pace.ts";
 import { ScoredMembers } from "./scored-members.ts";
 import { ScoredSet } from "./scored-set.ts";
 import { readDouble } from "./sorted-sets.ts";
@@ -23,8 +25,8 @@ import { storeSortedSet } from "./stored-members.ts";
 interface Operation {
   /** How many members it looks at, in sets of these sizes. */
   readonly elements: (counts: readonly number[]) => number;
-  /** Puts the members into the task's result. Pauses after each `most` members that it has looked at. */
-  readonly gather: (task: UnionTask, most: number) => Gathering;
+  /** Puts the members into the task's result. */
+  readonly gather: (task: UnionTask, pace: Pace) => Gathering;
   readonly isWeighed: boolean;
 }
 
@@ -94,6 +96,7 @@ class UnionTask implements LongWork {
   x: Execution;
   readonly sources: readonly Source[];
   readonly elements: number;
+  readonly isLong: boolean;
   readonly result: ScoredMembers = spare ?? new ScoredMembers();
   readonly options: Options;
   readonly #operation: Operation;
@@ -103,6 +106,11 @@ class UnionTask implements LongWork {
     this.x = x;
     this.sources = sources;
     this.elements = operation.elements(sources.map(({ count }) => count));
+    this.isLong = isLongWork(
+      x,
+      sources.map(({ handle }) => handle),
+      this.elements,
+    );
     this.options = options;
     this.#operation = operation;
   }
@@ -119,21 +127,21 @@ class UnionTask implements LongWork {
     for (const source of this.sources) source.handle = findKey(this.x, source.key);
   }
 
-  *steps(most: number): Steps {
+  *steps(pace: Pace): Steps {
     const { result, options } = this;
-    yield* this.#operation.gather(this, most);
+    yield* this.#operation.gather(this, pace);
     const { x } = this;
-    const many = most * mergedPerLookup;
     if (options.ending !== undefined) options.ending(x);
     else if (x.command.isWrite) {
-      yield* storeSortedSet(x, 1, result, many);
+      yield* storeSortedSet(x, 1, result, pace);
       x.out.integer(result.count);
     } else if (!isTooLong(x, result.bytes, result.count)) {
-      const order = yield* result.order(many);
+      const order = yield* result.order(pace);
       const reply = new MemberReply();
       reply.begin(x, result.count, options.hasScores);
-      yield* forEachBelow(order.length, many, (i) => {
+      yield* forEachBelow(order.length, pace, (i) => {
         reply.write(result.read(order[i]!, member), result.scores[order[i]!]!);
+        return 0;
       });
     }
   }
@@ -218,16 +226,16 @@ function countsOf(sources: readonly Source[]): number[] {
   return sources.map(({ count }) => count);
 }
 
-function unite({ x, sources, result, options }: UnionTask, most: number): Gathering {
+function unite({ x, sources, result, options }: UnionTask, pace: Pace): Gathering {
   const { aggregate } = options;
   const ordered = bySize(sources);
   if (sumOf(countsOf(sources)) > fewMembers) {
-    return merged(x, ordered, most, (merge) => {
+    return merged(x, ordered, pace, (merge) => {
       const sum = aggregateOf(merge, ordered, aggregate, orZero);
       return result.addScored(merge.read(member), sum, merge.hash);
     });
   }
-  return eachMember(x, ordered, (found, score, { weight }) => {
+  return eachMember(x, ordered, 1, pace, (found, score, { weight }) => {
     result.merge(found, hashOf(x, found), orZero(score * weight), aggregate);
     return true;
   });
@@ -248,52 +256,42 @@ function aggregateOf(
   return sum;
 }
 
-function intersect({ x, sources, result, options }: UnionTask, most: number): Gathering {
+function intersect({ x, sources, result, options }: UnionTask, pace: Pace): Gathering {
   const { aggregate } = options;
   const ordered = bySize(sources);
   const [smallest, ...others] = ordered;
   const lookups = Math.max(1, others.length);
   if (!isQuicker(smallest!.count * lookups, countsOf(sources))) {
-    return merged(x, ordered, most, (merge) => {
+    return merged(x, ordered, pace, (merge) => {
       if (merge.found < ordered.length) return true;
       const sum = aggregateOf(merge, ordered, aggregate, (score) => score);
       return result.addScored(merge.read(member), sum, merge.hash);
     });
   }
-  return eachMember(
-    x,
-    [smallest!],
-    (found, score) => {
-      let sum = orZero(score * smallest!.weight);
-      for (const { handle, weight } of others) {
-        const other = scoreIn(x, handle, found);
-        if (other === undefined) return true;
-        sum = aggregate(sum, other * weight);
-      }
-      return result.addScored(found, sum, hashOf(x, found));
-    },
-    Math.ceil(most / lookups),
-  );
+  return eachMember(x, [smallest!], lookups, pace, (found, score) => {
+    let sum = orZero(score * smallest!.weight);
+    for (const { handle, weight } of others) {
+      const other = scoreIn(x, handle, found);
+      if (other === undefined) return true;
+      sum = aggregate(sum, other * weight);
+    }
+    return result.addScored(found, sum, hashOf(x, found));
+  });
 }
 
-function subtract({ x, sources, result }: UnionTask, most: number): Gathering {
+function subtract({ x, sources, result }: UnionTask, pace: Pace): Gathering {
   const [first, ...others] = sources;
   if (!isQuicker(first!.count * others.length, countsOf(sources))) {
-    return merged(x, sources, most, (merge) => {
+    return merged(x, sources, pace, (merge) => {
       const { score, index } = merge.having[0]!;
       if (merge.found > 1 || index > 0) return true;
       return result.addScored(merge.read(member), score, merge.hash);
     });
   }
-  return eachMember(
-    x,
-    [first!],
-    (found, score) => {
-      const isElsewhere = others.some(({ handle }) => scoreIn(x, handle, found) !== undefined);
-      return isElsewhere || result.addScored(found, score, hashOf(x, found));
-    },
-    Math.ceil(most / Math.max(1, others.length)),
-  );
+  return eachMember(x, [first!], Math.max(1, others.length), pace, (found, score) => {
+    const isElsewhere = others.some(({ handle }) => scoreIn(x, handle, found) !== undefined);
+    return isElsewhere || result.addScored(found, score, hashOf(x, found));
+  });
 }
 
 function hashOf({ keyspace }: Execution, { bytes, from, to }: Span): number {
@@ -304,25 +302,31 @@ function hashOf({ keyspace }: Execution, { bytes, from, to }: Span): number {
 function* merged(
   x: Execution,
   sources: readonly Source[],
-  most: number,
+  pace: Pace,
   visit: (merge: HashMerge) => boolean,
 ): Gathering {
-  yield* eachMerged(x, sources.length, (i) => sources[i]!.handle, most, visit);
+  yield* eachMerged(x, sources.length, (i) => sources[i]!.handle, pace, visit);
 }
 
-/** Visits the members of some sets until `visit` returns false. Pauses after each `most` members of a set. */
+/** Visits the members of some sets until `visit` returns false. It looks for each in `lookups` other sets. */
 function* eachMember(
   { keyspace }: Execution,
   sources: readonly Source[],
+  lookups: number,
+  pace: Pace,
   visit: (found: Span, score: number, source: Source) => boolean,
-  most: number = Number.POSITIVE_INFINITY,
 ): Gathering {
   for (const source of sources) {
-    for (let rank = 0; rank < source.count; rank += most) {
-      if (rank > 0) yield "reading";
+    for (let rank = 0; rank < source.count; ) {
+      let goesOn = true;
       walked.open(keyspace, source.handle);
-      const end = Math.min(source.count, rank + most);
-      if (!walked.forEach(rank, end, (found, score) => visit(found, score, source))) return;
+      const isAtEnd = walked.forEach(rank, source.count, (found, score) => {
+        rank++;
+        goesOn = visit(found, score, source);
+        return goesOn && !pace.isDueAfter(stepsToLookUp(found, lookups));
+      });
+      if (!goesOn) return;
+      if (!isAtEnd) yield "reading";
     }
   }
 }
@@ -342,7 +346,7 @@ function zintercard(x: Execution): void {
   let count = 0;
   const counting: Operation = {
     ...intersection,
-    gather({ x: own, sources: all }, most) {
+    gather({ x: own, sources: all }, pace) {
       const [smallest, ...others] = bySize(all);
       const lookups = Math.max(1, others.length);
       const take = (isCommon: boolean): boolean => {
@@ -350,12 +354,9 @@ function zintercard(x: Execution): void {
         return count !== limit || limit === 0;
       };
       if (!isQuicker(smallest!.count * lookups, countsOf(all)))
-        return merged(own, all, most, ({ found }) => take(found === all.length));
-      return eachMember(
-        own,
-        [smallest!],
-        (found) => take(others.every(({ handle }) => scoreIn(own, handle, found) !== undefined)),
-        Math.ceil(most / lookups),
+        return merged(own, all, pace, ({ found }) => take(found === all.length));
+      return eachMember(own, [smallest!], lookups, pace, (found) =>
+        take(others.every(({ handle }) => scoreIn(own, handle, found) !== undefined)),
       );
     },
   };

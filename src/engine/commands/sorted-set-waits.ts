@@ -3,6 +3,7 @@ import { kinds } from "../collections/head.ts";
 import { Span } from "../collections/item.ts";
 import { SortedSet } from "../collections/sorted-set.ts";
 import type { EngineCommands, Execution } from "../execution.ts";
+import { stepsPerHashedByte } from "../work.ts";
 import { readArgument, replySpan, wrongType } from "./access.ts";
 import { popMembers, readMemberPop } from "./sorted-set-pops.ts";
 import { readTimeout, waitFor } from "./waits.ts";
@@ -47,6 +48,7 @@ function popOne(x: Execution, key: number, isMax: boolean): boolean {
   x.out.array(3);
   replySpan(x, readArgument(x, key, member));
   zset.forEach(first, first + 1, false, (popped, score) => {
+    x.work += popped.length * (1 + stepsPerHashedByte);
     replySpan(x, popped);
     x.out.double(formatDouble(score));
     return true;

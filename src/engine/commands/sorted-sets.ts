@@ -5,7 +5,7 @@ import { type ChangeNames, usualRemoval } from "../changes.ts";
 import { Span } from "../collections/item.ts";
 import { SortedSet } from "../collections/sorted-set.ts";
 import type { EngineCommands, Execution } from "../execution.ts";
-import { stepsPerChange } from "../work.ts";
+import { stepsOfChanges } from "../work.ts";
 import { openToRead, openToWrite, readArgument, syntaxError } from "./access.ts";
 
 /** Commands on members of a sorted set that the request names. */
@@ -131,7 +131,7 @@ export function addMembers(
     else updated++;
     zset.put(member, score);
   }
-  x.work += (added + updated) * stepsPerChange;
+  x.work += stepsOfChanges(added + updated);
   if ((options & incr) === 0) out.integer((options & ch) > 0 ? added + updated : added);
   else if (result === undefined) out.null();
   else replyScore(x, result);
@@ -151,7 +151,7 @@ function zrem(x: Execution): void {
   for (let i = 2; i < args.count && zset.count > 0; i++) {
     if (zset.remove(readArgument(x, i, member))) removed++;
   }
-  x.work += removed * stepsPerChange;
+  x.work += stepsOfChanges(removed);
   out.integer(removed);
 }
 

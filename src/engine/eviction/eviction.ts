@@ -1,6 +1,6 @@
 import { limits } from "../../base/limits.ts";
-import { treeBytesOf } from "../collections/head.ts";
 import { Span } from "../collections/item.ts";
+import { treeBytesOf } from "../collections/size.ts";
 import type { Engine } from "../engine.ts";
 import { clusterTimeOf } from "../keys/deadline.ts";
 import type { Keyspace } from "../keys/keyspace.ts";
@@ -62,10 +62,11 @@ export class Eviction {
   }
 
   /** A key is about to be evicted. */
-  goes({ arena, saver }: Keyspace, handle: number): void {
+  goes(keyspace: Keyspace, handle: number): void {
+    const { arena, saver } = keyspace;
     const { image } = this.#engine;
     if (image === undefined || saver === undefined || createdOf(arena, handle) > saver.revision) return;
-    this.#lingering.set(image, (this.#lingering.get(image) ?? 0) + treeBytesOf(arena, handle));
+    this.#lingering.set(image, (this.#lingering.get(image) ?? 0) + treeBytesOf(keyspace, handle));
   }
 
   /** Whether elements of removed collections wait to be freed. */
@@ -106,7 +107,7 @@ export class Eviction {
     for (const { keyspace, handle } of coldest(found, count)) {
       if (left <= 0) break;
       const { arena, db } = keyspace;
-      const size = recordLength(arena, handle) + treeBytesOf(arena, handle) + entryBytes;
+      const size = recordLength(arena, handle) + treeBytesOf(keyspace, handle) + entryBytes;
       const victims = chosen.get(db) ?? { db, keys: [], bytes: 0 };
       chosen.set(db, victims);
       const start = keyStart(arena, handle);
