@@ -16,6 +16,8 @@ export class CollectionSource {
   readonly #hasLongList: boolean;
   readonly #ttlsMs: readonly number[];
   readonly #numbers: Numbers;
+  /** Whether this client has made the long list, and has not cut or moved it since. */
+  #hasMadeLongList = false;
 
   constructor(random: Prng, { elementBytes = 0, ttlsMs }: WorkloadOptions, numbers: Numbers) {
     this.#random = random;
@@ -29,7 +31,7 @@ export class CollectionSource {
 
   draw(): Commands {
     const random = this.#random;
-    if (this.#hasLongList && random.chance(0.05)) return this.#onLongList();
+    if (this.#hasLongList && random.chance(0.08)) return this.#onLongList();
     if (random.chance(0.25)) return this.#onJudgedList();
     if (random.chance(0.1)) return { type: "commands", argument: [this.#words(reads)], isWrite: false };
     if (random.chance(0.7)) return { type: "commands", argument: [this.#words(writes)], isWrite: true };
@@ -44,9 +46,14 @@ export class CollectionSource {
   /** Makes a list that is long enough for commands to go on in slices, or sends such a command. */
   #onLongList(): Commands {
     const random = this.#random;
-    if (random.chance(0.2)) return { type: "commands", argument: longList, isWrite: true };
+    if (!this.#hasMadeLongList) {
+      this.#hasMadeLongList = true;
+      return { type: "commands", argument: longList, isWrite: true };
+    }
     const isWrite = random.chance(0.7);
-    return { type: "commands", argument: [this.#words(isWrite ? longWrites : longReads)], isWrite };
+    const words = this.#words(isWrite ? longWrites : longReads);
+    this.#hasMadeLongList = words[0] !== "LTRIM" && words[0] !== "MOVE";
+    return { type: "commands", argument: [words], isWrite };
   }
 
   #onJudgedList(): Commands {
