@@ -25,6 +25,10 @@ groups:
         expr: kvorum_disk_ok == 0
         labels: { severity: critical }
         annotations: { summary: "the disk of {{ $labels.instance }} has refused a write" }
+      - alert: KvorumDiskIsFull
+        expr: kvorum_disk_full == 1
+        labels: { severity: critical }
+        annotations: { summary: "the disk of {{ $labels.instance }} has no room for writes" }
       - alert: KvorumSnapshotFailed
         expr: kvorum_snapshot_ok == 0
         for: 15m

@@ -21,7 +21,7 @@ const longest: readonly string[] = [
   "test/differential/differential",
   "test/durable/pauses.slow",
   "test/import/export.slow",
-  "test/messages/tracking",
+  "test/first-release.slow",
 ];
 
 /** Puts the files that take long in front, so that the last ones to end are short and no processor idles at the end. */

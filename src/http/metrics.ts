@@ -2,6 +2,7 @@ import { limits } from "../base/limits.ts";
 import { MetricsText, type Sample } from "../base/metrics-text.ts";
 import { version } from "../base/version.ts";
 import { commands } from "../protocol/spec/table.ts";
+import { diskAlmostFull, diskFull } from "../replica/trouble.ts";
 import { unreadiness } from "../server/cluster/readiness.ts";
 import { type Standing, standingOf } from "../server/cluster/standing.ts";
 import { lastSaveMs } from "../server/commands/persistence.ts";
@@ -189,12 +190,15 @@ function lagsOf(
 }
 
 function aboutDisk(text: MetricsText, server: ServerContext): void {
-  const { persistence } = server.replica;
+  const { persistence, trouble } = server.replica;
   if (persistence === undefined) return;
   const { logWriteTimes } = persistence;
   const { scheduledBackups } = server.parts;
   text
     .gauge("kvorum_disk_ok", "Whether the disk works.", [persistence.diskState === "ok"])
+    .gauge("kvorum_disk_full", "Whether writes are refused for want of room.", [
+      trouble === diskAlmostFull || trouble === diskFull,
+    ])
     .gauge("kvorum_log_bytes", "Size of the log on the disk.", [persistence.logBytes])
     .gauge("kvorum_snapshot_time_seconds", "When the last snapshot was finished, in seconds since 1970.", [
       lastSaveMs(server) / 1000,

@@ -12,7 +12,7 @@ const laterProgram = join(import.meta.dirname, "new-command-program.js");
 
 const needsRelease = requireRelease(
   firstRelease,
-  "test/replica/own-entries.test.ts has members that know less",
+  "test/replica/own-entries.slow.test.ts has members that know less",
 );
 const ids = ["n1", "n2", "n3"];
 const longValue = "v".repeat(limits.elementBytesMax + 1);

@@ -368,7 +368,7 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
   },
   {
     title: "A connection that begins with lines, and waits for their answers",
-    file: "test/server/opening.test.ts",
+    file: "test/server/opening.slow.test.ts",
     test: "the client waits for an answer",
   },
   {
@@ -418,12 +418,12 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
   },
   {
     title: `\`KEYS\` over more than ${count(limits.keysPerSlice)} keys`,
-    file: "src/engine/commands/key-listing.test.ts",
+    file: "src/engine/commands/key-listing.slow.test.ts",
     test: "between the slices of KEYS other commands change what they like",
   },
   {
     title: "`KEYS` of a large database inside MULTI",
-    file: "src/engine/commands/key-listing.test.ts",
+    file: "src/engine/commands/key-listing.slow.test.ts",
     test: "in a transaction KEYS is for small databases",
   },
   {

@@ -4,6 +4,7 @@ import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { requireRight } from "../programs.ts";
+import { freePort } from "../redis-server.ts";
 import { RawClient } from "../server/raw-client.ts";
 import { SpawnedNode } from "../server/spawned-node.ts";
 import { TemporaryFolder } from "../temporary-folder.ts";
@@ -64,7 +65,8 @@ test(
     const data = join(small!.path, "n1");
     let written = 0;
     {
-      await using node = await SpawnedNode.startIn(data);
+      const http = `127.0.0.1:${await freePort()}`;
+      await using node = await SpawnedNode.startIn(data, "--http-listen", http);
       using client = await RawClient.connect(node.port);
       let reply: unknown = "OK";
       for (; reply === "OK"; written++) {
@@ -73,6 +75,7 @@ test(
       }
       written--;
       assert.match(String(reply), /^-MISCONF the disk is almost full/);
+      assert.match(await (await fetch(`http://${http}/metrics`)).text(), /^kvorum_disk_full 1$/m);
       assert.ok(written > 50, `${written} values of 100 kB fit`);
       assert.match(String(await client.call("INFO", "persistence")), /disk_state:ENOSPC/);
       assert.equal(await client.call("DEL", "key:0"), 1);

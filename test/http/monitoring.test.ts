@@ -94,6 +94,7 @@ test("a node with a data directory tells how fast its disk is", async () => {
     assert.ok(Number(count) >= 10, `${name}: ${count}`);
   }
   assert.match(text, /^kvorum_disk_ok 1$/m);
+  assert.match(text, /^kvorum_disk_full 0$/m);
 });
 
 test("with a password, strangers learn whether the node works, and no more", async () => {

@@ -4,7 +4,7 @@ import { Cluster } from "../cluster/cluster.ts";
 import { redis } from "../redis-server.ts";
 import { tellsAsRedis } from "./tracking-beside-redis.ts";
 
-/** `tracking.test.ts` has the usual modes. */
+/** `tracking-beside-redis.slow.test.ts` has the usual modes. */
 for (const [mode, choice] of [
   ["noloop"],
   ["optout noloop", "no"],

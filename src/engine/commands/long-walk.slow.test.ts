@@ -172,7 +172,7 @@ test("a reply that proves too long in a later slice is one error, and nothing is
 test("a walk stops where its transaction or script has no work left, and is undone", () => {
   for (const line of ["ZREMRANGEBYRANK zset 1 -1", "LREM list 0 again", "COPY zset copy"]) {
     const words = line.split(" ");
-    const client = filledFor(words);
+    const client = withLimits({ scriptMs: 0.09 }, () => filledFor(words));
     const before = stateHash(client.engine);
     withLimits({ ...small, transactionWorkMax: 90_000 }, () => {
       assert.match(client.transaction(words)[0]!, /^-TOO_LARGE \w+ takes too long/);

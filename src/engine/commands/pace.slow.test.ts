@@ -39,6 +39,7 @@ test("a command stops in a script that only reads, too", () => {
     "return redis.call('SORT_RO', 'many:set', 'ALPHA', 'GET', 'k*', 'GET', 'l*')",
     "0",
   ];
+  c.run("KVORUM", "SCRIPTTIME", 20);
   const keyspace = c.engine.keyspaces[0]!;
   const find = keyspace.find.bind(keyspace);
   let found = 0;

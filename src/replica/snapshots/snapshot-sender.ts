@@ -33,13 +33,13 @@ export class SnapshotSender {
   readonly #parts: SnapshotSenderParts;
   readonly #onEnd: (to: NodeId, isDone: boolean) => void;
   readonly #transfers = new Map<NodeId, Transfer>();
-  readonly #pace: Pace;
+  readonly #pace: SendingRate;
   /** The number of the last transfer. */
   #number = 0;
 
   constructor(parts: SnapshotSenderParts, onEnd: (to: NodeId, isDone: boolean) => void) {
     this.#parts = parts;
-    this.#pace = new Pace(parts);
+    this.#pace = new SendingRate(parts);
     this.#onEnd = onEnd;
   }
 
@@ -69,7 +69,7 @@ export class SnapshotSender {
 }
 
 /** Spaces pieces so that all transfers together keep to the rate. */
-class Pace {
+class SendingRate {
   readonly #clock: Clock;
   readonly #bytesPerSecond: number;
   #freeMs = 0;
@@ -91,7 +91,7 @@ class Pace {
 }
 
 class Transfer {
-  readonly #parts: SnapshotSenderParts & { readonly pace: Pace };
+  readonly #parts: SnapshotSenderParts & { readonly pace: SendingRate };
   readonly #install: InstallSnapshot;
   readonly #number: number;
   readonly #onEnd: (isDone: boolean) => void;
@@ -103,7 +103,7 @@ class Transfer {
   #timer: Timer | undefined;
 
   constructor(
-    parts: SnapshotSenderParts & { readonly pace: Pace },
+    parts: SnapshotSenderParts & { readonly pace: SendingRate },
     install: InstallSnapshot,
     number: number,
     onEnd: (isDone: boolean) => void,

@@ -188,8 +188,8 @@ test("a script under a number of a session has the rights of its user", async ()
   await using live = await LiveServer.start();
   using client = await RawClient.connect(live.port);
   await client.call("ACL", "SETUSER", "joe", "on", "nopass", "+@all", "~a");
-  const id = String(await client.call("SESSION", "OPEN", "10000"));
   await client.call("AUTH", "joe", "");
+  const id = String(await client.call("SESSION", "OPEN", "10000"));
   const script = "return redis.pcall('set', ARGV[1], 1)";
   const run = (number: string, key: string) =>
     client.call("SESSION", "ID", id, number, "1", "EVAL", script, "0", key);

@@ -105,8 +105,9 @@ test("HELP of every container lists its subcommands", async () => {
     if (name === "cluster") continue;
     const lines = (reply as string[]).filter((line) => !line.startsWith(" "));
     for (const child of children) {
-      assert.ok(
-        lines.some((line) => line.startsWith(child.name.toUpperCase())),
+      assert.equal(
+        lines.some((line) => line.split(" ")[0] === child.name.toUpperCase()),
+        child.isOfMembers !== true,
         `${name} ${child.name}`,
       );
     }
