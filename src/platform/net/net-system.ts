@@ -101,7 +101,7 @@ class SocketStream implements Stream {
     const received = (length: number): boolean => this.#handler.received(receiveBuffer, length);
     if (socket instanceof TLSSocket) {
       this.certifiedName = certifiedName(socket);
-      this.#socket = readAsUsual(socket, received);
+      this.#socket = decryptIntoShared(socket, received);
     } else this.#socket = readIntoShared(socket, received);
   }
 
@@ -221,6 +221,25 @@ function readIntoShared(given: net.Socket, received: (length: number) => boolean
     allowHalfOpen: true,
     onread: { buffer: receiveBuffer, callback: (length: number) => received(length) },
   } as net.SocketConstructorOpts);
+}
+
+/**
+ * Does the same for a socket with TLS, which cannot be moved: it gets the two fields that `onread` would have set. If Node.js has no
+ * such fields, or has decrypted something already, the usual events are used.
+ */
+function decryptIntoShared(socket: TLSSocket, received: (length: number) => boolean): net.Socket {
+  const fields = Object.getOwnPropertySymbols(socket);
+  const [buffer, callback] = ["kBuffer", "kBufferCb"].map((name) =>
+    fields.find((field) => field.description === name),
+  );
+  const { _handle: handle } = socket as unknown as {
+    _handle: { useUserBuffer?(bytes: Buffer): void } | null;
+  };
+  if (!buffer || !callback || !handle?.useUserBuffer || socket.readableLength > 0)
+    return readAsUsual(socket, received);
+  Object.assign(socket, { [buffer]: receiveBuffer, [callback]: received });
+  handle.useUserBuffer(receiveBuffer);
+  return socket;
 }
 
 function readAsUsual(socket: net.Socket, received: (length: number) => boolean): net.Socket {
