@@ -29,8 +29,8 @@ test("a script that was stopped gets little time for a while, also where the sta
   assert.match(client.run("EVAL", busy, 0, 40_000), /longer than 30 ms \(busy-reply-threshold\)/);
   assert.equal(reloadFault(client.engine), "");
   client.engine.reloadTables();
-  assert.match(client.run("EVAL", busy, 0, 20_000), /longer than 5 ms.*busy-reply-threshold/);
-  assert.equal(client.run("EVAL", busy, 0, 2_000), "1");
+  assert.match(client.run("EVAL", busy, 0, 20_000), /longer than 2 ms.*busy-reply-threshold/);
+  assert.equal(client.run("EVAL", busy, 0, 1_000), "1");
   assert.equal(client.run("EVAL", `${busy} -- another one`, 0, 20_000), "1");
   client.now += limits.stoppedScriptForMs;
   assert.equal(client.run("EVAL", busy, 0, 20_000), "1");

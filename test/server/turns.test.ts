@@ -54,12 +54,12 @@ test("transactions that take their time get a turn each", async () => {
   assert.ok(turns >= count, `${turns} turns for ${count} transactions`);
 });
 
-test("short requests with long replies get so many in each turn as are sent in its time", async () => {
+test("short requests with long replies get a turn for each piece that is sent", async () => {
   const reply = `$100000\r\n${"v".repeat(100_000)}\r\n`;
   const turns = await turnsFor(times(["GET", "big"]), reply.repeat(count));
   const bytes = count * reply.length;
   assert.ok(
-    turns >= bytes / (limits.turnMsMax * limits.replyBytesPerMs),
+    turns >= bytes / (4 * limits.outputFlushBytes),
     `${turns} turns for ${bytes} bytes`,
   );
 });

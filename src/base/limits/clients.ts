@@ -16,11 +16,9 @@ export const clientLimits = {
   /** Time that commands of one connection may take in one turn before the others get theirs; the last one may go
    * over. Those that are too quick for a look at the clock are not in it: turnBytesMax is for them. */
   turnMsMax: 5,
-  /** Subscribers to which messages are sent in one turn, each with a call of the system: about 1 ms. */
-  subscribersToldPerTurn: 128,
-  /** Bytes of replies that count as a millisecond of turnMsMax, since the clock is not read for each reply. */
-  replyBytesPerMs: 1_048_576, // 1 MiB
-  /** Replies are handed to the socket at the end of a turn, and before that when so many wait. */
+  /** Subscribers to which messages are sent in one turn, each with a call of the system: about 0.3 ms. */
+  subscribersToldPerTurn: 32,
+  /** Replies are handed to the socket at the end of a turn, and before that when so many wait: then the other connections come first. */
   outputFlushBytes: 131_072, // 128 KiB
   /** Buffers for replies that are kept for the next connection: those of 1,024 connections in one turn. */
   outputSpareBytes: 16_777_216, // 16 MiB

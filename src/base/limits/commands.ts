@@ -48,9 +48,9 @@ export const commandLimits = {
   /** The most that the setting may be: a leader sends no heartbeat while a script runs, some work takes twice as long as it counts, and
    * the usual election timeout is 500 ms. */
   scriptMsMax: 200,
-  /** What a script may take after it was stopped, and for how long: a client that repeats an endless script then takes about one
+  /** What a script may take after it was stopped, and for how long: a client that repeats an endless script then takes less than one
    * per cent of the time. Ordinary runs of the same script still fit. */
-  stoppedScriptMs: 5,
+  stoppedScriptMs: 2,
   stoppedScriptForMs: 10_000,
   /** Stopped scripts that are remembered: as many as can use up the usual time within stoppedScriptForMs. */
   stoppedScriptsMax: 100,

@@ -95,8 +95,10 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   #isFlushing = false;
   /** Commands are being carried out. */
   #isWorking = false;
-  /** Time that timed commands and long replies have taken in this turn. */
+  /** Time that timed commands have taken in this turn. */
   #spentMs = 0;
+  /** Bytes that were read in this turn. With TLS they come in many small reads. */
+  #turnBytes = 0;
   readonly #send: (bytes: Buffer) => boolean;
 
   constructor(server: Server, stream: Stream, id: number) {
@@ -147,8 +149,9 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     if (this.isClosing) return true;
     if (this.#readsOn) return this.#input.kept.length < limits.turnBytesMax;
     if (this.#waitsFor !== "nothing") return false;
-    if (length < limits.turnBytesMax) return true;
-    // A full read: probably more has come. The other connections come first.
+    this.#turnBytes += length;
+    if (this.#turnBytes < limits.turnBytesMax) return true;
+    // Probably more has come. The other connections come first.
     this.#goOnSoon();
     return false;
   }
@@ -254,6 +257,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   /** At the end of a turn: sends the waiting replies. If none are still to come, goes on with what waited for them. */
   flush(): void {
     this.#isFlushing = false;
+    this.#turnBytes = 0;
     this.sendReplies();
     this.count();
     this.state.keyWatches?.resume();
@@ -433,8 +437,9 @@ export class Connection implements StreamHandler, Origin, ClientContext {
         p = decoder.position;
         if (!this.isUsual && this.#steersNext) this.#endCommand();
         if (this.out.length > limits.outputFlushBytes) {
-          this.spent(this.out.length / limits.replyBytesPerMs);
           this.sendReplies();
+          // Many clients with long replies would add up to a long turn, so each sends one such piece in a turn.
+          if (this.#waitsFor === "nothing" && p < end) this.#goOnSoon();
         }
         continue;
       }
