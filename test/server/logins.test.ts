@@ -61,8 +61,14 @@ test("a client that has come while the users were being loaded needs the passwor
   Object.defineProperty(replica, "trouble", loading);
   using early = await RawClient.connect(node.port);
   await early.call("PING");
+  const { state } = [...node.server.clients.values()].at(-1)!;
+  Object.defineProperty(state, "remoteAddress", { value: "192.0.2.1:50000" });
+  assert.equal(await early.call("CONFIG", "SET", "timeout", "1"), "-LOADING");
+  using listener = await RawClient.connect(node.port);
+  assert.equal(await listener.call("MONITOR"), "OK");
   Object.defineProperty(replica, "trouble", { ...loading, value: undefined });
   await admin.call("ACL", "SETUSER", "default", "resetpass", ">secret");
+  await listener.rest();
   assert.match(String(await early.call("GET", "a")), /^-NOAUTH/);
   assert.equal(await admin.call("GET", "a"), null);
 });

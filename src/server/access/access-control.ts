@@ -1,3 +1,4 @@
+import { isLoopback } from "../../base/address.ts";
 import { runsScript } from "../../engine/scripts/route.ts";
 import { encodeArguments, type Queued } from "../../engine/transaction.ts";
 import type { Denial } from "../../engine/users/permissions.ts";
@@ -13,6 +14,7 @@ import { describeClient } from "../commands/client-list.ts";
 import type { ClientState } from "../connection/client-state.ts";
 import type { ClientContext, ServerContext } from "../context.ts";
 import { AccessLog, type DeniedEntry } from "./access-log.ts";
+import { hostOf } from "./host.ts";
 import { type Caller, Logins } from "./logins.ts";
 import { Passwords } from "./passwords.ts";
 
@@ -105,6 +107,12 @@ export class AccessControl {
     const { rules } = this.users.get(defaultUser)!;
     if (!this.#isDefaultChanged) return this.#server.settings.requirepass !== "";
     return !rules.isOn || !rules.needsNoPassword;
+  }
+
+  /** Whether a client of another machine is let in only because the users are not loaded yet, who may turn out to need a password. */
+  isUnproven(state: ClientState): boolean {
+    const isOpen = this.#server.settings.requirepass === "";
+    return isOpen && this.#provisional.has(state) && !isLoopback(hostOf(state.remoteAddress));
   }
 
   /** Whether nobody can log in as this user without knowing something: not so where any password is taken. */
@@ -245,8 +253,8 @@ export class AccessControl {
   }
 
   /**
-   * Disconnects clients whose user is gone, subscribers that may no longer hear a channel, and watchers of keys whose rights have
-   * changed: these are checked when they ask again.
+   * Disconnects clients whose user is gone, listeners that turn out to need a login, subscribers that may no longer hear a channel,
+   * and watchers of keys whose rights have changed: these are checked when they ask again.
    */
   enforce(): void {
     const { users } = this;
@@ -255,6 +263,7 @@ export class AccessControl {
     for (const client of this.#server.clients.values()) {
       const user = users.get(client.state.user);
       if (user === undefined || !mayHearAll(user, client)) client.kill();
+      else if (this.#server.mustAuthenticate(client.state) && listens(client)) client.kill();
       else if (this.#restricted.has(user.name) && watchesKeys(client)) client.kill();
     }
     this.#restricted.clear();
@@ -263,6 +272,12 @@ export class AccessControl {
 
 function selectorsOf({ rules }: User): string {
   return rules.selectors.map(({ text }) => text).join("\n");
+}
+
+/** Whether the client is told things without asking again. */
+function listens(client: ClientContext): boolean {
+  const { isMonitor, isSubscribed, tracker } = client.state;
+  return isMonitor || isSubscribed || tracker?.isOn === true || watchesKeys(client);
 }
 
 function watchesKeys({ state, late }: ClientContext): boolean {

@@ -190,6 +190,8 @@ function refusalOf(
   if (trouble !== undefined) {
     const error = troubleOf(trouble, command);
     if (error !== undefined) return error;
+    const mustWait = command.flags.includes("admin") && server.access.isUnproven(connection.state);
+    if (mustWait && trouble.everything !== undefined) return trouble.everything;
   }
   if (command.carriesAt !== undefined) return refusalOfCarried(server, connection, args, command.carriesAt);
   const moved = redirection(connection, command, args);
