@@ -236,3 +236,9 @@ test("a list that is followed from a new store on misses no first write", async 
   await early.set("services/db/a", '{"address":"a"}');
   assert.deepEqual(await take(lists, 1), [[{ address: "a" }]]);
 });
+
+test("a loop over leaders or instances whose signal is aborted ends without an error", async () => {
+  const signal = AbortSignal.abort();
+  assert.equal((await client.election("none").leaders(signal).next()).done, true);
+  assert.equal((await client.service("none").instances(signal).next()).done, true);
+});

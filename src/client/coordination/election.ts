@@ -1,5 +1,5 @@
 import type { Value } from "../api/commands.ts";
-import { awaitHistory } from "./history.ts";
+import { awaitHistoryUnlessEnded } from "./history.ts";
 import type { Coordinator } from "./keys.ts";
 import { type QueueOptions, readQueue, type Turn, takeTurn } from "./queue.ts";
 import { KeyWatch } from "./watch.ts";
@@ -30,7 +30,7 @@ export class Election {
   /** Goes through the leaders: the present one first, then each new one; null while there is none. */
   async *leaders(signal?: AbortSignal): AsyncGenerator<string | null, void, undefined> {
     const prefix = `${this.#name}/`;
-    await awaitHistory(this.#client, prefix);
+    if (!(await awaitHistoryUnlessEnded(this.#client, prefix, signal))) return;
     const begin = await readQueue(this.#client, prefix);
     let told = begin.entries[0]?.value ?? null;
     yield told;

@@ -28,6 +28,18 @@ export async function awaitHistory(client: Coordinator, prefix: string, ended?: 
   }
 }
 
+/** Does the same for a loop that `ended` ends without an error. Resolves with false if it has. */
+export async function awaitHistoryUnlessEnded(
+  client: Coordinator,
+  prefix: string,
+  ended?: AbortSignal,
+): Promise<boolean> {
+  await awaitHistory(client, prefix, ended).catch((error: unknown) => {
+    if (ended?.aborted !== true) throw error;
+  });
+  return ended?.aborted !== true;
+}
+
 /** Waits before a watch is tried again, longer after each failure. */
 export function pauseAfter(client: Coordinator, failures: number, signal: AbortSignal): Promise<void> {
   return client.pause(Math.min(50 * 2 ** failures, 2_000), signal);

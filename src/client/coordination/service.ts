@@ -1,6 +1,6 @@
 import { exists } from "../api/commands.ts";
 import { KvClientError } from "../errors.ts";
-import { awaitHistory } from "./history.ts";
+import { awaitHistoryUnlessEnded } from "./history.ts";
 import { grantLease, type KeyLease, type LeaseOptions } from "./key-lease.ts";
 import { type Coordinator, identityOf, readKeys } from "./keys.ts";
 import { readAllKeys } from "./listing.ts";
@@ -43,7 +43,7 @@ export class Service<T extends Instance = Instance> {
 
   /** Goes through the list as it changes: the present one first. */
   async *instances(signal?: AbortSignal): AsyncGenerator<readonly T[], void, undefined> {
-    await awaitHistory(this.#client, this.#prefix);
+    if (!(await awaitHistoryUnlessEnded(this.#client, this.#prefix, signal))) return;
     const begin = await readAllKeys<string>(this.#client, this.#prefix);
     const present = new Map(begin.entries.map((entry) => [identityOf(entry), entry.value]));
     yield listOf(present);
