@@ -22,17 +22,16 @@ export interface Forgetting {
 export function overdueChanges(changes: ChangeReader, { bytesMax, msMax }: HistoryBounds): Forgetting[] {
   const { bytes } = changes;
   if (bytes === 0) return [];
-  const counts = Array.from({ length: limits.databases }, (_, db) => changes.countChanges(db));
-  const largest = bytes > bytesMax ? counts.indexOf(Math.max(...counts)) : -1;
   const old = msMax === 0 ? 0 : changes.revisionBefore(msMax) - 1;
+  // It is not known which database has the long values, so each gives up the same share of its changes.
+  const share = bytes > bytesMax ? 1 - (keptShare * bytesMax) / bytes : 0;
   const overdue: Forgetting[] = [];
-  for (const [db, count] of counts.entries()) {
-    if (count === 0) continue;
+  for (let db = 0; db < limits.databases; db++) {
+    if (changes.countChanges(db) === 0) continue;
     const first = changes.firstKnown(db);
-    const share = 1 - (keptShare * bytesMax) / bytes;
-    const revision = Math.max(old, db === largest ? changes.revisionOfShare(db, share) : 0);
+    const revision = Math.max(old, share > 0 ? changes.revisionOfShare(db, share) : 0);
     // Forgetting a few changes is not worth an entry.
-    if (db === largest || revision >= first + fewChanges) overdue.push({ db, revision });
+    if (share > 0 || revision >= first + fewChanges) overdue.push({ db, revision });
     else if (changes.revisionOfShare(db, 0) < first) overdue.push({ db, revision: 0 });
   }
   return overdue;

@@ -54,3 +54,19 @@ test("a cache with a history takes every write, and keeps most of its room for k
   const history = await info(redis, "mem_history");
   assert.ok(history > 0 && history < 0.15 * maxmemoryBytes, `the history takes ${history} bytes`);
 });
+
+test("history-size holds where one database has many changes and another has long ones", async () => {
+  await using front = await Front.start({ historyBytesMax: 1_000_000 });
+  using redis = await RawClient.connect(front.redis.port);
+  const fill = async (db: number, count: number, text: string): Promise<void> => {
+    await redis.call("SELECT", db);
+    await redis.call("CHANGES", "PREFIX", "", "TIMEOUT", 1);
+    await flood(redis, count, () => ["SET", "k", text]);
+  };
+  await fill(1, 20, "v".repeat(200_000));
+  const deadline = AbortSignal.timeout(30_000);
+  do {
+    deadline.throwIfAborted();
+    await fill(0, 100, "v");
+  } while ((await info(redis, "mem_history")) > 1_000_000);
+});

@@ -45,9 +45,9 @@ export const commandLimits = {
   /** Steps of the scripts of one transaction, in ms, until CONFIG SET busy-reply-threshold says otherwise. Nobody can split the scripts
    * of a job queue, and they pass thousands of jobs at once. Members check this and the next four while they apply scripts. */
   scriptMs: 100,
-  /** The most that the setting may be: a leader sends no heartbeat while a script runs, some work takes twice as long as it counts, and
+  /** The most that the setting may be: a leader sends no heartbeat while a script runs, some work takes three times as long as it counts, and
    * the usual election timeout is 500 ms. */
-  scriptMsMax: 200,
+  scriptMsMax: 150,
   /** What a script may take after it was stopped, and for how long: a client that repeats an endless script then takes less than one
    * per cent of the time. Ordinary runs of the same script still fit. */
   stoppedScriptMs: 2,

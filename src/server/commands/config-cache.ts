@@ -39,6 +39,7 @@ export function followCacheSettings(server: ServerContext): void {
   const { messages, settings, evictor } = server;
   messages.settings.follow(leaderEvicts, (text) => {
     evictor.leaderEvicts = text === "yes";
+    settings.onChange();
   });
   messages.settings.follow(sharedName, (text) => {
     const [limit, ...others] = text.split(" ");
@@ -61,5 +62,6 @@ function tell({ messages, settings, evictor }: ServerContext): void {
   const evicts = settings.maxmemoryPolicy !== noEviction;
   if (evicts === evictor.leaderEvicts) return;
   evictor.leaderEvicts = evicts;
+  settings.onChange();
   messages.share(leaderEvicts, evicts ? "yes" : "no");
 }
