@@ -58,10 +58,7 @@ test("short requests with long replies get a turn for each piece that is sent", 
   const reply = `$100000\r\n${"v".repeat(100_000)}\r\n`;
   const turns = await turnsFor(times(["GET", "big"]), reply.repeat(count));
   const bytes = count * reply.length;
-  assert.ok(
-    turns >= bytes / (4 * limits.outputFlushBytes),
-    `${turns} turns for ${bytes} bytes`,
-  );
+  assert.ok(turns >= bytes / (4 * limits.outputFlushBytes), `${turns} turns for ${bytes} bytes`);
 });
 
 test("however a turn ends, nothing is lost, doubled or out of order", async () => {
