@@ -51,4 +51,12 @@ test("what is accounted agrees with the memory of the process within 15 % at a m
   const accounted = keyspace.residentBytes - accountedBefore;
   assert.ok(Math.abs(rss / accounted - 1) < 0.15, `${accounted} accounted, ${rss} resident`);
   assert.ok(accounted / 980_000 < 120, `${accounted / 980_000} bytes a key`);
+
+  const written = keyspace.residentBytes;
+  moment.revision++;
+  for (let i = 0; i < 1_000_000; i++) {
+    key.writeUInt32BE((i * 7_919) % 1_000_000, 4);
+    keyspace.put(key, 0, 16, value, 0, 64, 0);
+  }
+  assert.ok(keyspace.residentBytes - written < 1000, "a second write in any order takes no more memory");
 });

@@ -1,5 +1,6 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { fill, fillCommand } from "../load/fill.ts";
+import { redisBenchmark } from "../load/redis-benchmark.ts";
 import { keyBytes, valueBytes } from "../load/set-batch.ts";
 import { memoryOf } from "../measure/memory.ts";
 import { type Pairs, pick } from "../pairs.ts";
@@ -23,6 +24,7 @@ interface Kind {
 
 const goal: Goal = { on: "value", limit: 120 };
 const smallKeys = 1_000_000;
+const overwrittenKeys = 2_000_000;
 const largeKeys = 20_000_000;
 /** Memory hardly depends on who else uses the machine: a few fills, and only the first to the full size. */
 const fillsMax = 3;
@@ -37,7 +39,7 @@ const kinds: readonly Kind[] = [
 
 export const memoryPerKey: Row = {
   name: "memory-per-key",
-  work: `Keys of ${keyBytes} B with values of ${valueBytes} B: resident memory less that of the empty process, over the keys; again with half of the keys carrying a TTL`,
+  work: `Keys of ${keyBytes} B with values of ${valueBytes} B: resident memory less that of the empty process, over the keys; again with half of the keys carrying a TTL, and after overwriting`,
   peer: "Redis without persistence",
   run: measure,
 };
@@ -54,6 +56,18 @@ async function measure(bench: Bench): Promise<Findings> {
       groups.push({ label, ...values });
     }
     lines.push(...linesOf(grown, kind, bench.peerName));
+  }
+  const overwritten = await bench.inPairs(
+    "overwriting",
+    () => overwrite(bench.startKvorum),
+    () => overwrite(bench.startPeer),
+    Math.min(bench.pairs, fillsMax),
+  );
+  for (const [i, how] of ["in turn", "and at random"].entries()) {
+    const label = `${words.count(overwrittenKeys)} keys, overwritten ${how}`;
+    const values = pick(overwritten, (bytes) => bytes[i]!);
+    figures.push({ name: label, unit: "B/key", better: "lower", ...values, goal });
+    groups.push({ label, ...values });
   }
   return {
     figures,
@@ -110,6 +124,27 @@ async function grow(start: Start, sizes: readonly number[], kind: Kind): Promise
     from = to;
   }
   return { bytesPerKey, samples };
+}
+
+/** Bytes a key after one connection has written each key again, and after fifty have then written as many keys at random. */
+async function overwrite(start: Start): Promise<number[]> {
+  await using server = await start();
+  const pid = server.pids[0]!;
+  const keys = overwrittenKeys;
+  const emptyBytes = memoryOf(pid).residentBytes;
+  const bytesPerKey = async (): Promise<number> => ((await restingBytes(pid)) - emptyBytes) / keys;
+  await fill(server, { from: 0, to: keys });
+  await fill(server, { from: 0, to: keys });
+  const inTurn = await bytesPerKey();
+  await redisBenchmark(server, {
+    command: "set",
+    connections: 50,
+    pipeline: 16,
+    keys,
+    valueBytes,
+    requests: keys,
+  });
+  return [inTurn, await bytesPerKey()];
 }
 
 /** Resident memory once it no longer moves: servers tidy up for a moment after a fill. */

@@ -6,6 +6,7 @@ import {
   firstByte,
   firstWord,
   headerBytes,
+  keyLengthAt,
   lengthMask,
   viewOfPage,
   wordsOf,
@@ -26,7 +27,7 @@ export function findInPlace(arena: Arena, handle: number, field: Buffer, from: n
   const word0 = words[word]!;
   if ((word0 & collectionFlag) === 0) return elsewhere;
   const page = viewOfPage(arena, handle);
-  const start = firstByte(handle) + headerBytes(word0) + (words[word + 1]! >>> 16);
+  const start = firstByte(handle) + headerBytes(word0) + keyLengthAt(words, word);
   if ((page.getUint8(start) & formMask) !== kinds.hash) return elsewhere;
   const end = start + (word0 & lengthMask);
   const length = to - from;

@@ -4,6 +4,7 @@ import { treeBytesOf } from "../collections/size.ts";
 import type { EngineCommands, Execution } from "../execution.ts";
 import type { Keyspace } from "../keys/keyspace.ts";
 import {
+  briefFlag,
   bytesOf,
   deadlineOf,
   firstWord,
@@ -126,7 +127,8 @@ function memoryUsage(x: Execution): void {
  */
 function bytesTakenBy(x: Execution, handle: number): number {
   const { arena } = x.keyspace;
-  const shape = wordsOf(arena, handle)[firstWord(handle)]!;
+  // Members of earlier releases know no brief histories, and all members must give the same reply.
+  const shape = wordsOf(arena, handle)[firstWord(handle)]! & ~briefFlag;
   const place = placeBytes(recordBytes(shape, keyLength(arena, handle), valueLength(arena, handle)));
   const elements = treeBytesOf(x.keyspace, handle);
   return place + elements + entryBytes + (deadlineOf(arena, handle) === 0 ? 0 : heapEntryBytes);

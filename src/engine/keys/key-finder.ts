@@ -9,6 +9,7 @@ import {
   firstWord,
   headerBytes,
   keyLength,
+  keyLengthAt,
   keyStart,
   modifiedOf,
   viewOfPage,
@@ -76,7 +77,7 @@ export class KeyFinder {
   #keyIs(handle: number, bytes: Buffer, start: number, end: number): boolean {
     const words = wordsOf(this.#arena, handle);
     const at = firstWord(handle);
-    if (words[at + 1]! >>> 16 !== end - start) return false;
+    if (keyLengthAt(words, at) !== end - start) return false;
     const first = firstByte(handle) + headerBytes(words[at]!);
     if (end - start > loopBytesMax) {
       return bytesOf(this.#arena, handle).compare(bytes, start, end, first, first + end - start) === 0;

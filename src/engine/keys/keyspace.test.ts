@@ -120,6 +120,25 @@ test("a record keeps when it was created, when it was modified, and how often", 
   assert.deepEqual(facts(), [large + 9, large + 9, 1]);
 });
 
+test("a record's numbers stay right when they outgrow its header", () => {
+  for (const key of ["a", "k".repeat(255), "k".repeat(256)])
+    for (const deadline of [0, 99])
+      for (const created of [7, 2 ** 32 - 100, 2 ** 40]) {
+        const keyspace = make();
+        const { arena } = keyspace;
+        for (let version = 1; version <= 300; version++) {
+          const revision = created + version - 1;
+          const handle = put(keyspace, key, `v${version}`, deadline, 0, revision);
+          assert.equal(find(keyspace, key), handle);
+          assert.deepEqual(
+            [createdOf, modifiedOf, versionOf, deadlineOf].map((read) => read(arena, handle)),
+            [created, revision, version, deadline],
+          );
+          assert.deepEqual([keyOf(keyspace, handle), valueText(keyspace, handle)], [key, `v${version}`]);
+        }
+      }
+});
+
 test("keys and values are any bytes, and an empty key is a key", () => {
   const keyspace = make();
   const key = Buffer.from([0, 255, 13, 10, 0]);

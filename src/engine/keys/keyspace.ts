@@ -21,8 +21,10 @@ import {
   flagsOf,
   headerBytes,
   historyFlag,
+  historyFor,
   isCollection,
   keyLength,
+  keyLengthAt,
   keyStart,
   lengthMask,
   modifiedOf,
@@ -336,14 +338,12 @@ export class Keyspace {
   #staysAsUsual(handle: number, kind: number, size: number): boolean {
     const words = wordsOf(this.arena, handle);
     const at = firstWord(handle);
-    if ((words[at]! & (historyFlag | deadlineFlag | collectionFlag)) !== (historyFlag | kind)) return false;
+    const word0 = words[at]!;
+    if ((word0 & (historyFlag | deadlineFlag | collectionFlag)) !== (historyFlag | kind)) return false;
     if (this.#isFollowed) return false;
-    const keyBytes = words[at + 1]! >>> 16;
-    const bytes = recordBytes(historyFlag, keyBytes, size);
-    if (!this.#fits(handle, bytes, bytes)) return false;
-    words[at] = historyFlag | kind | size;
-    writeModified(words, at, keyBytes, this.moment.revision);
-    bumpVersion(words, at);
+    const bytes = recordBytes(word0, keyLengthAt(words, at), size);
+    if (!this.#fits(handle, bytes, bytes) || !bumpVersion(words, at, this.moment.revision)) return false;
+    words[at] = (word0 & ~(rawFlag | lengthMask)) | size;
     return true;
   }
 
@@ -548,15 +548,15 @@ export class Keyspace {
     const hash = this.#finder.hash(bytes, keyFrom, keyTo);
     if (this.#finder.locate(hash, bytes, keyFrom, keyTo) !== 0) return 0;
     const { deadline, created, modified, version } = facts;
-    const isNew = version === 1 && created === modified;
-    const shape = (isNew ? 0 : historyFlag) | (deadline === 0 ? 0 : deadlineFlag);
+    const shape =
+      historyFor(keyTo - keyFrom, created, modified, version) | (deadline === 0 ? 0 : deadlineFlag);
     const handle = this.#allocate(recordBytes(shape, keyTo - keyFrom, valueTo - keyTo));
     const words = wordsOf(arena, handle);
     const at = firstWord(handle);
     const flags = (facts.isRaw ? rawFlag : 0) | (facts.isCollection ? collectionFlag : 0);
     words[at] = shape | flags | (valueTo - keyTo);
     writeModified(words, at, keyTo - keyFrom, modified);
-    if (!isNew) writeHistory(words, at, created, version);
+    writeHistory(words, at, created, version);
     const end = Math.min(keyFrom + limits.copyBytesPerStep, valueTo);
     this.#write(bytes, keyFrom, end, handle, firstByte(handle) + headerBytes(shape));
     this.#enter(hash, handle, deadline);
@@ -711,29 +711,25 @@ export class Keyspace {
     if (this.#followers.areThere) this.#followers.changes(handle);
     const words = wordsOf(this.arena, handle);
     const at = firstWord(handle);
-    const shape = historyFlag | (deadline === 0 ? 0 : deadlineFlag) | flags;
     const isLent = isEdited && this.arena.isLent(handle);
-    if (this.#mustKeep(handle) || (this.saver !== undefined && this.#save(handle)) || isLent) {
-      return this.#reshape(handle, shape, deadline, size, kept, room);
-    }
-    const keyBytes = words[at + 1]! >>> 16;
-    if (((words[at]! ^ shape) & (historyFlag | deadlineFlag)) === 0) {
-      const roomy = Math.max(room, size);
-      if (this.#fits(handle, recordBytes(shape, keyBytes, size), recordBytes(shape, keyBytes, roomy))) {
-        words[at] = shape | size;
-        writeModified(words, at, keyBytes, this.moment.revision);
-        bumpVersion(words, at);
+    const mustMove = this.#mustKeep(handle) || (this.saver !== undefined && this.#save(handle)) || isLent;
+    const word0 = words[at]!;
+    if (!mustMove && ((word0 & deadlineFlag) === 0) === (deadline === 0)) {
+      const valueAt = recordBytes(word0, keyLengthAt(words, at), 0);
+      const fits = this.#fits(handle, valueAt + size, valueAt + Math.max(room, size));
+      if (fits && bumpVersion(words, at, this.moment.revision)) {
+        setFlagsAndLength(this.arena, handle, flags, size);
         if (deadline !== 0) this.#deadlines.change(handle, deadline);
         return handle;
       }
     }
-    return this.#reshape(handle, shape, deadline, size, kept, room);
+    return this.#reshape(handle, flags, deadline, size, kept, room);
   }
 
   /** Writes the next version of a record to another place. */
   #reshape(
     handle: number,
-    shape: number,
+    flags: number,
     deadline: number,
     size: number,
     kept: number,
@@ -741,6 +737,10 @@ export class Keyspace {
   ): number {
     const { arena } = this;
     const keyBytes = keyLength(arena, handle);
+    const created = createdOf(arena, handle);
+    const version = versionOf(arena, handle) + 1;
+    const history = historyFor(keyBytes, created, this.moment.revision, version);
+    const shape = history | (deadline === 0 ? 0 : deadlineFlag) | flags;
     const wanted = recordBytes(shape, keyBytes, Math.max(size, room));
     // A large value that grew will probably grow again: leave an eighth spare.
     const spare = kept > 0 && wanted > slabBytesMax ? wanted >>> 3 : 0;
@@ -749,7 +749,7 @@ export class Keyspace {
     const at = firstWord(moved);
     words[at] = shape | size;
     writeModified(words, at, keyBytes, this.moment.revision);
-    writeHistory(words, at, createdOf(arena, handle), versionOf(arena, handle) + 1);
+    writeHistory(words, at, created, version);
     const from = keyStart(arena, handle);
     const to = firstByte(moved) + headerBytes(shape);
     this.#copy(handle, from, from + keyBytes + kept, moved, to);

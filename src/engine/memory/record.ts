@@ -3,19 +3,20 @@ import type { Arena } from "./arena.ts";
 /**
  * A record is a key with everything that belongs to it, in one place of the arena:
  *
- *     word 0   history 1 bit | deadline 1 bit | raw 1 bit | collection 1 bit | value length 28 bits
+ *     word 0   history | deadline | raw | collection | brief, 1 bit each | value length 27 bits
  *     word 1   key length 16 bits | modified revision, high 16 bits
  *     word 2   modified revision, low 32 bits
  *   ┌ word     deadline, low 32 bits            ┐
  *   │ word     deadline, sign and high 21 bits  │ with `deadline`: ms since 1970, below 0 by wall time
  *   └ word     place in the heap of its kind    ┘
- *   ┌ word     created revision, low 32 bits                              ┐
- *   │ word     version, high 16 bits | created revision, high 16 bits     │ with `history`
+ *     word     created revision, low 32 bits                                with `history`
+ *   ┌ word     version, high 16 bits | created revision, high 16 bits     ┐ with `history`, unless it is `brief`
  *   └ word     version, low 32 bits                                       ┘
  *     key bytes, value bytes
  *
- * Most keys of a cache are written once: without history, created = modified and version = 1, which
- * saves 12 bytes for each of them. Revisions and versions have 48 bits: at a million writes a second
+ * A header is as short as its numbers allow. Most keys of a cache are written once: without history, created = modified and
+ * version = 1. Most others are short and written seldom: in a brief history the version has the upper byte of the key's
+ * length, and both revisions have the same high bits. Revisions and versions have 48 bits: at a million writes a second
  * they last for nine years.
  */
 export const historyFlag: number = 1 << 31;
@@ -24,7 +25,11 @@ export const deadlineFlag: number = 1 << 30;
 export const rawFlag: number = 1 << 29;
 /** The value is no string, but a list, a set, a hash or a sorted set: ../collections/README.md. */
 export const collectionFlag: number = 1 << 28;
-export const lengthMask = 0x0fffffff;
+/** The history takes one word instead of three. */
+export const briefFlag: number = 1 << 27;
+export const lengthMask = 0x07ffffff;
+/** The longest key and the highest version of a record with a brief history. */
+const briefMax = 255;
 
 const headerWords = 3;
 const deadlineWords = 3;
@@ -34,7 +39,7 @@ export const headerBytesMax = 36;
 
 /** Bytes before the key. */
 export function headerBytes(word0: number): number {
-  return 12 + ((word0 >>> 31) + ((word0 >>> 30) & 1)) * 12;
+  return 12 + ((word0 >>> 31) + ((word0 >>> 30) & 1)) * 12 - ((word0 >>> 24) & 8);
 }
 
 /** Index of a record's first word in the words of its page. */
@@ -61,7 +66,12 @@ export function viewOfPage(arena: Arena, handle: number): DataView {
 }
 
 export function keyLength(arena: Arena, handle: number): number {
-  return wordsOf(arena, handle)[firstWord(handle) + 1]! >>> 16;
+  return keyLengthAt(wordsOf(arena, handle), firstWord(handle));
+}
+
+/** The length of the key of the record that begins at a word. */
+export function keyLengthAt(words: Int32Array, at: number): number {
+  return (words[at + 1]! >>> 16) & (0xffff >>> ((words[at]! >>> 24) & 8));
 }
 
 /** First byte of the key in bytesOf(handle). */
@@ -115,7 +125,7 @@ export function flagsOf(arena: Arena, handle: number): number {
 export function setFlagsAndLength(arena: Arena, handle: number, flags: number, length: number): void {
   const words = wordsOf(arena, handle);
   const at = firstWord(handle);
-  words[at] = (words[at]! & (historyFlag | deadlineFlag)) | flags | length;
+  words[at] = (words[at]! & (historyFlag | briefFlag | deadlineFlag)) | flags | length;
 }
 
 export function markRaw(arena: Arena, handle: number): void {
@@ -156,7 +166,8 @@ export function createdOf(arena: Arena, handle: number): number {
   const at = firstWord(handle);
   if (words[at]! >= 0) return modifiedOf(arena, handle);
   const history = historyAt(words[at]!, at);
-  return (words[history + 1]! & 0xffff) * 2 ** 32 + (words[history]! >>> 0);
+  const high = words[(words[at]! & briefFlag) === 0 ? history + 1 : at + 1]! & 0xffff;
+  return high * 2 ** 32 + (words[history]! >>> 0);
 }
 
 /** How often a key was written since it was created, the first write counted. */
@@ -164,36 +175,64 @@ export function versionOf(arena: Arena, handle: number): number {
   const words = wordsOf(arena, handle);
   const at = firstWord(handle);
   if (words[at]! >= 0) return 1;
+  if ((words[at]! & briefFlag) !== 0) return words[at + 1]! >>> 24;
   const history = historyAt(words[at]!, at);
   return (words[history + 1]! >>> 16) * 2 ** 32 + (words[history + 2]! >>> 0);
 }
 
+/** The flags of the shortest history that holds these numbers. */
+export function historyFor(keyBytes: number, created: number, modified: number, version: number): number {
+  if (version === 1 && created === modified) return 0;
+  const isBrief = keyBytes <= briefMax && version <= briefMax && highBits(created) === highBits(modified);
+  return isBrief ? historyFlag | briefFlag : historyFlag;
+}
+
 /** Writes words 1 and 2 of a record's header: the length of the key and the modified revision. */
 export function writeModified(words: Int32Array, at: number, length: number, revision: number): void {
-  words[at + 1] = (length << 16) | Math.floor(revision / 2 ** 32);
+  words[at + 1] = (length << 16) | highBits(revision);
   words[at + 2] = revision | 0;
 }
 
+/** Writes the history that word 0 announces, if any. Call this after `writeModified`. */
 export function writeHistory(words: Int32Array, at: number, created: number, version: number): void {
+  if (words[at]! >= 0) return;
   const history = historyAt(words[at]!, at);
   words[history] = created | 0;
-  words[history + 1] = (Math.floor(version / 2 ** 32) << 16) | Math.floor(created / 2 ** 32);
-  words[history + 2] = version | 0;
+  if ((words[at]! & briefFlag) !== 0) words[at + 1] = words[at + 1]! | (version << 24);
+  else {
+    words[history + 1] = (highBits(version) << 16) | highBits(created);
+    words[history + 2] = version | 0;
+  }
 }
 
-/** Adds one to the version of a record that has history. */
-export function bumpVersion(words: Int32Array, at: number): void {
-  const history = historyAt(words[at]!, at);
+/** Gives a record its next version, modified at a revision. Returns false, and changes nothing, if that takes a longer header. */
+export function bumpVersion(words: Int32Array, at: number, revision: number): boolean {
+  const word0 = words[at]!;
+  const word1 = words[at + 1]!;
+  if (word0 >= 0) return false;
+  if ((word0 & briefFlag) !== 0) {
+    if (word1 >>> 24 === briefMax || (word1 & 0xffff) !== highBits(revision)) return false;
+    words[at + 1] = word1 + (1 << 24);
+    words[at + 2] = revision | 0;
+    return true;
+  }
+  writeModified(words, at, word1 >>> 16, revision);
+  const history = historyAt(word0, at);
   const low = (words[history + 2]! + 1) | 0;
   words[history + 2] = low;
   if (low === 0) words[history + 1] = words[history + 1]! + 0x10000;
+  return true;
+}
+
+function highBits(number: number): number {
+  return Math.floor(number / 2 ** 32);
 }
 
 function historyAt(word0: number, at: number): number {
   return at + headerWords + ((word0 & deadlineFlag) === 0 ? 0 : deadlineWords);
 }
 
-/** Bytes of a record. `shape` is its word 0, of which only the history and deadline bits count. */
+/** Bytes of a record. `shape` is its word 0, of which only the bits of history and deadline count. */
 export function recordBytes(shape: number, keyBytes: number, valueBytes: number): number {
   return headerBytes(shape) + keyBytes + valueBytes;
 }
