@@ -207,7 +207,14 @@ export class Arena {
   }
 
   #pageOf(number: number): Page {
-    return { bytes: this.bytes[number]!, words: this.words[number]!, view: this.views[number]! };
+    const { top, touchedBefore } = this.#pages[number]!;
+    const touchedBytes = Math.max(top, touchedBefore);
+    return {
+      bytes: this.bytes[number]!,
+      words: this.words[number]!,
+      view: this.views[number]!,
+      touchedBytes,
+    };
   }
 
   #allocateLarge(size: number): number {
@@ -238,7 +245,15 @@ export class Arena {
     this.bytes[number] = page.bytes;
     this.words[number] = page.words;
     this.views[number] = page.view;
-    this.#pages[number] = { sizeClass, live: 0, free: -1, top: 0, open: true, isLent: false };
+    this.#pages[number] = {
+      sizeClass,
+      live: 0,
+      free: -1,
+      top: 0,
+      touchedBefore: page.touchedBytes,
+      open: true,
+      isLent: false,
+    };
     this.#pool.counted();
   }
 
@@ -268,6 +283,8 @@ interface PageInfo {
   free: number;
   /** Bytes of the page from here on were never used. */
   top: number;
+  /** Bytes that had been written when the page came from the pool. */
+  touchedBefore: number;
   /** Whether the page is in `#open`, the lists of pages with free slots. */
   open: boolean;
   isLent: boolean;
@@ -282,4 +299,12 @@ const noneOpen: number[] = [];
 const noPage: Buffer = Buffer.alloc(0);
 const noWords: Int32Array = new Int32Array(0);
 const noView: DataView = new DataView(noPage.buffer, 0, 0);
-const unusedPage: PageInfo = { sizeClass: -1, live: 0, free: -1, top: 0, open: false, isLent: false };
+const unusedPage: PageInfo = {
+  sizeClass: -1,
+  live: 0,
+  free: -1,
+  top: 0,
+  touchedBefore: 0,
+  open: false,
+  isLent: false,
+};

@@ -9,6 +9,8 @@ export interface Page {
   readonly bytes: Buffer;
   readonly words: Int32Array;
   readonly view: DataView;
+  /** Bytes from the start that earlier records have written. The operating system has not given memory for the others yet. */
+  readonly touchedBytes: number;
 }
 
 export function makePage(size: number): Page {
@@ -23,6 +25,7 @@ export function pageOf(bytes: Buffer): Page {
     bytes,
     words: new Int32Array(buffer, byteOffset, length >>> 2),
     view: new DataView(buffer, byteOffset, length),
+    touchedBytes: 0,
   };
 }
 
@@ -37,6 +40,8 @@ export class PagePool {
   readonly numbers: number;
   /** The fewest pages that any arena can still take. */
   leastLeft: number;
+  /** Memory that the empty pages take. */
+  spareBytes = 0;
 
   readonly #takers: Taker[] = [];
   readonly #spares: Page[] = [];
@@ -67,19 +72,20 @@ export class PagePool {
   }
 
   take(): Page {
-    return this.#spares.pop() ?? makePage(pageBytes);
+    const page = this.#spares.pop() ?? makePage(pageBytes);
+    this.spareBytes -= page.touchedBytes;
+    return page;
   }
 
   give(page: Page): void {
-    if (this.#spares.length < sparesMax) this.#spares.push(page);
+    if (this.#spares.length >= sparesMax) return;
+    this.#spares.push(page);
+    this.spareBytes += page.touchedBytes;
   }
 
   /** Leaves the empty pages to the garbage collector. */
   dropSpares(): void {
     this.#spares.length = 0;
-  }
-
-  get spareBytes(): number {
-    return this.#spares.length * pageBytes;
+    this.spareBytes = 0;
   }
 }
