@@ -1,6 +1,7 @@
 import { limits } from "../../base/limits.ts";
 import type { Elements } from "../collections/elements.ts";
-import type { Span } from "../collections/item.ts";
+import { Span } from "../collections/item.ts";
+import type { Pack } from "../collections/pack.ts";
 import type { Execution } from "../execution.ts";
 import { stepsPerElement } from "../work.ts";
 import { replySpan } from "./access.ts";
@@ -40,19 +41,36 @@ export class ElementReply {
     return true;
   }
 
+  /** Writes `count` elements of a list or a set, from the present one on, or ends with an error as `write` does. */
+  writeMany(elements: Elements, count: number): void {
+    for (let left = count; left > 0 && elements.isAtElement; ) {
+      const { pack } = elements;
+      const near = Math.min(left, pack.count - pack.slot);
+      left -= near;
+      if (this.#writeAtOnce(pack, near)) continue;
+      for (let i = 0; i < near; i++, pack.forward()) {
+        pack.readKey(pack.at, present);
+        if (!this.write(present)) return;
+      }
+    }
+  }
+
   /**
-   * Writes the present element and those behind it, `count` in all, if they are those of a small list or set and stand as the reply needs
-   * them. Returns false, and writes nothing, if not. So few never make a reply too long.
+   * Writes elements of a pack as they stand, if they are short. Returns false, and writes nothing, if not, or if they would pass a bound:
+   * members have different leaves, and must all stop at the same element.
    */
-  writeAtOnce({ isTree, pack }: Elements, count: number): boolean {
-    if (isTree) return false;
-    const end = pack.afterShortTexts(pack.at, count);
+  #writeAtOnce(pack: Pack, count: number): boolean {
+    const end = pack.prefixBytes === 0 ? pack.afterShortTexts(pack.at, count) : 0;
     if (end === 0) return false;
     const x = this.#x;
     const bytes = end - pack.at - count + count * bulkBytes;
+    const work = x.work + count * stepsPerElement + bytes;
+    if (this.#bytes + bytes > limits.listingBytesMax || work > x.workLeft) return false;
     this.#bytes += bytes;
-    x.work += count * stepsPerElement + bytes;
+    x.work = work;
     x.out.bulks(pack.view, pack.at, end, count);
+    pack.at = end;
+    pack.slot += count;
     return true;
   }
 
@@ -63,6 +81,8 @@ export class ElementReply {
     return false;
   }
 }
+
+const present = new Span();
 
 export function tooLong(name: string, advice: string): string {
   return `TOO_LARGE ${name.toUpperCase()} would answer more than ${limits.listingBytesMax} bytes, ${advice}`;

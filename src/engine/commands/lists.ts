@@ -61,8 +61,7 @@ function lrange(x: Execution): void {
   x.out.array(to - from);
   if (from === to) return;
   list.elements.seekRank(from);
-  if (reply.writeAtOnce(list.elements, to - from)) return;
-  for (let left = to - from; left > 0 && reply.write(list.read(element)); left--) list.next();
+  reply.writeMany(list.elements, to - from);
 }
 
 function ltrim(x: Execution): void {

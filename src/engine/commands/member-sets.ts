@@ -66,9 +66,7 @@ function smembers(x: Execution): void {
   }
   reply.begin(x);
   x.out.set(count);
-  let isThere = set.first();
-  if (isThere && reply.writeAtOnce(elements, count)) return;
-  while (isThere && reply.write(set.read(member))) isThere = set.next();
+  if (set.first()) reply.writeMany(elements, count);
 }
 
 function smove(x: Execution): void {
