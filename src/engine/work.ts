@@ -43,7 +43,7 @@ export const stepsPerCell = 4;
 /** Bits that BITCOUNT and BITPOS pass in one step, and that BITOP takes from each value. */
 export const bitsPerStep = 32;
 /** Steps for all registers of one HyperLogLog that PFCOUNT or PFMERGE reads. */
-export const stepsPerSketch = 8_000;
+export const stepsPerSketch = 16_000;
 /** Steps for one key that SCAN, KEYS or RANDOMKEY passes. */
 export const stepsPerWalkedKey = 500;
 /** Steps for one step of Glob, which compares a pattern with a key. */

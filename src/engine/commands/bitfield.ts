@@ -40,9 +40,13 @@ function bitfield(x: Execution, mayWrite: boolean): void {
   if (found === undefined) return;
   const value = new EditedValue(x, found);
   if (end > value.size) value.edit(end);
+  x.work += operations.length * stepsPerOperation;
   x.out.array(operations.length);
   for (const operation of operations) carryOut(x, operation, value);
 }
+
+/** Steps for one number, beside those of its words: numbers of 64 bits are BigInts. */
+const stepsPerOperation = 800;
 
 /** Bytes that a value needs to hold a number. */
 function endOf({ offset, width }: Operation): number {
