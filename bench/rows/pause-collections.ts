@@ -10,8 +10,8 @@ import type { Bench, Row } from "../row.ts";
 import { words } from "../words.ts";
 import { connections, type OpenRun, openLoopAndDelay, requestsPerSecond } from "./open-load.ts";
 
-/** What happens to a large sorted set and a large hash beside the open load. */
-const phases = ["growing", "saving", "deleting"] as const;
+/** What happens to a large sorted set and a large hash beside the open load. While they rest, delays are those of machine and runtime. */
+const phases = ["growing", "resting", "saving", "deleting"] as const;
 type Phase = (typeof phases)[number];
 type Runs = Readonly<Record<Phase, OpenRun<"load">>>;
 
@@ -52,7 +52,7 @@ async function measure(bench: Bench): Promise<Findings> {
     {
       ...{ name: `longest event-loop delay, ${phase}`, unit: "ms", better: "lower" },
       ...{ ours: runs.ours.flatMap((run) => run[phase].eventLoopDelayMs ?? []), peer: [] },
-      goal: { on: "value", limit: pauseMsMax },
+      ...(phase === "resting" ? {} : { goal: { on: "value", limit: pauseMsMax } }),
     },
   ]);
   return { figures, charts: [], remarks: [] };
@@ -70,9 +70,10 @@ async function runPhases(server: Server, load: OpenLoad, elements: number): Prom
     return { results: { load: result }, eventLoopDelayMs };
   };
   const growing = await beside(() => grow(server, elements));
+  const resting = await beside(async () => {});
   const saving = await beside(async () => {}, { seconds: 0, takesSnapshot: true });
   const deleting = await beside(() => ask(server.port, "DEL", "million:zset", "million:hash"));
-  return { growing, saving, deleting };
+  return { resting, growing, saving, deleting };
 }
 
 async function grow(server: Server, elements: number): Promise<void> {
