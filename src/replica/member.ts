@@ -143,7 +143,10 @@ export class Member implements Replica, Administration, ConsensusHost {
       },
       isOutOfReach: (voters) => this.#quorums.isOutOfReach(voters),
       onTerm: () => this.#ownEntries.beginTerm(),
-      onTurn: () => this.turned(),
+      onTurn: () => {
+        this.#consensus?.finishTurn();
+        this.turned();
+      },
     });
     this.#loop = this.#makeLoop();
     this.#quorums = new Quorums({
@@ -377,6 +380,11 @@ export class Member implements Replica, Administration, ConsensusHost {
     // Another voter may have joined this node and lead now, so reads need a round of the leader again.
     if (role !== "leader") this.#reads.isAtOnce = false;
     this.#time.notBefore(this.#engine.now);
+    this.#proposer.runSoon();
+  }
+
+  /** The open batch of this node is proposed first, so that it leaves together with the entries of other members. */
+  turnSoon(): void {
     this.#proposer.runSoon();
   }
 

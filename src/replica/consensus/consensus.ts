@@ -64,6 +64,8 @@ export interface ConsensusHost {
   statusChanged(status: Status): void;
   /** All decisions of a turn were passed on. */
   turned(): void;
+  /** Decisions are waiting: the host calls `Consensus.finishTurn` at the end of this turn of the event loop. */
+  turnSoon(): void;
   /** A message of another member that does not concern the Raft core. */
   received(message: PeerMessage): void;
   /** Cluster time by this node's estimate, in ms since 1970. */
@@ -90,6 +92,9 @@ export interface ConsensusKeeper {
  *     inputs ──► core ──ready──┬─► log, hard state ──persisted──► core
  *                              ├─► peers, beside the write
  *                              └─► apply, reads, status ──► host
+ *
+ * Entries and acknowledgements that come in one turn of the event loop are carried out together at its end. So they share one
+ * write of the log and one message to each member.
  */
 export class Consensus {
   readonly #parts: ConsensusParts;
@@ -109,6 +114,12 @@ export class Consensus {
   /** The other node that led last. */
   #formerLeader: NodeId | undefined;
   #isTurning = false;
+  /** An input is being taken whose decisions may wait for the end of the turn. */
+  #isGathering = false;
+  #hasGathered = false;
+  /** Term and leader as the host knows them. */
+  #toldTerm = 0;
+  #toldLeader: NodeId | undefined;
   readonly #lines: ConsensusLog;
   #isStopped = false;
 
@@ -125,7 +136,8 @@ export class Consensus {
       install: (snapshot) => this.#install(snapshot),
       onPersisted: (write) => {
         this.#node.persisted(write);
-        this.#turn();
+        if (this.otherVoters.length > 0) this.#turnSoon();
+        else this.#turn();
       },
       onFailed: (error) => this.#failed(error),
     });
@@ -144,7 +156,8 @@ export class Consensus {
     peers.listen({
       received: (message) => {
         this.#heard(message.from);
-        this.#input(() => this.#received(message));
+        if (isReplication(message)) this.#gather(() => this.#received(message));
+        else this.#input(() => this.#received(message));
       },
       unreachable: (id) => this.#input(() => this.#node.reportUnreachable(id)),
       refused: (id) => {
@@ -164,6 +177,11 @@ export class Consensus {
   /** Lets the core see that time has passed. To be called every `consensusTickMs`. */
   tick(): void {
     this.#input(noInput);
+  }
+
+  /** Carries out the decisions that have waited for the end of this turn of the event loop. */
+  finishTurn(): void {
+    if (this.#hasGathered) this.#input(noInput);
   }
 
   /** Stops for good: nothing is written, sent or decided any more. */
@@ -341,7 +359,25 @@ export class Consensus {
     if (this.#isStopped) return;
     this.#passTime();
     put();
-    this.#turn();
+    if (!this.#isGathering) this.#turn();
+  }
+
+  #gather(put: () => void): void {
+    this.#isGathering = true;
+    this.#input(put);
+    this.#isGathering = false;
+    this.#turnSoon();
+  }
+
+  /** Lets decisions wait, unless term, leader or members have changed: the host must hear of that before it answers a client. */
+  #turnSoon(): void {
+    const { term, leaderId, configuration } = this.#node;
+    if (term !== this.#toldTerm || leaderId !== this.#toldLeader || configuration !== this.#members)
+      this.#turn();
+    else if (!this.#hasGathered && !this.#isStopped) {
+      this.#hasGathered = true;
+      this.#parts.host.turnSoon();
+    }
   }
 
   /** Counts all ticks that have passed before the core sees an input that waited meanwhile (raft/README.md, duty 5). */
@@ -358,6 +394,9 @@ export class Consensus {
     for (let ready = this.#node.ready(); ready !== undefined; ready = this.#node.ready())
       this.#carryOut(ready);
     this.#isTurning = false;
+    this.#hasGathered = false;
+    this.#toldTerm = this.#node.term;
+    this.#toldLeader = this.#node.leaderId;
     this.#tellMembers();
     this.#parts.host.turned();
   }
@@ -483,3 +522,9 @@ export class Consensus {
 }
 
 function noInput(): void {}
+
+/** Whether a message brings entries or acknowledges them. */
+function isReplication(message: PeerMessage): boolean {
+  if (message.type !== "consensus") return message.type === "forward";
+  return message.message.type === "appendEntries" || message.message.type === "appendReply";
+}
