@@ -116,4 +116,14 @@ export const coordination: readonly Mutant[] = [
             return false;`,
     wrong: "return isDeleted(client, entries[place - 1].key, revision, leftMs, signal);",
   },
+  {
+    name: "lock-given-at-timeout",
+    bug: "A client whose LOCK ACQUIRE times out gets the token of the holder.",
+    rule: "Only the first lease of the queue is told a token (src/engine/commands/locks.ts).",
+    foundBy: ["simulator"],
+    run: { programs: 5 },
+    file: "engine/commands/locks.js",
+    right: "if (claim.position === 0 && claim.isAlive)",
+    wrong: "if (claim.position >= 0 && claim.isAlive)",
+  },
 ];

@@ -81,3 +81,8 @@ export function showState(state: KeyState | undefined): string {
   const owner = lease === undefined ? "" : ` with lease ${Number(lease.readBigInt64BE())}`;
   return `${text} (created ${created}, modified ${modified}, version ${version}${owner})`;
 }
+
+/** Programs name their keys to the checkers by the value. The keys that LOCK makes have none, and go by their own name. */
+export function ownerName(key: string, value: Buffer): string {
+  return value.toString("latin1") || key;
+}

@@ -1,5 +1,5 @@
 import { type Checker, type Violation, Violations } from "../checker.ts";
-import type { ChangeLog, LoggedChange } from "./change-log.ts";
+import { type ChangeLog, type LoggedChange, ownerName } from "./change-log.ts";
 
 interface Lease {
   readonly ttlMs: number;
@@ -57,7 +57,7 @@ export class LeaseChecker implements Checker {
     const id = Number(previous.lease.readBigInt64BE());
     const lease = this.#leases.get(id);
     const what = `${key} of lease ${id} went at revision ${revision}`;
-    const value = previous.value.toString("latin1");
+    const value = ownerName(key, previous.value);
     if (this.#areClocksRight && this.#owners.get(value)?.() === true)
       this.#violations.add(`${what}, and its owner did not know.`);
     if (lease === undefined) return;

@@ -1,5 +1,5 @@
 import { type Checker, type Violation, Violations } from "../checker.ts";
-import type { ChangeLog, LoggedChange } from "./change-log.ts";
+import { type ChangeLog, type LoggedChange, ownerName } from "./change-log.ts";
 
 /** A place in a queue of which the first one has its turn: the holder of a lock, or a leader. */
 interface Place {
@@ -34,9 +34,9 @@ export class TurnChecker implements Checker {
 
   changed({ key, state, previous, revision }: LoggedChange): void {
     if (!key.startsWith(this.#prefix)) return;
-    if (previous !== undefined) this.#places.get(previous.value.toString("latin1"))!.isThere = false;
+    if (previous !== undefined) this.#places.get(ownerName(key, previous.value))!.isThere = false;
     if (state === undefined) return;
-    this.#places.set(state.value.toString("latin1"), { created: revision, isThere: true, token: undefined });
+    this.#places.set(ownerName(key, state.value), { created: revision, isThere: true, token: undefined });
   }
 
   /** A client is told that it has its turn. */

@@ -9,6 +9,7 @@ import { areClocksRight } from "../programs/clocks.ts";
 import type { Program, ProgramParts } from "../programs/program.ts";
 import type { Team } from "../programs/programs.ts";
 import { ChangeFeed } from "./change-feed.ts";
+import { CommandLockHolder } from "./command-lock-holder.ts";
 import { Follower } from "./follower.ts";
 import { LeaseOwner } from "./lease-owner.ts";
 import { LockHolder, queueName } from "./lock-holder.ts";
@@ -63,8 +64,10 @@ export class Coordination implements Team {
         return new LeaseOwner(parts, this.#leases);
       case 4:
         return new Follower(parts, this.#watches);
+      case 3:
+        return new CommandLockHolder(parts, { turns: this.#turns, leases: this.#leases });
       default:
-        return new LockHolder(parts, this.#turns, this.#leases);
+        return new LockHolder(parts, { turns: this.#turns, leases: this.#leases });
     }
   }
 }

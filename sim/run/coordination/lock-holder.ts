@@ -7,6 +7,11 @@ import { Program, type ProgramParts } from "../programs/program.ts";
 /** The queue in which all wait. */
 export const queueName = "turns";
 
+export interface Checkers {
+  readonly turns: TurnChecker;
+  readonly leases: LeaseChecker;
+}
+
 /**
  * Waits for its turn, as those do that want a lock or want to lead, and writes to something outside of the cluster then. What it
  * writes may come late there, also when it has lost its turn meanwhile.
@@ -16,7 +21,7 @@ export class LockHolder extends Program {
   readonly #leases: LeaseChecker;
   #tries = 0;
 
-  constructor(parts: ProgramParts, turns: TurnChecker, leases: LeaseChecker) {
+  constructor(parts: ProgramParts, { turns, leases }: Checkers) {
     super(parts);
     this.#turns = turns;
     this.#leases = leases;
@@ -24,17 +29,25 @@ export class LockHolder extends Program {
 
   protected async work(): Promise<void> {
     const who = `${this.name}.${++this.#tries}`;
-    const ttl = this.random.pick([500, 1_000, 3_000]);
+    const ttl = this.drawTtl();
     const turn = await new Election(this.client, queueName).campaign(who, { ttl, wait: 10_000 });
     if (turn === null) return;
-    const { token, signal } = turn;
+    await this.hold(who, turn.token, turn.signal);
+    await turn.release();
+  }
+
+  protected drawTtl(): number {
+    return this.random.pick([500, 1_000, 3_000]);
+  }
+
+  /** Writes a few times in the name of the lock. `who` is the name by which the checkers know the place in the queue. */
+  protected async hold(who: string, token: number, signal: AbortSignal): Promise<void> {
     this.#turns.begins(who, token);
     this.#leases.owns(who, () => this.isAwake && !signal.aborted);
     for (let left = 1 + this.random.below(5); left > 0 && !signal.aborted; left--) {
       this.process.scheduler.after(drawMs(this.random, onTheWay), () => this.#turns.writes(who, token));
       await this.pause(this.random.below(500));
     }
-    await turn.release();
   }
 }
 
