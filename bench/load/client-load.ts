@@ -5,7 +5,7 @@ import { run } from "./run.ts";
 
 export interface ClientLoad {
   readonly client: ClientKind;
-  readonly command: "set" | "get";
+  readonly command: "set" | "get" | "range" | "transaction";
   /** Who call at once, each waiting for its answer. */
   readonly callers: number;
   readonly keys: number;

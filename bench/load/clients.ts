@@ -11,7 +11,17 @@ export interface Calls {
   get(key: string): Promise<unknown>;
 }
 
-interface ConnectedClient extends Calls, AsyncDisposable {}
+/** What only the clients of kvorum and etcd can do. */
+interface CoordinationCalls extends Calls {
+  /** Reads the keys with a prefix. */
+  range(prefix: string): Promise<readonly unknown[]>;
+  /** Writes a key if it exists, and reads it. Resolves with whether it existed. */
+  transaction(key: string, value: string): Promise<boolean>;
+  /** Resolves when the watch stands. */
+  watch(key: string, told: () => void): Promise<void>;
+}
+
+type ConnectedClient = Calls & Partial<CoordinationCalls> & AsyncDisposable;
 
 export type ClientKind =
   | "kvorum"
@@ -28,7 +38,23 @@ type Connect = (ports: readonly number[], callers: number) => Promise<ConnectedC
 const clients: Readonly<Record<ClientKind, Connect>> = {
   kvorum: async (ports) => {
     const client = new KvClient(ports.map((port) => `127.0.0.1:${port}`));
-    return withEnd(client, () => client.close());
+    const calls: CoordinationCalls = {
+      set: (key, value) => client.set(key, value),
+      get: (key) => client.get(key),
+      range: (prefix) => client.range(prefix).toArray(),
+      async transaction(key, value) {
+        const checked = client.transaction().if(key, "present");
+        return (await checked.do((tx) => tx.set(key, value).get(key)).commit()).held;
+      },
+      async watch(key, told) {
+        const changes = client.watch(key);
+        await changes.ready;
+        void (async () => {
+          for await (const _ of changes) told();
+        })();
+      },
+    };
+    return { ...calls, [Symbol.asyncDispose]: () => client.close() };
   },
   "kvorum-stale": (ports) => staleClient(ports, "least-in-flight"),
   "kvorum-stale-leader": (ports) => staleClient(ports, "leader"),
@@ -44,11 +70,19 @@ const clients: Readonly<Record<ClientKind, Connect>> = {
   },
   etcd3: async (ports) => {
     const client = new Etcd3({ hosts: ports.map((port) => `http://127.0.0.1:${port}`) });
-    const calls = {
-      set: async (key: string, value: string) => client.put(key).value(value),
-      get: async (key: string) => client.get(key),
+    const calls: CoordinationCalls = {
+      set: async (key, value) => client.put(key).value(value),
+      get: async (key) => client.get(key),
+      range: async (prefix) => Object.values(await client.getAll().prefix(prefix)),
+      async transaction(key, value) {
+        const checked = client.if(key, "Version", ">", 0);
+        return (await checked.then(client.put(key).value(value), client.get(key)).commit()).succeeded;
+      },
+      async watch(key, told) {
+        (await client.watch().key(key).create()).on("put", told);
+      },
     };
-    return withEnd(calls, async () => client.close());
+    return { ...calls, [Symbol.asyncDispose]: async () => client.close() };
   },
   unpooled: async ([port]) => {
     const calls = {

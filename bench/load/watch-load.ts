@@ -7,6 +7,8 @@ import { run } from "./run.ts";
 export interface WatchLoad {
   readonly watchers: number;
   readonly changes: number;
+  /** The library that watches; absent: the generator speaks gRPC itself. */
+  readonly client?: "kvorum" | "etcd3";
 }
 
 const program = join(import.meta.dirname, "programs/watch-load.js");
@@ -18,8 +20,13 @@ export function watchLoad({ ports, pids }: ClosedTarget, load: WatchLoad): Promi
   );
 }
 
-export function watchLoadCommand(ports: string, { watchers, changes }: WatchLoad): string[] {
-  const options = { "--ports": ports, "--watchers": watchers, "--changes": changes };
+export function watchLoadCommand(ports: string, { watchers, changes, client }: WatchLoad): string[] {
+  const options = {
+    "--ports": ports,
+    "--watchers": watchers,
+    "--changes": changes,
+    ...(client && { "--client": client }),
+  };
   return [
     process.execPath,
     program,

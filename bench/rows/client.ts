@@ -77,7 +77,7 @@ async function alone(bench: Bench): Promise<Comparison[]> {
 
 async function besideRivals(
   bench: Bench,
-  command: ClientLoad["command"],
+  command: "set" | "get",
   { callers, requests }: (typeof levels)[number],
   servers: Readonly<Record<Rival["server"], Server>>,
 ): Promise<Comparison[]> {
@@ -123,7 +123,7 @@ async function clustered(bench: Bench): Promise<Comparison[]> {
 async function inCluster(
   bench: Bench,
   cluster: Cluster,
-  command: ClientLoad["command"],
+  command: "set" | "get",
   ours: ClientKind,
   other: ClientKind,
 ): Promise<Comparison> {

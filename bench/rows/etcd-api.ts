@@ -30,7 +30,7 @@ const quickDivisor = 4;
 
 export const etcdApi: Row = {
   name: "etcd-api",
-  work: `etcd's API by gRPC: put, range and transaction of ${valueBytes} B over 10 k random keys, three nodes, ${connections} connections, a third of them to each; then SET and GET by KvClient, ${callers} callers in one process`,
+  work: `etcd's API by gRPC: put, range and transaction of ${valueBytes} B over 10 k random keys, three nodes, ${connections} connections, a third of them to each; then SET, GET, ranges of ten keys and the same transaction by KvClient, ${callers} callers in one process`,
   peer: "etcd, three nodes, by gRPC; then by the npm package etcd3",
   writesData: true,
   isCluster: true,
@@ -56,7 +56,7 @@ async function measure(bench: Bench): Promise<Findings> {
   }
 
   const figures: Figure[] = [];
-  for (const command of ["set", "get"] as const) {
+  for (const command of ["set", "get", "range", "transaction"] as const) {
     const load = { command, callers, keys, requests: sized(clientRequests) } as const;
     const by = (client: ClientKind, cluster: Cluster) => {
       const full: ClientLoad = { ...load, client };

@@ -12,6 +12,8 @@ const levels: readonly WatchLoad[] = [
   { watchers: 1, changes: 2_000 },
   { watchers: 100, changes: 1_000 },
   { watchers: 5_000, changes: 50 },
+  { watchers: 100, changes: 1_000, client: "kvorum" },
+  { watchers: 5_000, changes: 50, client: "kvorum" },
 ];
 const quickDivisor = 10;
 /** Puts before the first run: a server that has worked for a while is compared (etcd-api.ts). */
@@ -19,8 +21,8 @@ const warmUp = { protocol: "etcd", command: "put", connections: 51, keys: 10_000
 
 export const etcdWatch: Row = {
   name: "etcd-watch",
-  work: "a put by etcd's API until each of 1, 100 and 5,000 watches has told it; three nodes, a third of the watches at each, up to a hundred on a connection",
-  peer: "etcd, three nodes",
+  work: "a put by etcd's API until each of 1, 100 and 5,000 watches has told it; three nodes, a third of the watches at each, up to a hundred on a connection; then by KvClient",
+  peer: "etcd, three nodes; then by the npm package etcd3",
   writesData: true,
   isCluster: true,
   run: measure,
@@ -33,20 +35,30 @@ async function measure(bench: Bench): Promise<Findings> {
   const requests = Math.ceil(warmUp.requests / (bench.isQuick ? quickDivisor : 1));
   await closedLoad({ pids: ours.pids, ports: etcdPorts }, { ...warmUp, requests });
   const cases: Case[] = [];
-  for (const { watchers, changes } of levels) {
-    const load = { watchers, changes: Math.ceil(changes / (bench.isQuick ? quickDivisor : 1)) };
+  for (const level of levels) {
+    const load = { ...level, changes: Math.ceil(level.changes / (bench.isQuick ? quickDivisor : 1)) };
     bench.started(shown(pinned(sharedCores, watchLoadCommand("PORT,PORT,PORT", load))));
-    const at = (cluster: Cluster, port: "port" | "etcdPort") => async (): ReturnType<typeof watchLoad> => {
-      // The change is made at the leader, so that neither side forwards it.
-      const leader = await cluster.leader();
-      const seats = [leader, ...cluster.seats.filter((seat) => seat !== leader)];
-      return watchLoad({ pids: cluster.pids, ports: seats.map((seat) => seat[port]) }, load);
-    };
-    await at(ours, "etcdPort")();
-    const label = `to ${watchers}`;
-    const runs = await bench.inPairs(label, at(ours, "etcdPort"), peer && at(peer, "port"));
+    const isByClient = load.client !== undefined;
+    const runOurs = runner(ours, isByClient ? "port" : "etcdPort", load);
+    const runPeer = peer && runner(peer, "port", isByClient ? { ...load, client: "etcd3" } : load);
+    await runOurs();
+    const label = `${isByClient ? "KvClient " : ""}to ${load.watchers}`;
+    const runs = await bench.inPairs(label, runOurs, runPeer);
     const lower = { on: "ratio", limit: 1 } as const;
     cases.push({ label, runs, p50: lower, p99: lower });
   }
   return findingsOf(cases, [sharedCoresRemark(cases, "etcd"), ...missingRemarks(peer)]);
+}
+
+function runner(
+  cluster: Cluster,
+  port: "port" | "etcdPort",
+  load: WatchLoad,
+): () => ReturnType<typeof watchLoad> {
+  return async () => {
+    // The change is made at the leader, so that neither side forwards it.
+    const leader = await cluster.leader();
+    const seats = [leader, ...cluster.seats.filter((seat) => seat !== leader)];
+    return watchLoad({ pids: cluster.pids, ports: seats.map((seat) => seat[port]) }, load);
+  };
 }

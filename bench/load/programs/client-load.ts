@@ -23,7 +23,6 @@ const { values: options } = parseArgs({
 const callers = Number(options.callers);
 const keys = Number(options.keys);
 const requests = Number(options.requests);
-const isWrite = options.command === "set";
 const value = "x".repeat(valueBytes);
 /** Of the requests, so many are made first: until the code is compiled and the connections stand. */
 const warmUpPart = 0.2;
@@ -35,6 +34,14 @@ await using client = await connectClient(
   options.ports.split(",").map(Number),
   callers,
 );
+const calls: Readonly<Record<string, (key: string) => Promise<unknown>>> = {
+  set: (key) => client.set(key, value),
+  get: (key) => client.get(key),
+  // Without its last digit, a key is the prefix of ten.
+  range: async (key) => ((await client.range!(key.slice(0, -1))).length === 10 ? true : null),
+  transaction: async (key) => (await client.transaction!(key, value)) || null,
+};
+const call = calls[options.command!]!;
 await make(Math.ceil(requests * warmUpPart));
 const allocatedBytesPerOp = await weigh(Math.min(weighedMax, requests));
 const latency = createHistogram();
@@ -59,7 +66,7 @@ async function make(count: number, onDone?: (micros: number) => void): Promise<v
     while (left-- > 0) {
       const key = keyOf(Math.floor(Math.random() * keys));
       const sentMs = performance.now();
-      const answer = isWrite ? await client.set(key, value) : await client.get(key);
+      const answer = await call(key);
       if (answer === null) throw new Error(`${key} does not exist`);
       onDone?.((performance.now() - sentMs) * 1_000);
     }

@@ -2,12 +2,13 @@ import { once } from "node:events";
 import net from "node:net";
 import { createHistogram } from "node:perf_hooks";
 import { parseArgs } from "node:util";
+import { type ClientKind, connectClient } from "../clients.ts";
 import { messageOf } from "../etcd-requests.ts";
 import { GrpcChannel, GrpcRequest } from "../grpc-channel.ts";
 import { valueBytes } from "../set-batch.ts";
 
 /**
- * Changes a key by etcd's API, again and again, each time when all watches have told the change before.
+ * Changes a key by etcd's API, or by the library that `--client` names, again and again, each time when all watches have told the change before.
  *
  *     node dist/bench/load/programs/watch-load.js --ports 2379 --watchers 100 --changes 1000
  *
@@ -18,6 +19,7 @@ const { values: options } = parseArgs({
     ports: { type: "string", default: "" },
     watchers: { type: "string" },
     changes: { type: "string" },
+    client: { type: "string" },
   },
 });
 const ports = options.ports.split(",").map(Number);
@@ -27,6 +29,7 @@ const watchesOfConnectionMax = 100;
 /** The part of the changes that is made before the measurement: until then the code of both sides is compiled. */
 const warmUpPart = 0.2;
 const key = Buffer.from("flag");
+const value = Buffer.alloc(valueBytes, "x");
 
 let latency = createHistogram();
 let sentMs = performance.now();
@@ -42,29 +45,7 @@ const told = (): void => {
 };
 
 const count = Math.max(Math.min(watchers, ports.length), Math.ceil(watchers / watchesOfConnectionMax));
-const channels: GrpcChannel[] = [];
-for (let i = 0; i < count; i++) {
-  channels.push(new GrpcChannel(await connect(ports[i % ports.length]!), fail, told));
-}
-const watch = new GrpcRequest(
-  "/etcdserverpb.Watch/Watch",
-  messageOf("WatchRequest", { create_request: { key } }),
-  true,
-);
-// Each says first that it was created.
-await toAll(() => {
-  for (let i = 0; i < watchers; i++) channels[i % count]!.call(watch);
-});
-
-const writer = new GrpcChannel(await connect(ports[0]!), (error) => {
-  if (error !== undefined) throw new Error(error);
-  isAnswered();
-});
-let isAnswered = (): void => {};
-const put = new GrpcRequest(
-  "/etcdserverpb.KV/Put",
-  messageOf("PutRequest", { key, value: Buffer.alloc(valueBytes, "x") }),
-);
+const put = await (options.client === undefined ? watchByGrpc() : watchBy(options.client as ClientKind));
 
 await change(Math.ceil(changes * warmUpPart));
 latency = createHistogram();
@@ -78,12 +59,49 @@ const result = {
 };
 process.stdout.write(JSON.stringify(result), () => process.exit());
 
+/** Begins the watches. Returns what changes the key. */
+async function watchByGrpc(): Promise<() => Promise<unknown>> {
+  const channels: GrpcChannel[] = [];
+  for (let i = 0; i < count; i++)
+    channels.push(new GrpcChannel(await connect(ports[i % ports.length]!), fail, told));
+  const watch = new GrpcRequest(
+    "/etcdserverpb.Watch/Watch",
+    messageOf("WatchRequest", { create_request: { key } }),
+    true,
+  );
+  // Each says first that it was created.
+  await toAll(() => {
+    for (let i = 0; i < watchers; i++) channels[i % count]!.call(watch);
+  });
+  let isAnswered = (): void => {};
+  const writer = new GrpcChannel(await connect(ports[0]!), (error) => {
+    if (error !== undefined) throw new Error(error);
+    isAnswered();
+  });
+  const request = new GrpcRequest("/etcdserverpb.KV/Put", messageOf("PutRequest", { key, value }));
+  return () =>
+    new Promise<void>((resolve) => {
+      isAnswered = resolve;
+      writer.call(request);
+    });
+}
+
+async function watchBy(kind: ClientKind): Promise<() => Promise<unknown>> {
+  for (let i = 0; i < count; i++) {
+    const client = await connectClient(kind, [ports[i % ports.length]!], 1);
+    for (let watch = i; watch < watchers; watch += count) await client.watch!(String(key), told);
+  }
+  const writer = await connectClient(kind, ports.slice(0, 1), 1);
+  return () => writer.set(String(key), String(value));
+}
+
 async function change(times: number): Promise<void> {
   for (let i = 0; i < times; i++) {
-    const answered = new Promise<void>((resolve) => {
-      isAnswered = resolve;
+    let answered: Promise<unknown> | undefined;
+    await toAll(() => {
+      answered = put();
     });
-    await Promise.all([answered, toAll(() => writer.call(put))]);
+    await answered;
   }
 }
 
