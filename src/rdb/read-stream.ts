@@ -3,77 +3,53 @@ import { limits } from "../base/limits.ts";
 import { StreamId, streamIdBytes } from "../base/stream-id.ts";
 import { viewOf } from "../base/words.ts";
 import { type RdbInput, readLength, readText, type Steps } from "./input.ts";
-import type { Output } from "./output.ts";
 import { Listpack } from "./packed/listpack.ts";
 import { entryFlags } from "./packed/stream-node.ts";
 import { Text } from "./text.ts";
-import { valueTypes } from "./value.ts";
-
-/** A stream as it stands in a payload. Deleted entries are left out. */
-export interface StreamValue {
-  readonly entries: { readonly id: StreamId; readonly texts: readonly Buffer[] }[];
-  readonly lastId: StreamId;
-  readonly deletedId: StreamId;
-  added: Int64;
-  readonly groups: GroupValue[];
-}
-
-export interface GroupValue {
-  readonly name: Buffer;
-  readonly lastId: StreamId;
-  /** -1: unknown. */
-  readonly read: Int64;
-  readonly consumers: ConsumerValue[];
-}
-
-export interface ConsumerValue {
-  readonly name: Buffer;
-  /** In ms since 1970. `activeAt` is -1 where the consumer has got no entry yet. */
-  readonly seenAt: number;
-  readonly activeAt: number;
-  readonly pending: { readonly id: StreamId; readonly deliveredAt: number; readonly deliveries: number }[];
-}
+import { type ConsumerValue, type GroupValue, type StreamSink, valueTypes } from "./value.ts";
 
 /**
- * Reads a stream of one of its three types. Throws KvorumError where it is damaged. `count` is told the bytes of each entry, consumer and
- * pending entry before more of them are read, and throws where they are too many.
+ * Reads a stream of one of its three types, without its deleted entries. Throws KvorumError where it is damaged. `count` is told the
+ * bytes of each entry, consumer and pending entry before more of them are read, and throws where they are too many.
  */
 export function* readStream(
   input: RdbInput,
   type: number,
-  count: (bytes: number) => void,
-): Steps<StreamValue> {
-  const isFirst = type === valueTypes.stream;
-  const value: StreamValue = {
-    entries: [],
-    lastId: new StreamId(),
-    deletedId: new StreamId(),
-    added: 0,
-    groups: [],
+  sink: StreamSink,
+  count: (bytes: number) => void = () => {},
+): Steps {
+  let length = 0;
+  let before = new StreamId();
+  const take = (id: StreamId, texts: readonly Buffer[]): void => {
+    if (texts.length === 0 || before.compare(id) >= 0) input.refuse("an entry in the wrong order");
+    count(texts.reduce((sum, text) => sum + text.length, 0));
+    length++;
+    before = id;
+    sink.entry({ id, texts });
   };
-  for (let left = yield* readLength(input); left > 0; left--) yield* readNode(input, value, count);
-  const { entries } = value;
-  if ((yield* readLength(input)) !== entries.length) input.refuse("a wrong number of entries");
-  yield* readId(input, value.lastId);
-  value.added = entries.length;
-  if (!isFirst) {
+  for (let left = yield* readLength(input); left > 0; left--) yield* readNode(input, take);
+  if ((yield* readLength(input)) !== length) input.refuse("a wrong number of entries");
+  const [lastId, deletedId] = [new StreamId(), new StreamId()];
+  yield* readId(input, lastId);
+  let added: Int64 = length;
+  if (type !== valueTypes.stream) {
     yield* readId(input, new StreamId());
-    yield* readId(input, value.deletedId);
-    value.added = yield* readInt64(input);
+    yield* readId(input, deletedId);
+    added = yield* readInt64(input);
   }
-  if (entries.length > 0 && value.lastId.compare(entries.at(-1)!.id) < 0)
-    input.refuse("an entry behind the last id");
+  if (lastId.compare(before) < 0) input.refuse("an entry behind the last id");
+  const groups: GroupValue[] = [];
   const names = new Set<string>();
   for (let left = yield* readLength(input); left > 0; left--) {
     const group = yield* readGroup(input, type, count);
     if (names.size === names.add(group.name.toString("latin1")).size)
       input.refuse("a group that comes twice");
-    value.groups.push(group);
+    groups.push(group);
   }
-  return value;
+  sink.end({ lastId, deletedId, added, groups });
 }
 
-function* readNode(input: RdbInput, { entries }: StreamValue, counted: (bytes: number) => void): Steps {
+function* readNode(input: RdbInput, take: (id: StreamId, texts: readonly Buffer[]) => void): Steps {
   const key = yield* readCopy(input);
   if (key.length !== streamIdBytes) input.refuse("a wrong id");
   const first = new StreamId().read(viewOf(key), 0);
@@ -101,12 +77,7 @@ function* readNode(input: RdbInput, { entries }: StreamValue, counted: (bytes: n
     if ((flags & entryFlags.sameFields) !== 0) for (const field of fields) texts.push(field, next());
     else for (let left = 2 * checked(Number(number()), input); left > 0; left--) texts.push(next());
     number();
-    if ((flags & entryFlags.deleted) !== 0) continue;
-    const before = entries.at(-1);
-    if (id.isZero || texts.length === 0 || (before !== undefined && before.id.compare(id) >= 0))
-      input.refuse("an entry in the wrong order");
-    counted(texts.reduce((sum, { length }) => sum + length, 0));
-    entries.push({ id, texts });
+    if ((flags & entryFlags.deleted) === 0) take(id, texts);
   }
 }
 
@@ -184,20 +155,4 @@ function* readInt64(input: RdbInput): Steps<Int64> {
 function halves(value: Int64): [number, number] {
   if (typeof value === "number") return [Math.floor(value / 2 ** 32) | 0, value | 0];
   return [Number(BigInt.asIntN(32, value >> 32n)), Number(BigInt.asIntN(32, value))];
-}
-
-/** Writes a number of 64 bits as a length. */
-export function writeInt64(out: Output, value: Int64): void {
-  if (value >= 0 && value < 2 ** 32) {
-    out.length(Number(value));
-    return;
-  }
-  const bytes = Buffer.alloc(9, 0x81);
-  viewOf(bytes).setBigInt64(1, BigInt(value));
-  out.raw(bytes, 0, bytes.length);
-}
-
-export function writeId(out: Output, { msHigh, msLow, high, low }: StreamId): void {
-  writeInt64(out, (BigInt(msHigh) << 32n) | BigInt(msLow >>> 0));
-  writeInt64(out, (BigInt(high) << 32n) | BigInt(low >>> 0));
 }

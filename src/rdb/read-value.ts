@@ -1,14 +1,13 @@
-import { limits } from "../base/limits.ts";
 import { type RdbInput, readLength, readText, type Steps, skipLongText } from "./input.ts";
-import { Output } from "./output.ts";
 import type { Entries } from "./packed/entries.ts";
 import { Intset } from "./packed/intset.ts";
 import { Listpack } from "./packed/listpack.ts";
 import { Ziplist } from "./packed/ziplist.ts";
 import { Zipmap } from "./packed/zipmap.ts";
-import { copyStream, skipModule } from "./skip-value.ts";
+import { readStream } from "./read-stream.ts";
+import { skipModule } from "./skip-value.ts";
 import { Text } from "./text.ts";
-import { valueTypes as types, type ValueKind, type ValueSink } from "./value.ts";
+import { noStreamSink, valueTypes as types, type ValueKind, type ValueSink } from "./value.ts";
 
 /**
  * Reads a value of a type (valueTypes) and hands it to the sink. Returns the number of its elements. Throws KvorumError where the
@@ -55,12 +54,8 @@ export function* readValue(input: RdbInput, type: number, sink: ValueSink): Step
 }
 
 function* giveStream(input: RdbInput, type: number, sink: ValueSink): Steps<1> {
-  const whole = new Output();
-  yield* copyStream(input, type, whole);
+  yield* readStream(input, type, sink.stream?.() ?? noStreamSink);
   if (sink.stream === undefined) sink.unknown("a stream");
-  else if (whole.end > limits.dumpBytesMax)
-    sink.unknown(`a stream of more than ${limits.dumpBytesMax} bytes`);
-  else sink.stream(type, whole.bytes.subarray(0, whole.end));
   return 1;
 }
 

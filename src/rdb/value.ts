@@ -1,3 +1,6 @@
+import type { Int64 } from "../base/int64.ts";
+import type { StreamId } from "../base/stream-id.ts";
+
 /** Kinds of values that Redis and kvorum both know, in the words of TYPE. */
 export type ValueKind = "string" | "list" | "set" | "hash" | "zset";
 
@@ -27,14 +30,52 @@ export interface ValueSink {
   /** A member of a sorted set. */
   member(bytes: Buffer, from: number, to: number, score: number): void;
   end(): void;
-  /**
-   * Comes alone: a stream as it stands behind its type in a payload, in a buffer of its own. `readStream` reads it. A sink without this
-   * gets `unknown`.
-   */
-  stream?(type: number, whole: Buffer): void;
+  /** Comes alone: a stream begins, and goes to the sink that this returns. A sink without this gets `unknown`. */
+  stream?(): StreamSink;
   /** Comes alone, in the place of a value that kvorum does not hold: "a value of the module ReJSON-RL". */
   unknown(what: string): void;
 }
+
+/** Takes the entries of a stream in their order, and then all else. It may keep what it gets. */
+export interface StreamSink {
+  entry(entry: StreamEntry): void;
+  end(state: StreamState): void;
+}
+
+export interface StreamEntry {
+  readonly id: StreamId;
+  /** Fields and values in turn. */
+  readonly texts: readonly Buffer[];
+}
+
+/** What a stream has beside its entries. */
+export interface StreamState {
+  readonly lastId: StreamId;
+  /** The highest id that was deleted. */
+  readonly deletedId: StreamId;
+  /** How many entries there ever were. */
+  readonly added: Int64;
+  readonly groups: readonly GroupValue[];
+}
+
+export interface GroupValue {
+  readonly name: Buffer;
+  readonly lastId: StreamId;
+  /** -1: unknown. */
+  readonly read: Int64;
+  readonly consumers: ConsumerValue[];
+}
+
+export interface ConsumerValue {
+  readonly name: Buffer;
+  /** In ms since 1970. `activeAt` is -1 where the consumer has got no entry yet. */
+  readonly seenAt: number;
+  readonly activeAt: number;
+  readonly pending: { readonly id: StreamId; readonly deliveredAt: number; readonly deliveries: number }[];
+}
+
+/** Passes a stream over. */
+export const noStreamSink: StreamSink = { entry() {}, end() {} };
 
 /** Numbers that stand for the kind and form of a value. */
 export const valueTypes = {

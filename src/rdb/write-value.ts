@@ -3,7 +3,8 @@ import { KvorumError } from "../base/errors.ts";
 import type { Output } from "./output.ts";
 import { SmallCollection } from "./small-collection.ts";
 import { Text } from "./text.ts";
-import { type RdbVersion, type ValueKind, type ValueSink, valueTypes } from "./value.ts";
+import { type RdbVersion, type StreamSink, type ValueKind, type ValueSink, valueTypes } from "./value.ts";
+import { StreamWriter } from "./write-stream.ts";
 
 /**
  * Encodes values. A small collection gets the packed form that Redis of the same version writes; a larger one is written element
@@ -81,10 +82,27 @@ export class ValueWriter implements ValueSink {
     else if (this.#announced < 0) this.#out.closeLength(this.#count);
   }
 
-  /** The program that reads the stream must know its type, whatever the version of the file. */
-  stream(type: number, whole: Buffer): void {
+  /** Streams get the form of Redis 7.0 at least, whatever the version of the file. */
+  stream(): StreamSink {
+    const writer = new StreamWriter(this.#version >= 11);
+    return {
+      entry: (entry) => writer.entry(entry),
+      end: (state) => {
+        writer.end(state);
+        this.beginStream(writer);
+        this.encoded(writer.out.take());
+      },
+    };
+  }
+
+  /** Begins a stream that a writer has encoded to its end. The bytes follow by `encoded`. */
+  beginStream({ type, nodes }: StreamWriter): void {
     this.#writeType(type);
-    this.#out.raw(whole, 0, whole.length);
+    this.#out.length(nodes);
+  }
+
+  encoded(bytes: Buffer): void {
+    this.#out.raw(bytes, 0, bytes.length);
   }
 
   unknown(what: string): void {

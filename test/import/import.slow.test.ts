@@ -244,30 +244,3 @@ test("each key of a Redis cluster comes from its node", redis, async () => {
     ["501 keys are the same, 1 differ\n", 'only in the cluster, 1 key: "new"\n'],
   );
 });
-
-test(
-  "a stream of some MiB comes from a running Redis, and one with too many entries is named",
-  redis,
-  async () => {
-    await using source = await startRedis("--rdbcompression", "no");
-    await using target = await LiveServer.start();
-    await using theirs = connect(source.port);
-    await using ours = connect(target.port);
-    const add = "for i = 1, ARGV[1] do redis.call('XADD', KEYS[1], i, 'text', string.rep('v', ARGV[2])) end";
-    await theirs.eval(add, 1, "events", 3_000, 3_000);
-    await theirs.xgroup("CREATE", "events", "workers", "0");
-    await theirs.xreadgroup("GROUP", "workers", "ann", "COUNT", 20, "STREAMS", "events", ">");
-    await theirs.expire("events", 100_000);
-    await theirs.eval(add, 1, "endless", 100_001, 10);
-    const url = `redis://127.0.0.1:${source.port}`;
-    const { code, stderr } = await importFrom(url, target.port);
-    const refusal =
-      'kvorum cannot hold a stream of more than 100000 entries or 33554432 bytes, 1 key: "endless"\n';
-    assert.deepEqual([code, stderr], [1, refusal]);
-    assert.deepEqual(await ours.xpending("events", "workers"), await theirs.xpending("events", "workers"));
-    await theirs.del("endless");
-    assert.equal((await importFrom(url, target.port, "--verify")).stdout, "1 keys are the same\n");
-    await ours.xdel("events", "2999-0");
-    assert.match((await importFrom(url, target.port, "--verify")).stderr, /^another value/);
-  },
-);

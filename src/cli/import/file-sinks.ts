@@ -2,6 +2,7 @@ import { limits } from "../../base/limits.ts";
 import { systemClock } from "../../platform/clock.ts";
 import { ReplyError } from "../../protocol/reply.ts";
 import type { FileSink, KeyFacts } from "../../rdb/file.ts";
+import { noStreamSink, type StreamSink } from "../../rdb/value.ts";
 import type { Ask } from "./cluster-keys.ts";
 import { cannotHold, differenceFrom, findKeys, missing } from "./compare.ts";
 import { checkDatabase } from "./databases.ts";
@@ -27,7 +28,9 @@ export class FileCheck implements FileSink {
   value(): void {}
   member(): void {}
   end(): void {}
-  stream(): void {}
+  stream(): StreamSink {
+    return noStreamSink;
+  }
   unknown(): void {}
   fact(): void {}
   library(): void {}

@@ -1,11 +1,8 @@
-import { KvorumError } from "../../base/errors.ts";
 import { halfSipHash } from "../../base/half-sip-hash.ts";
 import type { StreamId } from "../../base/stream-id.ts";
 import { viewOf } from "../../base/words.ts";
 import { systemRandom } from "../../platform/random.ts";
-import { RdbInput } from "../../rdb/input.ts";
-import { readStream } from "../../rdb/stream-value.ts";
-import type { ValueKind, ValueSink } from "../../rdb/value.ts";
+import type { StreamSink, ValueKind, ValueSink } from "../../rdb/value.ts";
 
 /**
  * Takes a value, and tells in a few characters what it is: two values have the same text if they are equal. Sets, hashes and sorted
@@ -62,20 +59,25 @@ export class Fingerprint implements ValueSink {
   end(): void {}
 
   /** Times of deliveries do not count: they are off by the difference of two clocks. */
-  stream(type: number, whole: Buffer): void {
-    const { value } = readStream(new RdbInput(whole, 0, whole.length), type, () => {}).next();
-    if (value === undefined) throw new KvorumError("ERR", "Bad data format: a stream is cut off");
+  stream(): StreamSink {
     this.begin("list");
-    for (const { id, texts } of value.entries) this.#words(id, ...texts);
-    this.#words("stream", value.lastId);
-    for (const { name, lastId, consumers } of value.groups) {
-      this.#words("group", name, lastId);
-      for (const { name: consumer, pending } of consumers) {
-        this.#words("consumer", consumer);
-        for (const { id, deliveries } of pending) this.#words(id, deliveries);
-      }
-    }
-    this.end();
+    return {
+      entry: ({ id, texts }) => {
+        this.#words(id);
+        for (const text of texts) this.item(text, 0, text.length);
+      },
+      end: ({ lastId, groups }) => {
+        this.#words("stream", lastId);
+        for (const group of groups) {
+          this.#words("group", group.name, group.lastId);
+          for (const { name, pending } of group.consumers) {
+            this.#words("consumer", name);
+            for (const { id, deliveries } of pending) this.#words(id, deliveries);
+          }
+        }
+        this.end();
+      },
+    };
   }
 
   #words(...words: readonly (Buffer | StreamId | string | number)[]): void {

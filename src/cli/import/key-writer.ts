@@ -1,8 +1,9 @@
 import { ReplyError } from "../../protocol/reply.ts";
 import { encodeDump } from "../../rdb/dump.ts";
-import type { ValueKind, ValueSink } from "../../rdb/value.ts";
+import type { StreamSink, ValueKind, ValueSink } from "../../rdb/value.ts";
 import type { Ask } from "./cluster-keys.ts";
 import { cannotHold } from "./compare.ts";
+import { StreamParts } from "./stream-parts.ts";
 import type { Underway } from "./underway.ts";
 
 /** The key to which a value is written. */
@@ -89,11 +90,19 @@ export class KeyWriter implements ValueSink {
     this.#underway.add(0, this.#parts.then(done));
   }
 
-  stream(type: number, whole: Buffer): void {
+  stream(): StreamSink {
     const { key, deadline, done } = this.#to;
-    const payload = encodeDump(11, (value) => value.stream(type, whole));
-    const words = ["RESTORE", key, deadline, payload, "REPLACE", ...(deadline === 0 ? [] : ["ABSTTL"])];
-    this.#underway.add(payload.length, this.#send([words]).then(done));
+    return new StreamParts((payload, isLast) => {
+      const isFirst = this.#parts === undefined;
+      // A key that expired between two parts would be reported as a failure, so its deadline comes with the last one.
+      const life = isLast && deadline !== 0 ? [deadline, payload, "ABSTTL"] : [0, payload];
+      this.#bytes = payload.length;
+      this.#then([isFirst ? ["RESTORE", key, ...life, "REPLACE"] : ["XRESTORE", key, payload]]);
+      this.#clear();
+      if (!isLast) return;
+      if (!isFirst && deadline !== 0) this.#then([["PEXPIREAT", key, deadline]]);
+      this.#underway.add(0, this.#parts!.then(done));
+    });
   }
 
   unknown(what: string): void {

@@ -4,18 +4,8 @@ import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import { decodeDump, dumpFootBytes } from "../../rdb/dump.ts";
 import { newestVersion, type ValueSink } from "../../rdb/value.ts";
 import type { Ask } from "./cluster-keys.ts";
-
-/** A large value is read in pages of about so many bytes, and at most so many elements. */
-const pageBytes = 262_144; // 256 KiB
-const pageElementsFirst = 100;
-const pageElementsMax = 10_000;
-
-/** How many elements have room in the next page, by the length of those in the one before. */
-function nextPage(elements: number, texts: readonly Buffer[]): number {
-  const bytes = texts.reduce((sum, { length }) => sum + length, 0);
-  const fitting = Math.floor((pageBytes * texts.length) / (bytes + 1));
-  return Math.max(1, Math.min(fitting, elements * 10, pageElementsMax));
-}
+import { nextPage, pageElementsFirst, valid } from "./pages.ts";
+import { readStreamInPages } from "./stream-pages.ts";
 
 /** What takes the place of a payload where a value has to be read in parts. */
 export const tooLarge: ReplyError = new ReplyError("TOO_LARGE");
@@ -55,29 +45,9 @@ async function readInParts(
   else if (type === "list") await readList(ask, key, sink, onPage);
   else if (type === "set" || type === "hash" || type === "zset")
     await readByCursor(type, ask, key, sink, onPage);
-  else if (type === "stream") await readStream(ask, key, sink);
+  else if (type === "stream" && sink.stream !== undefined)
+    await readStreamInPages(ask, key, sink.stream(), onPage);
   else if (type !== "none") sink.unknown(`a value of the type ${type}`);
-}
-
-/** A stream is read whole, since only its payload has all that groups and consumers know. */
-async function readStream(ask: Ask, key: Buffer, sink: ValueSink): Promise<void> {
-  const { dumpElementsMax, dumpBytesMax } = limits;
-  const entries = Number(valid(await ask(["XLEN", key])));
-  // The memory that a server tells is an estimate. Only what is far too large is refused by that.
-  const isHuge = Number(await ask(["MEMORY", "USAGE", key, "SAMPLES", 0])) > 4 * dumpBytesMax;
-  const dump = entries > dumpElementsMax || isHuge ? tooLarge : await ask(["DUMP", key]);
-  if (isTooLarge(dump))
-    return sink.unknown(`a stream of more than ${dumpElementsMax} entries or ${dumpBytesMax} bytes`);
-  valid(dump);
-  if (!Buffer.isBuffer(dump)) return;
-  if (isKnown(dump)) decodeDump(dump, 0, dump.length, sink);
-  else sink.unknown(`a stream in a format after version ${newestVersion}`);
-}
-
-/** Throws KvorumError for an error, which must not be taken for the end of a value. */
-function valid(reply: Reply): Reply {
-  if (reply instanceof ReplyError) throw new KvorumError("ERR", reply.message);
-  return reply;
 }
 
 async function readString(ask: Ask, key: Buffer, sink: ValueSink): Promise<void> {
@@ -104,7 +74,7 @@ export async function readList(
     const texts = textsOf(await ask(["LRANGE", key, from, from + elements - 1]));
     if (texts.length === 0) break;
     from += texts.length;
-    elements = nextPage(elements, texts);
+    elements = nextPage(elements, texts.length, texts);
     for (const text of texts) sink.item(text, 0, text.length);
     await onPage();
   }
@@ -124,7 +94,7 @@ async function readByCursor(
   do {
     const [next, page] = valid(await ask([scans[type], key, cursor, "COUNT", elements])) as [Buffer, Reply];
     const texts = textsOf(page);
-    if (texts.length > 0) elements = nextPage(elements, texts);
+    if (texts.length > 0) elements = nextPage(elements, texts.length, texts);
     if (type === "set") for (const text of texts) sink.item(text, 0, text.length);
     else if (type === "zset")
       for (let i = 0; i < texts.length; i += 2)

@@ -1,4 +1,6 @@
-import type { ValueKind, ValueSink } from "../../rdb/value.ts";
+import type { StreamSink, ValueKind, ValueSink } from "../../rdb/value.ts";
+import { StreamWriter } from "../../rdb/write-stream.ts";
+import type { ValueWriter } from "../../rdb/write-value.ts";
 import type { Entry, Spool } from "./spool.ts";
 
 /**
@@ -13,6 +15,7 @@ export class SpooledValue implements ValueSink {
   #kind: ValueKind = "string";
   #hasDeadlines = false;
   #count = 0;
+  #stream: StreamWriter | undefined;
 
   constructor(spool: Spool) {
     this.#spool = spool;
@@ -44,22 +47,48 @@ export class SpooledValue implements ValueSink {
 
   end(): void {}
 
+  stream(): StreamSink {
+    this.#stream = new StreamWriter(false);
+    return this.#stream;
+  }
+
+  get isStream(): boolean {
+    return this.#stream !== undefined;
+  }
+
   unknown(what: string): void {
     this.unknownKind = what;
   }
 
   get isEmpty(): boolean {
-    return this.#count === 0;
+    return this.#count === 0 && !this.isStream;
   }
 
   /** Writes to the file what has come since the last call. */
   async settle(): Promise<void> {
+    if (this.#stream !== undefined) this.#waiting.push([0, this.#stream.out.take()]);
     await this.#spool.add(this.#waiting);
     this.#waiting = [];
   }
 
   /** Gives the whole value to another sink, which settles what it has got before it gets more. */
-  async give(sink: ValueSink, settle: () => Promise<void>): Promise<void> {
+  give(writer: ValueWriter, settle: () => Promise<void>): Promise<void> {
+    const stream = this.#stream;
+    return stream === undefined
+      ? this.giveElements(writer, settle)
+      : this.#giveStream(stream, writer, settle);
+  }
+
+  async #giveStream(stream: StreamWriter, sink: ValueWriter, settle: () => Promise<void>): Promise<void> {
+    sink.beginStream(stream);
+    for await (const page of this.#spool.pages()) {
+      for (const [, bytes] of page) sink.encoded(bytes);
+      await settle();
+    }
+  }
+
+  /** Does the same for a value that is no stream, to any sink. */
+  async giveElements(sink: ValueSink, settle: () => Promise<void>): Promise<void> {
     sink.begin(this.#kind, this.#count, this.#hasDeadlines);
     let field: Buffer | undefined;
     for await (const page of this.#spool.pages()) {

@@ -28,7 +28,7 @@ async function readTwice(ask: Ask, key: Buffer, value: SpooledValue): Promise<vo
   const [first, second] = [new Fingerprint(), new Fingerprint()];
   await readList(ask, key, value, () => value.settle());
   await readList(ask, key, second, async () => {});
-  await value.give(first, async () => {});
+  await value.giveElements(first, async () => {});
   if (first.text === second.text) return;
   throw new KvorumError(
     "ERR",

@@ -120,6 +120,7 @@ class FileOfKeys {
       if (value.isEmpty) return;
       await value.give(this.#writer.key(db, deadline, key, 0, key.length), () => this.#settle());
       this.keys++;
+      this.hasStreams ||= value.isStream;
     } finally {
       await spool.remove();
     }

@@ -9,7 +9,7 @@ import { calendarDeadline } from "../keys/deadline.ts";
 import { broughtBy } from "../version.ts";
 import { stepsPerChange, stepsPerHashedByte } from "../work.ts";
 import { findKey, hasPassed, readInteger, readKey, removeRecord, syntaxError } from "./access.ts";
-import { putStream, takeStream, writeStream } from "./dumped-stream.ts";
+import { continueStream, putStream, takeStream, writeStream } from "./dumped-stream.ts";
 import { DumpSize, dumpBytesMaxOf, giveValue, hasFieldDeadlines } from "./dumped-value.ts";
 import { GatheredValue } from "./gathered-value.ts";
 import { KeptExecution, type Steps } from "./long-work.ts";
@@ -21,6 +21,7 @@ import { refuseTime } from "./string-options.ts";
 export const dumpCommands: EngineCommands = {
   dump: { run: dump, room: "none", changes: "nothing" },
   restore: { run: restore, room: "result", changes: "restore" },
+  xrestore: { run: xrestore, room: "result", changes: "restore", since: broughtBy.applications },
 };
 
 /**
@@ -84,9 +85,7 @@ function restore(x: Execution): void {
     // The payload may be damaged at its very end. So all of it is read once before the first change.
     check.begins(x);
     if (x.engine.version >= broughtBy.applications && isStreamDump(args.bytes, from, to)) {
-      size.begins(x);
-      const input = new RdbInput(args.bytes, from + 1, to - dumpFootBytes, dumpBytesMaxOf(x));
-      const value = takeStream(input, args.bytes[from]!, size);
+      const value = streamAt(x, 3);
       if (deadline === 0 || !hasPassed(x, deadline)) putStream(x, value, deadline);
       else if (old !== 0) removeRecord(x, old);
       if (x.changed) noteUse(x);
@@ -101,6 +100,25 @@ function restore(x: Execution): void {
     check.forget();
   }
   putChecked(x, old, deadline);
+}
+
+/** XRESTORE key payload: brings one more part of a stream that is too large for one RESTORE. */
+function xrestore(x: Execution): void {
+  const { args } = x;
+  try {
+    if (isStreamDump(args.bytes, args.start[2]!, args.end[2]!)) continueStream(x, streamAt(x, 2));
+    else x.out.error("ERR the payload is no DUMP of a stream, or its version or checksum are wrong");
+  } catch (error) {
+    answer(x, error);
+  }
+}
+
+/** Reads the stream in the payload that an argument is. Throws KvorumError if it is damaged or too large. */
+function streamAt(x: Execution, index: number): ReturnType<typeof takeStream> {
+  const { bytes, start, end } = x.args;
+  size.begins(x);
+  const input = new RdbInput(bytes, start[index]! + 1, end[index]! - dumpFootBytes, dumpBytesMaxOf(x));
+  return takeStream(input, bytes[start[index]!]!, size);
 }
 
 /** Puts the value that was just checked in the place of the record `old`; 0: the key is absent. */

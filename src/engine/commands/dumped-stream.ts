@@ -1,8 +1,10 @@
 import { StreamId, streamIdBytes } from "../../base/stream-id.ts";
 import type { RdbInput } from "../../rdb/input.ts";
 import type { Output } from "../../rdb/output.ts";
-import { readStream, type StreamValue, writeId, writeInt64 } from "../../rdb/stream-value.ts";
-import { valueTypes } from "../../rdb/value.ts";
+import { textsOf } from "../../rdb/packed/stream-node.ts";
+import { readStream } from "../../rdb/read-stream.ts";
+import { type StreamEntry, type StreamState, valueTypes } from "../../rdb/value.ts";
+import { writeId, writeInt64 } from "../../rdb/write-stream.ts";
 import { Span } from "../collections/item.ts";
 import type { Execution } from "../execution.ts";
 import { Consumer, never } from "../streams/consumer.ts";
@@ -12,6 +14,7 @@ import { Pending } from "../streams/pending.ts";
 import { blocksPart, groupsPart } from "../streams/rows.ts";
 import { Stream } from "../streams/stream.ts";
 import { stepsPerChange } from "../work.ts";
+import { wrongType } from "./access.ts";
 import type { DumpSize } from "./dumped-value.ts";
 
 const stream = new Stream();
@@ -91,30 +94,52 @@ function writeGroup(x: Execution, out: Output, name: Span, size: DumpSize): void
   }
 }
 
+interface StreamValue extends StreamState {
+  readonly entries: readonly StreamEntry[];
+}
+
 /** Reads the stream that a payload has behind its type, and counts its elements. Throws KvorumError if it is damaged or too large. */
 export function takeStream(input: RdbInput, type: number, size: DumpSize): StreamValue {
-  const { done, value: taken } = readStream(input, type, (bytes) => size.add(bytes)).next();
-  if (done !== true) input.refuse("the value is cut off");
+  const entries: StreamEntry[] = [];
+  let taken: StreamValue | undefined;
+  const end = (state: StreamState): void => {
+    taken = { ...state, entries };
+  };
+  readStream(input, type, { entry: (entry) => entries.push(entry), end }, (bytes) => size.add(bytes)).next();
+  if (taken === undefined) input.refuse("the value is cut off");
   if (input.hasBytes(1)) input.refuse("more bytes than the value has");
   return taken;
 }
 
 /** Puts a stream in the place of the first key. */
 export function putStream(x: Execution, from: StreamValue, deadline: number): void {
-  const { wallAheadMs } = x.engine;
   stream.openNew(x, 1, deadline);
+  addTo(x, from);
+}
+
+/** Adds a stream to that of the first key. Answers an error if it does not continue that one. */
+export function continueStream(x: Execution, from: StreamValue): void {
+  if (!stream.open(x, 1)) wrongType(x);
+  else if (!stream.exists) x.out.error("ERR no such key");
+  else if (!isBehind(from, stream.facts.lastId))
+    x.out.error("ERR the payload does not continue the stream: its ids are not behind the last one");
+  else {
+    addTo(x, from);
+    x.out.ok();
+  }
+}
+
+function isBehind({ entries: [first], lastId }: StreamValue, id: StreamId): boolean {
+  return first === undefined ? lastId.compare(id) >= 0 : first.id.compare(id) > 0;
+}
+
+/** Adds entries, groups and consumers to the open stream. Groups, consumers and pending entries that it has already are changed. */
+function addTo(x: Execution, from: StreamValue): void {
+  const { wallAheadMs } = x.engine;
   stream.touch();
   const { facts } = stream;
   for (const { id, texts } of from.entries) {
-    const start = new Int32Array(texts.length);
-    const end = new Int32Array(texts.length);
-    for (let i = 0, at = 0; i < texts.length; i++) {
-      start[i] = at;
-      at += texts[i]!.length;
-      end[i] = at;
-    }
-    const words = { bytes: Buffer.concat(texts), start, end };
-    addEntry(stream, { id, texts: words, first: 0, fields: texts.length / 2 });
+    addEntry(stream, { id, texts: textsOf(texts), first: 0, fields: texts.length / 2 });
     x.work += stepsPerChange;
   }
   facts.lastId.assign(from.lastId);
@@ -122,18 +147,24 @@ export function putStream(x: Execution, from: StreamValue, deadline: number): vo
   facts.added = from.added;
   for (const each of from.groups) {
     const name = new Span().set(each.name, 0, each.name.length);
-    group.add(stream, name, each.lastId, each.read);
+    if (group.find(stream, name)) {
+      group.lastId.assign(each.lastId);
+      group.setEntriesRead(stream, each.read);
+      group.write(stream, name);
+    } else group.add(stream, name, each.lastId, each.read);
     for (const { name: text, seenAt, activeAt, pending: own } of each.consumers) {
       const consumerName = new Span().set(text, 0, text.length);
-      consumer.add(stream, group.number, consumerName, seenAt - wallAheadMs);
+      if (!consumer.find(stream, group.number, consumerName))
+        consumer.add(stream, group.number, consumerName, 0);
+      consumer.seenAt = seenAt - wallAheadMs;
       consumer.activeAt = activeAt < 0 ? never : activeAt - wallAheadMs;
       consumer.write(stream, group.number, consumerName);
       for (const { id, deliveredAt, deliveries } of own) {
-        pending.find(stream, group.number, id);
+        const before = pending.find(stream, group.number, id) ? pending.consumer : 0;
         pending.consumer = consumer.number;
         pending.deliveredAt = deliveredAt - wallAheadMs;
         pending.deliveries = deliveries;
-        pending.write(stream, 0);
+        pending.write(stream, before);
         x.work += stepsPerChange;
       }
     }

@@ -129,6 +129,19 @@ export const streamRows: readonly CommandRow[] = [
     route: "write",
   },
   {
+    name: "xrestore",
+    arity: 3,
+    flags: ["write", "denyoom"],
+    keys: [1, 1, 1],
+    group: "stream",
+    since: "kvorum",
+    summary:
+      "Adds the entries, groups and pending entries in a payload of DUMP to a stream, so that a large one can be copied in parts",
+    complexity: "O(N) where N is the number of entries in the payload",
+    syntax: "key serialized-value",
+    route: "write",
+  },
+  {
     name: "xgroup",
     arity: -2,
     queuedSince: 7,

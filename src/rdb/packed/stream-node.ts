@@ -32,17 +32,33 @@ export interface NewEntry {
   readonly fields: number;
 }
 
+/** Puts texts into one buffer. */
+export function textsOf(texts: readonly Buffer[]): Texts {
+  const start = new Int32Array(texts.length);
+  const end = new Int32Array(texts.length);
+  for (let i = 0, at = 0; i < texts.length; i++) {
+    start[i] = at;
+    at += texts[i]!.length;
+    end[i] = at;
+  }
+  return { bytes: Buffer.concat(texts), start, end };
+}
+
 /** Writes a node with its first entry. */
 export function writeNode(into: ListpackWriter, entry: NewEntry): void {
-  const { texts, first, fields } = entry;
+  writeHead(into, entry, 1);
+  writeEntry(into, entry, entry.id, true);
+  into.finish();
+}
+
+/** Begins a node of so many entries, with the fields of the first one. */
+export function writeHead(into: ListpackWriter, { texts, first, fields }: NewEntry, entries: number): void {
   into.clear();
-  into.number(1);
+  into.number(entries);
   into.number(0);
   into.number(fields);
   for (let i = first; i < first + 2 * fields; i += 2) into.text(texts.bytes, texts.start[i]!, texts.end[i]!);
   into.number(0);
-  writeEntry(into, entry, entry.id, true);
-  into.finish();
 }
 
 /** Writes an entry into a node that begins with this id. */

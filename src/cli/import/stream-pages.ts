@@ -1,0 +1,107 @@
+import { StreamId } from "../../base/stream-id.ts";
+import { systemClock } from "../../platform/clock.ts";
+import type { Reply } from "../../protocol/reply.ts";
+import type { ConsumerValue, GroupValue, StreamSink } from "../../rdb/value.ts";
+import type { Ask } from "./cluster-keys.ts";
+import { nextPage, pageElementsFirst, valid } from "./pages.ts";
+
+/**
+ * Reads a stream in pages. The groups come first, and then the entries up to the one that is the last by then. So where consumers work
+ * meanwhile, the copy delivers some entries again, and leaves none out.
+ */
+export async function readStreamInPages(
+  ask: Ask,
+  key: Buffer,
+  sink: StreamSink,
+  onPage: () => Promise<void>,
+): Promise<void> {
+  const groups: GroupValue[] = [];
+  for (const facts of listOf(await ask(["XINFO", "GROUPS", key])))
+    groups.push(await readGroup(ask, key, factsOf(facts)));
+  const facts = factsOf(await ask(["XINFO", "STREAM", key]));
+  const lastId = idOf(facts["last-generated-id"]);
+  let length = 0;
+  for await (const page of pagesUpTo(lastId, (from, count) =>
+    ask(["XRANGE", key, from, String(lastId), "COUNT", count]),
+  )) {
+    for (const [id, texts] of page) sink.entry({ id: idOf(id), texts: texts as Buffer[] });
+    length += page.length;
+    await onPage();
+  }
+  // Redis before 7.0 counts neither added nor deleted entries.
+  const added = (facts["entries-added"] ?? length) as number | bigint;
+  sink.end({ lastId, deletedId: idOf(facts["max-deleted-entry-id"]), added, groups });
+}
+
+async function readGroup(ask: Ask, key: Buffer, facts: Facts): Promise<GroupValue> {
+  const name = facts.name as Buffer;
+  const lastId = idOf(facts["last-delivered-id"]);
+  const consumers = new Map<string, ConsumerValue>();
+  const add = (consumer: Buffer, idleMs: number, inactiveMs: number): ConsumerValue => {
+    const nowMs = systemClock.wallMs();
+    const value = {
+      name: consumer,
+      seenAt: nowMs - idleMs,
+      activeAt: inactiveMs < 0 ? -1 : nowMs - inactiveMs,
+      pending: [],
+    };
+    consumers.set(consumer.toString("latin1"), value);
+    return value;
+  };
+  for (const each of listOf(await ask(["XINFO", "CONSUMERS", key, name]))) {
+    const { name: consumer, idle, inactive = idle } = factsOf(each);
+    add(consumer as Buffer, Number(idle), Number(inactive));
+  }
+  const greatest = new StreamId().fill(-1);
+  for await (const page of pagesUpTo(greatest, (from, count) =>
+    ask(["XPENDING", key, name, from, "+", count]),
+  )) {
+    const nowMs = systemClock.wallMs();
+    for (const [id, owner, idleMs, deliveries] of page as readonly [Buffer, Buffer, number, number][]) {
+      const consumer = consumers.get(owner.toString("latin1")) ?? add(owner, 0, 0);
+      consumer.pending.push({ id: idOf(id), deliveredAt: nowMs - idleMs, deliveries: Number(deliveries) });
+    }
+  }
+  return {
+    name,
+    lastId,
+    read: (facts["entries-read"] ?? -1) as number | bigint,
+    consumers: [...consumers.values()],
+  };
+}
+
+/** Goes through rows that begin with an id, in the order of these ids. */
+async function* pagesUpTo(
+  lastId: StreamId,
+  read: (from: string, count: number) => Promise<Reply>,
+): AsyncGenerator<readonly (readonly Reply[])[], void, undefined> {
+  let count = pageElementsFirst;
+  for (let from = new StreamId(); from.compare(lastId) <= 0; ) {
+    const page = listOf(await read(String(from), count)) as readonly (readonly Reply[])[];
+    if (page.length === 0) return;
+    yield page;
+    from = idOf(page.at(-1)![0]);
+    if (!from.forward()) return;
+    count = nextPage(count, page.length, page.flat(2).filter(Buffer.isBuffer));
+  }
+}
+
+type Facts = Readonly<Record<string, Reply | undefined>>;
+
+function listOf(reply: Reply): readonly Reply[] {
+  return valid(reply) as readonly Reply[];
+}
+
+/** The facts of XINFO by their names. RESP3 has them in a map, RESP2 in turn. */
+function factsOf(reply: Reply): Facts {
+  const words =
+    valid(reply) instanceof Map ? [...(reply as ReadonlyMap<Reply, Reply>)].flat() : listOf(reply);
+  return Object.fromEntries(words.flatMap((word, i) => (i % 2 === 0 ? [[String(word), words[i + 1]]] : [])));
+}
+
+/** An absent id is 0-0. */
+function idOf(text: Reply | undefined): StreamId {
+  const id = new StreamId();
+  if (Buffer.isBuffer(text)) id.parse(text, 0, text.length, 0);
+  return id;
+}

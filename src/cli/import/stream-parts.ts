@@ -1,0 +1,71 @@
+import { StreamId } from "../../base/stream-id.ts";
+import { encodeDump } from "../../rdb/dump.ts";
+import type { GroupValue, StreamEntry, StreamSink, StreamState } from "../../rdb/value.ts";
+
+/** Most entries, consumers and pending entries in one part, and about the most bytes. */
+const partElementsMax = 2_000;
+const partBytesMax = 262_144; // 256 KiB
+
+/** Cuts a stream into payloads: RESTORE takes the first one, and XRESTORE adds each of the others. */
+export class StreamParts implements StreamSink {
+  readonly #send: (payload: Buffer, isLast: boolean) => void;
+  #entries: StreamEntry[] = [];
+  #groups: GroupValue[] = [];
+  #elements = 0;
+  #bytes = 0;
+  #added = 0;
+
+  constructor(send: (payload: Buffer, isLast: boolean) => void) {
+    this.#send = send;
+  }
+
+  entry(entry: StreamEntry): void {
+    if (this.#isFull) {
+      const lastId = this.#entries.at(-1)!.id;
+      this.#sendPart({ lastId, deletedId: new StreamId(), added: this.#added, groups: [] }, false);
+    }
+    this.#entries.push(entry);
+    this.#added++;
+    this.#count(entry.texts);
+  }
+
+  end(state: StreamState): void {
+    for (const group of state.groups) {
+      if (this.#isFull) this.#sendPart(state, false);
+      this.#groups.push({ ...group, consumers: [] });
+      this.#count([group.name]);
+      for (const consumer of group.consumers)
+        for (let from = 0; from === 0 || from < consumer.pending.length; from += partElementsMax) {
+          if (this.#isFull) this.#sendPart(state, false);
+          if (this.#groups.length === 0) this.#groups.push({ ...group, consumers: [] });
+          const pending = consumer.pending.slice(from, from + partElementsMax);
+          this.#groups.at(-1)!.consumers.push({ ...consumer, pending });
+          this.#count([consumer.name]);
+          this.#elements += pending.length;
+        }
+    }
+    this.#sendPart(state, true);
+  }
+
+  get #isFull(): boolean {
+    return this.#elements >= partElementsMax || this.#bytes >= partBytesMax;
+  }
+
+  #count(texts: readonly Buffer[]): void {
+    this.#elements++;
+    for (const { length } of texts) this.#bytes += length;
+  }
+
+  #sendPart(state: StreamState, isLast: boolean): void {
+    const payload = encodeDump(11, (value) => {
+      const stream = value.stream();
+      for (const entry of this.#entries) stream.entry(entry);
+      stream.end({ ...state, groups: this.#groups });
+    });
+    this.#entries = [];
+    this.#groups = [];
+    this.#elements = 0;
+    this.#bytes = 0;
+    this.#send(payload, isLast);
+  }
+}

@@ -1,0 +1,120 @@
+import type { Int64 } from "../base/int64.ts";
+import { StreamId, streamIdBytes } from "../base/stream-id.ts";
+import { viewOf } from "../base/words.ts";
+import { Output } from "./output.ts";
+import { nodeBytesMax, nodeEntriesMax, textsOf, writeEntry, writeHead } from "./packed/stream-node.ts";
+import { ListpackWriter } from "./packed/write-listpack.ts";
+import type { GroupValue, StreamEntry, StreamSink, StreamState } from "./value.ts";
+import { valueTypes } from "./value.ts";
+
+/**
+ * Encodes a stream, from its first node on. The type and the number of nodes stand in front of that, and are known only at the
+ * end: `ValueWriter.beginStream` writes them.
+ */
+export class StreamWriter implements StreamSink {
+  readonly out: Output = new Output();
+  readonly type: number;
+  nodes = 0;
+  readonly #pack = new ListpackWriter();
+  /** The entries of the next node, and their bytes. */
+  #entries: StreamEntry[] = [];
+  #bytes = 0;
+  #length = 0;
+  #firstId: StreamId | undefined;
+
+  /** Only Redis 7.2 and later read when a consumer has last got an entry. */
+  constructor(hasActiveTimes: boolean) {
+    this.type = hasActiveTimes ? valueTypes.stream3 : valueTypes.stream2;
+  }
+
+  entry(entry: StreamEntry): void {
+    const bytes = entry.texts.reduce((sum, { length }) => sum + length + 2, 0);
+    if (this.#entries.length === nodeEntriesMax || this.#bytes + bytes >= nodeBytesMax) this.#writeNode();
+    this.#entries.push(entry);
+    this.#bytes += bytes;
+    this.#length++;
+    this.#firstId ??= entry.id;
+  }
+
+  end({ lastId, deletedId, added, groups }: StreamState): void {
+    const { out } = this;
+    this.#writeNode();
+    out.length(this.#length);
+    for (const id of [lastId, this.#firstId ?? new StreamId(), deletedId]) writeId(out, id);
+    writeInt64(out, added);
+    out.length(groups.length);
+    for (const group of groups) this.#writeGroup(group);
+  }
+
+  #writeNode(): void {
+    const [first] = this.#entries;
+    if (first === undefined) return;
+    const pack = this.#pack;
+    const newEntryOf = ({ id, texts }: StreamEntry) => ({
+      ...{ id, texts: textsOf(texts) },
+      ...{ first: 0, fields: texts.length / 2 },
+    });
+    writeHead(pack, newEntryOf(first), this.#entries.length);
+    for (const entry of this.#entries)
+      writeEntry(pack, newEntryOf(entry), first.id, haveSameFields(entry, first));
+    pack.finish();
+    this.out.text(bytesOf(first.id), 0, streamIdBytes);
+    this.out.text(pack.out.bytes, 0, pack.out.end);
+    this.nodes++;
+    this.#entries = [];
+    this.#bytes = 0;
+  }
+
+  #writeGroup({ name, lastId, read, consumers }: GroupValue): void {
+    const { out } = this;
+    out.text(name, 0, name.length);
+    writeId(out, lastId);
+    writeInt64(out, read);
+    const all = consumers.flatMap(({ pending }) => pending).sort((a, b) => a.id.compare(b.id));
+    out.length(all.length);
+    for (const { id, deliveredAt, deliveries } of all) {
+      out.raw(bytesOf(id), 0, streamIdBytes);
+      out.int64(deliveredAt);
+      out.length(deliveries);
+    }
+    out.length(consumers.length);
+    for (const consumer of consumers) {
+      out.text(consumer.name, 0, consumer.name.length);
+      out.int64(consumer.seenAt);
+      if (this.type === valueTypes.stream3) out.int64(consumer.activeAt);
+      out.length(consumer.pending.length);
+      for (const { id } of consumer.pending) out.raw(bytesOf(id), 0, streamIdBytes);
+    }
+  }
+}
+
+function haveSameFields({ texts }: StreamEntry, other: StreamEntry): boolean {
+  return (
+    texts.length === other.texts.length &&
+    texts.every((text, i) => i % 2 === 1 || text.equals(other.texts[i]!))
+  );
+}
+
+/** The bytes of an id, good until the next call. */
+function bytesOf(id: StreamId): Buffer {
+  id.write(viewOf(idBytes), 0);
+  return idBytes;
+}
+
+const idBytes = Buffer.alloc(streamIdBytes);
+
+/** Writes a number of 64 bits as a length. */
+export function writeInt64(out: Output, value: Int64): void {
+  if (value >= 0 && value < 2 ** 32) {
+    out.length(Number(value));
+    return;
+  }
+  const bytes = Buffer.alloc(9, 0x81);
+  viewOf(bytes).setBigInt64(1, BigInt(value));
+  out.raw(bytes, 0, bytes.length);
+}
+
+export function writeId(out: Output, { msHigh, msLow, high, low }: StreamId): void {
+  writeInt64(out, (BigInt(msHigh) << 32n) | BigInt(msLow >>> 0));
+  writeInt64(out, (BigInt(high) << 32n) | BigInt(low >>> 0));
+}
