@@ -339,7 +339,9 @@ export class ReplyWriter {
   /** Writes a message that answers no command: also while replies are muted. A long one is not copied. */
   pushMessage({ body }: PushMessage): void {
     const isLent = body.length > copiedBytesMax;
-    if (!this.#room(isLent ? 1 : body.length + 1)) return;
+    const bytes = isLent ? 1 : body.length + 1;
+    // One message may go to thousands of writers at once, so the first one gets no larger buffer than it needs.
+    if (!(this.buffer === none ? this.#grow(bytes, 0) : this.#room(bytes))) return;
     this.buffer[this.length++] = this.protocol === 2 ? 42 : 62;
     if (isLent) {
       this.#lent.push({ at: this.length, bytes: body });
@@ -379,13 +381,13 @@ export class ReplyWriter {
     return this.length + bytes <= this.buffer.length || this.#grow(bytes);
   }
 
-  #grow(bytes: number): boolean {
+  #grow(bytes: number, leastBytes: number = usualBytes): boolean {
     const wanted = this.length + bytes;
     if (this.overflowed || wanted > limits.outputBytesMax) {
       this.overflowed = true;
       return false;
     }
-    const grown = this.#pool.take(Math.max(wanted, this.buffer.length * 2));
+    const grown = this.#pool.take(Math.max(wanted, this.buffer.length * 2, leastBytes));
     if (this.buffer !== none) {
       this.buffer.copy(grown.buffer, 0, 0, this.length);
       this.#pool.give({ buffer: this.buffer, view: this.#view });
@@ -413,8 +415,7 @@ function makeOutput(size: number): Output {
 }
 
 /**
- * Keeps reply buffers for reuse by all connections of a server. The smallest size, 16 KiB, holds the replies of most turns;
- * each next size is twice as large.
+ * Keeps reply buffers for reuse by all connections of a server. Each size is twice as large as the one before.
  */
 export class OutputPool {
   readonly #spares: readonly Output[][] = Array.from({ length: sizeCount }, () => []);
@@ -444,17 +445,19 @@ export class OutputPool {
   }
 }
 
-/** Index of the smallest buffer size that holds `bytes`: 0 for 16 KiB, 1 for 32 KiB … */
+/** Index of the smallest buffer size that holds `bytes`: 0 for 2 KiB, 1 for 4 KiB … */
 function sizeFor(bytes: number): number {
   return bytes <= smallestBytes ? 0 : 32 - Math.clz32((bytes - 1) >>> smallestBits);
 }
 
 /** A longer message is sent from where it lies: a write to the socket costs as much as copying so many bytes. */
 const copiedBytesMax = 16_384;
-const smallestBits = 14;
+/** Holds the replies of most turns. */
+const usualBytes = 16_384;
+const smallestBits = 11;
 const smallestBytes: number = 1 << smallestBits;
 /** Sizes up to 256 KiB are kept: replies are sent when 128 KiB wait, and the last one may go beyond. */
-const sizeCount = 5;
+const sizeCount = 8;
 /** Takes the header that `enclose` moves. */
 const header: Buffer = Buffer.alloc(32);
 const none: Buffer = Buffer.alloc(0);
