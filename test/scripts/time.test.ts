@@ -35,6 +35,12 @@ test("a script that was stopped gets little time for a while, also where the sta
   client.now += limits.stoppedScriptForMs;
   assert.equal(client.run("EVAL", busy, 0, 20_000), "1");
   assert.match(client.run("EVAL", busy, 0, 40_000), /longer than 30 ms/);
+  // After the second stop, the while is twice as long.
+  client.engine.reloadTables();
+  client.now += limits.stoppedScriptForMs;
+  assert.match(client.run("EVAL", busy, 0, 20_000), /longer than 2 ms/);
+  client.now += limits.stoppedScriptForMs;
+  assert.equal(client.run("EVAL", busy, 0, 20_000), "1");
   client.run("KVORUM", "SCRIPTTIME", 50);
   assert.equal(client.run("EVAL", busy, 0, 40_000), "1");
 });

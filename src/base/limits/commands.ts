@@ -52,6 +52,8 @@ export const commandLimits = {
    * per cent of the time. Ordinary runs of the same script still fit. */
   stoppedScriptMs: 2,
   stoppedScriptForMs: 10_000,
+  /** That time doubles while the script is stopped again and again, until its long runs take about a thousandth of the time. */
+  stoppedScriptForMsMax: 80_000,
   /** Stopped scripts that are remembered: as many as can use up the usual time within stoppedScriptForMs. */
   stoppedScriptsMax: 100,
   /** Lines that one run of a script writes with redis.log: every member writes them, in the same turn. */

@@ -3,14 +3,17 @@ import { Span } from "../collections/item.ts";
 import { RowKey } from "../tables/row-key.ts";
 import { Rows, type Tables, tables } from "../tables/tables.ts";
 
-/** Scripts that were stopped, by name, each with the cluster time until which it gets little time. The oldest comes first. */
-type Stopped = Map<string, number>;
+/**
+ * Scripts that were stopped, by name: the cluster time until which each gets little time, and for how long that is. The oldest
+ * comes first.
+ */
+type Stopped = Map<string, readonly [until: number, forMs: number]>;
 
 /**
  * How long scripts may take: `busy-reply-threshold`, and less for a script that was stopped a moment ago. Both are state, since every
  * member has to stop a script at the same place.
  *
- * They stand in one row without a key, as JSON: [limit in ms, [[name, time] …]]. The row is absent until one of them is needed.
+ * They stand in one row without a key, as JSON: [limit in ms, [[name, time, span] …]]. The row is absent until one of them is needed.
  */
 export class ScriptTime {
   /** Why the last script was stopped, for its client. Each transaction begins with "". */
@@ -80,9 +83,11 @@ export class ScriptTime {
   reload(): void {
     const isThere = this.#rows.seek(tables.scriptTime, noKey);
     const text = isThere ? this.#rows.readValue(found).copy().toString("latin1") : `[${limits.scriptMs},[]]`;
-    const [limitMs, stopped] = JSON.parse(text) as [number, [string, number][]];
+    const [limitMs, stopped] = JSON.parse(text) as [number, [string, number, number?][]];
     this.#limitMs = limitMs;
-    this.#stopped = new Map(stopped);
+    this.#stopped = new Map(
+      stopped.map(([name, until, forMs = limits.stoppedScriptForMs]) => [name, [until, forMs]]),
+    );
   }
 
   #isStopped(name: string, now: number, isRead: boolean): boolean {
@@ -90,19 +95,25 @@ export class ScriptTime {
   }
 
   #write(): void {
-    const bytes = Buffer.from(JSON.stringify([this.#limitMs, [...this.#stopped]]), "latin1");
+    const stopped = [...this.#stopped].map(([name, times]) => [name, ...times]);
+    const bytes = Buffer.from(JSON.stringify([this.#limitMs, stopped]), "latin1");
     this.#tables.set(tables.scriptTime, noKey, value.clear().rest(bytes, 0, bytes.length));
   }
 }
 
 function has(stopped: Stopped, name: string, now: number): boolean {
-  return stopped.size > 0 && (stopped.get(name.slice(0, nameBytes)) ?? now) > now;
+  return stopped.size > 0 && (stopped.get(name.slice(0, nameBytes))?.[0] ?? now) > now;
 }
 
+/** A script that is stopped again soon after it has got its whole time back gets little time for twice as long. */
 function remember(stopped: Stopped, name: string, now: number): void {
-  for (const [each, until] of stopped)
-    if (until <= now || stopped.size >= limits.stoppedScriptsMax) stopped.delete(each);
-  stopped.set(name.slice(0, nameBytes), now + limits.stoppedScriptForMs);
+  for (const [each, [until, forMs]] of stopped) if (until + forMs <= now) stopped.delete(each);
+  const key = name.slice(0, nameBytes);
+  const before = stopped.get(key)?.[1] ?? 0;
+  stopped.delete(key);
+  if (stopped.size >= limits.stoppedScriptsMax) stopped.delete(stopped.keys().next().value!);
+  const forMs = Math.min(2 * before || limits.stoppedScriptForMs, limits.stoppedScriptForMsMax);
+  stopped.set(key, [now + forMs, forMs]);
 }
 
 /** So much of a name is remembered: that of a function may be as long as its library. */
@@ -110,7 +121,7 @@ const nameBytes = 128;
 const stepsPerMs = 1_000_000;
 const stoppedSteps: number = limits.stoppedScriptMs * stepsPerMs;
 const undone = "it was stopped and has changed nothing";
-const stoppedBefore = `TOO_LARGE the script takes longer than ${limits.stoppedScriptMs} ms, which is all that it gets for ${limits.stoppedScriptForMs / 1000} s after it has passed busy-reply-threshold: ${undone}. Try again later`;
+const stoppedBefore = `TOO_LARGE the script takes longer than ${limits.stoppedScriptMs} ms, which is all that it gets for ${limits.stoppedScriptForMs / 1000} to ${limits.stoppedScriptForMsMax / 1000} s after it has passed busy-reply-threshold: ${undone}. Try again later`;
 
 const noKey: RowKey = new RowKey();
 const value: RowKey = new RowKey();
