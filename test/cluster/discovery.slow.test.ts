@@ -149,6 +149,9 @@ test("who asks for the slots during an election waits for its end, and without a
   await cluster.kill(second);
   while (!String(await client.call("CLUSTER", "INFO")).startsWith("cluster_state:fail"));
   assert.equal(await client.call("CLUSTER", "SLOTS"), "-CLUSTERDOWN no leader is known");
+  const askedMs = performance.now();
+  assert.match(String(await client.call("CLUSTER", "INFO")), /^cluster_state:fail/);
+  assert.ok(performance.now() - askedMs > 500, "CLUSTER INFO waits for a leader, too");
   assert.match(String(await client.call("CLUSTER", "NODES")), /myself,slave - /);
   cluster.start(second);
   while (!Array.isArray(await client.call("CLUSTER", "SLOTS")));

@@ -8,7 +8,7 @@ import { writeHelp } from "./help.ts";
 /** CLUSTER: shows the cluster as one shard of Redis Cluster. The leader is master of all slots, the others are its replicas. */
 export const clusterHandlers: Readonly<Record<string, LocalHandler>> = {
   "cluster|help": ofCluster(({ out }) => writeHelp(out, commandNamed("cluster")!)),
-  "cluster|info": ofCluster(({ out }, standing) => out.verbatim("txt", infoText(standing))),
+  "cluster|info": onceElected(({ out }, standing) => out.verbatim("txt", infoText(standing))),
   "cluster|keyslot": ofCluster(({ out }, _standing, args) => {
     out.integer(keySlot(args.bytes, args.start[2]!, args.end[2]!));
   }),
@@ -44,17 +44,22 @@ export function ofCluster(handler: ClusterHandler): LocalHandler {
 
 type Led = Standing & { readonly leader: MemberStanding };
 
-/**
- * Makes a handler wait until a leader is known, since a client cannot connect anywhere without one. If that takes too long, or
- * within EXEC, which cannot wait, the answer is CLUSTERDOWN.
- */
+/** Makes a handler wait for a leader, since a client cannot connect anywhere without one. If none comes, the answer is CLUSTERDOWN. */
 function onceLed(write: (connection: ClientContext, standing: Led) => void): LocalHandler {
+  return onceElected((connection, standing) => {
+    if (isLed(standing)) write(connection, standing);
+    else connection.out.error(standing.leader === undefined ? noLeader : noAddress);
+  });
+}
+
+/**
+ * Makes a handler wait for the end of an election, unless that takes too long, or the command is within EXEC, which cannot wait.
+ * CLUSTER INFO waits too: if it says "fail" to ioredis, the promise of `connect` is never settled.
+ */
+function onceElected(write: (connection: ClientContext, standing: Standing) => void): LocalHandler {
   return ofCluster((connection, first) => {
-    const { late, server, out, mayAnswerLater } = connection;
-    const answer = (standing: Standing | undefined): void => {
-      if (isLed(standing)) write(connection, standing);
-      else out.error(standing?.leader === undefined ? noLeader : noAddress);
-    };
+    const { late, server, mayAnswerLater } = connection;
+    const answer = (standing: Standing | undefined): void => write(connection, standing ?? first);
     if (isLed(first) || !mayAnswerLater) {
       answer(first);
       return;
