@@ -1,18 +1,41 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { test } from "node:test";
+import { setTimeout as pause } from "node:timers/promises";
+import KeyvRedis from "@keyv/redis";
+import { createAdapter } from "@socket.io/redis-adapter";
+import { createAdapter as createStreamsAdapter } from "@socket.io/redis-streams-adapter";
 import { Queue, Worker } from "bullmq";
+import { createCache } from "cache-manager";
+import { RedisStore } from "connect-redis";
+import type { SessionData } from "express-session";
 import { Cluster, Redis } from "ioredis";
+import { Keyv } from "keyv";
 import { RateLimiterRedis, RateLimiterRes } from "rate-limiter-flexible";
+import { createCluster, createSentinel } from "redis";
 import Redlock from "redlock";
+import { Server } from "socket.io";
+import { io } from "socket.io-client";
+import type { Address } from "../../src/base/address.ts";
 import { killAsLeader, patientCluster } from "../clients/leader.ts";
 import { ids, sentinelOf, startSentinels } from "../sentinel/sentinels.ts";
 
+/** How a program reaches the leader in one mode. */
+interface Way {
+  /** A new client of ioredis, which is closed for the program. */
+  connect(): Redis | Cluster;
+  /** Options for node-redis. */
+  readonly nodeRedis: { name: string; sentinelRootNodes: Address[] } | Parameters<typeof createCluster>[0];
+}
+
 /** A program whose connections lead to the leader. `name` keeps its keys apart from those of other programs. */
-type Program = (client: Redis | Cluster, name: string, loseLeader: () => Promise<void>) => Promise<void>;
+type Program = (way: Way, name: string, loseLeader: () => Promise<void>) => Promise<void>;
 
 /** When the leader dies, one worker is in the middle of jobs, more jobs are queued, and another worker waits for its first one. */
-const bullmq: Program = async (connection, name, loseLeader) => {
-  const options = { connection, prefix: `{${name}}` };
+const bullmq: Program = async ({ connect }, name, loseLeader) => {
+  const options = { connection: connect(), prefix: `{${name}}` };
   const [busy, idle] = [new Queue("busy", options), new Queue("idle", options)];
   const done: string[] = [];
   const added: string[] = [];
@@ -28,8 +51,7 @@ const bullmq: Program = async (connection, name, loseLeader) => {
     await until(() => isLost);
   };
   const concurrency = 5;
-  // A worker resets its connection when a wait overruns `drainDelay` seconds, as one does that an election interrupts.
-  const settings = { ...options, concurrency, drainDelay: 60 };
+  const settings = { ...options, concurrency };
   const workers = [busy, idle].map((queue) => new Worker(queue.name, work, settings));
   for (const queue of [busy, idle]) queue.on("error", () => {});
   for (const worker of workers) worker.on("error", () => {});
@@ -51,8 +73,8 @@ const bullmq: Program = async (connection, name, loseLeader) => {
   }
 };
 
-const redlock: Program = async (client, name, loseLeader) => {
-  const locks = new Redlock([client], { retryCount: 0 });
+const redlock: Program = async ({ connect }, name, loseLeader) => {
+  const locks = new Redlock([connect()], { retryCount: 0 });
   const held = await locks.lock(name, 600_000);
   await loseLeader();
   await assert.rejects(locks.lock(name, 600_000), { name: "LockError" });
@@ -60,18 +82,99 @@ const redlock: Program = async (client, name, loseLeader) => {
   await locks.lock(name, 600_000);
 };
 
-const rateLimiter: Program = async (storeClient, name, loseLeader) => {
-  const limiter = new RateLimiterRedis({ storeClient, keyPrefix: name, points: 20, duration: 600 });
+const rateLimiter: Program = async ({ connect }, name, loseLeader) => {
+  const limiter = new RateLimiterRedis({
+    storeClient: connect(),
+    keyPrefix: name,
+    points: 20,
+    duration: 600,
+  });
   await limiter.consume("visitor", 15);
   await loseLeader();
   assert.equal((await limiter.consume("visitor", 5)).consumedPoints, 20);
   await assert.rejects(limiter.consume("visitor"), RateLimiterRes);
 };
 
+/** One server speaks, and the visitor of another one hears it. What is said while the adapter connects anew may be lost. */
+function socketIo(adapterOf: (way: Way, name: string) => Parameters<Server["adapter"]>[0]): Program {
+  return async (way, name, loseLeader) => {
+    const listener = createServer().listen(0, "127.0.0.1");
+    await once(listener, "listening");
+    const servers = [listener, createServer()].map(
+      (each) => new Server(each, { adapter: adapterOf(way, name) }),
+    );
+    const visitor = io(`http://127.0.0.1:${(listener.address() as AddressInfo).port}`, {
+      transports: ["websocket"],
+    });
+    const heard = new Set<string>();
+    visitor.on("said", (text: string) => heard.add(text));
+    const say = (text: string): Promise<void> =>
+      until(() => servers[1]!.emit("said", text) && heard.has(text), 200);
+    try {
+      await say("before");
+      await loseLeader();
+      await say("after");
+    } finally {
+      visitor.disconnect();
+      await Promise.all(servers.map((server) => server.close().catch(() => {})));
+    }
+  };
+}
+
+const connectRedis: Program = async ({ nodeRedis }, name, loseLeader) => {
+  const client = "name" in nodeRedis ? createSentinel(nodeRedis) : createCluster(nodeRedis);
+  client.on("error", () => {});
+  await client.connect();
+  const store = new RedisStore({ client, prefix: name });
+  const session = { cookie: { originalMaxAge: null }, views: 1 } as SessionData;
+  try {
+    await store.set("ann", session);
+    await loseLeader();
+    assert.deepEqual(await retried(() => store.get("ann")), session);
+    await retried(() => store.destroy("ann"));
+    assert.equal(await retried(() => store.get("ann")), null);
+  } finally {
+    await client.destroy();
+  }
+};
+
+/** The cache takes a failure for a miss, so a program sees no errors. */
+const cacheManager: Program = async ({ nodeRedis }, namespace, loseLeader) => {
+  const client = "name" in nodeRedis ? createSentinel(nodeRedis) : createCluster(nodeRedis);
+  const store = new KeyvRedis(client as never);
+  const cache = createCache({ stores: [new Keyv({ store, namespace })], ttl: 600_000 });
+  try {
+    await cache.set("page", "text");
+    await loseLeader();
+    await until(async () => (await cache.get("page")) === "text");
+  } finally {
+    await client.destroy();
+  }
+};
+
+/** During an election node-redis lets its callers fail. */
+async function retried<T>(call: () => Promise<T>): Promise<T> {
+  for (;;) {
+    try {
+      return await call();
+    } catch {
+      await pause(20);
+    }
+  }
+}
+
 const programs = {
   "bullmq does each job once": bullmq,
   "redlock keeps its lock": redlock,
   "rate-limiter-flexible keeps its count": rateLimiter,
+  "socket.io with redis-adapter goes on": socketIo(({ connect }, key) =>
+    createAdapter(connect(), connect(), { key }),
+  ),
+  "socket.io with redis-streams-adapter goes on": socketIo(({ connect }, name) =>
+    createStreamsAdapter(connect(), { streamName: name, channelPrefix: name }),
+  ),
+  "connect-redis keeps its session": connectRedis,
+  "cache-manager keeps its page": cacheManager,
 };
 
 test("applications lose their own connections with the leader", {
@@ -83,39 +186,52 @@ test("applications lose their own connections with the leader", {
   const leader = await cluster.leader("n1");
   // The workers of BullMQ insist on this option.
   const redisOptions = { maxRetriesPerRequest: null };
-  const modes = {
-    sentinel: () =>
-      new Redis({ ...redisOptions, name: "mymaster", sentinels: ids.map((id) => sentinelOf(cluster, id)) }),
-    cluster: () =>
-      new Cluster(
-        ids.map((id) => cluster.addressOf(id)),
-        { ...patientCluster, redisOptions },
-      ),
+  const sentinels = ids.map((id) => sentinelOf(cluster, id));
+  const members = ids.map((id) => cluster.addressOf(id));
+  const modes: Record<string, Way> = {
+    sentinel: {
+      connect: () => new Redis({ ...redisOptions, name: "mymaster", sentinels }),
+      nodeRedis: { name: "mymaster", sentinelRootNodes: sentinels },
+    },
+    cluster: {
+      connect: () => new Cluster([...members], { ...patientCluster, redisOptions, enableReadyCheck: false }),
+      nodeRedis: {
+        rootNodes: members.map((socket) => ({ socket })),
+        topologyRefreshOnReconnectionAttemptStrategy: 50,
+        commandOptions: { timeout: 5_000 },
+      },
+    },
   };
   const cases = Object.entries(programs).flatMap(([claim, program]) =>
-    Object.entries(modes).map(([mode, connect]) => ({ title: `${claim} in ${mode} mode`, program, connect })),
+    Object.entries(modes).map(([mode, way]) => ({ title: `${claim} in ${mode} mode`, program, way })),
   );
   // The leader dies once, when each program is ready for that or has failed.
   const ready = new Set<number>();
   const lost = until(() => ready.size === cases.length).then(() => killAsLeader(cluster, leader));
-  const runs = cases.map(({ title, program, connect }, i) =>
+  const runs = cases.map(({ title, program, way }, i) =>
     t.test(title, async () => {
-      const client = connect();
-      client.on("error", () => {});
+      const clients: (Redis | Cluster)[] = [];
+      const connect = (): Redis | Cluster => {
+        const client = way.connect();
+        client.on("error", () => {});
+        clients.push(client);
+        return client;
+      };
       try {
-        await program(client, `program-${i}`, () => {
+        await program({ ...way, connect }, `program-${i}`, () => {
           ready.add(i);
           return lost;
         });
       } finally {
         ready.add(i);
-        client.disconnect();
+        // Adapters do not wait for the replies to their last commands.
+        await Promise.all(clients.map((client) => client.quit().catch(() => client.disconnect())));
       }
     }),
   );
   await Promise.all([...runs, lost]);
 });
 
-async function until(isSo: () => boolean | Promise<boolean>): Promise<void> {
-  while (!(await isSo())) await new Promise((resolve) => setTimeout(resolve, 20));
+async function until(isSo: () => boolean | Promise<boolean>, everyMs = 20): Promise<void> {
+  while (!(await isSo())) await pause(everyMs);
 }
