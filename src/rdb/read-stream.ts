@@ -1,5 +1,4 @@
 import { type Int64, parseInt64 } from "../base/int64.ts";
-import { limits } from "../base/limits.ts";
 import { StreamId, streamIdBytes } from "../base/stream-id.ts";
 import { viewOf } from "../base/words.ts";
 import { type RdbInput, readLength, readText, type Steps } from "./input.ts";
@@ -8,15 +7,22 @@ import { entryFlags } from "./packed/stream-node.ts";
 import { Text } from "./text.ts";
 import { type ConsumerValue, type GroupValue, type StreamSink, valueTypes } from "./value.ts";
 
-/**
- * Reads a stream of one of its three types, without its deleted entries. Throws KvorumError where it is damaged. `count` is told the
- * bytes of each entry, consumer and pending entry before more of them are read, and throws where they are too many.
- */
+/** What a reader takes at most. */
+interface StreamBounds {
+  /** Is told the bytes of each entry, consumer and pending entry before more of them are read, and throws where they are too many. */
+  readonly count: (bytes: number) => void;
+  /** Fields of one entry. */
+  readonly fieldsMax: number;
+}
+
+const unbounded: StreamBounds = { count() {}, fieldsMax: Number.POSITIVE_INFINITY };
+
+/** Reads a stream of one of its three types, without its deleted entries. Throws KvorumError where it is damaged. */
 export function* readStream(
   input: RdbInput,
   type: number,
   sink: StreamSink,
-  count: (bytes: number) => void = () => {},
+  { count, fieldsMax }: StreamBounds = unbounded,
 ): Steps {
   let length = 0;
   let before = new StreamId();
@@ -27,7 +33,7 @@ export function* readStream(
     before = id;
     sink.entry({ id, texts });
   };
-  for (let left = yield* readLength(input); left > 0; left--) yield* readNode(input, take);
+  for (let left = yield* readLength(input); left > 0; left--) yield* readNode(input, fieldsMax, take);
   if ((yield* readLength(input)) !== length) input.refuse("a wrong number of entries");
   const [lastId, deletedId] = [new StreamId(), new StreamId()];
   yield* readId(input, lastId);
@@ -49,7 +55,11 @@ export function* readStream(
   sink.end({ lastId, deletedId, added, groups });
 }
 
-function* readNode(input: RdbInput, take: (id: StreamId, texts: readonly Buffer[]) => void): Steps {
+function* readNode(
+  input: RdbInput,
+  fieldsMax: number,
+  take: (id: StreamId, texts: readonly Buffer[]) => void,
+): Steps {
   const key = yield* readCopy(input);
   if (key.length !== streamIdBytes) input.refuse("a wrong id");
   const first = new StreamId().read(viewOf(key), 0);
@@ -65,8 +75,14 @@ function* readNode(input: RdbInput, take: (id: StreamId, texts: readonly Buffer[
     const digits = next();
     return parseInt64(digits, 0, digits.length) ?? pack.refuse("has a text in the place of a number");
   };
+  // More fields than the node has bytes are refused before memory is taken for them.
+  const most = Math.min(fieldsMax, input.packed.to - input.packed.from);
+  const fieldCount = (): number => {
+    const fields = Number(number());
+    return fields >= 0 && fields <= most ? fields : input.refuse("a wrong number of fields");
+  };
   const count = Number(number()) + Number(number());
-  const fields = Array.from({ length: checked(Number(number()), input) }, next);
+  const fields = Array.from({ length: fieldCount() }, next);
   number();
   for (let i = 0; i < count; i++) {
     const flags = Number(number());
@@ -75,16 +91,10 @@ function* readNode(input: RdbInput, take: (id: StreamId, texts: readonly Buffer[
     id.addSequence(...halves(number()));
     const texts: Buffer[] = [];
     if ((flags & entryFlags.sameFields) !== 0) for (const field of fields) texts.push(field, next());
-    else for (let left = 2 * checked(Number(number()), input); left > 0; left--) texts.push(next());
+    else for (let left = 2 * fieldCount(); left > 0; left--) texts.push(next());
     number();
     if ((flags & entryFlags.deleted) === 0) take(id, texts);
   }
-}
-
-/** A number of fields. An entry with more than there may be elements is refused before memory is taken for them. */
-function checked(fields: number, input: RdbInput): number {
-  if (!(fields >= 0 && fields <= limits.dumpElementsMax)) input.refuse("a wrong number of fields");
-  return fields;
 }
 
 function* readGroup(input: RdbInput, type: number, count: (bytes: number) => void): Steps<GroupValue> {

@@ -1,8 +1,13 @@
 import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { test } from "node:test";
 import type { Redis } from "ioredis";
 import { limits } from "../../src/base/limits.ts";
+import type { Ask } from "../../src/cli/import/cluster-keys.ts";
+import { ClusterKeys } from "../../src/cli/import/cluster-keys.ts";
+import { readStreamInPages } from "../../src/cli/import/stream-pages.ts";
+import type { StreamState } from "../../src/rdb/value.ts";
 import { runKvorum } from "../command-line.ts";
 import { redis, startRedis } from "../redis-server.ts";
 import { LiveServer } from "../server/live-server.ts";
@@ -89,6 +94,9 @@ test("XRESTORE continues a stream, and changes nothing where it cannot", async (
   const payload = await client.dumpBuffer("more");
   assert.equal(await client.call("XRESTORE", "s", payload), "OK");
   await assert.rejects(client.call("XRESTORE", "s", payload), /does not continue the stream/);
+  const facts = (await client.xinfo("STREAM", "s")) as unknown[];
+  assert.equal(facts[facts.indexOf("entries-added") + 1], 2);
+  await assert.rejects(client.call("XRESTORE", "s", payload.subarray(1)), /no DUMP of a stream/);
   await assert.rejects(client.call("XRESTORE", "none", payload), /no such key/);
   await assert.rejects(client.call("XRESTORE", "text", payload), /WRONGTYPE/);
   await assert.rejects(client.call("XRESTORE", "s", await client.dumpBuffer("text")), /no DUMP of a stream/);
@@ -96,4 +104,66 @@ test("XRESTORE continues a stream, and changes nothing where it cannot", async (
     [await client.xlen("s"), await client.xpending("s", "g")],
     [2, [1, "6-1", "6-1", [["ann", "1"]]]],
   );
+});
+
+test(
+  "entries that are too long for a usual part, or for a usual page, come along",
+  redis,
+  async (context) => {
+    const usual = { ...limits };
+    context.after(() => Object.assign(limits, usual));
+    Object.assign(limits, { listingBytesMax: 12_000_000 });
+    await using source = await startRedis();
+    await using target = await LiveServer.start();
+    await using theirs = connect(source.port);
+    await theirs.eval(add, 1, "events", 3_000);
+    await theirs.xadd("events", "*", "a", randomBytes(4_500_000), "b", randomBytes(4_500_000));
+    await theirs.xadd("events", "*", "a", randomBytes(4_500_000));
+    const url = `redis://127.0.0.1:${source.port}`;
+    assert.equal((await importFrom(url, target.port)).stderr, "");
+    assert.equal((await importFrom(url, target.port, "--verify")).stdout, "1 keys are the same\n");
+  },
+);
+
+test("a stream is read to an end while consumers work, and never half of one that is deleted", async () => {
+  await using server = await LiveServer.start();
+  await using client = connect(server.port);
+  const keys = new ClusterKeys({
+    addresses: [{ host: "127.0.0.1", port: server.port }],
+    db: 0,
+    username: undefined,
+    password: undefined,
+  });
+  await client.eval(add, 1, "events", 300);
+  for (const group of ["busy", "doomed"]) await client.xgroup("CREATE", "events", group, "$");
+  /** Reads the stream, while `meddle` does something before each question. */
+  async function read(meddle: (words: string) => Promise<unknown>): Promise<StreamState> {
+    const ask: Ask = async (words) => {
+      await meddle(words.join(" "));
+      return keys.ask(0, words);
+    };
+    const states: StreamState[] = [];
+    await readStreamInPages(
+      ask,
+      Buffer.from("events"),
+      { entry() {}, end: (state) => states.push(state) },
+      async () => {},
+    );
+    return states[0]!;
+  }
+  try {
+    const { groups } = await read(async (words) => {
+      if (words === "XPENDING events doomed") await client.xgroup("DESTROY", "events", "doomed");
+      await client.xadd("events", "*", "one", "more");
+      await client.xreadgroup("GROUP", "busy", "ann", "STREAMS", "events", ">");
+    });
+    assert.deepEqual(
+      groups.map(({ name }) => String(name)),
+      ["busy"],
+    );
+    const deleting = read(async (words) => words.startsWith("XRANGE events 100-2") && client.del("events"));
+    await assert.rejects(deleting, /no such key/);
+  } finally {
+    await keys.close();
+  }
 });

@@ -65,7 +65,7 @@ export class ClusterKeys {
 
 /** Errors that have nothing to do with the key. */
 const refusesAll =
-  /^(?:OOM|MISCONF|NO[A-Z]+|LOADING|BUSY|READONLY|CLUSTERDOWN|ERR unknown command|ERR '[^']+' needs a newer release)/;
+  /^(?:OOM|MISCONF|NO(?!GROUP)[A-Z]+|LOADING|BUSY|READONLY|CLUSTERDOWN|ERR unknown command|ERR '[^']+' needs a newer release)/;
 /** Long enough for an election, and for a cluster that is busy with what came before. */
 const callMs = 60_000;
 const silenceMs = 15_000;

@@ -4,7 +4,7 @@ import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import { decodeDump, dumpFootBytes } from "../../rdb/dump.ts";
 import { newestVersion, type ValueSink } from "../../rdb/value.ts";
 import type { Ask } from "./cluster-keys.ts";
-import { nextPage, pageElementsFirst, valid } from "./pages.ts";
+import { isTooLarge, PageSize, valid } from "./pages.ts";
 import { readStreamInPages } from "./stream-pages.ts";
 
 /** What takes the place of a payload where a value has to be read in parts. */
@@ -27,11 +27,6 @@ export async function readValue(
 /** Whether kvorum can read a payload. Later releases of Redis, and others of its kind, write newer versions. */
 export function isKnown(dump: Buffer): boolean {
   return dump.readUInt16LE(dump.length - dumpFootBytes) <= newestVersion;
-}
-
-/** Whether kvorum answers a DUMP so that the value has to be read in parts. */
-export function isTooLarge(reply: Reply): boolean {
-  return reply instanceof ReplyError && reply.code === "TOO_LARGE";
 }
 
 async function readInParts(
@@ -69,12 +64,12 @@ export async function readList(
   onPage: () => Promise<void>,
 ): Promise<void> {
   sink.begin("list", -1, false);
-  let elements = pageElementsFirst;
+  const size = new PageSize();
   for (let from = 0; ; ) {
-    const texts = textsOf(await ask(["LRANGE", key, from, from + elements - 1]));
+    const texts = textsOf(await size.read((elements) => ask(["LRANGE", key, from, from + elements - 1])));
     if (texts.length === 0) break;
     from += texts.length;
-    elements = nextPage(elements, texts.length, texts);
+    size.learn(texts.length, texts);
     for (const text of texts) sink.item(text, 0, text.length);
     await onPage();
   }
@@ -89,12 +84,14 @@ async function readByCursor(
   onPage: () => Promise<void>,
 ): Promise<void> {
   sink.begin(type, -1, type === "hash");
-  let elements = pageElementsFirst;
+  const size = new PageSize();
   let cursor = "0";
   do {
-    const [next, page] = valid(await ask([scans[type], key, cursor, "COUNT", elements])) as [Buffer, Reply];
+    const [next, page] = (await size.read((elements) =>
+      ask([scans[type], key, cursor, "COUNT", elements]),
+    )) as [Buffer, Reply];
     const texts = textsOf(page);
-    if (texts.length > 0) elements = nextPage(elements, texts.length, texts);
+    if (texts.length > 0) size.learn(texts.length, texts);
     if (type === "set") for (const text of texts) sink.item(text, 0, text.length);
     else if (type === "zset")
       for (let i = 0; i < texts.length; i += 2)

@@ -6,7 +6,8 @@ import { differenceOf, type Found, findKeys, isAbsent, onlyThere, problemOf } fr
 import { checkDatabase, refusalToEmpty } from "./databases.ts";
 import { type Group, groupsOf, pagesOf } from "./key-pages.ts";
 import { KeyWriter } from "./key-writer.ts";
-import { isKnown, isTooLarge, readValue } from "./read-value.ts";
+import { isTooLarge } from "./pages.ts";
+import { isKnown, readValue } from "./read-value.ts";
 import { RedisSource, replicationIdIn } from "./redis-source.ts";
 import type { Source, SourceParts } from "./source.ts";
 import { Spool } from "./spool.ts";

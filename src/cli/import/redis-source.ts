@@ -202,7 +202,7 @@ function deadlineFrom(life: Reply): Reply {
 
 const example = "the source is no URL of a Redis: expected redis://[USER:PASSWORD@]HOST:PORT[/DATABASE]";
 /** Errors that have nothing to do with the key. */
-const refusesAll = /^(?:NO[A-Z]+|LOADING|BUSY|MASTERDOWN|CLUSTERDOWN|ERR unknown command)/;
+const refusesAll = /^(?:NO(?!GROUP)[A-Z]+|LOADING|BUSY|MASTERDOWN|CLUSTERDOWN|ERR unknown command)/;
 /** Commands without which sizes are guessed, and fields of hashes have no deadlines. */
 const dispensable: ReadonlySet<string> = new Set(["MEMORY", "HPEXPIRETIME"]);
 const writeFacts = /^rdb_(?:changes_since_last_save|last_save_time|bgsave_in_progress):.*$/gm;

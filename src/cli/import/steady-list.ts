@@ -1,7 +1,8 @@
 import { KvorumError } from "../../base/errors.ts";
 import type { Ask } from "./cluster-keys.ts";
 import { Fingerprint } from "./fingerprint.ts";
-import { isTooLarge, readList, textsOf, tooLarge } from "./read-value.ts";
+import { isTooLarge } from "./pages.ts";
+import { readList, textsOf, tooLarge } from "./read-value.ts";
 import type { SpooledValue } from "./spooled-value.ts";
 
 /** Elements of one reply, each of which takes some 200 bytes of memory here beside its own. */

@@ -1,9 +1,9 @@
 import { StreamId } from "../../base/stream-id.ts";
 import { systemClock } from "../../platform/clock.ts";
-import type { Reply } from "../../protocol/reply.ts";
+import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import type { ConsumerValue, GroupValue, StreamSink } from "../../rdb/value.ts";
 import type { Ask } from "./cluster-keys.ts";
-import { nextPage, pageElementsFirst, valid } from "./pages.ts";
+import { PageSize, valid } from "./pages.ts";
 
 /**
  * Reads a stream in pages. The groups come first, and then the entries up to the one that is the last by then. So where consumers work
@@ -16,8 +16,16 @@ export async function readStreamInPages(
   onPage: () => Promise<void>,
 ): Promise<void> {
   const groups: GroupValue[] = [];
-  for (const facts of listOf(await ask(["XINFO", "GROUPS", key])))
-    groups.push(await readGroup(ask, key, factsOf(facts)));
+  for (const facts of listOf(await ask(["XINFO", "GROUPS", key]))) {
+    let isGone = false;
+    const askGroup: Ask = async (words) => {
+      const reply = await ask(words);
+      isGone ||= reply instanceof ReplyError && reply.code === "NOGROUP";
+      return isGone ? [] : reply;
+    };
+    const group = await readGroup(askGroup, key, factsOf(facts));
+    if (!isGone) groups.push(group);
+  }
   const facts = factsOf(await ask(["XINFO", "STREAM", key]));
   const lastId = idOf(facts["last-generated-id"]);
   let length = 0;
@@ -28,6 +36,8 @@ export async function readStreamInPages(
     length += page.length;
     await onPage();
   }
+  // The pages of a key that is deleted just end. XINFO answers an error then.
+  valid(await ask(["XINFO", "GROUPS", key]));
   // Redis before 7.0 counts neither added nor deleted entries.
   const added = (facts["entries-added"] ?? length) as number | bigint;
   sink.end({ lastId, deletedId: idOf(facts["max-deleted-entry-id"]), added, groups });
@@ -52,9 +62,10 @@ async function readGroup(ask: Ask, key: Buffer, facts: Facts): Promise<GroupValu
     const { name: consumer, idle, inactive = idle } = factsOf(each);
     add(consumer as Buffer, Number(idle), Number(inactive));
   }
-  const greatest = new StreamId().fill(-1);
+  // Consumers that go on meanwhile would make pages without end.
+  const greatest = idOf(listOf(await ask(["XPENDING", key, name]))[2]);
   for await (const page of pagesUpTo(greatest, (from, count) =>
-    ask(["XPENDING", key, name, from, "+", count]),
+    ask(["XPENDING", key, name, from, String(greatest), count]),
   )) {
     const nowMs = systemClock.wallMs();
     for (const [id, owner, idleMs, deliveries] of page as readonly [Buffer, Buffer, number, number][]) {
@@ -75,14 +86,14 @@ async function* pagesUpTo(
   lastId: StreamId,
   read: (from: string, count: number) => Promise<Reply>,
 ): AsyncGenerator<readonly (readonly Reply[])[], void, undefined> {
-  let count = pageElementsFirst;
+  const size = new PageSize();
   for (let from = new StreamId(); from.compare(lastId) <= 0; ) {
-    const page = listOf(await read(String(from), count)) as readonly (readonly Reply[])[];
+    const page = (await size.read((count) => read(String(from), count))) as readonly (readonly Reply[])[];
     if (page.length === 0) return;
     yield page;
     from = idOf(page.at(-1)![0]);
     if (!from.forward()) return;
-    count = nextPage(count, page.length, page.flat(2).filter(Buffer.isBuffer));
+    size.learn(page.length, page.flat(2).filter(Buffer.isBuffer));
   }
 }
 

@@ -76,16 +76,18 @@ async function* foundAhead(
   for (const { keys, found } of ahead) yield [keys, await found];
 }
 
-/** Reads a value that DUMP has refused. Rejects with a KvorumError that names the key. */
-async function readLarge({ dump }: Found, ask: Ask, key: Buffer, value: SpooledValue): Promise<void> {
+/** Reads a value that DUMP has refused. Resolves with false if the key is gone. Rejects with a KvorumError that names the key. */
+async function readLarge({ dump }: Found, ask: Ask, key: Buffer, value: SpooledValue): Promise<boolean> {
   try {
     if (String(await ask(["TYPE", key])) === "list") await readSteadyList(ask, key, value);
     else await readValue(dump, ask, key, value, () => value.settle());
     if (value.unknownKind !== "") throw new KvorumError("ERR", `it is ${value.unknownKind}`);
   } catch (error) {
+    if (error instanceof KvorumError && (await ask(["EXISTS", key])) === 0) return false;
     throw new KvorumError("ERR", `${String(key)} cannot be exported: ${problemOf(error)}`);
   }
   await value.settle();
+  return !value.isEmpty;
 }
 
 class FileOfKeys {
@@ -116,8 +118,7 @@ class FileOfKeys {
     const spool = await Spool.create();
     try {
       const value = new SpooledValue(spool);
-      await readLarge(found, ask, key, value);
-      if (value.isEmpty) return;
+      if (!(await readLarge(found, ask, key, value))) return;
       await value.give(this.#writer.key(db, deadline, key, 0, key.length), () => this.#settle());
       this.keys++;
       this.hasStreams ||= value.isStream;

@@ -21,7 +21,7 @@ import { refuseTime } from "./string-options.ts";
 export const dumpCommands: EngineCommands = {
   dump: { run: dump, room: "none", changes: "nothing" },
   restore: { run: restore, room: "result", changes: "restore" },
-  xrestore: { run: xrestore, room: "result", changes: "restore", since: broughtBy.applications },
+  xrestore: { run: xrestore, room: "result", changes: "xadd", since: broughtBy.applications },
 };
 
 /**

@@ -1,3 +1,4 @@
+import { limits } from "../../base/limits.ts";
 import { StreamId, streamIdBytes } from "../../base/stream-id.ts";
 import type { RdbInput } from "../../rdb/input.ts";
 import type { Output } from "../../rdb/output.ts";
@@ -105,7 +106,12 @@ export function takeStream(input: RdbInput, type: number, size: DumpSize): Strea
   const end = (state: StreamState): void => {
     taken = { ...state, entries };
   };
-  readStream(input, type, { entry: (entry) => entries.push(entry), end }, (bytes) => size.add(bytes)).next();
+  readStream(
+    input,
+    type,
+    { entry: (entry) => entries.push(entry), end },
+    { count: (bytes) => size.add(bytes), fieldsMax: limits.dumpElementsMax },
+  ).next();
   if (taken === undefined) input.refuse("the value is cut off");
   if (input.hasBytes(1)) input.refuse("more bytes than the value has");
   return taken;
@@ -136,6 +142,7 @@ function isBehind({ entries: [first], lastId }: StreamValue, id: StreamId): bool
 /** Adds entries, groups and consumers to the open stream. Groups, consumers and pending entries that it has already are changed. */
 function addTo(x: Execution, from: StreamValue): void {
   const { wallAheadMs } = x.engine;
+  const isContinued = stream.exists;
   stream.touch();
   const { facts } = stream;
   for (const { id, texts } of from.entries) {
@@ -143,8 +150,8 @@ function addTo(x: Execution, from: StreamValue): void {
     x.work += stepsPerChange;
   }
   facts.lastId.assign(from.lastId);
-  facts.deletedId.assign(from.deletedId);
-  facts.added = from.added;
+  if (from.deletedId.compare(facts.deletedId) > 0) facts.deletedId.assign(from.deletedId);
+  if (!isContinued || from.added > facts.added) facts.added = from.added;
   for (const each of from.groups) {
     const name = new Span().set(each.name, 0, each.name.length);
     if (group.find(stream, name)) {

@@ -30,7 +30,8 @@ export const clusterRows: readonly CommandRow[] = [
         name: "info",
         arity: 2,
         since: "3.0.0",
-        summary: "Describes the state of the cluster, which is ok while a leader is known",
+        summary:
+          "Describes the state of the cluster, which is ok while a leader is known; waits up to 0.8 s for one",
         complexity: "O(1)",
       },
       {
