@@ -19,11 +19,23 @@ export function writeKeyState(out: ReplyWriter, state: KeyState | undefined): vo
     out.nullArray();
     return;
   }
-  const { type, value, created, modified, version, lease } = state;
+  const { type, value } = state;
+  writeKeyFacts(out, type, { bytes: value, from: 0, to: value.length }, state);
+}
+
+/** Does the same for a key whose value stands in a larger buffer. */
+export function writeKeyFacts(
+  out: ReplyWriter,
+  type: string,
+  value: { readonly bytes: Buffer; readonly from: number; readonly to: number; readonly view?: DataView },
+  { created, modified, version, lease }: Omit<KeyState, "type" | "value">,
+): void {
   out.array(6);
   out.bulkText(type);
-  out.bulk(value, 0, value.length);
-  for (const number of [created, modified, version]) out.integer(number);
+  out.bulk(value.bytes, value.from, value.to, value.view);
+  out.integer(created);
+  out.integer(modified);
+  out.integer(version);
   if (lease === undefined) out.integer(0);
   else out.bigInteger(viewOf(lease).getBigInt64(0));
 }

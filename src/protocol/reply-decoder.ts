@@ -1,4 +1,5 @@
 import { limits } from "../base/limits.ts";
+import { copyBytes } from "../base/words.ts";
 import { type Reply, ReplyError, Verbatim } from "./reply.ts";
 
 /** Result of `next`: `value` holds a whole reply. */
@@ -30,7 +31,9 @@ export type BulkForm = "text" | "bytes";
 const LF = 10;
 const CR = 13;
 const DOLLAR = 36;
+const STAR = 42;
 const PLUS = 43;
+const GREATER = 62;
 const ZERO = 48;
 const COLON = 58;
 const K = 75;
@@ -82,7 +85,7 @@ export class ReplyDecoder {
   }
 
   /**
-   * Reads one line, and the bulk that it announces. Most replies are short numbers, "OK", or bulks with a short header:
+   * Reads one line, and the bulk that it announces. Most replies are short numbers, "OK", or bulks and arrays with a short header:
    * these are read without making a string.
    */
   #step(): Step {
@@ -90,7 +93,7 @@ export class ReplyDecoder {
     const at = this.#at;
     const kind = bytes[at];
     if (at + 5 <= this.#end) {
-      if (kind === DOLLAR || kind === COLON) {
+      if (kind === DOLLAR || kind === COLON || kind === STAR || kind === GREATER) {
         const step = this.#number(kind, at + 1);
         if (step !== undefined) return step;
       } else if (kind === PLUS && bytes[at + 1] === O && bytes[at + 2] === K && bytes[at + 3] === CR) {
@@ -100,7 +103,7 @@ export class ReplyDecoder {
     return this.#line();
   }
 
-  /** Reads a number of up to nine digits after `:` or `$`, and the bulk that it announces. Undefined: use #line instead. */
+  /** Reads a number of up to nine digits after `:`, `$`, `*` or `>`, and begins what it announces. Undefined: use #line instead. */
   #number(kind: number, from: number): Step | undefined {
     const bytes = this.#bytes;
     const last = Math.min(from + 9, this.#end - 2);
@@ -113,7 +116,8 @@ export class ReplyDecoder {
     }
     if (at === from || bytes[at] !== CR || bytes[at + 1] !== LF) return undefined;
     if (kind === DOLLAR) return this.#sized("$", value, at + 2);
-    return this.#advance(at + 2) ? this.#item(value, ":", "") : BROKEN;
+    if (!this.#advance(at + 2)) return BROKEN;
+    return kind === COLON ? this.#item(value, ":", "") : this.#begin(kind === STAR ? "*" : ">", value);
   }
 
   #line(): Step {
@@ -168,20 +172,32 @@ export class ReplyDecoder {
   }
 
   #bulkValue(kind: string, start: number, end: number): Reply | undefined {
-    if (kind === "$" && this.bulkForm === "bytes") return Buffer.from(this.#bytes.subarray(start, end));
+    if (kind === "$" && this.bulkForm === "bytes") return this.#copy(start, end);
     const text = this.#bytes.toString("utf8", start, end);
     if (kind === "$") return text;
     if (kind === "!") return new ReplyError(text);
     return text[3] === ":" ? new Verbatim(text.slice(0, 3), text.slice(4)) : undefined;
   }
 
+  #copy(start: number, end: number): Buffer {
+    const copy = Buffer.allocUnsafe(end - start);
+    copyBytes(this.#bytes, start, end, copy, 0);
+    return copy;
+  }
+
   #open(kind: string, text: string): Step {
     if (kind === "*" && text === "-1") return this.#item(null, kind, text);
     const count = readSize(text);
+    return count === undefined ? this.#noCount(kind + text) : this.#begin(kind, count);
+  }
+
+  #noCount(line: string): Step {
+    return this.#broken(`${quoted(line)} announces no number of elements`);
+  }
+
+  #begin(kind: string, count: number): Step {
     // The shortest element has three bytes, "_\r\n": more than this can never arrive within the limit.
-    if (count === undefined || count * 3 > limits.replyBytesMax) {
-      return this.#broken(`${quoted(kind + text)} announces no number of elements`);
-    }
+    if (count * 3 > limits.replyBytesMax) return this.#noCount(kind + count);
     if (kind === ">" && this.#frames.length > 0) return this.#broken("a push stands inside a reply");
     if (this.#frames.length === limits.replyDepthMax) {
       return this.#broken(`more than ${limits.replyDepthMax} levels of nesting`);
@@ -195,7 +211,7 @@ export class ReplyDecoder {
   /** Adds `value` to the innermost open array, and each array that this completes to the one around it. */
   #deliver(): Step {
     for (;;) {
-      const frame = this.#frames.at(-1);
+      const frame = this.#frames[this.#frames.length - 1];
       if (frame === undefined) return REPLY;
       frame.items.push(this.value);
       frame.missing--;

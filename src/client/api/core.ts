@@ -125,9 +125,13 @@ export class ClientCore implements Coordinator, Listening {
   }
 
   #runAll(list: readonly Command<unknown>[], options: OperationOptions | undefined): Promise<unknown[]> {
+    const commands = list.map(({ words }) => words);
+    // Loops are ten times as fast as flat().
+    const words: Command<unknown>["words"][number][] = [];
+    for (const command of commands) for (const word of command) words.push(word);
     const all: Command<unknown[]> = {
       kind: "write",
-      words: list.flatMap(({ words }) => words),
+      words,
       bulkForm: list.some(({ bulkForm }) => bulkForm === "bytes") ? "bytes" : "text",
       convert: (reply) => results(reply, list),
       revisionIn: (reply) => lastRevision(reply, list),
@@ -136,7 +140,6 @@ export class ClientCore implements Coordinator, Listening {
       optionsOfKind.write.check(options);
       const consistency = this.#consistencyOf("write", options);
       const done = resolve as (value: unknown) => void;
-      const commands = list.map(({ words }) => words);
       this.#start(
         new TransactionOperation(this.#dispatcher, all, consistency, done, reject, commands),
         options,

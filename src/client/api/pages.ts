@@ -16,13 +16,13 @@ export class Pages<T> implements AsyncIterable<T> {
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<T, void, undefined> {
-    for await (const page of this.#fetch()) yield* page;
+    for await (const page of this.#fetch()) for (const element of page) yield element;
   }
 
   /** Fetches all elements. */
   async toArray(): Promise<T[]> {
     const all: T[] = [];
-    for await (const element of this) all.push(element);
+    for await (const page of this.#fetch()) for (const element of page) all.push(element);
     return all;
   }
 }

@@ -97,18 +97,26 @@ function readingOf<V extends Bulk>(reply: Reply, as: "text" | "bytes"): Reading<
 export type KeyFacts = readonly [Buffer, Buffer, number, number, number, number | bigint];
 
 export function entryOf<V extends Bulk>(key: Buffer, facts: KeyFacts, as: "text" | "bytes"): KeyEntry<V> {
-  const [typeBytes, value, created, revision, , lease] = facts;
-  const type = String(typeBytes);
-  return {
-    ...namedKey(key),
-    value: (as === "text" ? String(value) : value) as V,
-    ...(type !== "string" && { collection: type as CollectionType }),
-    ...{ created, revision, lease: lease === 0 ? undefined : lease },
-  };
+  const [type, , created, revision, , lease] = facts;
+  const entry = namedKey(key) as { -readonly [Field in keyof KeyEntry<V>]: KeyEntry<V>[Field] };
+  entry.value = valueIn<V>(facts, as);
+  // A collection has no value here, so most keys need no look at their type.
+  const collection = facts[1].length === 0 ? type.toString() : "string";
+  if (collection !== "string") entry.collection = collection as CollectionType;
+  entry.created = created;
+  entry.revision = revision;
+  entry.lease = lease === 0 ? undefined : lease;
+  return entry;
 }
 
-export function namedKey(key: Buffer): NamedKey {
-  return { key: String(key), ...(!isUtf8(key) && { keyBytes: key }) };
+export function valueIn<V extends Bulk>([, value]: KeyFacts, as: "text" | "bytes"): V {
+  return (as === "text" ? value.toString() : value) as V;
+}
+
+export function namedKey(bytes: Buffer): NamedKey {
+  const key = bytes.toString();
+  // Bytes that are no UTF-8 are decoded to the replacement character.
+  return key.includes("\ufffd") && !isUtf8(bytes) ? { key, keyBytes: bytes } : { key };
 }
 
 /** A text for each key, also for keys that `key` does not tell apart. No UTF-8 decodes to half of a surrogate pair. */

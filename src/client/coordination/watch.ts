@@ -14,6 +14,7 @@ import {
   namedKey,
   type Reading,
   readKeys,
+  valueIn,
 } from "./keys.ts";
 import { readAllKeys } from "./listing.ts";
 import { isPassing, type RawChange } from "./shared-watches.ts";
@@ -96,7 +97,8 @@ async function* oneByOne<V>(
   batches: Batches<V>,
 ): AsyncGenerator<KeyChange<V>, void, undefined> {
   yield* (await first).value ?? [];
-  for await (const batch of batches) yield* batch;
+  // `yield*` of an array would take several promises for each change.
+  for await (const batch of batches) for (const change of batch) yield change;
 }
 
 /**
@@ -131,7 +133,8 @@ async function* batchesOf<V extends Bulk>(
       using feed = await client.watches.open(prefix, since, signal);
       openedMs = client.monotonicMs();
       yield [];
-      for (let batch = await feed.next(); batch !== undefined && !isOver(); batch = await feed.next()) {
+      // The signal is slow to ask, and a feed is over once it is aborted.
+      for (let batch = await feed.next(); batch && !(feed.isOver && isOver()); batch = await feed.next()) {
         const changes = batch.changes.map((change) => changeOf<V>(change, as));
         failures = 0;
         if (initial) remember(known, changes);
@@ -156,7 +159,7 @@ interface Told<V> {
 }
 
 function changeOf<V extends Bulk>([revision, key, state, before]: RawChange, as: "text" | "bytes"): Told<V> {
-  const previous = before === null ? null : entryOf<V>(key, before, as).value;
+  const previous = before === null ? null : valueIn<V>(before, as);
   if (state === null) return { told: deletionOf(namedKey(key), previous, revision), entry: undefined };
   const entry = entryOf<V>(key, state, as);
   return { told: settingOf(entry, previous, revision), entry };
@@ -164,8 +167,9 @@ function changeOf<V extends Bulk>([revision, key, state, before]: RawChange, as:
 
 function settingOf<V>(entry: KeyEntry<V>, previous: V | null, revision: number): KeyChange<V> {
   const { key, keyBytes, value, collection } = entry;
-  const rare = { ...(keyBytes && { keyBytes }), ...(collection && { collection }) };
-  return { type: "set", key, value, previous, revision, ...rare };
+  const change = { type: "set", key, value, previous, revision } as const;
+  if (keyBytes === undefined && collection === undefined) return change;
+  return { ...change, ...(keyBytes && { keyBytes }), ...(collection && { collection }) };
 }
 
 function deletionOf<V>({ key, keyBytes }: NamedKey, previous: V | null, revision: number): KeyChange<V> {
@@ -175,7 +179,7 @@ function deletionOf<V>({ key, keyBytes }: NamedKey, previous: V | null, revision
 /** Marks the last change of each revision. The server sends only whole revisions. */
 function withBookmarks<V>(changes: readonly Told<V>[]): KeyChange<V>[] {
   return changes.map(({ told }, i) =>
-    changes[i + 1]?.told.revision === told.revision ? told : { ...told, bookmark: told.revision },
+    changes[i + 1]?.told.revision === told.revision ? told : Object.assign(told, { bookmark: told.revision }),
   );
 }
 

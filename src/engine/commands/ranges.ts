@@ -1,5 +1,5 @@
 import { limits } from "../../base/limits.ts";
-import { writeKeyState } from "../../protocol/key-state.ts";
+import { writeKeyFacts } from "../../protocol/key-state.ts";
 import { kindNames } from "../collections/head.ts";
 import type { Span } from "../collections/item.ts";
 import type { EngineCommands, Execution } from "../execution.ts";
@@ -11,7 +11,7 @@ import {
   type KeyRange,
   type VisitKey,
 } from "../tables/key-range.ts";
-import { type KeyVersion, stateOf } from "../tables/key-version.ts";
+import type { KeyVersion } from "../tables/key-version.ts";
 import { readRangeWords } from "../tables/range-words.ts";
 import { stepsPerWalkedKey } from "../work.ts";
 import { readInteger, syntaxError } from "./access.ts";
@@ -106,7 +106,7 @@ function writeKey(
 ): void {
   if (answer === "full") scratch.array(2);
   scratch.bulk(key.bytes, key.from, key.to, key.view);
-  if (answer === "full") writeKeyState(scratch, stateOf(version));
+  if (answer === "full") writeKeyFacts(scratch, kindNames[version.kind]!, version.value, version);
   else if (answer === "values") {
     const { value } = version;
     if (version.kind === 0) scratch.bulk(value.bytes, value.from, value.to, value.view);
