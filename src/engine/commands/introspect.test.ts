@@ -122,6 +122,16 @@ test("MEMORY USAGE counts the record, its share of the index, and its deadline",
   assert.equal(c.run("MEMORY", "USAGE", "absent"), "nil");
 });
 
+test("MEMORY USAGE is the same for a brief history and a long one", () => {
+  const usages = new Set<string>();
+  c.run("SET", "often", "v");
+  for (let i = 0; i < 300; i++) {
+    c.run("SET", "often", "v");
+    usages.add(c.run("MEMORY", "USAGE", "often"));
+  }
+  assert.deepEqual([...usages], ["42"]);
+});
+
 test("MEMORY USAGE looks at its options before the key", () => {
   assert.equal(c.run("MEMORY", "USAGE", "absent", "foo"), "-ERR syntax error");
   assert.equal(c.run("MEMORY", "USAGE", "absent", "SAMPLES"), "-ERR syntax error");

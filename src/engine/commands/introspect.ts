@@ -127,7 +127,7 @@ function memoryUsage(x: Execution): void {
  */
 function bytesTakenBy(x: Execution, handle: number): number {
   const { arena } = x.keyspace;
-  // Members of earlier releases know no brief histories, and all members must give the same reply.
+  // Whether a history is brief differs between members, by their release and by the snapshot that they began with.
   const shape = wordsOf(arena, handle)[firstWord(handle)]! & ~briefFlag;
   const place = placeBytes(recordBytes(shape, keyLength(arena, handle), valueLength(arena, handle)));
   const elements = treeBytesOf(x.keyspace, handle);

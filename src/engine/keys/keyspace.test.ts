@@ -10,6 +10,7 @@ import {
   deadlineOf,
   keyLength,
   keyStart,
+  lengthMask,
   modifiedOf,
   valueLength,
   valueStart,
@@ -137,6 +138,10 @@ test("a record's numbers stay right when they outgrow its header", () => {
           assert.deepEqual([keyOf(keyspace, handle), valueText(keyspace, handle)], [key, `v${version}`]);
         }
       }
+});
+
+test("a header has room for the length of the longest value", () => {
+  assert.ok(limits.valueBytesMax <= lengthMask);
 });
 
 test("keys and values are any bytes, and an empty key is a key", () => {

@@ -14,7 +14,7 @@ import type { Arena } from "./arena.ts";
  *   └ word     version, low 32 bits                                       ┘
  *     key bytes, value bytes
  *
- * A header is as short as its numbers allow. Most keys of a cache are written once: without history, created = modified and
+ * A header is short where its numbers allow it. Most keys of a cache are written once: without history, created = modified and
  * version = 1. Most others are short and written seldom: in a brief history the version has the upper byte of the key's
  * length, and both revisions have the same high bits. Revisions and versions have 48 bits: at a million writes a second
  * they last for nine years.

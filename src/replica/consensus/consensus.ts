@@ -93,8 +93,8 @@ export interface ConsensusKeeper {
  *                              ├─► peers, beside the write
  *                              └─► apply, reads, status ──► host
  *
- * Entries and acknowledgements that come in one turn of the event loop are carried out together at its end. So they share one
- * write of the log and one message to each member.
+ * Entries and acknowledgements that come in one turn of the event loop are carried out together at its end. So entries share
+ * one write of the log, and a leader sends one message to each member.
  */
 export class Consensus {
   readonly #parts: ConsensusParts;
