@@ -1,9 +1,10 @@
 import { limits } from "../base/limits.ts";
+import { copyBytes } from "../base/words.ts";
 import { Arguments } from "../protocol/arguments.ts";
 import type { ReplyWriter } from "../protocol/reply-writer.ts";
 import type { Command } from "../protocol/spec/row.ts";
 import { commandOf } from "../protocol/spec/table.ts";
-import { writeText } from "../protocol/text-bytes.ts";
+import { writeNumber, writeText } from "../protocol/text-bytes.ts";
 import { readWholeCommand } from "../protocol/whole-command.ts";
 import { commandsById } from "./commands/index.ts";
 import type { Engine } from "./engine.ts";
@@ -121,14 +122,17 @@ function firstQueued(item: Arguments): number {
 export function encodeArguments(parts: readonly Buffer[], memory?: Buffer): Arguments {
   let size = 16;
   for (const part of parts) size += part.length + 16;
-  const bytes = memory !== undefined && memory.length >= size ? memory : Buffer.allocUnsafeSlow(size);
+  const bytes = memory !== undefined && memory.length >= size ? memory : Buffer.allocUnsafe(size);
   const args = new Arguments();
   args.reserve(parts.length);
   let at = writeText(bytes, 0, `*${parts.length}\r\n`);
   for (const part of parts) {
-    at += writeText(bytes, at, `$${part.length}\r\n`);
+    bytes[at++] = dollar;
+    at = writeNumber(bytes, at, part.length);
+    at += writeText(bytes, at, "\r\n");
     args.start[args.count] = at;
-    at += part.copy(bytes, at);
+    copyBytes(part, 0, part.length, bytes, at);
+    at += part.length;
     args.end[args.count++] = at;
     at += writeText(bytes, at, "\r\n");
   }
@@ -136,6 +140,8 @@ export function encodeArguments(parts: readonly Buffer[], memory?: Buffer): Argu
   args.to = at;
   return args;
 }
+
+const dollar = 36;
 
 function decimal(value: number): Buffer {
   return Buffer.from(String(value));

@@ -37,7 +37,7 @@ export class Table {
 
   static of(entries: Readonly<Record<string, Value>>): Table {
     const table = new Table();
-    for (const [key, value] of Object.entries(entries)) table.set(key, value);
+    for (const key in entries) table.set(key, entries[key]);
     return table;
   }
 

@@ -288,7 +288,8 @@ function readAppend(from: FieldReader, envelope: RaftEnvelope): AppendEntries {
   const commitIndex = from.u48();
   const count = from.u32();
   if (count * entryHeadBytes > from.left) throw new FrameDamage(`${count} entries do not fit into it`);
-  const heads = Array.from({ length: count }, () => readEntryHead(from));
+  const heads: ReturnType<typeof readEntryHead>[] = [];
+  for (let left = count; left > 0; left--) heads.push(readEntryHead(from));
   const entries = heads.map(({ term, kind, length }, i): Entry => {
     return { term, index: previous.index + 1 + i, kind, payload: from.payload(length) };
   });

@@ -1,4 +1,5 @@
 import { limits } from "../base/limits.ts";
+import { copyBytes } from "../base/words.ts";
 
 /**
  * One command: its bytes in RESP, and where each argument lies in them. Nothing is copied and no string is made. A
@@ -91,12 +92,23 @@ export class Arguments {
 
   /** The argument as Redis quotes it in errors: its texts are C strings, which end at a zero byte. */
   quoted(index: number): string {
-    return this.text(index).split("\0", 1)[0]!;
+    const text = this.text(index);
+    const zero = text.indexOf("\0");
+    return zero < 0 ? text : text.slice(0, zero);
   }
 
   /** Copies the bytes of an argument, for a caller that keeps them longer than the command. */
   copyOf(index: number): Buffer {
-    return Buffer.from(this.bytes.subarray(this.start[index]!, this.end[index]!));
+    const copy = Buffer.allocUnsafe(this.lengthOf(index));
+    copyBytes(this.bytes, this.start[index]!, this.end[index]!, copy, 0);
+    return copy;
+  }
+
+  /** Copies the first arguments in the same way. */
+  copiesOf(count: number = this.count): Buffer[] {
+    const copies: Buffer[] = [];
+    for (let i = 0; i < count; i++) copies.push(this.copyOf(i));
+    return copies;
   }
 
   /** Whether the argument is this word, in any case. `word` is given in lower case. */

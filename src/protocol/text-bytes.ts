@@ -25,7 +25,21 @@ export function writeNumber(buffer: Buffer, at: number, value: number): number {
     }
     return stop;
   }
-  return at + writeText(buffer, at, value.toFixed(0));
+  return value > 0 && value < 1e15
+    ? writeInTwo(buffer, at, value)
+    : at + writeText(buffer, at, value.toFixed(0));
+}
+
+/** Writes a number of 10 to 15 digits, such as a time in ms, as two that fit into 32 bits. The division is exact up to there. */
+function writeInTwo(buffer: Buffer, at: number, value: number): number {
+  const high = Math.floor(value / 1e9);
+  const start = writeNumber(buffer, at, high);
+  for (let p = start + 8, low = (value - high * 1e9) | 0; p >= start; p--) {
+    const tenth = (low / 10) | 0;
+    buffer[p] = ZERO + low - tenth * 10;
+    low = tenth;
+  }
+  return start + 9;
 }
 
 /**

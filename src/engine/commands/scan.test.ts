@@ -78,12 +78,12 @@ test("one call gives no more bytes than one turn should send", () => {
 test("a scan takes no buffer of its own", (t) => {
   fill(0, 1000);
   const cursor = scan("0").cursor;
-  const buffers = t.mock.method(Buffer, "allocUnsafeSlow");
   const args = encodeArguments(["SCAN", cursor, "COUNT", "5"].map((word) => Buffer.from(word)));
+  const buffers = t.mock.method(Buffer, "allocUnsafeSlow");
   const out = new ReplyWriter();
   c.engine.execute(commandNamed("scan")!, args, 0, out);
-  // One buffer for the request, one for the reply.
-  assert.equal(buffers.mock.callCount(), 2);
+  // The buffer of the reply.
+  assert.equal(buffers.mock.callCount(), 1);
   assert.ok(out.length > 0);
 });
 

@@ -77,7 +77,7 @@ function xreadgroup(x: Execution): void {
 /** The command with GROUP as its first option, where `Waiters` looks for the name of the group. */
 function withGroupFirst({ args }: Execution, group: number): Arguments {
   if (group === groupAt) return args;
-  const words = Array.from({ length: args.count }, (_, i) => args.copyOf(i));
+  const words = args.copiesOf();
   const option = words.splice(group - 1, 3);
   return encodeArguments([words[0]!, ...option, ...words.slice(1)]);
 }

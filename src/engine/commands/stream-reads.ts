@@ -49,7 +49,7 @@ function serve(x: Execution, key: number): boolean {
 
 /** The command with the ids behind which it reads in the place of `$`: what comes while it waits is new. */
 function withIds({ args }: Execution, firstId: number, after: readonly StreamId[]): Arguments {
-  const words = Array.from({ length: firstId }, (_, i) => args.copyOf(i));
+  const words = args.copiesOf(firstId);
   return encodeArguments([...words, ...after.map((id) => Buffer.from(String(id)))]);
 }
 

@@ -210,7 +210,7 @@ export class AccessControl {
     if (!isMemoryFull && (this.#isOpen || this.users.get(user)?.isAll === true)) return args;
     const inner = at === 0 ? command : findCommand(args, at);
     if (inner === undefined || !runsScript(inner)) return args;
-    const words = Array.from({ length: args.count }, (_, i) => args.copyOf(i));
+    const words = args.copiesOf();
     words.splice(
       at,
       0,

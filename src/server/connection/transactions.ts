@@ -99,16 +99,12 @@ export function exec(connection: Connection, command: Command, args: Arguments):
       abort(connection, queued);
       return true;
     }
-    const number = command === committing ? [] : wordsBefore(args, numberArguments);
+    const number = command === committing ? [] : args.copiesOf(numberArguments);
     if (!propose(connection, transaction, command, queued, number)) return false;
   }
   state.transaction = undefined;
   watched.clear();
   return true;
-}
-
-function wordsBefore(args: Arguments, end: number): Buffer[] {
-  return Array.from({ length: end }, (_, i) => args.copyOf(i));
 }
 
 /** Offers a transaction to the replica as one item. `number`: the words of SESSION ID before EXEC, if there are any. */
