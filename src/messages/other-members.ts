@@ -1,3 +1,4 @@
+import { emptied } from "../base/emptied.ts";
 import type { Relay, RelayListener } from "../peers/contract.ts";
 import { FieldReader, FrameDamage } from "../peers/fields.ts";
 import type { Clock } from "../platform/clock.ts";
@@ -25,7 +26,7 @@ export class OtherMembers implements RelayListener {
   readonly #parts: OtherMembersParts;
   readonly #unsent = new WordWriter();
   /** Topics whose number of subscribers here has changed in this turn. */
-  readonly #changed = new Set<Topic>();
+  #changed = new Set<Topic>();
   #isPlanned = false;
   /** Numbers of subscribers that each other member has told. */
   readonly #told = new Map<NodeId, Map<Topic, number>>();
@@ -60,7 +61,7 @@ export class OtherMembers implements RelayListener {
   flush(): void {
     for (const { kind, name, subscribers } of this.#changed)
       this.#unsent.counts(kind, name.toString("latin1"), subscribers.size);
-    this.#changed.clear();
+    this.#changed = emptied(this.#changed);
     if (this.#unsent.bytes > 0) this.#parts.relay.relay(this.#unsent.take());
   }
 

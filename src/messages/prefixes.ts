@@ -1,3 +1,4 @@
+import { emptied } from "../base/emptied.ts";
 import type { ReplyWriter } from "../protocol/reply-writer.ts";
 import type { Tracker } from "./tracker.ts";
 
@@ -11,7 +12,7 @@ export interface Prefix {
 /** The prefixes of CLIENT TRACKING ON BCAST. A key costs one look for each length that a prefix has. */
 export class Prefixes {
   readonly #byLength: Map<number, Map<string, Prefix>> = new Map();
-  readonly #changed: Set<Prefix> = new Set();
+  #changed: Set<Prefix> = new Set();
 
   get size(): number {
     let size = 0;
@@ -57,7 +58,7 @@ export class Prefixes {
   takeChanged(): Prefix[] {
     const taken = [...this.#changed].map((prefix) => ({ ...prefix }));
     for (const prefix of this.#changed) prefix.changed = new Map();
-    this.#changed.clear();
+    this.#changed = emptied(this.#changed);
     return taken;
   }
 }

@@ -1,3 +1,4 @@
+import { emptied } from "../base/emptied.ts";
 import { limits } from "../base/limits.ts";
 import type { Clock } from "../platform/clock.ts";
 import type { Replica } from "../replica/contract.ts";
@@ -42,7 +43,7 @@ export class Evictor {
   readonly #settings: MemorySettings;
   readonly #budget: Budget;
   readonly #line: EvictionLine;
-  readonly #held = new Set<Held>();
+  #held = new Set<Held>();
   /** Bytes of writes that are admitted before memory is added up again. */
   #creditBytes = 0;
   /** By how much the data is over a limit that was lowered. Writes do not wait until all that is evicted. */
@@ -189,7 +190,7 @@ export class Evictor {
   #release(): void {
     this.isBehind = false;
     const held = [...this.#held];
-    this.#held.clear();
+    this.#held = emptied(this.#held);
     for (const client of held) client.drain();
   }
 

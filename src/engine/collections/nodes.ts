@@ -1,4 +1,5 @@
 import { assert } from "../../base/assert.ts";
+import { emptied } from "../../base/emptied.ts";
 import { Arena } from "../memory/arena.ts";
 import type { PagePool } from "../memory/pages.ts";
 import { firstByte } from "../memory/record.ts";
@@ -136,7 +137,7 @@ export class Nodes {
   readonly #arena: Arena;
   readonly #readers: Readers;
   /** Nodes that the running transaction has written. */
-  readonly #made: Set<number> = new Set();
+  #made: Set<number> = new Set();
   /** Nodes that the running transaction does not need any more. */
   readonly #replaced: number[] = [];
   /** Trees that the running transaction has dropped: `#bin` has the same form. */
@@ -240,7 +241,7 @@ export class Nodes {
   }
 
   #forgetTransaction(): void {
-    this.#made.clear();
+    this.#made = emptied(this.#made);
     this.#replaced.length = 0;
     this.#dropped.length = 0;
   }

@@ -274,8 +274,12 @@ export class Consensus {
 
   /** This node is the only voter. */
   get isAlone(): boolean {
-    const voters = this.#node.configuration.members.filter(({ isVoter }) => isVoter);
-    return voters.length === 1 && voters[0]!.id === this.#parts.config.id;
+    let isVoterHere = false;
+    for (const { id, isVoter } of this.#node.configuration.members) {
+      if (isVoter && id !== this.#parts.config.id) return false;
+      isVoterHere ||= isVoter;
+    }
+    return isVoterHere;
   }
 
   /** There is no other member, not even one without a vote. */

@@ -1,3 +1,4 @@
+import { emptied } from "../../base/emptied.ts";
 import { Histogram } from "../../base/histogram.ts";
 import { limits } from "../../base/limits.ts";
 import { reached } from "../../base/reached.ts";
@@ -31,7 +32,7 @@ export class WriteQueue {
   #sealedPages = 0;
   /** Pages that long writes may take, whose commands are not in the queue yet. */
   reservedPages = 0;
-  readonly #waiting = new Set<Origin>();
+  #waiting = new Set<Origin>();
 
   /** `onOffered` is called when something was added to the open batch. */
   constructor(clock: Clock, onOffered: () => void) {
@@ -197,7 +198,7 @@ export class WriteQueue {
   drain(): void {
     if (this.#waiting.size === 0) return;
     const waiting = [...this.#waiting];
-    this.#waiting.clear();
+    this.#waiting = emptied(this.#waiting);
     for (const origin of waiting) if (!origin.isGone) origin.drain();
   }
 

@@ -1,3 +1,4 @@
+import { emptied } from "../../base/emptied.ts";
 import { limits } from "../../base/limits.ts";
 import type { Watched } from "../../engine/transaction.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
@@ -7,7 +8,7 @@ export class Watches {
   /** Length of all keys together. */
   bytes = 0;
   /** The watched keys by "DB KEY". */
-  readonly #keys: Map<string, Watched> = new Map();
+  #keys: Map<string, Watched> = new Map();
 
   /** Memory of the watched keys: each is held twice, with a few objects around it. */
   get heldBytes(): number {
@@ -45,7 +46,7 @@ export class Watches {
 
   clear(): void {
     if (this.#keys.size === 0) return;
-    this.#keys.clear();
+    this.#keys = emptied(this.#keys);
     this.bytes = 0;
   }
 }
