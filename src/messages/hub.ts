@@ -133,12 +133,16 @@ export class MessageHub {
     const name = channel.toString("latin1");
     const topic = this.topics[kind].find(name);
     if (topic !== undefined && topic.subscribers.size > 0)
-      give(topic.subscribers, PushMessage.of(kind === "shard" ? "smessage" : "message", channel, message));
+      give(
+        topic.subscribers,
+        PushMessage.published(kind === "shard" ? "smessage" : "message", channel, message),
+      );
     let receivers = topic?.count ?? 0;
     if (kind === "shard") return receivers;
     for (const { name: pattern, subscribers, count } of this.#patterns.matching(channel, name)) {
       receivers += count;
-      if (subscribers.size > 0) give(subscribers, PushMessage.of("pmessage", pattern, channel, message));
+      if (subscribers.size > 0)
+        give(subscribers, PushMessage.published("pmessage", pattern, channel, message));
     }
     return receivers;
   }

@@ -1,4 +1,5 @@
-import { encodeRequest, type RequestArgument } from "./request-encoder.ts";
+import { copyBytes } from "../base/words.ts";
+import { writeNumber, writeText } from "./text-bytes.ts";
 
 /**
  * A message to clients that answers no command, such as one of a channel. It is encoded once, however many clients get it:
@@ -8,12 +9,31 @@ export class PushMessage {
   /** The message in RESP without its first byte. */
   readonly body: Buffer;
 
-  /** `array` is the message as an array in RESP. */
-  constructor(array: Buffer) {
-    this.body = array.subarray(1);
+  /** `array` is the message as an array in RESP; with `isBody`, it lacks its first byte already. */
+  constructor(array: Buffer, isBody: boolean = false) {
+    this.body = isBody ? array : array.subarray(1);
   }
 
-  static of(...words: readonly RequestArgument[]): PushMessage {
-    return new PushMessage(encodeRequest(words));
+  /** A message of a channel. It is written straight into its buffer, since PUBLISH does little else. */
+  static published(kind: "message" | "smessage" | "pmessage", ...parts: readonly Buffer[]): PushMessage {
+    const head = heads[kind];
+    let size = head.length;
+    for (const { length } of parts) size += String(length).length + length + 5;
+    const body = Buffer.allocUnsafe(size);
+    let at = writeText(body, 0, head);
+    for (const part of parts) {
+      at = writeNumber(body, at + writeText(body, at, "$"), part.length);
+      at += writeText(body, at, "\r\n");
+      copyBytes(part, 0, part.length, body, at);
+      at += part.length + writeText(body, at + part.length, "\r\n");
+    }
+    return new PushMessage(body, true);
   }
 }
+
+/** What stands in front of pattern, channel and message. */
+const heads = {
+  message: "3\r\n$7\r\nmessage\r\n",
+  smessage: "3\r\n$8\r\nsmessage\r\n",
+  pmessage: "4\r\n$8\r\npmessage\r\n",
+} as const;

@@ -52,7 +52,7 @@ async function listen(
   const before = conversation.clients[0]!.received.length;
   let sent = 0;
   const say = (): void => {
-    client!.push(PushMessage.of("message", "news", `${sent++} ${"y".repeat(bytes)}`));
+    client!.push(news(Buffer.from(`${sent++} ${"y".repeat(bytes)}`)));
     if (sent < 100) conversation.clock.nextTurn(say);
   };
   if (bytes > 0) conversation.clock.nextTurn(say);
@@ -90,7 +90,7 @@ test("messages reach a client that has turned its replies off", async () => {
   await conversation.open(1);
   conversation.take({ client: 0, sends: encodeRequest(["CLIENT", "REPLY", "OFF"]) });
   const [client] = conversation.server.clients.values();
-  client!.push(PushMessage.of("message", "news", "hello"));
+  client!.push(news(Buffer.from("hello")));
   conversation.rest();
   assert.equal(
     conversation.clients[0]!.received.toString(),
@@ -105,7 +105,7 @@ test("a client that takes no messages is cut off at a bound, also while a long r
   conversation.take({ client: 0, sends: Buffer.concat(fill) });
   conversation.take({ client: 1, does: "stop reading" });
   conversation.clients[0]!.send(encodeRequest(["SUNION", "members", "none"]));
-  const message = PushMessage.of("message", "news", Buffer.alloc(limits.outputBytesMax / 4));
+  const message = news(Buffer.alloc(limits.outputBytesMax / 4));
   const clients = [...conversation.server.clients.values()];
   for (let sent = 0; sent < 4; sent++)
     conversation.clock.nextTurn(() => {
@@ -120,3 +120,7 @@ test("a client that takes no messages is cut off at a bound, also while a long r
     [true, true],
   );
 });
+
+function news(message: Buffer): PushMessage {
+  return PushMessage.published("message", Buffer.from("news"), message);
+}

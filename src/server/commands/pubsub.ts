@@ -94,12 +94,13 @@ function confirm(
 function publishing(kind: "channel" | "shard"): LocalHandler {
   return (client, args) => {
     const { out, server } = client;
-    const [channel, message] = [1, 2].map((i) => args.bytes.subarray(args.start[i], args.end[i]));
+    const channel = args.copyOf(1);
+    const message = args.bytes.subarray(args.start[2], args.end[2]);
     if (client.mayBeUndone) {
-      const { receivers, send } = server.messages.prepare(kind, channel!, message!);
+      const { receivers, send } = server.messages.prepare(kind, channel, message);
       out.integer(receivers);
       client.whenCommitted(send);
-    } else out.integer(server.messages.publish(kind, channel!, message!));
+    } else out.integer(server.messages.publish(kind, channel, message));
   };
 }
 
