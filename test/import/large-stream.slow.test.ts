@@ -121,7 +121,12 @@ test(
     await theirs.xadd("events", "*", "a", randomBytes(4_500_000));
     const url = `redis://127.0.0.1:${source.port}`;
     assert.equal((await importFrom(url, target.port)).stderr, "");
-    assert.equal((await importFrom(url, target.port, "--verify")).stdout, "1 keys are the same\n");
+    Object.assign(limits, { dumpElementsMax: 1_000 });
+    using folder = new TemporaryFolder();
+    const file = join(folder.path, "dump.rdb");
+    assert.equal((await runKvorum(["export", file, "-c", `127.0.0.1:${target.port}`])).stderr, "");
+    for (const from of [url, file])
+      assert.equal((await importFrom(from, target.port, "--verify")).stdout, "1 keys are the same\n");
   },
 );
 
@@ -163,6 +168,12 @@ test("a stream is read to an end while consumers work, and never half of one tha
     );
     const deleting = read(async (words) => words.startsWith("XRANGE events 100-2") && client.del("events"));
     await assert.rejects(deleting, /no such key/);
+    await client.eval(add, 1, "events", 300);
+    const replacing = read(async (words) => {
+      if (words.startsWith("XRANGE events 100-2"))
+        await client.multi().del("events").xadd("events", "*", "a", 1).exec();
+    });
+    await assert.rejects(replacing, /begun anew/);
   } finally {
     await keys.close();
   }

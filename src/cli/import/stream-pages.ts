@@ -1,3 +1,4 @@
+import { KvorumError } from "../../base/errors.ts";
 import { StreamId } from "../../base/stream-id.ts";
 import { systemClock } from "../../platform/clock.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
@@ -36,8 +37,13 @@ export async function readStreamInPages(
     length += page.length;
     await onPage();
   }
-  // The pages of a key that is deleted just end. XINFO answers an error then.
-  valid(await ask(["XINFO", "GROUPS", key]));
+  // The pages of a stream just end if it is deleted. XINFO answers an error then, or tells of a new stream.
+  const after = factsOf(await ask(["XINFO", "STREAM", key]));
+  if (Number(after["entries-added"]) < Number(facts["entries-added"]))
+    throw new KvorumError(
+      "ERR",
+      "the stream was deleted and begun anew while it was read: run the command again",
+    );
   // Redis before 7.0 counts neither added nor deleted entries.
   const added = (facts["entries-added"] ?? length) as number | bigint;
   sink.end({ lastId, deletedId: idOf(facts["max-deleted-entry-id"]), added, groups });

@@ -133,8 +133,7 @@ export const streamRows: readonly CommandRow[] = [
     arity: 3,
     flags: ["write", "denyoom"],
     keys: [1, 1, 1],
-    // As RESTORE, it may have a long argument.
-    group: "generic",
+    group: "stream",
     since: "kvorum",
     summary:
       "Adds the entries, groups and pending entries in a payload of DUMP to a stream, so that a large one can be copied in parts",

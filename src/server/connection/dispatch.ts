@@ -245,14 +245,14 @@ function tooMany({ fullName }: Command, { count }: Arguments): string {
   return `TOO_LARGE '${fullName}' with ${count} arguments would take longer than ${ms} ms: split it`;
 }
 
-/** Only a string may be longer than limits.elementBytesMax, and only outside of a transaction, where it comes in parts. */
-function refusalOfLong(connection: Connection, { group, isWrite }: Command, args: Arguments): string {
+/** Only a string or a payload may be longer than limits.elementBytesMax, and only outside of a transaction, where it comes in parts. */
+function refusalOfLong(connection: Connection, { name, group, isWrite }: Command, args: Arguments): string {
   let longest = 0;
   for (let i = 1; i < args.count; i++) longest = Math.max(longest, args.lengthOf(i));
   const { elementBytesMax, itemBytesMax } = limits;
   if (longest > elementBytesMax && connection.state.transaction !== undefined)
     return `TOO_LARGE an argument in a transaction may have ${elementBytesMax} bytes, this one has ${longest}`;
-  const mayBeLong = isWrite ? groupsOfLong.includes(group) : group === "connection";
+  const mayBeLong = isWrite ? groupsOfLong.includes(group) || name === "xrestore" : group === "connection";
   if (longest > elementBytesMax && !mayBeLong) {
     const what = group === "pubsub" ? "a message" : "an element";
     return `TOO_LARGE ${what} may have ${elementBytesMax} bytes, this one has ${longest}`;
