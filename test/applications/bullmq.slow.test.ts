@@ -23,11 +23,19 @@ const program: Application = async ({ addresses, loseLeader }) => {
     (each) => new Worker("mails", work, { connection: each, concurrency: 5 }),
   );
   const limited = new Queue("calls", { connection });
-  const all: { close(): Promise<void> }[] = [queue, events, ...workers, limited];
+  const calls: number[] = [];
+  const caller = new Worker("calls", async () => void calls.push(performance.now()), {
+    connection,
+    concurrency: 10,
+    limiter: { max: 4, duration: 500 },
+  });
+  let limitedFrom = 0;
+  const repeated = (): number => order.filter(({ name }) => name === "repeated").length;
+  const all: { close(): Promise<void> }[] = [queue, events, ...workers, limited, caller];
   const troubles: string[] = [];
   const complain = (error: Error): void => void troubles.push(String(error));
   for (const one of [queue, limited]) one.on("error", complain);
-  for (const worker of workers) worker.on("error", complain);
+  for (const worker of [...workers, caller]) worker.on("error", complain);
   events.on("error", complain);
   try {
     await events.waitUntilReady();
@@ -41,7 +49,13 @@ const program: Application = async ({ addresses, loseLeader }) => {
     for (let i = 0; i < jobs; i += 10) {
       const some = Array.from({ length: 10 }, (_, n) => ({ name: "many", data: { n: i + n } }));
       for (const job of await queue.addBulk(some)) added.push(job.id!);
-      if (i === jobs / 2) await loseLeader();
+      if (i !== jobs / 2) continue;
+      // The leader dies between the runs of a repeated job, and while calls wait for their turn.
+      await queue.upsertJobScheduler("tick", { every: 400, limit: 3 }, { name: "repeated" });
+      limitedFrom = performance.now();
+      await limited.addBulk(Array.from({ length: 10 }, () => ({ name: "call", data: {} })));
+      await until(() => calls.length > 0);
+      await loseLeader();
     }
     const failing = await queue.add("fails", {}, { attempts: 2 });
     assert.equal(await failing.waitUntilFinished(events), "did fails");
@@ -51,21 +65,7 @@ const program: Application = async ({ addresses, loseLeader }) => {
     for (const id of added) assert.equal(done.get(id), 1, `job ${id}`);
     assert.equal(done.get(failing.id!), 2);
 
-    await queue.upsertJobScheduler("tick", { every: 100, limit: 3 }, { name: "repeated" });
-    const repeated = (): number => order.filter(({ name }) => name === "repeated").length;
-    await until(() => repeated() === 3);
-    await queue.removeJobScheduler("tick");
-
-    const calls: number[] = [];
-    const caller = new Worker("calls", async () => void calls.push(performance.now()), {
-      connection,
-      concurrency: 10,
-      limiter: { max: 4, duration: 500 },
-    });
-    all.push(caller);
-    const limitedFrom = performance.now();
-    await limited.addBulk(Array.from({ length: 10 }, () => ({ name: "call", data: {} })));
-    await until(() => calls.length === 10);
+    await until(() => repeated() >= 3 && calls.length === 10);
     assert.ok(calls[9]! - limitedFrom > 900, "ten calls, four in each half second");
     assert.equal(repeated(), 3);
     assert.deepEqual(troubles, []);

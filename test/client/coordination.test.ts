@@ -70,6 +70,23 @@ test("a watch ends with its signal", async () => {
   assert.deepEqual(await changes, []);
 });
 
+test("a watch tells nothing more after its signal, also of changes that have arrived", async () => {
+  const end = new AbortController();
+  const [watch, witness] = [client.watch("unread/", { signal: end.signal }), client.watch("unread/")];
+  await Promise.all([watch.ready, witness.ready]);
+  const first = watch.next();
+  for (const key of ["unread/\ufffd", "unread/2", "unread/3"]) {
+    await other.set(key, "v");
+    await witness.next();
+  }
+  // The replacement character is a character like others, in a key that is UTF-8.
+  const { key, keyBytes } = (await first).value!;
+  assert.deepEqual([key, keyBytes], ["unread/\ufffd", undefined]);
+  end.abort();
+  assert.equal((await watch.next()).done, true);
+  await witness.return();
+});
+
 test("keys of a lease end with it, and the program hears when it is lost", async () => {
   const lease = await client.lease({ ttl: 1_000 });
   await lease.set("workers/7", "busy");

@@ -1,17 +1,20 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import type { Cluster } from "../cluster/cluster.ts";
-import { requirePythonModule } from "../programs.ts";
+import { requireProgram, requirePythonModule } from "../programs.ts";
 import { ids, sentinelOf, startMember, startSentinels } from "../sentinel/sentinels.ts";
 import { killAsLeader } from "./leader.ts";
 import { allModes, type Library, libraries } from "./libraries.ts";
+import { redisCli } from "./redis-cli.ts";
 import { redisPy } from "./redis-py.ts";
 import { Writing, type WritingClient } from "./writing.ts";
 
 const python = requirePythonModule("redis");
+const cli = requireProgram("redis-cli");
 const all: readonly Library[] = [
   ...libraries,
   { name: "redis-py", modes: allModes, connect: (mode, addresses) => redisPy(python.path, mode, addresses) },
+  { name: "redis-cli", modes: allModes, connect: (mode, addresses) => redisCli(cli.path, mode, addresses) },
 ];
 const cases = all.flatMap(({ name, modes, connect, staysWithItsMaster }) =>
   modes.map((mode) => ({
@@ -23,7 +26,7 @@ const cases = all.flatMap(({ name, modes, connect, staysWithItsMaster }) =>
 );
 
 describe("clients write at once while the leader dies, and lose nothing", {
-  ...python,
+  skip: python.skip || cli.skip,
   concurrency: true,
 }, () => {
   let cluster: Cluster;

@@ -1,5 +1,5 @@
 import { test } from "node:test";
-import { compareAnswers, compareGateways } from "./differential.ts";
+import { compareAnswers, compareGateways, compareWatches } from "./differential.ts";
 import { etcd } from "./real-etcd.ts";
 
 test("answers thousands of random requests as etcd does", etcd, async (t) => {
@@ -8,5 +8,6 @@ test("answers thousands of random requests as etcd does", etcd, async (t) => {
   for (const seed of [2, 3, fresh]) {
     await compareAnswers(seed, 2000);
     await compareGateways(seed, 1000);
+    await compareWatches(seed, 12);
   }
 });

@@ -1,7 +1,9 @@
 import { test } from "node:test";
-import { compareAnswers, compareGateways } from "./differential.ts";
+import { compareAnswers, compareGateways, compareWatches } from "./differential.ts";
 import { etcd } from "./real-etcd.ts";
 
 test("answers random requests as etcd does, field by field", etcd, () => compareAnswers(1, 250));
 
 test("the gateway answers them with the same text", etcd, () => compareGateways(1, 250));
+
+test("random watches tell what those of etcd tell", etcd, () => compareWatches(1, 4));

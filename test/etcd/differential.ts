@@ -1,11 +1,11 @@
-import { fail } from "node:assert/strict";
+import { fail, ok } from "node:assert/strict";
 import { methodPaths } from "../../src/etcd/gateway/paths.ts";
 import { toJson } from "../../src/etcd/messages/json.ts";
-import type { Message } from "../../src/etcd/messages/schema.ts";
+import type { Draft, Message } from "../../src/etcd/messages/schema.ts";
 import { Chance } from "../differential/chance.ts";
 import { Front } from "./front.ts";
 import { GrpcClient, GrpcError } from "./grpc.ts";
-import { type AnyRequest, RandomRequests } from "./random-requests.ts";
+import { type AnyRequest, allKeys, RandomRequests } from "./random-requests.ts";
 import { startEtcd } from "./real-etcd.ts";
 
 /** Sends a request, and resolves with what is to be the same at both servers. */
@@ -33,6 +33,83 @@ export async function compareGateways(seed: number, requests: number): Promise<v
     (request) => post(real.port, request),
     (request) => post(front.port, request),
   );
+}
+
+/** Begins random watches at both servers, between random requests, and compares what they tell up to the end of each round. */
+export async function compareWatches(seed: number, rounds: number): Promise<void> {
+  await using real = await startEtcd();
+  await using front = await Front.start();
+  await using reference = await GrpcClient.connect(real.port);
+  await using subject = await GrpcClient.connect(front.port);
+  const both = [reference, subject];
+  const random = new RandomRequests(new Chance(seed));
+  let compacted = 0n;
+  let told = 0;
+  async function send(request: AnyRequest): Promise<void> {
+    const [answer] = await Promise.all(both.map((client) => ask(client, request)));
+    if (!("revision" in answer!)) return;
+    random.revision = answer.revision;
+    if (request.method === "KV/Compact") compacted = (request.draft as { revision: bigint }).revision;
+  }
+  for (let round = 0; round < rounds; round++) {
+    for (let i = 0; i < 30; i++) await send(random.next());
+    // At the compacted revision itself, etcd has lost deletions and previous values.
+    const watches = Array.from({ length: 6 }, () => random.watch()).filter(
+      ({ start_revision }) => start_revision !== compacted || compacted === 0n,
+    );
+    const calls = await Promise.all(
+      watches.map((watch) => Promise.all(both.map((client) => begin(client, watch)))),
+    );
+    // etcd ends a watch that a compaction overtakes, which depends on time.
+    for (let i = 0; i < 10; i++) {
+      const request = random.next();
+      if (request.method !== "KV/Compact") await send(request);
+    }
+    // Each watch tells of one of these, whatever its filter and its first revision.
+    const success = allKeys.map((key) => ({ request_put: { key, value: key } }));
+    const put = {
+      method: "KV/Txn",
+      request: "TxnRequest",
+      draft: { success },
+      response: "TxnResponse",
+    } as const;
+    for (let i = 0; i < 2; i++) await send(put);
+    const all = { key: Buffer.from([0]), range_end: Buffer.from([0]) };
+    await send({
+      method: "KV/DeleteRange",
+      request: "DeleteRangeRequest",
+      draft: all,
+      response: "DeleteRangeResponse",
+    });
+    for (const [i, watch] of watches.entries()) {
+      const last = BigInt(random.revision - (watch.filters?.includes(noDelete) ? 1 : 0));
+      const [expected, answered] = await Promise.all(calls[i]!.map((read) => read(last)));
+      const difference = firstDifference(answered, expected);
+      if (difference !== "") fail(`seed ${seed}, round ${round}, watch ${shown(watch)}: ${difference}`);
+      told += expected!.events.length;
+    }
+  }
+  ok(told > 10 * rounds, `only ${told} events`);
+}
+
+const noDelete = 1;
+
+/** Begins a watch. The result reads its events up to a revision, however the server divides them into answers. */
+async function begin(client: GrpcClient, create_request: Draft<"WatchCreateRequest">) {
+  const call = client.open("Watch/Watch", "WatchRequest", "WatchResponse");
+  call.send({ create_request });
+  const { created } = (await call.next()).value!;
+  return async (last: bigint) => {
+    const events: Message<"WatchResponse">["events"][number][] = [];
+    let compacted = 0n;
+    while (compacted === 0n && (events.at(-1)?.kv?.mod_revision ?? 0n) < last) {
+      const answer = (await call.next()).value!;
+      events.push(...answer.events);
+      compacted = answer.compact_revision;
+    }
+    call.cancel();
+    return { created, compacted, events };
+  };
 }
 
 async function compare(seed: number, requests: number, reference: Ask, subject: Ask): Promise<void> {

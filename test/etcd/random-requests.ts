@@ -9,6 +9,10 @@ export interface AnyRequest {
   readonly response: MessageName;
 }
 
+export const allKeys: readonly Buffer[] = ["a", "b", "b/1", "b/2", "c", "c\0", "d\xff"].map((key) =>
+  Buffer.from(key, "latin1"),
+);
+
 /** Makes requests that meet each other: few keys, few leases, revisions near the present one. */
 export class RandomRequests {
   readonly #chance: Chance;
@@ -35,6 +39,18 @@ export class RandomRequests {
     ];
     const weighted = makers.map(([weight, make]) => ({ weight, make }));
     return this.#chance.pickWeighted(weighted).make();
+  }
+
+  /** A watch of at least one of `allKeys`, from now or from a revision near the present one. */
+  watch(): Draft<"WatchCreateRequest"> {
+    const chance = this.#chance;
+    const key = chance.pick(allKeys);
+    const range_end = chance.pick([Buffer.alloc(0), Buffer.from([0]), Buffer.from([key[0]! + 1])]);
+    return {
+      ...{ key, range_end, prev_kv: chance.percent(50) },
+      start_revision: chance.percent(70) ? this.#revision() : 0n,
+      filters: chance.percent(30) ? [chance.below(2)] : [],
+    };
   }
 
   #compaction(): Draft<"CompactionRequest"> {
@@ -125,10 +141,7 @@ export class RandomRequests {
   }
 
   #key(): Buffer {
-    return Buffer.from(
-      this.#chance.percent(1) ? "" : this.#chance.pick(["a", "b", "b/1", "b/2", "c", "c\0", "d\xff"]),
-      "latin1",
-    );
+    return this.#chance.percent(1) ? Buffer.alloc(0) : this.#chance.pick(allKeys);
   }
 
   #value(): Buffer {

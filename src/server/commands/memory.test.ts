@@ -31,6 +31,13 @@ test("MEMORY STATS tells the keys, and fields that add up", async () => {
   assert.ok(of("peak.allocated") >= of("total.allocated"));
 });
 
+test("LOLWUT names the release of Redis that INFO names", async () => {
+  await using node = await LiveServer.start();
+  using client = await RawClient.connect(node.port);
+  const version = /redis_version:(\S+)/.exec(String(await client.call("info", "server")))![1];
+  assert.equal(await client.call("lolwut"), `Redis ver. ${version}\n`);
+});
+
 test("MEMORY DOCTOR names what takes too much", () => {
   const MiB = 2 ** 20;
   const calm = { used: 100 * MiB, peak: 100 * MiB, empty: 40 * MiB, resident: 110 * MiB };
