@@ -33,7 +33,7 @@ export class Invalidation {
       writer.array(this.#keys.length);
       for (const key of this.#keys) writer.bulkText(key);
     }
-    return new PushMessage(writer.cut(0));
+    return PushMessage.fromArray(writer.cut(0));
   }
 }
 

@@ -74,5 +74,5 @@ function redirectionBroken(id: number): PushMessage {
   writer.push(2);
   writer.bulkText("tracking-redir-broken");
   writer.integer(id);
-  return new PushMessage(writer.cut(0));
+  return PushMessage.fromArray(writer.cut(0));
 }

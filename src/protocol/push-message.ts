@@ -9,9 +9,13 @@ export class PushMessage {
   /** The message in RESP without its first byte. */
   readonly body: Buffer;
 
-  /** `array` is the message as an array in RESP; with `isBody`, it lacks its first byte already. */
-  constructor(array: Buffer, isBody: boolean = false) {
-    this.body = isBody ? array : array.subarray(1);
+  private constructor(body: Buffer) {
+    this.body = body;
+  }
+
+  /** `array` is the message as an array in RESP. */
+  static fromArray(array: Buffer): PushMessage {
+    return new PushMessage(array.subarray(1));
   }
 
   /** A message of a channel. It is written straight into its buffer, since PUBLISH does little else. */
@@ -27,7 +31,7 @@ export class PushMessage {
       copyBytes(part, 0, part.length, body, at);
       at += part.length + writeText(body, at + part.length, "\r\n");
     }
-    return new PushMessage(body, true);
+    return new PushMessage(body);
   }
 }
 

@@ -211,8 +211,8 @@ export class ReplyDecoder {
   /** Adds `value` to the innermost open array, and each array that this completes to the one around it. */
   #deliver(): Step {
     for (;;) {
-      const frame = this.#frames[this.#frames.length - 1];
-      if (frame === undefined) return REPLY;
+      if (this.#frames.length === 0) return REPLY;
+      const frame = this.#frames[this.#frames.length - 1]!;
       frame.items.push(this.value);
       frame.missing--;
       if (frame.missing > 0) return GO_ON;

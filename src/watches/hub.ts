@@ -1,3 +1,4 @@
+import { emptied } from "../base/emptied.ts";
 import { limits } from "../base/limits.ts";
 import type { ChangeReader, KeyChange } from "../engine/tables/change-reader.ts";
 import type { Clock } from "../platform/clock.ts";
@@ -120,7 +121,7 @@ class WatchGroup {
 class Feed {
   readonly watches = new Set<Watching>();
   /** Watches that wait for the history of the database to begin. */
-  readonly starting = new Set<Watching>();
+  starting = new Set<Watching>();
   readonly #db: number;
   readonly #parts: HubParts;
   /** Groups that have all changes before `#next`. */
@@ -148,7 +149,7 @@ class Feed {
     this.#endCompacted(this.#live.all());
     this.#readLive();
     for (const watching of this.starting) watching.begin(this.#next);
-    this.starting.clear();
+    this.starting = emptied(this.starting);
     this.#endCompacted(this.#behind.values());
     let left = changesPerTurn;
     // A group that was read a piece of stands behind the others then.

@@ -59,7 +59,7 @@ export class QuorumRounds {
       this.#own();
     this.#round++;
     this.#configurationIndex = configurationIndex;
-    this.#answers.clear();
+    this.#answers = new Map();
     this.#asking = [];
     if (knownConfigurationIndex !== configurationIndex) {
       reached("round-waits-for-members");

@@ -136,7 +136,7 @@ function encode(id: number, revision: number, changes: ChangeBatch["changes"]): 
   writer.integer(id);
   writer.integer(revision);
   writeChanges(writer, changes);
-  return new PushMessage(writer.cut(0));
+  return PushMessage.fromArray(writer.cut(0));
 }
 
 function encodeEnd(id: number, end: WatchEnd): PushMessage {
@@ -144,7 +144,7 @@ function encodeEnd(id: number, end: WatchEnd): PushMessage {
   writer.bulkText("unwatchkeys");
   writer.integer(id);
   writer.bulkText(endText(end));
-  return new PushMessage(writer.cut(0));
+  return PushMessage.fromArray(writer.cut(0));
 }
 
 const writer = new ReplyWriter();
