@@ -66,6 +66,16 @@ export const deletionCommands: readonly Maker[] = [
   { name: "DEL", weight: 2, make: () => ["s"] },
 ];
 
+/** XSETID, which checks more since Redis 7.2, among the same commands. */
+export const lastIdCommands: readonly Maker[] = [
+  ...deletionCommands,
+  { name: "XSETID", weight: 40, make: (w) => [stream(w), id(w), ...w.options(2, lastIdOptions(w))] },
+];
+
+function lastIdOptions(w: Words): (() => readonly Word[])[] {
+  return [() => ["ENTRIESADDED", w.chance.below(40) - 2], () => ["MAXDELETEDID", id(w)]];
+}
+
 /** Questions that show what the stream and its groups hold. */
 export const deletionQuestions: readonly (readonly Word[])[] = [
   ["XLEN", "s"],

@@ -5,7 +5,13 @@ import { requireRight } from "../programs.ts";
 import { type RedisServer, startRedisFrom } from "../redis-server.ts";
 import { LiveServer } from "../server/live-server.ts";
 import { compareWithRedis8 } from "./redis-8.ts";
-import { deletionCommands, deletionQuestions, fieldCommands, fieldQuestions } from "./redis-8-commands.ts";
+import {
+  deletionCommands,
+  deletionQuestions,
+  fieldCommands,
+  fieldQuestions,
+  lastIdCommands,
+} from "./redis-8-commands.ts";
 
 const program = process.env.KVORUM_TESTS_REDIS_8 ?? "";
 /** Debian has no such package, so a machine may lack the program without anybody's fault. */
@@ -18,6 +24,7 @@ const redis8 = requireRight(
 const families = {
   "fields that expire": { makers: fieldCommands, questions: fieldQuestions },
   "XDELEX and XACKDEL": { makers: deletionCommands, questions: deletionQuestions },
+  XSETID: { makers: lastIdCommands, questions: deletionQuestions },
 };
 /** The seeds are fixed, since Redis 8.6.2 itself crashes on some commands. */
 const seeds = 8;

@@ -14,7 +14,6 @@ export const streamCommands: readonly Maker[] = [
   { name: "XDEL", weight: 20, make: (w) => [stream(w), ...ids(w)] },
   { name: "XTRIM", weight: 15, make: (w) => [stream(w), ...w.chance.pick(bounds(w))()] },
   { name: "XREAD", weight: 25, make: (w) => [...w.options(2, counts(w)), ...streamsAfter(w)] },
-  { name: "XSETID", weight: 8, make: (w) => [stream(w), newId(w), ...w.options(2, settings(w))] },
   { name: "COPY", weight: 5, make: (w) => [stream(w), stream(w), ...w.options(1, w.flags("REPLACE"))] },
   { name: "RENAME", weight: 3, make: (w) => [stream(w), stream(w)] },
   { name: "DEL", weight: 3, make: (w) => [stream(w)] },
@@ -92,10 +91,6 @@ function bounds(w: Words): (() => readonly Word[])[] {
     () => [w.word("MAXLEN"), ...mark(), chance.percent(80) ? chance.below(20) : w.integer(), ...limit()],
     () => [w.word("MINID"), ...mark(), id(w), ...limit()],
   ];
-}
-
-function settings(w: Words): (() => readonly Word[])[] {
-  return [() => [w.word("ENTRIESADDED"), w.chance.below(40) - 2], () => [w.word("MAXDELETEDID"), id(w)]];
 }
 
 function additions(w: Words): (() => readonly Word[])[] {
