@@ -54,6 +54,13 @@ test("a wall clock that is set changes nothing, and is known to have moved", () 
   }
 });
 
+test("a sleep is noticed at once although the wall clock stands still", () => {
+  const machine = new Machine();
+  machine.up += 4_000;
+  machine.running += 1;
+  assert.equal(machine.time.monotonicMs(), 9_000);
+});
+
 test("the slow clock is asked only when the wall clock has moved", () => {
   const machine = new Machine();
   for (let i = 0; i < 1000; i++) {

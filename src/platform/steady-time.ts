@@ -15,7 +15,8 @@ const lookEveryMs = 1;
 
 /**
  * Monotonic time that goes on while the machine sleeps. After each sleep the wall clock has moved away from the running clock.
- * Only then is the machine asked whether it has slept, since the wall clock may also have been set.
+ * Only then is the machine asked whether it has slept, since the wall clock may also have been set. A wall clock that stands still
+ * would hide a sleep, so the machine is asked in that case too.
  */
 export class SteadyTime {
   readonly #clocks: MachineClocks;
@@ -23,13 +24,16 @@ export class SteadyTime {
   #wallAheadMs: number;
   readonly #upAheadMs: number;
   #nextLookMs: number;
+  /** The wall clock at the last look. */
+  #wallMs: number;
   #sleptMs = 0;
   #movedMs = Number.NEGATIVE_INFINITY;
 
   constructor(clocks: MachineClocks) {
     this.#clocks = clocks;
     const runningMs = clocks.runningMs();
-    this.#wallAheadMs = clocks.wallMs() - runningMs;
+    this.#wallMs = clocks.wallMs();
+    this.#wallAheadMs = this.#wallMs - runningMs;
     this.#upAheadMs = clocks.upMs() - runningMs;
     this.#nextLookMs = runningMs + lookEveryMs;
   }
@@ -48,12 +52,16 @@ export class SteadyTime {
   }
 
   #look(runningMs: number): void {
+    const wallMs = this.#clocks.wallMs();
+    const standsStill = wallMs === this.#wallMs && runningMs >= this.#nextLookMs;
+    const hasMoved = Math.abs(wallMs - runningMs - this.#wallAheadMs) > limits.wallClockUnsteadyMs;
+    this.#wallMs = wallMs;
     this.#nextLookMs = runningMs + lookEveryMs;
-    const wallAheadMs = this.#clocks.wallMs() - runningMs;
-    if (Math.abs(wallAheadMs - this.#wallAheadMs) <= limits.wallClockUnsteadyMs) return;
-    this.#wallAheadMs = wallAheadMs;
+    if (!hasMoved && !standsStill) return;
     const sleptMs = this.#clocks.upMs() - runningMs - this.#upAheadMs;
     if (sleptMs - this.#sleptMs > limits.sleepMsMin) this.#sleptMs = sleptMs;
+    if (!hasMoved) return;
+    this.#wallAheadMs = wallMs - runningMs;
     this.#movedMs = runningMs + this.#sleptMs;
   }
 }
