@@ -72,7 +72,10 @@ test("each subscriber hears an event once, at any member", async () => {
   assert.equal(await clients[1]!.call("config", "set", "notify-keyspace-events", "EAm"), "OK");
   for (const client of clients)
     await becomes(client, ["config", "get", "notify-keyspace-events"], ["notify-keyspace-events", "AEm"]);
-  for (const client of clients) await becomes(client, ["pubsub", "numpat"], 1);
+  // Only the member that misses a key tells of it, so that member has to know the subscribers of the others.
+  await becomes(clients[2]!, ["publish", "__keyevent@probe", "early"], listeners.length);
+  await clients[2]!.call("publish", "__keyevent@probe", "last");
+  for (const listener of listeners) while (((await listener.reply()) as string[]).at(-1) !== "last");
   assert.equal(await clients[0]!.call("set", "a", "1", "px", "50"), "OK");
   assert.equal(await clients[2]!.call("get", "absent"), null);
   for (const listener of listeners) {
