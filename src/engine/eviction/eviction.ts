@@ -58,7 +58,7 @@ export class Eviction {
   /** Whether a key may be evicted. One with a lease stays: a lock would be gone, and its owner would not know. */
   mayGo({ arena, leases, db }: Keyspace, handle: number, isVolatile: boolean): boolean {
     if (isVolatile && deadlineOf(arena, handle) === 0) return false;
-    return !leases.hasKeys || !leases.has(db, readKeyOf(arena, handle, sampledKey));
+    return !leases.hasKeysIn(db) || !leases.has(db, readKeyOf(arena, handle, sampledKey));
   }
 
   /** A key is about to be evicted. */

@@ -27,7 +27,7 @@ export class Databases {
     const keyspace = this.keyspaces[db]!;
     if (keyspace.records === 0) return false;
     if (history.isKept(db)) history.clears(keyspace);
-    if (leases.hasKeys) leases.detachAll(db);
+    if (leases.hasKeysIn(db)) leases.detachAll(db);
     this.#rearrange();
     // What the running transaction has made itself can go at once.
     this.#empty(keyspace, this.#before?.includes(keyspace) === true);
@@ -43,7 +43,7 @@ export class Databases {
     const other = this.keyspaces[second]!;
     if (one === other || one.records + other.records === 0) return false;
     for (const db of [first, second]) if (history.isKept(db)) history.restart(db);
-    if (leases.hasKeys) leases.swap(first, second);
+    leases.swap(first, second);
     this.#rearrange();
     this.#place(other, first);
     this.#place(one, second);

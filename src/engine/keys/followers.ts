@@ -29,7 +29,7 @@ export class Followers {
 
   /** Whether anything but waiting commands follows the keys. */
   get areThere(): boolean {
-    return this.#changes.isHeard || this.#history.kept !== 0 || this.leases.hasKeys;
+    return this.#changes.isHeard || this.#hasHistory || this.leases.hasKeysIn(this.#keyspace.db);
   }
 
   /** A new key is there. */
@@ -54,9 +54,8 @@ export class Followers {
 
   /** A key has no lease any more, since it is set anew or removed. */
   leavesLease(handle: number): void {
-    if (!this.leases.hasKeys) return;
     const { db, arena } = this.#keyspace;
-    this.leases.detach(db, readKeyOf(arena, handle, named));
+    if (this.leases.hasKeysIn(db)) this.leases.detach(db, readKeyOf(arena, handle, named));
   }
 
   /** If the key is a stream, its readers hear that it ends. */

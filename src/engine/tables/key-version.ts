@@ -42,7 +42,7 @@ export class KeyVersion {
     const size = this.kind === 0 ? valueLength(arena, handle) : 0;
     const bytes = bytesOf(arena, handle);
     this.value.set(bytes, start, start + size, viewOfPage(arena, handle));
-    this.lease = leases.hasKeys ? leases.ownerOf(db, bytes, keyStart(arena, handle), start) : undefined;
+    this.lease = leases.ownerOf(db, bytes, keyStart(arena, handle), start);
   }
 
   /**

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { EngineClient } from "../../../test/engine-harness.ts";
+import { EngineClient, newestClient } from "../../../test/engine-harness.ts";
 import { engineVersionMax } from "../version.ts";
 
 test("leases end in their order, wherever their rows lie in memory", () => {
@@ -23,4 +23,24 @@ test("leases end in their order, wherever their rows lie in memory", () => {
     }
     assert.equal(engine.tables.count, 0);
   }
+});
+
+test("only databases with leased keys look for leases, also after the tables were read anew", () => {
+  const client = newestClient();
+  const { engine } = client;
+  const withLeases = () => engine.keyspaces.map(({ db }) => db).filter((db) => engine.leases.hasKeysIn(db));
+  const lease = client.run("LEASE", "GRANT", 1_000);
+  for (const db of [0, 3, 15]) {
+    client.db = db;
+    for (const key of ["a", "b"]) client.run("LEASE", "SET", lease, key, "1");
+  }
+  client.run("SWAPDB", 3, 4);
+  assert.deepEqual(withLeases(), [0, 4, 15]);
+  engine.reloadTables();
+  client.run("SET", "a", "2");
+  assert.deepEqual(withLeases(), [0, 4, 15]);
+  client.run("DEL", "b");
+  assert.deepEqual(withLeases(), [0, 4]);
+  client.run("LEASE", "REVOKE", lease);
+  assert.deepEqual(withLeases(), []);
 });

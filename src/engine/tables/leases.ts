@@ -24,19 +24,24 @@ export interface LeaseTimes {
  * it.
  */
 export class Leases {
-  /** Whether any key may have a lease. A keyspace looks at this before it removes or sets a key. */
-  hasKeys = false;
   /** Cluster time at which the next lease ends; Infinity: there is none. */
   earliest: number = Number.POSITIVE_INFINITY;
 
   readonly #tables: Tables;
   readonly #moment: Moment;
   readonly #rows: Rows;
+  /** The number of keys that have a lease, by database. */
+  readonly #keys: Int32Array = new Int32Array(limits.databases);
 
   constructor(tablesOfEngine: Tables, moment: Moment) {
     this.#tables = tablesOfEngine;
     this.#moment = moment;
     this.#rows = new Rows(tablesOfEngine);
+  }
+
+  /** Whether any key of a database has a lease. If none has, writes to that database look at no row. */
+  hasKeysIn(db: number): boolean {
+    return this.#keys[db] !== 0;
   }
 
   /** Finds a lease. Undefined: there is none, or it has ended and its last keys are being removed. */
@@ -102,7 +107,7 @@ export class Leases {
       row.clear().byte(db).rest(bytes, from, to),
       value.clear().rest(id, 0, id.length),
     );
-    this.hasKeys = true;
+    this.#keys[db]!++;
   }
 
   /** Takes a key away from its lease, if it has one. */
@@ -111,6 +116,7 @@ export class Leases {
     if (id === undefined) return;
     this.#tables.delete(tables.owners, row.clear().byte(db).rest(bytes, from, to));
     this.#tables.delete(tables.leased, named(id).byte(db).rest(bytes, from, to));
+    this.#keys[db]!--;
   }
 
   /** Whether a key belongs to a lease. */
@@ -120,7 +126,7 @@ export class Leases {
 
   /** The lease of a key; undefined: it has none. */
   ownerOf(db: number, bytes: Buffer, from: number, to: number): LeaseId | undefined {
-    if (!this.hasKeys) return undefined;
+    if (!this.hasKeysIn(db)) return undefined;
     const isOwned = this.#rows.seek(tables.owners, row.clear().byte(db).rest(bytes, from, to));
     return isOwned ? this.#rows.readValue(found).copy() : undefined;
   }
@@ -179,7 +185,14 @@ export class Leases {
 
   /** Reads from the rows what is kept beside them, after a snapshot was loaded or a transaction undone. */
   reload(): void {
-    this.hasKeys = this.#seekFirst(tables.owners);
+    this.#keys.fill(0);
+    const rows = this.#rows;
+    for (this.#seekFirst(tables.owners); rows.isAt(tables.owners); ) {
+      const db = rows.readKey(found).bytes[found.from]!;
+      const { rank } = rows;
+      rows.seek(tables.owners, row.clear().byte(db + 1));
+      this.#keys[db] = rows.rank - rank;
+    }
     this.#readEarliest();
   }
 
