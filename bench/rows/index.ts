@@ -11,6 +11,7 @@ import { etcdApi } from "./etcd-api.ts";
 import { etcdWatch } from "./etcd-watch.ts";
 import { failoverCut } from "./failover-cut.ts";
 import { failoverKill } from "./failover-kill.ts";
+import { history } from "./history.ts";
 import { jobs } from "./jobs.ts";
 import { memoryP1 } from "./memory-p1.ts";
 import { memoryP16 } from "./memory-p16.ts";
@@ -35,6 +36,7 @@ export const rows: readonly Row[] = [
   memoryP16,
   memoryP64,
   encrypted,
+  history,
   collectionsP1,
   collectionsP16,
   publish,

@@ -1,0 +1,71 @@
+import { fill } from "../load/fill.ts";
+import { Pipeline } from "../load/pipeline.ts";
+import { type Load, redisBenchmark, redisBenchmarkCommand } from "../load/redis-benchmark.ts";
+import { valueBytes } from "../load/set-batch.ts";
+import { infoNumber } from "../peers/ask.ts";
+import type { Server } from "../peers/server.ts";
+import { loadCore, pinned, shown } from "../programs.ts";
+import type { Figure, Findings } from "../results.ts";
+import type { Bench, Row } from "../row.ts";
+import { type Case, findingsOf } from "./measured.ts";
+
+const keys = 100_000;
+const requests = 1_000_000;
+const quickDivisor = 4;
+
+/** What history, order of keys and leases cost a client that writes to database 0. */
+export const history: Row = {
+  name: "history",
+  work: `SET of ${valueBytes} B over 100 k random keys of database 0, 50 connections, pipelines of 16, on a node that has served a watch, a range and a lease: in another database, and in the same one`,
+  peer: "a node that has served none of them",
+  run: measure,
+};
+
+async function measure(bench: Bench): Promise<Findings> {
+  const load: Load = {
+    ...{ command: "set", connections: 50, pipeline: 16, keys, valueBytes },
+    requests: bench.isQuick ? requests / quickDivisor : requests,
+  };
+  bench.started(shown(pinned(loadCore, redisBenchmarkCommand("PORT", load))));
+  await using plain = await bench.startKvorum();
+  const plainBytes = await bytesPerKey(plain);
+  await redisBenchmark(plain, load);
+  const cases: Case[] = [];
+  const memory: Figure[] = [];
+  for (const db of [1, 0]) {
+    await using server = await bench.startKvorum();
+    await useEverything(server, db);
+    const label = db === 0 ? "same database" : "another database";
+    const bytes = { ours: [await bytesPerKey(server)], peer: [plainBytes] };
+    memory.push({ name: `${label} memory`, unit: "B/key", better: "lower", ...bytes });
+    await redisBenchmark(server, load);
+    const runs = await bench.inPairs(
+      label,
+      () => redisBenchmark(server, load),
+      () => redisBenchmark(plain, load),
+    );
+    cases.push({ label, runs, ...(db !== 0 && { throughput: { on: "ratio", limit: 0.95 } }) });
+  }
+  const findings = findingsOf(cases, ["Two nodes that do the same differ by some per cent."]);
+  return { ...findings, figures: [...findings.figures, ...memory] };
+}
+
+async function useEverything({ port }: Server, db: number): Promise<void> {
+  using pipeline = await Pipeline.open(port);
+  const [, lease] = await pipeline.call([
+    ["SELECT", String(db)],
+    ["LEASE", "GRANT", "3600000"],
+  ]);
+  await pipeline.call([
+    ["LEASE", "SET", String(lease), "services/1", "here"],
+    ["RANGE", "PREFIX", "services/"],
+    ["CHANGES", "PREFIX", "services/", "TIMEOUT", "1"],
+  ]);
+}
+
+/** Fills the server, and returns by how much used_memory grows for each key. */
+async function bytesPerKey(server: Server): Promise<number> {
+  const before = (await infoNumber(server.port, "used_memory"))!;
+  await fill(server, { from: 0, to: keys });
+  return ((await infoNumber(server.port, "used_memory"))! - before) / keys;
+}
