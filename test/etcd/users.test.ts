@@ -64,6 +64,24 @@ test("users are made and changed as etcd's are, and Redis' clients see the same"
   await read();
 });
 
+test("deleting the role root leaves the user default and users with some rights alone", async () => {
+  await using front = await Front.start();
+  await using client = await GrpcClient.connect(front.port);
+  await converse(front.redis.port, ["acl setuser ann on ~* &* +@all", "acl setuser bob on ~* +get"]);
+  const { access } = front.redis.server;
+  const rulesOfOthers = () => ["default", "bob"].map((name) => access.users.get(name)!.rules.text);
+  const before = rulesOfOthers();
+  await client.call("Auth/RoleAdd", ["AuthRoleAddRequest", { name: "root" }], "HeaderOnly");
+  await client.call("Auth/RoleDelete", ["AuthRoleDeleteRequest", { role: "root" }], "HeaderOnly");
+  const ann = await client.call(
+    "Auth/UserGet",
+    ["AuthUserGetRequest", { name: "ann" }],
+    "AuthUserGetResponse",
+  );
+  deepEqual(ann.roles, []);
+  deepEqual(rulesOfOthers(), before);
+});
+
 test("who has a copy of the store cannot make a token", async () => {
   const rules = "on >secret ~* &* +@all";
   const start = async (secret: string): Promise<Front> => {
@@ -165,7 +183,18 @@ async function useRoles(port: number): Promise<readonly (readonly unknown[])[]> 
     await ask("Auth/UserAdd", "AuthUserAddRequest", { name, password: name });
   const give = (user: string, role: string): Promise<void> =>
     ask("Auth/UserGrantRole", "AuthUserGrantRoleRequest", { user, role });
-  await ask("Auth/RoleAdd", "AuthRoleAddRequest", { name: "root" });
+  // The role "root" can be given before it is added, and leaves its users when it is deleted.
+  const listRoles = (): Promise<void> => ask("Auth/RoleList", "Nothing", {}, "AuthRoleListResponse");
+  const addRoot = (): Promise<void> => ask("Auth/RoleAdd", "AuthRoleAddRequest", { name: "root" });
+  const deleteRoot = (): Promise<void> => ask("Auth/RoleDelete", "AuthRoleDeleteRequest", { role: "root" });
+  await give("bob", "root");
+  await showRole("root");
+  await grant("root", read, "a", "");
+  for (const step of [deleteRoot, addRoot, addRoot, deleteRoot]) {
+    await step();
+    await listRoles();
+    await showUser("bob");
+  }
   await give("root", "root");
   for (const role of ["tail", "app", "none"]) await give("ann", role);
   await give("bob", "logs (old) = 1");
@@ -210,7 +239,11 @@ async function useRoles(port: number): Promise<readonly (readonly unknown[])[]> 
   await revoke("app", "app/", "app0");
   await ask("Auth/UserRevokeRole", "AuthUserRevokeRoleRequest", { name: "ann", role: "logs (old) = 1" });
   await ask("Auth/RoleDelete", "AuthRoleDeleteRequest", { role: "tail" });
-  await ask("Auth/RoleList", "Nothing", {}, "AuthRoleListResponse");
+  await listRoles();
+  for (const step of [deleteRoot, addRoot, deleteRoot, listRoles]) await step();
+  await grant("root", read, "a", "");
+  await put("b");
+  await revoke("root", "a", "");
   await showUser("ann");
   await logIn("ann");
   await put("app/a");

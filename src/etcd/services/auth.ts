@@ -9,7 +9,7 @@ import type { Client } from "../calls/client.ts";
 import type { Pass } from "../calls/pass.ts";
 import { noRights, type Rights } from "../calls/rights.ts";
 import { codes, EtcdError, tooManyRequests } from "../calls/status.ts";
-import { latin1, notGranted, Roles, root, rootIsNeeded } from "./roles.ts";
+import { latin1, Roles, root, rootIsNeeded } from "./roles.ts";
 import { Tokens } from "./tokens.ts";
 import { type Answering, change, forAllUsers, unary } from "./unary.ts";
 
@@ -30,7 +30,7 @@ export class Auth {
   constructor(host: Answering, server: ServerContext, random: Random, secret: string) {
     this.#server = server;
     this.#tokens = new Tokens(server, random, secret);
-    this.#roles = new Roles(host, server);
+    this.#roles = new Roles(host, server, () => this.#isOn);
     this.methods = {
       ...this.#roles.methods,
       Authenticate: forAllUsers(
@@ -71,19 +71,12 @@ export class Auth {
         await changeUser(server, this.#known(name).name, "resetpass", `>${latin1(password)}`);
       }),
       UserGrantRole: change(host, "AuthUserGrantRoleRequest", async ({ user, role }) => {
-        const known = this.#known(user);
-        if (role !== root) await this.#roles.grant(known, role);
-        else await changeUser(server, known.name, "allkeys", "allchannels", "allcommands");
+        await this.#roles.grant(this.#known(user), role);
       }),
       UserRevokeRole: change(host, "AuthUserRevokeRoleRequest", async ({ name, role }) => {
         const user = this.#known(name);
-        if (role !== root) {
-          await this.#roles.revoke(user, role);
-          return;
-        }
-        if (!user.isAll) throw notGranted;
-        if (name === root && this.#isOn) throw rootIsNeeded;
-        await changeUser(server, user.name, "resetkeys", "resetchannels", "nocommands", "clearselectors");
+        if (name === root && role === root && this.#isOn) throw rootIsNeeded;
+        await this.#roles.revoke(user, role);
       }),
     };
   }

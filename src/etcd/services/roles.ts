@@ -1,6 +1,6 @@
 import type { User } from "../../engine/users/rights.ts";
 import type { UserRules } from "../../engine/users/user-rules.ts";
-import { roleMark } from "../../engine/users/users.ts";
+import { defaultUser, roleMark } from "../../engine/users/users.ts";
 import { changeUser, removeUser } from "../../server/commands/acl.ts";
 import type { ServerContext } from "../../server/context.ts";
 import type { Method } from "../calls/call.ts";
@@ -10,7 +10,10 @@ import type { Draft, Message } from "../messages/schema.ts";
 import { rangeOf } from "../watch/key-watch.ts";
 import { type Answering, change, unary } from "./unary.ts";
 
-/** The role with all rights, which is always there. */
+/**
+ * The role of the users who have all rights. As in etcd, they have it whether or not it was added: the role itself only stands in
+ * the list.
+ */
 export const root = "root";
 
 /**
@@ -21,33 +24,34 @@ export class Roles {
   readonly methods: Readonly<Record<string, Method>>;
   readonly #server: ServerContext;
 
-  constructor(host: Answering, server: ServerContext) {
+  /** `isAuthOn`: whether clients have to log in. */
+  constructor(host: Answering, server: ServerContext, isAuthOn: () => boolean) {
     this.#server = server;
     this.methods = {
       RoleList: unary(host, "Nothing", "AuthRoleListResponse", async () => ({
         revision: host.revision,
-        response: { roles: [...new Set([root, ...this.#names])].sort() },
+        response: { roles: this.#names.sort() },
       })),
-      RoleGet: unary(host, "AuthRoleGetRequest", "AuthRoleGetResponse", async ({ role }) => ({
-        revision: host.revision,
-        response: { perm: role === root ? [everything] : permissionsOf(this.#known(role)) },
-      })),
+      RoleGet: unary(host, "AuthRoleGetRequest", "AuthRoleGetResponse", async ({ role }) => {
+        const rules = this.#known(role);
+        const perm = role === root ? [everything] : permissionsOf(rules);
+        return { revision: host.revision, response: { perm } };
+      }),
       RoleAdd: change(host, "AuthRoleAddRequest", async ({ name }) => {
         if (name === "") throw noName;
-        if (name === root) return;
         if (this.#find(name) !== undefined) throw roleExists;
         await changeUser(server, rowOf(name));
       }),
       RoleDelete: change(host, "AuthRoleDeleteRequest", async ({ role }) => {
-        if (role === root) throw rootIsNeeded;
+        if (role === root && isAuthOn()) throw rootIsNeeded;
         this.#known(role);
+        // Without its rights the user "default" would turn logins on, and nobody would be left to turn them off.
         for (const user of server.access.users.values())
-          if (user.rules.grants.has(grantOf(role))) await changeUser(server, user.name, `-${grantOf(role)}`);
+          if (has(user, role) && !(role === root && user.name === defaultUser)) await this.revoke(user, role);
         await removeUser(server, rowOf(role));
       }),
       RoleGrantPermission: change(host, "AuthRoleGrantPermissionRequest", async ({ name, perm }) => {
         if (perm === undefined || perm.permType > readWrite) throw noPermission;
-        if (name === root) return;
         this.#known(name);
         await changeUser(server, rowOf(name), `${placeOf(perm)}=${rightsOf(perm)}`);
       }),
@@ -60,9 +64,8 @@ export class Roles {
   }
 
   /** The roles of a user, in the order of their names. */
-  of({ isAll, rules }: User): string[] {
-    const names = this.#names.filter((name) => rules.grants.has(grantOf(name)));
-    return [...(isAll ? [root] : []), ...names].sort();
+  of(user: User): string[] {
+    return [...new Set([root, ...this.#names])].filter((name) => has(user, name)).sort();
   }
 
   /** What a user without the role "root" may do. */
@@ -80,13 +83,13 @@ export class Roles {
   }
 
   async grant(user: User, role: string): Promise<void> {
-    this.#known(role);
-    await changeUser(this.#server, user.name, grantOf(role));
+    if (role !== root) this.#known(role);
+    await changeUser(this.#server, user.name, ...(role === root ? allRights : [grantOf(role)]));
   }
 
   async revoke(user: User, role: string): Promise<void> {
-    if (!user.rules.grants.has(grantOf(role))) throw notGranted;
-    await changeUser(this.#server, user.name, `-${grantOf(role)}`);
+    if (!has(user, role)) throw notGranted;
+    await changeUser(this.#server, user.name, ...(role === root ? noRights : [`-${grantOf(role)}`]));
   }
 
   get #names(): string[] {
@@ -110,6 +113,14 @@ type Permission = Message<"Permission">;
 const rightsOf = ({ permType }: Pick<Permission, "permType">): number => permType + 1;
 const readWrite = 2;
 const everything: Draft<"Permission"> = { permType: readWrite, range_end: Buffer.from([0]) };
+
+/** The rules that give the role "root", and those that take it. */
+const allRights = ["allkeys", "allchannels", "allcommands"];
+const noRights = ["resetkeys", "resetchannels", "nocommands", "clearselectors"];
+
+function has({ isAll, rules }: User, role: string): boolean {
+  return role === root ? isAll : rules.grants.has(grantOf(role));
+}
 
 /** The rule by which a user has a role: "role:NAME", with everything escaped that means something in rules. */
 function grantOf(role: string): string {
@@ -148,8 +159,5 @@ const noPermission = new EtcdError(invalidArgument, "etcdserver: permission not 
 export const rootIsNeeded: EtcdError = new EtcdError(invalidArgument, "etcdserver: invalid auth management");
 const roleExists = new EtcdError(failedPrecondition, "etcdserver: role name already exists");
 const noRole = new EtcdError(failedPrecondition, "etcdserver: role name not found");
-export const notGranted: EtcdError = new EtcdError(
-  failedPrecondition,
-  "etcdserver: role is not granted to the user",
-);
+const notGranted = new EtcdError(failedPrecondition, "etcdserver: role is not granted to the user");
 const notPermitted = new EtcdError(failedPrecondition, "etcdserver: permission is not granted to the role");
