@@ -43,6 +43,16 @@ test("a full store lets etcd's clients make room and keep their leases", { timeo
   assert.deepEqual(await flood(redis, 500, set), []);
 });
 
+test("an alarm cannot be raised by hand, and the client is told so", async () => {
+  await using front = await Front.start();
+  await using etcd = await GrpcClient.connect(front.port);
+  const [get, activate, deactivate] = [0, 1, 2];
+  const ask = (action: number) =>
+    etcd.call("Maintenance/Alarm", ["AlarmRequest", { action, alarm: 1 }], "AlarmResponse");
+  await assert.rejects(ask(activate), { code: 12, message: /raises alarms only by itself/ });
+  for (const action of [get, deactivate]) assert.deepEqual((await ask(action)).alarms, []);
+});
+
 test("a cache with a history takes every write, and keeps most of its room for keys", async () => {
   await using front = await Front.start({ maxmemoryBytes, maxmemoryPolicy: "allkeys-lru" });
   await using etcd = await GrpcClient.connect(front.port);

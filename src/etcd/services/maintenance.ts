@@ -20,9 +20,10 @@ export function maintenanceService(
   const hasher = new Hasher(host.ownClient);
   const snapshots = new BackupSender(host.answers, clock);
   return {
-    Alarm: unary(host, "AlarmRequest", "AlarmResponse", async () => ({
-      ...{ revision: host.revision, response: { alarms: alarmsOf(server) } },
-    })),
+    Alarm: unary(host, "AlarmRequest", "AlarmResponse", async ({ action }) => {
+      if (action === activate) throw notByHand;
+      return { revision: host.revision, response: { alarms: alarmsOf(server) } };
+    }),
     Status: forAllUsers(host, "Nothing", "StatusResponse", async () => ({
       ...{ revision: host.revision, response: statusOf(server) },
     })),
@@ -85,5 +86,10 @@ function alarmsOf(server: ServerContext): Draft<"AlarmMember">[] {
 }
 
 const noSpace = 1;
+const activate = 1;
+const notByHand = new EtcdError(
+  codes.unimplemented,
+  "etcdserver: kvorum raises alarms only by itself: see docs/etcd.md",
+);
 const future = new EtcdError(codes.outOfRange, "etcdserver: mvcc: required revision is a future revision");
 const badTransferee = new EtcdError(codes.failedPrecondition, "etcdserver: bad leader transferee");
