@@ -101,9 +101,15 @@ test("OBJECT REFCOUNT takes small whole numbers for shared", () => {
 test("OBJECT FREQ and IDLETIME answer without knowing of any access", () => {
   assert.equal(c.run("OBJECT", "FREQ", "absent"), "nil");
   assert.equal(c.run("OBJECT", "IDLETIME", "absent"), "nil");
-  c.run("SET", "k", "v");
   c.now += 100_000;
+  c.run("SET", "k", "v");
   assert.equal(c.run("OBJECT", "IDLETIME", "k"), "0");
+  c.now += 100_000;
+  assert.equal(c.run("OBJECT", "IDLETIME", "k"), "100", "no write has followed");
+  c.run("SET", "later", "v");
+  c.now += 5_000;
+  assert.equal(c.run("OBJECT", "IDLETIME", "k"), "105");
+  assert.equal(c.run("OBJECT", "IDLETIME", "later"), "5");
   assert.match(
     c.run("OBJECT", "FREQ", "k"),
     /^-ERR An LFU maxmemory policy is not selected, access frequency/,

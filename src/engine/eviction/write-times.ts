@@ -15,7 +15,10 @@ export class WriteTimes {
     if (this.#times.length >= notesMax) this.#thin();
   }
 
-  /** The time of the write that took a revision, or the first time that is known. */
+  /**
+   * The time of the write that took a revision, or the first time that is known. The engine notes the time before each write, so the last
+   * note of an earlier revision is less than a second older than the write.
+   */
   timeOf(revision: number, nowMs: number): number {
     let low = 0;
     let high = this.#revisions.length;
@@ -24,7 +27,7 @@ export class WriteTimes {
       if (this.#revisions[middle]! < revision) low = middle + 1;
       else high = middle;
     }
-    return this.#times[low] ?? nowMs;
+    return this.#times[Math.max(0, low - 1)] ?? nowMs;
   }
 
   /** The last revision that was there at a time; 0: it is not known. */
