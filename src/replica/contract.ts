@@ -254,6 +254,8 @@ export interface StoreView {
   hasSession(id: number): boolean;
   /** How many scripts, functions and libraries the cluster knows, and `busy-reply-threshold`. */
   readonly scripting: Readonly<Record<"scripts" | "functions" | "libraries" | "limitMs", number>>;
+  /** Whether a command runs a script that cannot change a key. */
+  isReadOnlyScript(command: Command, args: Arguments): boolean;
   /** A hash that is equal on all members that have applied the same index. Walks through every record in one turn. */
   stateHash(): string;
 

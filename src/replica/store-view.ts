@@ -1,11 +1,14 @@
 import type { FormLimits } from "../engine/collections/forms.ts";
 import { encodingOf } from "../engine/commands/introspect.ts";
 import type { Engine } from "../engine/engine.ts";
+import { isReadOnlyScript } from "../engine/scripts/route.ts";
 import { datasetDigest, valueDigest } from "../engine/snapshot/redis-digest.ts";
 import { reloadFault } from "../engine/snapshot/reload.ts";
 import { stateHash } from "../engine/snapshot/state-hash.ts";
 import { encodeArguments } from "../engine/transaction.ts";
+import type { Arguments } from "../protocol/arguments.ts";
 import { ReplyWriter } from "../protocol/reply-writer.ts";
+import type { Command } from "../protocol/spec/row.ts";
 import { commandOf } from "../protocol/spec/table.ts";
 import type { KeyspaceView, StoreView, ValueFacts } from "./contract.ts";
 
@@ -49,6 +52,10 @@ export class EngineView implements StoreView {
 
   get evictedKeys(): number {
     return this.#engine.evictedKeys;
+  }
+
+  isReadOnlyScript(command: Command, args: Arguments): boolean {
+    return isReadOnlyScript(this.#engine, command, args);
   }
 
   get scripting(): StoreView["scripting"] {

@@ -27,6 +27,25 @@ test("CLIENT PAUSE WRITE holds up writes, alone and in transactions, until UNPAU
   assert.equal(await alone, 1);
 });
 
+test("CLIENT PAUSE WRITE lets scripts pass that cannot write, and holds up the others", async () => {
+  await using node = await LiveServer.start();
+  using reader = await RawClient.connect(node.port);
+  using writer = await RawClient.connect(node.port);
+  const library = `#!lua name=shelf
+    redis.register_function{ function_name = "look", callback = function() return 4 end, flags = { "no-writes" } }`;
+  await reader.call("function", "load", library);
+  await reader.call("client", "pause", "60000", "write");
+  const written = writer.call("eval", "-- flags=no-writes\nreturn redis.call('incr', 'a')", "0");
+  assert.equal(await reader.call("eval", "#!lua flags=allow-oom,no-writes\nreturn 1", "0"), 1);
+  assert.equal(await reader.call("eval_ro", "return 2", "0"), 2);
+  const name = await reader.call("script", "load", "#!lua flags=no-writes\nreturn 3");
+  assert.equal(await reader.call("evalsha", name as string, "0"), 3);
+  assert.equal(await reader.call("fcall", "look", "0"), 4);
+  assert.equal(await reader.call("get", "a"), null);
+  await reader.call("client", "unpause");
+  assert.equal(await written, 1);
+});
+
 test("CLIENT PAUSE holds up everything until its time is over", async () => {
   await using node = await LiveServer.start();
   using client = await RawClient.connect(node.port);

@@ -43,9 +43,9 @@ export class Pause {
   }
 
   /** Whether a command has to wait. `client` is told when the pause ends. */
-  holds(client: Held, command: Command, mayWrite: boolean): boolean {
+  holds(client: Held, mayWrite: boolean): boolean {
     if (this.#kind === undefined) return false;
-    if (this.#kind === "write" && !mayWrite && !isSeenByOthers(command)) return false;
+    if (this.#kind === "write" && !mayWrite) return false;
     this.#held.add(client);
     return true;
   }
@@ -71,7 +71,7 @@ export class Pause {
 
 const timerMsMax = 2 ** 31 - 1;
 
-/** Whether other clients may see what a command does. */
-function isSeenByOthers({ isWrite, publishes, pausesAsWrite }: Command): boolean {
-  return isWrite || publishes !== undefined || pausesAsWrite === true;
+/** Whether other clients may see what a command does. A script that is only loaded changes no key, and Redis lets it pass. */
+export function isSeenByOthers({ fullName, isWrite, publishes, pausesAsWrite }: Command): boolean {
+  return (isWrite && fullName !== "script|load") || publishes !== undefined || pausesAsWrite === true;
 }

@@ -34,6 +34,17 @@ export function routedScript(engine: Engine, command: Command, args: Arguments):
   return isReading(engine, runner, args.text(at + 1)) ? route.read : route.write;
 }
 
+/** Whether a command runs a script that cannot change a key, also one that the cluster does not know yet. */
+export function isReadOnlyScript(engine: Engine, command: Command, args: Arguments): boolean {
+  if (!runsScript(command)) return false;
+  if (command.flags.includes("readonly")) return true;
+  const script = args.text(1);
+  return command.script === "text" ? readOnlyHead.test(script) : isReading(engine, command, script);
+}
+
+/** The first line of a script that declares the flag `no-writes`. */
+const readOnlyHead = /^#![^\n]*[=,]no-writes[,\s]/;
+
 function isReading(engine: Engine, { script: namedBy, flags }: Command, script: string): boolean {
   if (namedBy === "function") {
     const known = engine.functions.find(script);

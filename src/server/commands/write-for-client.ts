@@ -6,6 +6,7 @@ import type { Command } from "../../protocol/spec/row.ts";
 import { commandNamed } from "../../protocol/spec/table.ts";
 import { DONE, LATER, type Request } from "../../replica/contract.ts";
 import type { ClientContext, ServerContext } from "../context.ts";
+import { isSeenByOthers } from "../pause.ts";
 
 /**
  * Returns a function that writes a command to the log as a step of a client's local command, and resolves with its reply. The writes have
@@ -39,7 +40,7 @@ function submitter({ replica, pause, clock }: ServerContext, chosen: Request): W
         const { trouble } = replica;
         const refusal = trouble?.everything ?? (command.route === "read" ? undefined : trouble?.everyWrite);
         if (refusal !== undefined) resolve(new ReplyError(refusal));
-        else if (!pause.holds(origin, command, false)) {
+        else if (!pause.holds(origin, isSeenByOthers(command))) {
           const verdict = replica.submit({ ...chosen, command, args, origin });
           origin.isWaiting = verdict === LATER;
           if (verdict === DONE) answered();

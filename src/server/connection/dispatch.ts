@@ -14,6 +14,7 @@ import {
   findSubcommand,
 } from "../../protocol/spec/table.ts";
 import type { Trouble } from "../../replica/contract.ts";
+import { isSeenByOthers } from "../pause.ts";
 import type { Server } from "../server.ts";
 import type { ClientState, Transaction } from "./client-state.ts";
 import type { Connection } from "./connection.ts";
@@ -77,9 +78,7 @@ function dispatchByRules(
     else refuse(server, connection, command, args, refusal);
     return true;
   }
-  const isQueuing = state.transaction !== undefined && isQueued(command);
-  const mayWrite = !isQueuing && state.transaction?.mayWrite === true;
-  if (server.pause.holds(connection, command, mayWrite)) {
+  if (server.pause.isOn && server.pause.holds(connection, mayWrite(server, connection, command, args))) {
     connection.waitForDrain();
     return false;
   }
@@ -122,6 +121,12 @@ function isUsual(server: Server, state: ClientState): boolean {
     server.replica.trouble === undefined &&
     (server.settings.redirect !== "moved" || server.replica.leads)
   );
+}
+
+/** Whether a command, or the transaction that it ends, may do something that other clients see. */
+function mayWrite({ replica }: Server, { state }: Connection, command: Command, args: Arguments): boolean {
+  if (state.transaction?.mayWrite === true && !isQueued(command)) return true;
+  return isSeenByOthers(command) && !replica.store.isReadOnlyScript(command, args);
 }
 
 /** Whether no rule can refuse a plain command for its arguments, or for the memory that it may take. */
