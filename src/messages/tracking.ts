@@ -32,6 +32,8 @@ export class Tracking {
   /** Who may have a copy, by the key as latin1 text. Most keys have one client. */
   readonly #readers: Map<string, Tracker | Set<Tracker>> = new Map();
   #readersBytes = 0;
+  /** Copies that clients may have: a key counts once for each of its readers. */
+  copies = 0;
   /** Walks through the keys, round and round, to find the next one to forget where there are too many. */
   #walk: Iterator<string> = this.#readers.keys();
   readonly prefixes: Prefixes = new Prefixes();
@@ -107,14 +109,15 @@ export class Tracking {
 
   #remember(key: string, tracker: Tracker): void {
     const readers = this.#readers.get(key);
-    if (readers === tracker) return;
+    if (readers === tracker || (readers instanceof Set && readers.has(tracker))) return;
+    this.copies++;
     if (readers === undefined) {
       this.#readers.set(key, tracker);
       this.#readersBytes += key.length + readerBytes;
     } else if (!(readers instanceof Set)) {
       this.#readers.set(key, new Set([readers, tracker]));
       this.#readersBytes += readerBytes;
-    } else if (!readers.has(tracker)) {
+    } else {
       readers.add(tracker);
       this.#readersBytes += readerBytes;
     }
@@ -137,7 +140,9 @@ export class Tracking {
     if (found === undefined) return;
     const readers = found instanceof Set ? found : [found];
     this.#readers.delete(key);
-    this.#readersBytes -= key.length + readerBytes * (found instanceof Set ? found.size : 1);
+    const copies = found instanceof Set ? found.size : 1;
+    this.copies -= copies;
+    this.#readersBytes -= key.length + readerBytes * copies;
     const message = new Invalidation([key]);
     for (const reader of readers)
       if (reader.isOn && !reader.isBroadcast && !(reader.noLoop && reader.out === by)) reader.tell(message);
@@ -165,6 +170,7 @@ export class Tracking {
 
   #clear(): void {
     this.#readers.clear();
+    this.copies = 0;
     this.#readersBytes = 0;
     this.#walk = this.#readers.keys();
   }

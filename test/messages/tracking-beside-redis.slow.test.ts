@@ -95,4 +95,7 @@ test("with more keys than tracking-table-max-keys, clients are told to drop some
   client.send("*2\r\n$3\r\nGET\r\n$1\r\nd\r\n");
   assert.deepEqual(await client.replies(2), [null, ["invalidate", ["b"]]]);
   assert.match(String(await other.call("info", "stats")), /^tracking_total_keys:2\r$/m);
+  await other.call("client", "tracking", "on");
+  await other.call("mget", "d", "d");
+  assert.match(String(await other.call("info", "stats")), /^tracking_total_items:3\r$/m);
 });

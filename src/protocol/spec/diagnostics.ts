@@ -296,6 +296,14 @@ export const diagnosticRows: readonly CommandRow[] = [
       },
       {
         ...debugging,
+        name: "error",
+        arity: 3,
+        summary: "Answers with this text as an error, for tests of clients",
+        complexity: "O(1)",
+        syntax: "text",
+      },
+      {
+        ...debugging,
         name: "loadaof",
         arity: 2,
         summary: "The same as RELOAD: log and snapshot lead to one state",
@@ -317,6 +325,14 @@ export const diagnosticRows: readonly CommandRow[] = [
         summary: "Describes the value of a key",
         complexity: "O(N) where N is the number of elements of the key",
         syntax: "key-name",
+      },
+      {
+        ...debugging,
+        name: "pause-cron",
+        arity: 3,
+        summary: "Changes nothing: no reply depends on periodic work",
+        complexity: "O(1)",
+        syntax: "<0 | 1>",
       },
       {
         ...debugging,

@@ -1,6 +1,7 @@
 import { limits } from "../../base/limits.ts";
 import { policyNames } from "../../engine/eviction/policy.ts";
 import { readClasses, unknownClass } from "../../messages/notice-classes.ts";
+import { nodeBytesMax, nodeEntriesMax } from "../../rdb/packed/stream-node.ts";
 import type { ServerContext } from "../context.ts";
 import type { Settings } from "../settings.ts";
 import { formParameters } from "./config-forms.ts";
@@ -113,7 +114,9 @@ export const parameters: readonly Parameter[] = [
     read: () => "",
     change: (text) => (text === "" ? () => {} : saveProblem(text)),
   },
-  bytesParameter("hll-sparse-max-bytes", limits.sparseSketchBytesMax),
+  constantParameter("hll-sparse-max-bytes", limits.sparseSketchBytesMax),
+  constantParameter("stream-node-max-bytes", nodeBytesMax),
+  constantParameter("stream-node-max-entries", nodeEntriesMax),
   ...formParameters,
   ...scriptParameters,
   { name: "enable-debug-command", read: ({ settings }) => settings.debugCommand },
@@ -149,8 +152,8 @@ function numberParameter(name: string, setting: NumberSetting, min: number, max:
   };
 }
 
-/** A number of bytes with only one possible value, which can be set. */
-function bytesParameter(name: string, possible: number): Parameter {
+/** A number with only one possible value, which can be set. */
+function constantParameter(name: string, possible: number): Parameter {
   return {
     name,
     read: () => String(possible),

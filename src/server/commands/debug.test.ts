@@ -21,6 +21,7 @@ testBesideRedis({
     "debug sleep nonsense",
     "del k",
   ],
+  "DEBUG ERROR and PAUSE-CRON": ["debug error LOADING", "debug pause-cron 0", "ping"],
   "DEBUG refuses": ["debug", "debug nonsense", "debug sleep", "debug sleep 0 1", "ping"],
   "DEBUG DIGEST is that of Redis": [
     "debug digest",

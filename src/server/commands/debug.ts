@@ -15,9 +15,11 @@ export const debugHandlers: Readonly<Record<string, LocalHandler>> = {
   ...guarded({
     "debug|digest": ({ out, server }) => out.simple(server.replica.store.digest()),
     "debug|digest-value": digestValues,
+    "debug|error": ({ out }, args) => out.error(args.text(2).replace(/[\r\n]/g, " ")),
     "debug|loadaof": reload,
     "debug|log": log,
     "debug|object": describe,
+    "debug|pause-cron": ({ out }) => out.ok(),
     "debug|protocol": ({ out }, args) => writeExample(out, args.text(2).toLowerCase()),
     "debug|quicklist-packed-threshold": takeThreshold,
     "debug|reload": reload,

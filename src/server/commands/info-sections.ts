@@ -108,6 +108,7 @@ function memoryFields(server: ServerContext): Field[] {
     ["mem_fragmentation_ratio", (resident / Math.max(1, used)).toFixed(2)],
     ["mem_not_counted_for_evict", clientMemory.bytes],
     ["mem_history", replica.changes.bytes],
+    ["lazyfree_pending_objects", 0],
     ["mem_clients_slaves", 0],
     ["mem_clients_normal", clientMemory.bytes],
   ];
@@ -182,6 +183,8 @@ function statsFields(server: ServerContext): Field[] {
     ["pubsub_patterns", messages.topics.pattern.size],
     ["pubsubshard_channels", messages.topics.shard.size],
     ["tracking_total_keys", server.tracking.keys],
+    ["tracking_total_items", server.tracking.copies],
+    ["tracking_total_prefixes", server.tracking.prefixes.size],
     ["key_watches", server.watches.size],
     ["total_error_replies", stats.errorReplies],
     ["protocol_errors", stats.protocolErrors],
