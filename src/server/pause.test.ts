@@ -41,6 +41,9 @@ test("CLIENT PAUSE WRITE lets scripts pass that cannot write, and holds up the o
   const name = await reader.call("script", "load", "#!lua flags=no-writes\nreturn 3");
   assert.equal(await reader.call("evalsha", name as string, "0"), 3);
   assert.equal(await reader.call("fcall", "look", "0"), 4);
+  await reader.call("multi");
+  await reader.call("fcall", "look", "0");
+  assert.deepEqual(await reader.call("exec"), [4]);
   assert.equal(await reader.call("get", "a"), null);
   await reader.call("client", "unpause");
   assert.equal(await written, 1);

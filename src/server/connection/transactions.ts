@@ -44,7 +44,8 @@ export function queueCommand(
     out.error(refusal);
   } else {
     // EXEC will refuse a broken transaction, so its commands need not be kept.
-    if (!transaction.isBroken) transaction.queue(command, args);
+    if (!transaction.isBroken)
+      transaction.queue(command, args, connection.server.replica.store.isReadOnlyScript(command, args));
     if (command.insideMulti === "select") transaction.select(databaseAt(args, 1));
     out.simple("QUEUED");
   }
