@@ -62,6 +62,8 @@ export interface ClientContext {
   // The rest is what CLIENT LIST, INFO and MEMORY show.
   /** The client waits in BLPOP, WAIT or another command that blocks. */
   readonly isBlocked: boolean;
+  /** The client has sent BLPOP or its like, which is not answered yet: the command waits, or is on its way through the log. */
+  readonly mayWait: boolean;
   readonly isClosing: boolean;
   readonly memory: Readonly<HeldMemory>;
 }

@@ -1,3 +1,4 @@
+import { u48Max } from "../../base/numbers.ts";
 import { copyBytes } from "../../base/words.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { encodeArguments } from "../../engine/transaction.ts";
@@ -172,12 +173,14 @@ export class WaitingClients implements Callers, WaitingCommands {
   }
 
   unblock(origin: Origin, isError: boolean, ended: (isEnded: boolean) => void): void {
-    const id = this.#ids.get(origin);
-    if (id === undefined) ended(false);
-    else
-      this.#write(command(["KVORUM", "UNBLOCK", isError ? "ERROR" : "TIMEOUT", id]), 0, (reply) =>
-        ended(reply === ":1\r\n"),
-      );
+    const end = (then: (reply: string) => void): void => {
+      const id = this.#ids.get(origin) ?? noWaiter;
+      this.#write(command(["KVORUM", "UNBLOCK", isError ? "ERROR" : "TIMEOUT", id]), 0, then);
+    };
+    const tell = (reply: string): void => ended(reply === ":1\r\n");
+    // A command that is on its way through the log has no id yet. It has one when a write behind it is applied.
+    if (this.has(origin)) end(tell);
+    else end(() => (this.has(origin) ? end(tell) : ended(false)));
   }
 
   leave(origin: Origin): void {
@@ -290,3 +293,6 @@ const countBytesMax = 16;
 const removedTogether = 1_000;
 /** Pages of memory that a command takes at most which moves one element, or begins to wait. */
 export const pagesPerWait = 2;
+
+/** An id that no waiter has: ids are revisions. */
+const noWaiter: number = u48Max;

@@ -364,6 +364,10 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     return this.#replies.owed > 0;
   }
 
+  get mayWait(): boolean {
+    return this.#mayWait;
+  }
+
   get isBlocked(): boolean {
     return this.late.isBlocked || this.server.replica.waiting.has(this) || this.server.pause.has(this);
   }
