@@ -190,6 +190,11 @@ export class Engine {
     return moment.quietUntil <= timeMs;
   }
 
+  /** The latest time up to this one at which nothing has ended that is still there. A read at that time never has to be repeated. */
+  quietTimeUpTo(timeMs: number): number {
+    return this.isDue(timeMs) ? this.#moment.quietUntil - 1 : timeMs;
+  }
+
   /** The earliest of their deadlines, in cluster time; Infinity where there is none. */
   get earliestDeadline(): number {
     const { sessions, leases, longArguments } = this;

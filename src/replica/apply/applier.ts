@@ -186,7 +186,7 @@ export class Applier {
     const out = origin.isGone ? this.#dropped : origin.out;
     const before = out.length;
     if (!isRead && batch.refusal !== undefined) out.error(batch.refusal);
-    else if (isRead) this.#read(command, args, bytes[place]!, out, origin);
+    else if (isRead) this.#read(command, args, bytes[place]!, out, origin, batch);
     else this.#write(command, args, bytes[place]!, out, origin);
     if (this.#rest !== undefined) return this.#finishItem(batch, before);
     if (batch.replies !== undefined) batch.replies.push(out.cut(before));
@@ -245,16 +245,16 @@ export class Applier {
   }
 
   /**
-   * Carries out a read that waited in the queue. It sees the time of the last entry, which is not before the time at which the
-   * read came. If it turns out to be long, the entries behind it wait.
+   * Carries out a read that waited in the queue. It sees the time at which its batch was sealed, so that TTL and idle times go on in a
+   * cluster that has no writes. If it turns out to be long, the entries behind it wait.
    */
-  #read(command: Command, args: Arguments, db: number, out: ReplyWriter, origin: Origin): void {
+  #read(command: Command, args: Arguments, db: number, out: ReplyWriter, origin: Origin, batch: Batch): void {
     // A script that does not write is a read, too.
     if (command.route === "local" || command.route === "transaction") {
       origin.perform(command, args);
       return;
     }
-    const rest = this.#engine.read(command, args, db, out, this.#engine.now);
+    const rest = this.#engine.read(command, args, db, out, this.#engine.quietTimeUpTo(batch.sealedAtMs));
     if (typeof rest !== "function") return;
     this.#rest = rest;
     this.#restOut = out;

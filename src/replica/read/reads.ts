@@ -56,7 +56,9 @@ export class Reads {
     if (origin.isWaiting || !(this.isAtOnce || isStale))
       return isLongRead(engine, command, args, db) ? this.#submitLong(request) : this.#inTurn(request);
     if (readsAllKeys(engine, command, db)) return this.#submitLong(request);
-    const estimate = this.hasFailed || isStale ? engine.now : this.#turnMs;
+    let estimate = this.#turnMs;
+    if (this.hasFailed) estimate = engine.now;
+    else if (isStale) estimate = engine.quietTimeUpTo(estimate);
     if (command.route !== "read") {
       if (!this.hasFailed && engine.isDue(estimate)) return this.#inTurn(request);
       origin.perform(command, args);

@@ -1,0 +1,65 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setImmediate, setTimeout } from "node:timers/promises";
+import type { RawClient } from "../server/raw-client.ts";
+import { Cluster } from "./cluster.ts";
+
+const ids = ["n1", "n2", "n3"];
+
+/** What a client reads of the time that has passed since the keys were written, each in ms. */
+async function agesAt(client: RawClient, lease: string): Promise<Record<string, number>> {
+  const [pending] = (await client.call("XPENDING", "jobs", "workers", "-", "+", "1")) as unknown[][];
+  const [field] = (await client.call("HPTTL", "cart", "FIELDS", "1", "item")) as number[];
+  return {
+    key: lifeMs - Number(await client.call("PTTL", "session")),
+    field: lifeMs - field!,
+    lease: lifeMs - Number(await client.call("LEASE", "TTL", lease)),
+    pending: Number(pending![2]),
+    script: lifeMs - Number(await client.call("EVAL_RO", "return redis.call('pttl', 'session')", "0")),
+  };
+}
+
+const lifeMs = 3_600_000;
+const passedMs = 300;
+
+test("time goes on for reads in a cluster that has no writes, in every read mode", async () => {
+  await using cluster = await Cluster.start(...ids);
+  const lease = String(await cluster.call("n1", "LEASE", "GRANT", String(lifeMs)));
+  for (const words of [
+    `SET session 1 PX ${lifeMs}`,
+    `HSETEX cart PX ${lifeMs} FIELDS 1 item 1`,
+    "XADD jobs 1 do this",
+    "XGROUP CREATE jobs workers 0",
+    "XREADGROUP GROUP workers first STREAMS jobs >",
+  ])
+    await cluster.call("n1", ...words.split(" "));
+  using writer = await cluster.client("n1");
+  await writer.call("CONSISTENCY", "WRITE", "3");
+  await agesAt(writer, lease);
+  // The passing of time is what is tested. Members estimate it from the leader's last message, so they get some slack.
+  await setTimeout(2 * passedMs);
+  for (const id of ids)
+    for (const mode of ["LINEARIZABLE", "QUORUM", "STALE"]) {
+      using client = await cluster.client(id);
+      assert.equal(await client.call("CONSISTENCY", "READ", mode), "OK");
+      for (const [what, ageMs] of Object.entries(await agesAt(client, lease)))
+        assert.ok(ageMs >= passedMs && ageMs < lifeMs, `${what} is ${ageMs} ms old at ${id}, read ${mode}`);
+    }
+});
+
+test("CLIENT UNBLOCK ends a command that is still on its way through the log", async () => {
+  await using cluster = await Cluster.start(...ids);
+  const leader = await cluster.leader("n1");
+  const follower = ids.find((id) => id !== leader)!;
+  using worker = await cluster.client(follower);
+  using operator = await cluster.client(follower);
+  const id = String(await worker.call("CLIENT", "ID"));
+  for (let round = 0; round < 20; round++) {
+    await worker.call("PING");
+    const popped = worker.call("BLPOP", "jobs", "0");
+    while (!String(await operator.call("CLIENT", "LIST", "ID", id)).includes("cmd=blpop"))
+      await setImmediate();
+    assert.equal(await operator.call("CLIENT", "UNBLOCK", id), 1);
+    assert.equal(await popped, null);
+  }
+});
