@@ -42,6 +42,11 @@ function call(x: Execution, mayWrite: boolean): void {
     x.out.error("ERR Can not execute a script with write flag using *_ro command.");
     return;
   }
+  // The call was taken as a read, and then an entry replaced the function. A write outside the log would change this member alone.
+  if (!isReadOnly && !engine.isInTransaction) {
+    x.out.error("TRYAGAIN the function was just replaced by one that writes, and was not run: call it again");
+    return;
+  }
   const keys: string[] = [];
   const argv: string[] = [];
   for (let i = 3; i < args.count; i++) (i < 3 + count ? keys : argv).push(args.text(i));

@@ -39,17 +39,20 @@ export function isReadOnlyScript(engine: Engine, command: Command, args: Argumen
   if (!runsScript(command)) return false;
   if (command.flags.includes("readonly")) return true;
   const script = args.text(1);
-  return command.script === "text" ? readOnlyHead.test(script) : isReading(engine, command, script);
+  if (command.script === "function") return isReading(engine, command, script);
+  const text = command.script === "text" ? script : engine.scripts.textOf(script.toLowerCase());
+  return readOnlyHead.test(text ?? "");
 }
 
 /** The first line of a script that declares the flag `no-writes`. */
 const readOnlyHead = /^#![^\n]*[=,]no-writes[,\s]/;
 
 function isReading(engine: Engine, { script: namedBy, flags }: Command, script: string): boolean {
-  if (namedBy === "function") {
-    const known = engine.functions.find(script);
-    return known === undefined || known.facts.flags.includes("no-writes");
-  }
+  // A function that this member does not know yet may be on its way through the log, and may write.
+  if (namedBy === "function")
+    return (
+      flags.includes("readonly") || engine.functions.find(script)?.facts.flags.includes("no-writes") === true
+    );
   const name = namedBy === "text" ? nameOfScript(script) : script.toLowerCase();
   if (namedBy === "text" && !engine.scripts.has(name)) return false;
   return flags.includes("readonly") || scriptPrograms.find(name)?.flags.has("no-writes") === true;
