@@ -124,15 +124,16 @@ function unblock(connection: ClientContext, args: Arguments): void {
     const id = integerAt(args, 2);
     const client = server.clients.get(Number(id));
     if (id === undefined) out.error(notAnInteger);
-    else if (!client?.isBlocked && !client?.mayWait) out.integer(0);
+    else if (client === undefined) out.integer(0);
     else if (client.late.unblock(isError ? () => client.out.error(unblocked) : undefined)) out.integer(1);
-    else endWaiting(connection, client, isError);
+    else if (client.mayWait) endWaiting(connection, client, isError);
+    else out.integer(0);
   }
 }
 
 /**
  * Ends the command of a client that waits for a key, as if it had timed out or with an error. Answers 0 if the command has got
- * something first. Within EXEC, which cannot wait for that, answers whether the command waits now.
+ * something first. Within EXEC, which cannot wait for that, answers 1.
  */
 function endWaiting(
   { out, late, server, mayAnswerLater }: ClientContext,
@@ -147,7 +148,7 @@ function endWaiting(
     });
   });
   if (mayAnswerLater) late.when(done, () => out.integer(isEnded ? 1 : 0));
-  else out.integer(client.isBlocked ? 1 : 0);
+  else out.integer(1);
 }
 
 const unblocked = "UNBLOCKED client unblocked via CLIENT UNBLOCK";

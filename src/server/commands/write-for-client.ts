@@ -40,7 +40,7 @@ function submitter({ replica, pause, clock }: ServerContext, chosen: Request): W
         const { trouble } = replica;
         const refusal = trouble?.everything ?? (command.route === "read" ? undefined : trouble?.everyWrite);
         if (refusal !== undefined) resolve(new ReplyError(refusal));
-        else if (!pause.holds(origin, isSeenByOthers(command))) {
+        else if (!pause.holds(origin, isSeenByOthers(replica.store, command, args))) {
           const verdict = replica.submit({ ...chosen, command, args, origin });
           origin.isWaiting = verdict === LATER;
           if (verdict === DONE) answered();

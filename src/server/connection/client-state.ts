@@ -103,13 +103,13 @@ export class Transaction {
     return this.bytes + this.queued.length * queuedBytes;
   }
 
-  queue(command: Command, args: Arguments, isReadOnlyScript: boolean): void {
+  queue(command: Command, args: Arguments, mayWrite: boolean): void {
     const bytes = Buffer.from(args.bytes.subarray(args.from, args.to));
     this.queued.push({ db: this.db, bytes });
     this.bytes += bytes.length;
     if (this.slot < 0) this.slot = slotOf(command, args);
     if (command.denyOom) this.denyOom = true;
-    if ((command.isWrite || command.group === "scripting") && !isReadOnlyScript) this.mayWrite = true;
+    if (mayWrite) this.mayWrite = true;
     if (command.route === "local" || command.route === "transaction") this.hasLocalCommands = true;
   }
 

@@ -126,7 +126,7 @@ function isUsual(server: Server, state: ClientState): boolean {
 /** Whether a command, or the transaction that it ends, may do something that other clients see. */
 function mayWrite({ replica }: Server, { state }: Connection, command: Command, args: Arguments): boolean {
   if (state.transaction?.mayWrite === true && !isQueued(command)) return true;
-  return isSeenByOthers(command) && !replica.store.isReadOnlyScript(command, args);
+  return isSeenByOthers(replica.store, command, args);
 }
 
 /** Whether no rule can refuse a plain command for its arguments, or for the memory that it may take. */

@@ -7,6 +7,7 @@ import { numberArguments } from "../../protocol/spec/session.ts";
 import { committing } from "../../protocol/spec/table.ts";
 import { databaseAt } from "../commands/reading.ts";
 import type { ClientContext } from "../context.ts";
+import { isSeenByOthers } from "../pause.ts";
 import { Transaction } from "./client-state.ts";
 import type { Connection } from "./connection.ts";
 
@@ -45,7 +46,7 @@ export function queueCommand(
   } else {
     // EXEC will refuse a broken transaction, so its commands need not be kept.
     if (!transaction.isBroken)
-      transaction.queue(command, args, connection.server.replica.store.isReadOnlyScript(command, args));
+      transaction.queue(command, args, isSeenByOthers(connection.server.replica.store, command, args));
     if (command.insideMulti === "select") transaction.select(databaseAt(args, 1));
     out.simple("QUEUED");
   }
