@@ -190,7 +190,7 @@ export class Engine {
     return moment.quietUntil <= timeMs;
   }
 
-  /** The latest time up to this one at which nothing has ended that is still there. A read at that time never has to be repeated. */
+  /** `timeMs`, or the last ms before the earliest deadline if that comes first. A read at that time meets nothing overdue. */
   quietTimeUpTo(timeMs: number): number {
     return this.isDue(timeMs) ? this.#moment.quietUntil - 1 : timeMs;
   }

@@ -246,10 +246,10 @@ export class Applier {
 
   /**
    * Carries out a read that waited in the queue. It sees the time at which its batch was sealed, so that TTL and idle times go on in a
-   * cluster that has no writes. If it turns out to be long, the entries behind it wait.
+   * cluster that has no writes. That time stops before the next deadline, so the read never has to be repeated. If it turns out to be
+   * long, the entries behind it wait.
    */
   #read(command: Command, args: Arguments, db: number, out: ReplyWriter, origin: Origin, batch: Batch): void {
-    // A script that does not write is a read, too.
     if (command.route === "local" || command.route === "transaction") {
       origin.perform(command, args);
       return;

@@ -63,3 +63,19 @@ test("CLIENT UNBLOCK ends a command that is still on its way through the log", a
     assert.equal(await popped, null);
   }
 });
+
+test("a member that is cut off counts a key's time down to the last ms, and keeps the key", async () => {
+  await using cluster = await Cluster.start(...ids);
+  using client = await cluster.client("n1");
+  await client.call("SET", "lasting", "1", "PX", String(lifeMs));
+  await client.call("SET", "session", "1", "PX", "4000");
+  await client.call("CONSISTENCY", "READ", "STALE");
+  await Promise.all([cluster.kill("n2"), cluster.kill("n3")]);
+  let leftMs = Number.POSITIVE_INFINITY;
+  while (leftMs > 1) {
+    await setTimeout(50);
+    leftMs = Number(await client.call("PTTL", "session"));
+  }
+  assert.equal(leftMs, 1);
+  assert.equal(await client.call("GET", "session"), "1");
+});
