@@ -77,7 +77,7 @@ export const reads: readonly Mutant[] = [
     rule: "One complete round begun after the read (docs/consistency.md, Reads).",
     foundBy: ["simulator"],
     file: "replica/read/quorum-rounds.js",
-    right: "this.#answers.clear();",
+    right: "this.#answers = new Map();",
     wrong: "",
   },
   {
