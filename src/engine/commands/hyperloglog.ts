@@ -92,7 +92,7 @@ function addToSparse(x: Execution, handle: number): void {
     const index = indexOf(place);
     const rank = rankOf(place);
     if (isMany && rank <= highest[index]!) continue;
-    if (!sketch.isDense) x.work += stepsPerSparseByte * sketch.length;
+    if (!sketch.isDense) x.work += sketch.length >>> 1;
     const isRaised = sketch.raise(index, rank);
     if (isRaised === undefined) {
       refuseCorrupted(x);
@@ -219,5 +219,3 @@ function pfmerge(x: Execution): void {
   storeSketch(x, handle, sketch);
   x.out.ok();
 }
-/** The search for a register passes half of the runs, and takes 4 ns for each. */
-const stepsPerSparseByte = 2;
