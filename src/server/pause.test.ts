@@ -57,3 +57,14 @@ test("CLIENT PAUSE holds up everything until its time is over", async () => {
   assert.deepEqual(await client.replies(2), ["OK", "PONG"]);
   assert.ok(performance.now() - since >= 195);
 });
+
+test("keys are removed at their deadline during a pause", async () => {
+  await using node = await LiveServer.start();
+  using client = await RawClient.connect(node.port);
+  await client.call("multi");
+  await client.call("set", "a", "1", "px", "20");
+  await client.call("client", "pause", "600000", "write");
+  await client.call("exec");
+  while ((await client.call("get", "a")) !== null);
+  assert.match(String(await client.call("info", "stats")), /^expired_keys:1\r$/m);
+});

@@ -447,6 +447,16 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
     test: "SAVE and BGSAVE tell that a node in memory has no disk",
   },
   {
+    title: "Keys whose time ends during `CLIENT PAUSE`",
+    file: "src/server/pause.test.ts",
+    test: "keys are removed at their deadline during a pause",
+  },
+  {
+    title: "`SLOWLOG` for a command that waits",
+    file: "test/server/waiting.test.ts",
+    test: "SLOWLOG has a command that waits from its beginning on",
+  },
+  {
     title: "`maxmemory-clients` by default",
     file: "src/node/config.test.ts",
     test: "by default all clients together may hold a tenth of the memory",

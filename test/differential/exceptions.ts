@@ -140,6 +140,13 @@ export const omissions: readonly Omission[] = [
     omits: ({ args }, { isInTransaction }) => isInTransaction && nameOf(args) === "client|reply",
   },
   {
+    title: "Logins as an unknown user inside MULTI",
+    omits: ({ args }, { isInTransaction }) =>
+      isInTransaction &&
+      /^(auth|hello)$/.test(lower(args[0])) &&
+      args.some((word) => lower(word) === "nobody"),
+  },
+  {
     title: "`DEBUG` inside MULTI and behind `COMMAND GETKEYS`",
     omits: ({ args }, { isInTransaction }) =>
       lower(args[0]) === "debug"
