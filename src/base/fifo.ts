@@ -22,6 +22,10 @@ export class Fifo<T> {
     return true;
   }
 
+  *[Symbol.iterator](): Iterator<T> {
+    for (let i = this.#head; i < this.#items.length; i++) yield this.#items[i]!;
+  }
+
   push(item: T): void {
     this.#items.push(item);
   }

@@ -38,7 +38,7 @@ export class OtherMembers implements RelayListener {
   }
 
   publish(kind: "channel" | "shard", channel: Buffer, message: Buffer): void {
-    if (!this.#parts.relay.isOpen) return;
+    if (this.#parts.relay.isAlone) return;
     this.#unsent.publishes(kind, channel, message);
     if (this.#unsent.bytes >= wordBytesMax) this.flush();
     else this.#flushSoon();
@@ -46,7 +46,7 @@ export class OtherMembers implements RelayListener {
 
   /** The number of subscribers of a topic has changed here. */
   changed(topic: Topic): void {
-    if (!this.#parts.relay.isOpen) return;
+    if (this.#parts.relay.isAlone) return;
     this.#changed.add(topic);
     this.#flushSoon();
   }

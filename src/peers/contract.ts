@@ -20,11 +20,11 @@ export interface Peers {
 
 /** Carries to the other members what clients publish, beside the messages of the replica. */
 export interface Relay {
-  /** Whether any other member takes messages now. */
-  readonly isOpen: boolean;
+  /** True if this node knows that its cluster has no other member. */
+  readonly isAlone: boolean;
   /**
-   * Sends bytes to one member, or to all that take messages now. They arrive in the order of the calls. If a member takes them too
-   * slowly, its connection is broken off and `opened` is called again for the next one.
+   * Sends bytes to one member, or to all. They arrive in the order of the calls. Bytes for all are held some seconds for members that
+   * are not connected. If a member takes them too slowly, its connection is broken off and `opened` is called again for the next one.
    */
   relay(payload: Buffer, to?: NodeId): void;
   /** Sets the listener. */
@@ -32,7 +32,7 @@ export interface Relay {
 }
 
 export interface RelayListener {
-  /** A member takes messages from now on. It has lost what was sent to it before. */
+  /** A member takes messages from now on. It may have lost some that were sent to it before. */
   opened(id: NodeId): void;
   relayed(from: NodeId, payload: Buffer): void;
   /** A member sends no more: it has stopped, or will begin anew. */

@@ -4,7 +4,7 @@ import { type Channel, channelOf, channels } from "./channel.ts";
 import { encodeFrame } from "./codec.ts";
 import type { Hello } from "./hello.ts";
 import { type LaneParts, PeerLane } from "./lane.ts";
-import type { PeerMessage, Relayed } from "./message.ts";
+import type { PeerMessage } from "./message.ts";
 
 export interface LinkParts
   extends Pick<LaneParts, "ends" | "secret" | "dialer" | "clock" | "random" | "addresses" | "judge"> {
@@ -47,14 +47,15 @@ export class Link {
     if (!sendThrough(lane, message)) this.#parts.unreachable(this.#id);
   }
 
-  /** Sends a relayed message. If it has no room, the connection begins anew, so that the member knows that it has missed some. */
-  relay(message: Relayed): void {
-    if (this.relaysNow && !sendThrough(this.#relay!, message)) this.#relay!.breakOff();
-  }
-
-  /** Whether the member takes relayed messages now. */
-  get relaysNow(): boolean {
-    return this.#relay?.isOpen === true;
+  /**
+   * Sends a relayed message, and returns false if it was not sent. If it has no room, the connection begins anew, so that the member
+   * knows that it has missed some.
+   */
+  relay(payload: Buffer): boolean {
+    if (!this.#relay?.isOpen) return false;
+    if (sendThrough(this.#relay, { type: "relayed", ...this.#parts.ends, payload })) return true;
+    this.#relay.breakOff();
+    return false;
   }
 
   /** The channel for urgent messages is open. */

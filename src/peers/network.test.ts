@@ -91,7 +91,7 @@ test("relayed messages arrive in order, and begin anew where the member takes to
     });
   one.knows(two);
   two.knows(one);
-  await until(() => heard.length === 2 && one.network.isOpen && two.network.isOpen);
+  await until(() => heard.length === 2);
   assert.deepEqual(heard.splice(0).sort(), ["n1 opened n2", "n2 opened n1"]);
   for (let i = 1; i <= 100; i++) one.network.relay(Buffer.alloc(i * 1_000));
   two.network.relay(Buffer.alloc(1), "n1");
@@ -109,6 +109,37 @@ test("relayed messages arrive in order, and begin anew where the member takes to
   await until(() => heard.includes("n1 opened n2") && heard.includes("n2 silent n1"));
   assert.deepEqual(one.unreachable, []);
   assert.deepEqual(one.received, []);
+});
+
+test("relayed messages are held until the members are known and connected, and each gets them once", async () => {
+  await using one = await Peer.start("n1");
+  await using two = await Peer.start("n2");
+  await using three = await Peer.start("n3");
+  one.network.relay(Buffer.from("no member is known"));
+  one.knows(two);
+  one.network.relay(Buffer.from("no member is connected"));
+  await until(() => two.relayed.length === 2);
+  one.knows(two, {}, three);
+  one.network.relay(Buffer.from("n2 alone is connected"));
+  await until(() => three.relayed.length === 3);
+  one.network.relay(Buffer.from("last"));
+  await until(() => two.relayed.includes("last") && three.relayed.includes("last"));
+  const all = ["no member is known", "no member is connected", "n2 alone is connected", "last"];
+  assert.deepEqual([two.relayed, three.relayed], [all, all]);
+});
+
+test("a member that starts again gets no relayed message of the time when it did not run", async () => {
+  await using one = await Peer.start("n1");
+  const two = await Peer.start("n2");
+  await two.network.close();
+  one.knows(two);
+  one.network.relay(Buffer.from("while it is down"));
+  await until(() => one.refused.includes("n2"));
+  await using again = await Peer.start("n2", { port: two.port, boot: 2 });
+  await until(() => one.network.isUp("n2"));
+  one.network.relay(Buffer.from("after its start"));
+  await until(() => again.relayed.includes("after its start"));
+  assert.deepEqual(again.relayed, ["after its start"]);
 });
 
 for (const [what, options, reason] of [
@@ -255,6 +286,7 @@ class Peer {
   readonly received: PeerMessage[] = [];
   readonly unreachable: string[] = [];
   readonly refused: string[] = [];
+  readonly relayed: string[] = [];
   readonly log: string[] = [];
   #port = 0;
   readonly #self: {
@@ -285,6 +317,11 @@ class Peer {
       unreachable: (other) => this.unreachable.push(other),
       refused: (other) => this.refused.push(other),
     });
+    this.network.onRelayed({
+      opened() {},
+      relayed: (_from, payload) => this.relayed.push(String(payload)),
+      silent() {},
+    });
   }
 
   static async start(id: string, options: PeerOptions = {}): Promise<Peer> {
@@ -300,9 +337,14 @@ class Peer {
   }
 
   /** From the configuration. */
-  knows(other: Peer, differently: { id?: string; peer?: string; incarnation?: string } = {}): void {
-    const { id, ...about } = { ...other.#self, ...differently };
-    this.network.setMembers({ members: [{ id, isVoter: true, about: encodeAbout(about) }] });
+  knows(
+    other: Peer,
+    differently: { id?: string; peer?: string; incarnation?: string } = {},
+    ...more: Peer[]
+  ): void {
+    const selves = [{ ...other.#self, ...differently }, ...more.map((peer) => peer.#self)];
+    const members = selves.map(({ id, ...about }) => ({ id, isVoter: true, about: encodeAbout(about) }));
+    this.network.setMembers({ members });
   }
 
   says(pattern: RegExp): boolean {

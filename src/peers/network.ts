@@ -13,6 +13,7 @@ import { type Answer, type Answered, answering, ask, type Question } from "./ask
 import type { PeerListener, Peers, Relay, RelayListener } from "./contract.ts";
 import { Greeting } from "./greeting.ts";
 import type { Judgement } from "./handshake.ts";
+import { HeldMessages } from "./held-messages.ts";
 import type { Hello, Purpose } from "./hello.ts";
 import { frameFormatMax, protocolVersion, relayFormatMax, versionKnownBy } from "./hello.ts";
 import { Incoming } from "./incoming.ts";
@@ -61,6 +62,9 @@ export class PeerNetwork implements Peers, Relay {
   readonly #members = new Map<NodeId, MemberAbout | undefined>();
   /** The last greeting of each node. Its addresses are newer than those of the configuration. */
   readonly #heard = new Map<NodeId, Hello>();
+  /** False while the node loads its data or looks for its cluster. */
+  #knowsMembers = false;
+  readonly #held = new HeldMessages();
   readonly #ticks: Timer;
   readonly #self: () => Self;
   #listener: PeerListener | undefined;
@@ -95,6 +99,7 @@ export class PeerNetwork implements Peers, Relay {
 
   /** Sets the members, and keeps a link to each other one. */
   setMembers({ members }: Configuration): void {
+    this.#knowsMembers = members.length > 0;
     this.#members.clear();
     for (const { id, about } of members) if (id !== this.self.id) this.#members.set(id, decodeAbout(about));
     for (const id of this.#links.keys()) this.#unlinkStranger(id);
@@ -109,15 +114,19 @@ export class PeerNetwork implements Peers, Relay {
     this.#listener = listener;
   }
 
-  get isOpen(): boolean {
-    for (const link of this.#links.values()) if (link.relaysNow) return true;
-    return false;
+  get isAlone(): boolean {
+    return this.#knowsMembers && this.#links.size === 0;
   }
 
   relay(payload: Buffer, to?: NodeId): void {
-    const from = this.self.id;
-    for (const [id, link] of this.#links)
-      if (to === undefined || to === id) link.relay({ type: "relayed", from, to: id, payload });
+    if (to !== undefined) {
+      this.#links.get(to)?.relay(payload);
+      return;
+    }
+    const sentTo: NodeId[] = [];
+    for (const [id, link] of this.#links) if (link.relay(payload)) sentTo.push(id);
+    if (sentTo.length < this.#links.size || !this.#knowsMembers)
+      this.#held.hold(payload, sentTo, this.#parts.clock.monotonicMs());
   }
 
   onRelayed(listener: RelayListener): void {
@@ -206,9 +215,20 @@ export class PeerNetwork implements Peers, Relay {
       judge: (theirs) =>
         theirs.id === id ? this.#judge(theirs, false) : `${theirs.id} lives there, not ${id}`,
       unreachable: () => this.#listener?.unreachable(id),
-      refused: () => this.#listener?.refused(id),
-      relays: () => this.#relayListener?.opened(id),
+      refused: () => {
+        // The member's process has ended, and the subscribers with it: they need no held message.
+        this.#takeHeld(id);
+        this.#listener?.refused(id);
+      },
+      relays: () => {
+        for (const payload of this.#takeHeld(id)) this.relay(payload, id);
+        this.#relayListener?.opened(id);
+      },
     });
+  }
+
+  #takeHeld(id: NodeId): Buffer[] {
+    return this.#held.take(id, this.#parts.clock.monotonicMs());
   }
 
   #accept(stream: Stream): StreamHandler {
@@ -303,6 +323,7 @@ export class PeerNetwork implements Peers, Relay {
   }
 
   #tick(): void {
+    this.#held.trim(this.#parts.clock.monotonicMs());
     for (const link of this.#links.values()) link.tick();
     for (const incoming of [...this.#incoming]) incoming.tick();
   }

@@ -120,3 +120,23 @@ test("a member that starts again tells nothing of its old entries, and all of ne
   assert.doesNotMatch(await cluster.logs("n1", /script: new/), /script: old/);
   assert.deepEqual(await cluster.call("n1", "config", "get", "lua-time-limit"), ["lua-time-limit", "77"]);
 });
+
+test("messages that a member takes before it has connected to the others reach their subscribers", async () => {
+  await using cluster = await Cluster.start(...ids);
+  using listener = await cluster.client("n2");
+  await listener.call("subscribe", "news");
+  await cluster.kill("n1");
+  // No handshake with a paused member ends, as with one whose disk is slow.
+  cluster.pause("n2");
+  cluster.start("n1");
+  await cluster.serving("n1");
+  using speaker = await cluster.client("n1");
+  for (const text of ["first", "second"]) await speaker.call("publish", "news", text);
+  cluster.resume("n2");
+  await becomes(speaker, ["publish", "news", "later"], 1);
+  assert.deepEqual(await listener.replies(3), [
+    ["message", "news", "first"],
+    ["message", "news", "second"],
+    ["message", "news", "later"],
+  ]);
+});

@@ -13,14 +13,11 @@ import { TurnClock } from "../server/turn-clock.ts";
 class RelayTwin implements Relay {
   readonly id: string;
   readonly others = new Map<string, { readonly twin: RelayTwin; line: Buffer[] }>();
+  readonly isAlone = false;
   listener!: RelayListener;
 
   constructor(id: string) {
     this.id = id;
-  }
-
-  get isOpen(): boolean {
-    return this.others.size > 0;
   }
 
   onRelayed(listener: RelayListener): void {
