@@ -112,9 +112,9 @@ export interface WaitingCommands {
   has(origin: Origin): boolean;
   /**
    * Ends the command of this origin as if its time were over, or with an error. `ended` is told whether that was so: the command may
-   * have got something first.
+   * have got something first. If the cluster takes no write, `ended` gets the text of that error.
    */
-  unblock(origin: Origin, isError: boolean, ended: (isEnded: boolean) => void): void;
+  unblock(origin: Origin, isError: boolean, ended: (outcome: boolean | string) => void): void;
   /**
    * The client has disconnected, or is about to be: its command takes nothing any more. If the origin is not gone, `answered` is
    * called then, without a reply.

@@ -64,6 +64,22 @@ test("CLIENT UNBLOCK ends a command that is still on its way through the log", a
   }
 });
 
+test("CLIENT UNBLOCK answers an error while there is no majority, and works when that is back", async () => {
+  await using cluster = await Cluster.start(...ids);
+  using worker = await cluster.client("n1");
+  using operator = await cluster.client("n1");
+  const id = String(await worker.call("CLIENT", "ID"));
+  const popped = worker.call("BLPOP", "jobs", "0");
+  while (!/blocked_clients:1/.test(String(await operator.call("INFO", "clients")))) await setImmediate();
+  await Promise.all([cluster.kill("n2"), cluster.kill("n3")]);
+  // Once the member knows that it has no leader, it lets no write into a log.
+  while (!/^-CLUSTERDOWN/.test(String(await operator.call("SET", "probe", "1")))) await setImmediate();
+  assert.match(String(await operator.call("CLIENT", "UNBLOCK", id)), /^-CLUSTERDOWN [^\r\n]+$/);
+  cluster.start("n2");
+  assert.equal(await cluster.call("n1", "CLIENT", "UNBLOCK", id), 1);
+  assert.equal(await popped, null);
+});
+
 test("a member that is cut off counts a key's time down to the last ms, and keeps the key", async () => {
   await using cluster = await Cluster.start(...ids);
   using client = await cluster.client("n1");

@@ -5,7 +5,7 @@ import { FULL, type Origin, type Verdict } from "../contract.ts";
 /** Offers a command to the log, for an origin that gets the reply. */
 export type Offer = (args: Arguments, db: number, origin: Origin) => Verdict;
 
-/** A write that this node offers by itself, again and again until it is applied. */
+/** A write that this node offers by itself, by default again and again until it is applied. */
 export class OwnWrite implements Origin {
   readonly out: ReplyWriter = new ReplyWriter();
   readonly isGone = false;
@@ -14,9 +14,20 @@ export class OwnWrite implements Origin {
   readonly #args: Arguments;
   readonly #db: number;
   readonly #done: (reply: string) => void;
+  readonly #isRepeated: boolean;
 
-  /** `done` is called with the reply when the write is applied, or may have been. */
-  constructor(offer: Offer, args: Arguments, db: number, done: (reply: string) => void) {
+  /**
+   * `done` is called with the reply when the write is applied, or may have been. Without `isRepeated` it also gets the refusal of a
+   * cluster that has no majority.
+   */
+  constructor(
+    offer: Offer,
+    args: Arguments,
+    db: number,
+    done: (reply: string) => void,
+    isRepeated: boolean = true,
+  ) {
+    this.#isRepeated = isRepeated;
     this.#offer = offer;
     this.#args = args;
     this.#db = db;
@@ -34,7 +45,7 @@ export class OwnWrite implements Origin {
     this.isWaiting = false;
     const reply = this.out.buffer.toString("latin1", 0, this.out.length);
     this.out.truncate(0);
-    if (!/^-(?:CLUSTERDOWN|NOREPLICAS) /.test(reply)) this.#done(reply);
+    if (!this.#isRepeated || !/^-(?:CLUSTERDOWN|NOREPLICAS) /.test(reply)) this.#done(reply);
   }
 
   drain(): void {

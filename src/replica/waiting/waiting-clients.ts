@@ -172,15 +172,19 @@ export class WaitingClients implements Callers, WaitingCommands {
     return this.#ids.has(origin);
   }
 
-  unblock(origin: Origin, isError: boolean, ended: (isEnded: boolean) => void): void {
-    const end = (then: (reply: string) => void): void => {
+  unblock(origin: Origin, isError: boolean, ended: (outcome: boolean | string) => void): void {
+    const end = (then: (isEnded: boolean) => void): void => {
       const id = this.#ids.get(origin) ?? noWaiter;
-      this.#write(command(["KVORUM", "UNBLOCK", isError ? "ERROR" : "TIMEOUT", id]), 0, then);
+      const done = (reply: string): void => {
+        if (reply.startsWith("-")) ended(reply.slice(1, -2));
+        else then(reply === ":1\r\n");
+      };
+      // A client waits for the outcome, so a refused write is not repeated.
+      this.#write(command(["KVORUM", "UNBLOCK", isError ? "ERROR" : "TIMEOUT", id]), 0, done, false);
     };
-    const tell = (reply: string): void => ended(reply === ":1\r\n");
     // A command that is on its way through the log has no id yet. It has one when a write behind it is applied.
-    if (this.has(origin)) end(tell);
-    else end(() => (this.has(origin) ? end(tell) : ended(false)));
+    if (this.has(origin)) end(ended);
+    else end(() => (this.has(origin) ? end(ended) : ended(false)));
   }
 
   leave(origin: Origin): void {
@@ -269,11 +273,12 @@ export class WaitingClients implements Callers, WaitingCommands {
     }
   }
 
-  #write(args: Arguments, db: number, done: (reply: string) => void = () => {}): void {
-    const write: OwnWrite = new OwnWrite(this.#parts.offer, args, db, (reply) => {
+  #write(args: Arguments, db: number, done: (reply: string) => void = () => {}, isRepeated = true): void {
+    const finish = (reply: string): void => {
       this.#writes.delete(write);
       done(reply);
-    });
+    };
+    const write: OwnWrite = new OwnWrite(this.#parts.offer, args, db, finish, isRepeated);
     this.#writes.add(write);
     write.goOn();
   }

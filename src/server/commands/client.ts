@@ -140,14 +140,16 @@ function endWaiting(
   client: ClientContext,
   isError: boolean,
 ): void {
-  let isEnded = false;
+  let outcome: boolean | string = false;
   const done = new Promise<void>((resolve) => {
-    server.replica.waiting.unblock(client.request.origin, isError, (is) => {
-      isEnded = is;
+    server.replica.waiting.unblock(client.request.origin, isError, (told) => {
+      outcome = told;
       resolve();
     });
   });
-  if (mayAnswerLater) late.when(done, () => out.integer(isEnded ? 1 : 0));
+  const answer = (): void =>
+    typeof outcome === "string" ? out.error(outcome) : out.integer(outcome ? 1 : 0);
+  if (mayAnswerLater) late.when(done, answer);
   else out.integer(1);
 }
 
