@@ -91,6 +91,7 @@ const host: {
   logEndRequest: record({ boot: u48, round: u48 }),
   logEnd: record({ boot: u48, round: u48, lastIndex: u48, configurationIndex: u48, heldIndex: u48 }),
   relayed: record({ payload: bytes }),
+  held: record({ ageMs: u48, payload: bytes }),
   alive: fc.constant({}),
 };
 

@@ -22,6 +22,7 @@ export function peerText(message: PeerMessage): string {
     case "logEnd":
       return `LOG_END round=${message.boot}.${message.round} last=${message.lastIndex} configuration=${message.configurationIndex}`;
     case "relayed":
+    case "held":
     case "alive":
       return "ALIVE";
   }

@@ -28,6 +28,8 @@ export class MessageHub {
   readonly #others: OtherMembers | undefined;
   /** Subscriptions of all clients of this member. */
   #subscriptions = 0;
+  /** When each client has subscribed for the first time, in monotonic ms. */
+  readonly #subscribedAtMs = new WeakMap<Subscriber, number>();
 
   /** Tells subscribers what becomes of keys. */
   readonly notices: Notices;
@@ -60,7 +62,8 @@ export class MessageHub {
         clock,
         topics: this.topics,
         settings: this.settings,
-        deliver: (kind, channel, message) => void this.#deliver(kind, channel, message),
+        deliver: (kind, channel, message, ageMs) =>
+          void this.#deliver(kind, channel, message, ageMs === undefined ? pushTo : this.#toOlderThan(ageMs)),
       });
   }
 
@@ -73,6 +76,8 @@ export class MessageHub {
   join(kind: TopicKind, name: string, subscriber: Subscriber): Topic {
     const topic = this.topics[kind].obtain(name);
     topic.subscribers.add(subscriber);
+    if (!this.#subscribedAtMs.has(subscriber))
+      this.#subscribedAtMs.set(subscriber, this.#clock.monotonicMs());
     this.#subscriptions++;
     if (hearsNotices(kind, name)) this.notices.subscribed(1);
     this.#others?.changed(topic);
@@ -126,6 +131,15 @@ export class MessageHub {
   /** Sends to the other members what was published in this turn. */
   flush(): void {
     this.#others?.flush();
+  }
+
+  /** Leaves out clients that have subscribed since a late message was published: they may have heard it at another member. */
+  #toOlderThan(ageMs: number): Give {
+    const publishedAtMs = this.#clock.monotonicMs() - ageMs;
+    return (subscribers, message) => {
+      for (const subscriber of subscribers)
+        if (this.#subscribedAtMs.get(subscriber)! <= publishedAtMs) subscriber.push(message);
+    };
   }
 
   /** Gives a message to the subscribers here. Returns how many subscriptions it reaches in the whole cluster. */

@@ -13,8 +13,8 @@ export interface OtherMembersParts {
   readonly clock: Clock;
   readonly topics: Readonly<Record<TopicKind, Topics>>;
   readonly settings: SharedSettings;
-  /** Gives a message of another member's client to the subscribers here. */
-  deliver(kind: "channel" | "shard", channel: Buffer, message: Buffer): void;
+  /** Gives a message of another member's client to the subscribers here. `ageMs`: that member has held it for so long. */
+  deliver(kind: "channel" | "shard", channel: Buffer, message: Buffer, ageMs?: number): void;
 }
 
 /**
@@ -77,10 +77,10 @@ export class OtherMembers implements RelayListener {
     );
   }
 
-  relayed(from: NodeId, payload: Buffer): void {
+  relayed(from: NodeId, payload: Buffer, ageMs?: number): void {
     this.#reader.begin(payload, 0, payload.length);
     try {
-      readWords(this.#reader, this.#wordsOf(from));
+      readWords(this.#reader, this.#wordsOf(from, ageMs));
     } catch (error) {
       if (!(error instanceof FrameDamage)) throw error;
       // The other member is faulty. What it has told of its subscribers cannot be trusted either.
@@ -108,12 +108,12 @@ export class OtherMembers implements RelayListener {
     if (rest.length > 0) this.#parts.clock.nextTurn(() => this.#tell(id, writer, rest));
   }
 
-  #wordsOf(from: NodeId): RelayedWords {
+  #wordsOf(from: NodeId, ageMs: number | undefined): RelayedWords {
     return {
       begins: () => this.silent(from),
       counts: (kind, name, count) => this.#heard(from, kind, name, count),
       sets: (setting) => this.#parts.settings.heard(setting),
-      publishes: (kind, channel, message) => this.#parts.deliver(kind, channel, message),
+      publishes: (kind, channel, message) => this.#parts.deliver(kind, channel, message, ageMs),
     };
   }
 

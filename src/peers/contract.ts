@@ -34,7 +34,8 @@ export interface Relay {
 export interface RelayListener {
   /** A member takes messages from now on. It may have lost some that were sent to it before. */
   opened(id: NodeId): void;
-  relayed(from: NodeId, payload: Buffer): void;
+  /** `ageMs` tells for how long the other member has held the bytes; absent: it has sent them at once. */
+  relayed(from: NodeId, payload: Buffer, ageMs?: number): void;
   /** A member sends no more: it has stopped, or will begin anew. */
   silent(from: NodeId): void;
 }

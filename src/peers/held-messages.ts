@@ -1,6 +1,9 @@
 import { Fifo } from "../base/fifo.ts";
 import { limits } from "../base/limits.ts";
 import type { NodeId } from "../raft/types.ts";
+import type { Held } from "./message.ts";
+
+export type AgedPayload = Pick<Held, "payload" | "ageMs">;
 
 interface HeldMessage {
   /** Counts the held messages from 1. */
@@ -34,14 +37,14 @@ export class HeldMessages {
   }
 
   /** Returns the messages that the member has not got, the oldest first. A later call does not return them again. */
-  take(id: NodeId, nowMs: number): Buffer[] {
+  take(id: NodeId, nowMs: number): AgedPayload[] {
     this.trim(nowMs);
     if (this.#messages.size === 0) return [];
     const taken = this.#takenUpTo.get(id) ?? 0;
     this.#takenUpTo.set(id, this.#lastNumber);
     return [...this.#messages]
       .filter(({ number, sentTo }) => number > taken && !sentTo.includes(id))
-      .map(({ payload }) => payload);
+      .map(({ payload, heldAtMs }) => ({ payload, ageMs: Math.floor(nowMs - heldAtMs) }));
   }
 
   /** Drops the messages that are past the bounds. */

@@ -12,7 +12,9 @@ export const protocolVersion = 1;
 export const frameFormatMax = 2;
 
 /** The newest form of relayed messages that this release knows. src/messages has the words. */
-export const relayFormatMax = 1;
+export const relayFormatMax = 2;
+/** The first form in which a member takes messages that were held for it. */
+export const relayFormatOfHeld = 2;
 
 /** The purpose of a connection: a channel of messages, or a question with its answer. */
 export type Purpose = Channel | "ask";

@@ -257,6 +257,17 @@ export const hostLayouts: HostLayouts = {
     write: (out, { payload }) => out.payload(payload),
     read: (from, ends) => ({ type: "relayed", ...ends, payload: from.payload(from.left) }),
   },
+  held: {
+    kind: 40,
+    bytesMin: 6,
+    bytesMax: 6 + limits.relayedBytesMax,
+    hasPayload: true,
+    write(out, { ageMs, payload }) {
+      out.u48(ageMs);
+      out.payload(payload);
+    },
+    read: (from, ends) => ({ type: "held", ...ends, ageMs: from.u48(), payload: from.payload(from.left) }),
+  },
   alive: {
     kind: 38,
     ...fixed(0),

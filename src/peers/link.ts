@@ -2,7 +2,8 @@ import type { Logger } from "../platform/logger.ts";
 import type { NodeId } from "../raft/types.ts";
 import { type Channel, channelOf, channels } from "./channel.ts";
 import { encodeFrame } from "./codec.ts";
-import type { Hello } from "./hello.ts";
+import type { AgedPayload } from "./held-messages.ts";
+import { type Hello, relayFormatOfHeld } from "./hello.ts";
 import { type LaneParts, PeerLane } from "./lane.ts";
 import type { PeerMessage } from "./message.ts";
 
@@ -25,6 +26,8 @@ export class Link {
   readonly #parts: LinkParts;
   readonly #lanes: ReadonlyMap<Channel, PeerLane>;
   #relay: PeerLane | undefined;
+  /** False if the member's last greeting came from a release that takes no held messages. */
+  takesHeld = true;
   /** Failures (address and reason) that were logged since the last connection. */
   readonly #troubles = new Set<string>();
   /** The address (HOST:PORT) where the member answered last. */
@@ -56,6 +59,12 @@ export class Link {
     if (sendThrough(this.#relay, { type: "relayed", ...this.#parts.ends, payload })) return true;
     this.#relay.breakOff();
     return false;
+  }
+
+  /** Sends the messages that were held for the member, if it takes them. A connection that has just opened has room for all. */
+  relayHeld(held: readonly AgedPayload[]): void {
+    if (!this.takesHeld) return;
+    for (const one of held) sendThrough(this.#relay!, { type: "held", ...this.#parts.ends, ...one });
   }
 
   /** The channel for urgent messages is open. */
@@ -118,6 +127,7 @@ export class Link {
 
   #opened(channel: Channel, address: string, theirs: Hello): void {
     this.#place = address;
+    this.takesHeld = (theirs.relay ?? 0) >= relayFormatOfHeld;
     if (channel === "relay") this.#parts.relays(this.#id);
     if (channel !== "urgent") return;
     // The member may have been replaced by one of another release.

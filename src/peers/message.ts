@@ -11,6 +11,7 @@ export type PeerMessage =
   | LogEndRequest
   | LogEnd
   | Relayed
+  | Held
   | Alive;
 
 interface Envelope {
@@ -94,6 +95,14 @@ export interface LogEnd extends Envelope {
 /** What clients of the sender have published, in the words of src/messages. The replica never sees it. */
 export interface Relayed extends Envelope {
   readonly type: "relayed";
+  readonly payload: Buffer;
+}
+
+/** The same, from a time when the sender had no connection to the receiver. */
+export interface Held extends Envelope {
+  readonly type: "held";
+  /** For how long the sender has held the payload. */
+  readonly ageMs: number;
   readonly payload: Buffer;
 }
 

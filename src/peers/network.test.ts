@@ -128,7 +128,7 @@ test("relayed messages are held until the members are known and connected, and e
   assert.deepEqual([two.relayed, three.relayed], [all, all]);
 });
 
-test("a member that starts again gets no relayed message of the time when it did not run", async () => {
+test("messages that are held for a member are dropped when it refuses a connection", async () => {
   await using one = await Peer.start("n1");
   const two = await Peer.start("n2");
   await two.network.close();

@@ -13,7 +13,7 @@ import { type Answer, type Answered, answering, ask, type Question } from "./ask
 import type { PeerListener, Peers, Relay, RelayListener } from "./contract.ts";
 import { Greeting } from "./greeting.ts";
 import type { Judgement } from "./handshake.ts";
-import { HeldMessages } from "./held-messages.ts";
+import { type AgedPayload, HeldMessages } from "./held-messages.ts";
 import type { Hello, Purpose } from "./hello.ts";
 import { frameFormatMax, protocolVersion, relayFormatMax, versionKnownBy } from "./hello.ts";
 import { Incoming } from "./incoming.ts";
@@ -124,9 +124,12 @@ export class PeerNetwork implements Peers, Relay {
       return;
     }
     const sentTo: NodeId[] = [];
-    for (const [id, link] of this.#links) if (link.relay(payload)) sentTo.push(id);
-    if (sentTo.length < this.#links.size || !this.#knowsMembers)
-      this.#held.hold(payload, sentTo, this.#parts.clock.monotonicMs());
+    let isAwaited = !this.#knowsMembers;
+    for (const [id, link] of this.#links) {
+      if (link.relay(payload)) sentTo.push(id);
+      else isAwaited ||= link.takesHeld;
+    }
+    if (isAwaited) this.#held.hold(payload, sentTo, this.#parts.clock.monotonicMs());
   }
 
   onRelayed(listener: RelayListener): void {
@@ -221,13 +224,13 @@ export class PeerNetwork implements Peers, Relay {
         this.#listener?.refused(id);
       },
       relays: () => {
-        for (const payload of this.#takeHeld(id)) this.relay(payload, id);
+        this.#links.get(id)!.relayHeld(this.#takeHeld(id));
         this.#relayListener?.opened(id);
       },
     });
   }
 
-  #takeHeld(id: NodeId): Buffer[] {
+  #takeHeld(id: NodeId): AgedPayload[] {
     return this.#held.take(id, this.#parts.clock.monotonicMs());
   }
 
@@ -287,6 +290,7 @@ export class PeerNetwork implements Peers, Relay {
       { from: id, to: this.self.id },
       (message) => {
         if (message.type === "relayed") this.#relayListener?.relayed(id, message.payload);
+        else if (message.type === "held") this.#relayListener?.relayed(id, message.payload, message.ageMs);
         else this.#listener?.received(message);
       },
       (closed, reason) => {

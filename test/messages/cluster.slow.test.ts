@@ -1,4 +1,6 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import net from "node:net";
 import { test } from "node:test";
 import { Cluster } from "../cluster/cluster.ts";
 import type { RawClient } from "../server/raw-client.ts";
@@ -23,8 +25,9 @@ test("messages reach the subscribers of all members, and go on when the leader i
     speakers.set(id, await cluster.client(id));
     const listener = await cluster.client(id);
     listeners.set(id, listener);
-    assert.deepEqual(await listener.call("subscribe", "news"), ["subscribe", "news", 1]);
-    assert.deepEqual(await listener.call("psubscribe", "n*s"), ["psubscribe", "n*s", 2]);
+    // Members tell these in order: where the count of the channel is complete, that of the pattern is, too.
+    assert.deepEqual(await listener.call("psubscribe", "n*s"), ["psubscribe", "n*s", 1]);
+    assert.deepEqual(await listener.call("subscribe", "news"), ["subscribe", "news", 2]);
   }
   for (const [id, speaker] of speakers) {
     await becomes(speaker, ["pubsub", "numsub", "news"], ["news", 3]);
@@ -139,4 +142,28 @@ test("messages that a member takes before it has connected to the others reach t
     ["message", "news", "second"],
     ["message", "news", "later"],
   ]);
+});
+
+test("a client that moves to another member does not hear again what was held for that member", async () => {
+  await using cluster = await Cluster.start(...ids);
+  await cluster.kill("n2");
+  await cluster.kill("n3");
+  // A port that takes connections and says nothing, as a machine that hangs: n1 holds its messages for n2.
+  const hanging = net.createServer((socket) => socket.on("error", () => {}).resume());
+  await once(hanging.listen(Number(cluster.peersOf("n2").split(":")[1]), cluster.hostOf("n2")), "listening");
+  await once(hanging, "connection");
+  using speaker = await cluster.client("n1");
+  using before = await cluster.client("n1");
+  await before.call("subscribe", "news");
+  await speaker.call("publish", "news", "first");
+  assert.deepEqual(await before.reply(), ["message", "news", "first"]);
+  cluster.pause("n1");
+  hanging.close();
+  cluster.start("n2");
+  await cluster.serving("n2");
+  using moved = await cluster.client("n2");
+  await moved.call("subscribe", "news");
+  cluster.resume("n1");
+  await speaker.call("publish", "news", "second");
+  assert.deepEqual(await moved.reply(), ["message", "news", "second"]);
 });
