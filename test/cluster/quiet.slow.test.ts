@@ -83,7 +83,7 @@ test("CLIENT UNBLOCK answers an error while there is no majority, and works when
 test("a member that is cut off counts a key's time down to the last ms, and keeps the key", async () => {
   await using cluster = await Cluster.start(...ids);
   using client = await cluster.client("n1");
-  await client.call("SET", "lasting", "1", "PX", String(lifeMs));
+  await cluster.call("n1", "SET", "lasting", "1", "PX", String(lifeMs));
   await client.call("SET", "session", "1", "PX", "4000");
   await client.call("CONSISTENCY", "READ", "STALE");
   await Promise.all([cluster.kill("n2"), cluster.kill("n3")]);
@@ -94,4 +94,7 @@ test("a member that is cut off counts a key's time down to the last ms, and keep
   }
   assert.equal(leftMs, 1);
   assert.equal(await client.call("GET", "session"), "1");
+  const lastingMs = await client.call("PTTL", "lasting");
+  await setTimeout(50);
+  assert.equal(await client.call("PTTL", "lasting"), lastingMs, "time stands still for all keys");
 });
