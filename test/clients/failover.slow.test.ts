@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { Redis } from "ioredis";
 import { createClient, createCluster } from "redis";
 import { Cluster } from "../cluster/cluster.ts";
+import { patientCluster, transferLead } from "./leader.ts";
 import { Writing, type WritingClient } from "./writing.ts";
 
 const ids = ["n1", "n2", "n3"];
@@ -20,7 +21,10 @@ function ioredisPlain(cluster: Cluster, id: string): WritingClient {
 }
 
 function ioredisCluster(cluster: Cluster): WritingClient {
-  const client = new Redis.Cluster(ids.map((id) => cluster.addressOf(id)));
+  const client = new Redis.Cluster(
+    ids.map((id) => cluster.addressOf(id)),
+    patientCluster,
+  );
   client.on("error", () => {});
   return {
     name: "ioredis.Cluster",
@@ -81,9 +85,7 @@ for (const redirect of ["forward", "moved"] as const) {
       await allGoOn();
       cluster.start(leader, "--cluster", cluster.list, "--redirect", redirect);
       await cluster.serving(leader);
-      const second = await cluster.leader(survivor, leader);
-      using operator = await cluster.client(second);
-      assert.equal(await operator.call("KVORUM", "TRANSFER"), "OK");
+      await transferLead(cluster, survivor);
       await allGoOn();
       for (const writing of writings) {
         const { client, errors, failures, acknowledged, longestMs } = writing;

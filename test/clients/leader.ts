@@ -11,3 +11,11 @@ export async function killAsLeader(cluster: Cluster, id: string): Promise<void> 
     await cluster.call(leader, "KVORUM", "TRANSFER", id);
   }
 }
+
+/** Lets the member that leads, as `asked` knows it, hand the lead over. Returns that member. Tries again where an election comes between. */
+export async function transferLead(cluster: Cluster, asked: string): Promise<string> {
+  for (;;) {
+    const leader = await cluster.leader(asked);
+    if ((await cluster.call(leader, "KVORUM", "TRANSFER")) === "OK") return leader;
+  }
+}

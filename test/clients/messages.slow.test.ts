@@ -5,6 +5,7 @@ import { Redis } from "ioredis";
 import { createClient, createCluster } from "redis";
 import { Cluster } from "../cluster/cluster.ts";
 import { requireProgram } from "../programs.ts";
+import { patientCluster } from "./leader.ts";
 
 const ids = ["n1", "n2", "n3"];
 const redisCli = requireProgram("redis-cli");
@@ -26,7 +27,10 @@ async function ioredisPlain(cluster: Cluster, id: string, protocol: 2 | 3): Prom
 }
 
 async function ioredisCluster(cluster: Cluster): Promise<Hearing> {
-  const client = new Redis.Cluster(ids.map((id) => cluster.addressOf(id)));
+  const client = new Redis.Cluster(
+    ids.map((id) => cluster.addressOf(id)),
+    patientCluster,
+  );
   client.on("error", () => {});
   const heard: number[] = [];
   client.on("message", (_channel, message) => heard.push(numberIn(message)));
@@ -96,6 +100,8 @@ test("subscribers of every library hear on when the leader is killed", redisCli,
   };
   try {
     await untilHeard(hearings);
+    // The leader learns the counts of the other members a moment later.
+    while (String(await cluster.call(leader, "PUBSUB", "NUMSUB", "news")) !== `news,${hearings.length}`);
     assert.deepEqual(await countsByNode(cluster), [hearings.length, hearings.length]);
     await cluster.kill(leader);
     const since = performance.now();
@@ -128,7 +134,10 @@ test("subscribers of every library hear on when the leader is killed", redisCli,
 
 /** Asks all nodes for the subscribers and adds them up, as socket.io's adapter does with each library. */
 async function countsByNode(cluster: Cluster): Promise<number[]> {
-  const first = new Redis.Cluster(ids.map((id) => cluster.addressOf(id)));
+  const first = new Redis.Cluster(
+    ids.map((id) => cluster.addressOf(id)),
+    patientCluster,
+  );
   const second = createCluster({ rootNodes: ids.map((id) => ({ socket: cluster.addressOf(id) })) });
   try {
     await first.ping();

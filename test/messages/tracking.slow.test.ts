@@ -18,6 +18,8 @@ for (const [mode, choice] of [
 test("clients at all members hear of changes, and forget everything when their member is cut off", async () => {
   const ids = ["n1", "n2", "n3"];
   await using cluster = await Cluster.start(...ids);
+  // Until all members have caught up with a leader, they may tell their clients to forget everything.
+  for (const id of ids) await cluster.call(id, "get", "k");
   const clients = await Promise.all(ids.map((id) => cluster.client(id)));
   for (const client of clients) {
     await client.call("hello", 3);

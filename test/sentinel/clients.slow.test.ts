@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Redis } from "ioredis";
 import { createSentinel } from "redis";
+import { transferLead } from "../clients/leader.ts";
 import { redisPy } from "../clients/redis-py.ts";
 import { Writing, type WritingClient } from "../clients/writing.ts";
 import type { Cluster } from "../cluster/cluster.ts";
@@ -73,9 +74,7 @@ test("clients of Sentinel follow the leader through its death and a transfer", p
     startMember(cluster, leader);
     await cluster.serving(leader);
     const survivor = ids.find((id) => id !== leader)!;
-    const second = await cluster.leader(survivor, leader);
-    using operator = await cluster.client(second);
-    assert.equal(await operator.call("KVORUM", "TRANSFER"), "OK");
+    const second = await transferLead(cluster, survivor);
     // The connections to a member that has lost the lead end, and the clients find the new leader.
     const third = await cluster.leader(survivor, second);
     while (!(await clientsAt(cluster, third)).includes("ioredis-false")) await allGoOn();
