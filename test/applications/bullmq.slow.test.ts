@@ -9,7 +9,8 @@ const delayMs = 1_500;
 const program: Application = async ({ addresses, loseLeader }) => {
   const [connection, other] = [addresses[0]!, addresses[1]!];
   const queue = new Queue("mails", { connection });
-  const events = new QueueEvents("mails", { connection: other });
+  // By default it begins at `$`, and says that it is ready before that read has reached the store: it can miss the first job.
+  const events = new QueueEvents("mails", { connection: other, lastEventId: "0" });
   /** How often each job was done. */
   const done = new Map<string, number>();
   const order: { readonly name: string; readonly at: number }[] = [];

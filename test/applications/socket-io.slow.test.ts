@@ -69,7 +69,6 @@ for (const [name, adapterOf] of Object.entries(adapters)) {
     } finally {
       for (const visitor of visitors) visitor.disconnect();
       await Promise.all(servers.map((server) => server.close()));
-      // The adapter does not wait for the replies to its last commands.
       // The adapter does not wait for the replies to its last commands. One that reads a stream with BLOCK gets none for long.
       const answered = clients.map((client) => client.ping().catch(() => {}));
       await Promise.race([Promise.all(answered), new Promise((resolve) => setTimeout(resolve, 500))]);

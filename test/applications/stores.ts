@@ -45,6 +45,8 @@ export const stores: readonly Lender[] = [
     options: { timeout },
     async lend(program) {
       await using cluster = await Cluster.start(...ids);
+      // A program starts at a store that is up: each member has connected to the leader.
+      for (const id of ids) await cluster.call(id, "DEL", "absent");
       const leader = await cluster.leader("n1");
       const survivors = ids.filter((id) => id !== leader);
       const addresses = survivors.map((id) => cluster.addressOf(id));
