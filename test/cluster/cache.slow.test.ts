@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
-import { pageBytes } from "../../src/engine/memory/pages.ts";
 import { flood, info, shareOfLimit } from "../server/cache-load.ts";
 import { RawClient } from "../server/raw-client.ts";
 import { SpawnedNode } from "../server/spawned-node.ts";
@@ -97,9 +96,7 @@ for (const [where, members, write] of [
       return !isWriting;
     });
     assert.deepEqual((await errors).flat(), []);
-    // The last write may have begun a page, and one page is more than 1 % of so small a limit.
-    const pageShare = pageBytes / (await info(clients[0], "maxmemory"));
-    assert.ok(most <= 1.02 + pageShare, `a member had ${most} of its limit`);
+    assert.ok(most <= 1.02, `a member had ${most} of its limit`);
     const left = Number(await clients[0].call("DBSIZE"));
     assert.ok(left > 7_000, `${left} keys have room in 12 MB`);
   });
