@@ -98,7 +98,7 @@ export interface Relayed extends Envelope {
   readonly payload: Buffer;
 }
 
-/** The same, from a time when the sender had no connection to the receiver. */
+/** What clients of the sender have published while the sender had no connection to the receiver. The replica never sees it. */
 export interface Held extends Envelope {
   readonly type: "held";
   /** For how long the sender has held the payload. */

@@ -65,7 +65,7 @@ export const memberLimits = {
   peerRelayBytesMax: 67_108_864, // 64 MiB
   /** How long published messages are held for a member that is not connected: longer than a retry and two handshakes take. */
   heldMessageMsMax: 10_000,
-  /** Bytes of those messages, for all members together: the largest one fits, and all fit into a new connection. */
+  /** Bytes of published messages held for members that are not connected: the largest fits, and all fit into a new connection. */
   heldMessageBytesMax: 33_554_432, // 32 MiB
   /** Members send a sign of life at this interval. After peerSilentTicksMax intervals without one, a connection is closed. */
   peerAliveMs: 500,
