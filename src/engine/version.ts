@@ -22,6 +22,8 @@ export const broughtBy = {
   longArguments: 6,
   /** Streams, scripts, and commands that wait for an element. Snapshots have format 7. */
   applications: 7,
+  /** Limits on the stack and memory of scripts and on the work of etcd transactions; state checks. Release 0.2.0. */
+  containment: 8,
 } as const;
 
 /** The highest version that this program knows. */
