@@ -235,8 +235,11 @@ export interface HeldSnapshot {
   /** The last entry that the snapshot contains. */
   readonly index: number;
   readonly bytes: number;
-  /** Reads `length` bytes, or fewer at the end of the file. Rejects if the disk fails. Not to be called after `release`. */
-  read(offset: number, length: number): Promise<Buffer>;
+  /**
+   * Reads `length` bytes, or fewer at the end of the file. With `into`, the result is a view of that buffer. Rejects if the disk
+   * fails. Not to be called after `release`.
+   */
+  read(offset: number, length: number, into?: Buffer): Promise<Buffer>;
   release(): Promise<void>;
 }
 

@@ -1,5 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setImmediate } from "node:timers/promises";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { SimDisk } from "../../../sim/disk/disk.ts";
 import { limits } from "../../base/limits.ts";
 import { systemClock } from "../../platform/clock.ts";
@@ -73,4 +76,29 @@ test("letting go waits for what is being read", async () => {
   assert.deepEqual(calls, ["read", "read"]);
   await Promise.all([...reads, releasing]);
   assert.deepEqual(calls, ["read", "read", "close"]);
+});
+
+test("a held snapshot keeps no reference to the bytes that were read", async () => {
+  setFlagsFromString("--expose-gc");
+  const collectGarbage = runInNewContext("gc") as () => void;
+  const store = await SnapshotStore.open(new SimDisk(), directory, systemClock, silentLogger);
+  await add(store, 1);
+  const held = await store.hold(store.newest()!);
+  const first = await held.read(0, 100).then((bytes) => new WeakRef(bytes));
+  await held.read(100, 100);
+  await setImmediate();
+  collectGarbage();
+  assert.equal(first.deref(), undefined);
+  await held.release();
+});
+
+test("a read can fill the caller's buffer", async () => {
+  const store = await SnapshotStore.open(new SimDisk(), directory, systemClock, silentLogger);
+  await add(store, 1);
+  const held = await store.hold(store.newest()!);
+  const into = Buffer.alloc(100);
+  const end = await held.read(held.bytes - 30, 100, into);
+  assert.equal(end.buffer, into.buffer);
+  assert.deepEqual(end, await held.read(held.bytes - 30, 100));
+  await held.release();
 });

@@ -9,8 +9,8 @@ export class HeldSnapshot {
   readonly bytes: number;
   readonly #file: DiskFile;
   readonly #unpin: () => Promise<void>;
-  /** Settles when all reads are done. */
-  #reading: Promise<unknown> = Promise.resolve();
+  /** Reads that must finish before the file is closed. */
+  readonly #pendingReads = new Set<Promise<number>>();
   #isHeld = true;
 
   constructor(meta: SnapshotMeta, bytes: number, file: DiskFile, unpin: () => Promise<void>) {
@@ -20,13 +20,19 @@ export class HeldSnapshot {
     this.#unpin = unpin;
   }
 
-  /** Reads `length` bytes, or fewer at the end of the file. Rejects with DiskError. */
-  read(offset: number, length: number): Promise<Buffer> {
+  /**
+   * Reads `length` bytes, or fewer at the end of the file. Rejects with DiskError. With `into`, which must have room for `length`
+   * bytes, the result is a view of that buffer and nothing is allocated.
+   */
+  read(offset: number, length: number, into?: Buffer): Promise<Buffer> {
     assert(this.#isHeld, "a snapshot is read while it is held");
-    const into = Buffer.allocUnsafe(Math.max(0, Math.min(length, this.bytes - offset)));
-    const reading = this.#file.read(into, 0, into.length, offset).then((count) => into.subarray(0, count));
-    this.#reading = Promise.allSettled([this.#reading, reading]);
-    return reading;
+    const wanted = Math.max(0, Math.min(length, this.bytes - offset));
+    const buffer = into ?? Buffer.allocUnsafe(wanted);
+    const reading = this.#file.read(buffer, 0, wanted, offset);
+    const forget = (): boolean => this.#pendingReads.delete(reading);
+    this.#pendingReads.add(reading);
+    reading.then(forget, forget);
+    return reading.then((count) => buffer.subarray(0, count));
   }
 
   /** The last entry that the snapshot contains. */
@@ -38,7 +44,7 @@ export class HeldSnapshot {
   async release(): Promise<void> {
     if (!this.#isHeld) return;
     this.#isHeld = false;
-    await this.#reading;
+    await Promise.allSettled(this.#pendingReads);
     await this.#file.close();
     await this.#unpin();
   }
