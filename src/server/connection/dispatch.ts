@@ -282,7 +282,8 @@ function mayAlwaysEnd(transaction: Transaction, { insideMulti }: Command): boole
   return insideMulti === "commit" ? !transaction.denyOom : insideMulti === "end";
 }
 
-function hasLongKey(command: Command, args: Arguments): boolean {
+/** Whether a key at one of the fixed key positions of the command exceeds limits.keyBytesMax. */
+export function hasLongKey(command: Command, args: Arguments): boolean {
   if (command.firstKey > 0) {
     const last = command.lastKey < 0 ? args.count + command.lastKey : command.lastKey;
     for (let i = command.firstKey; i <= last; i += command.keyStep) {

@@ -1,0 +1,141 @@
+import { createHash } from "node:crypto";
+import { Engine } from "../../src/engine/engine.ts";
+import type { Slice } from "../../src/engine/execution.ts";
+import { routedScript } from "../../src/engine/scripts/route.ts";
+import { loadChunk } from "../../src/engine/snapshot/chunk.ts";
+import { Image } from "../../src/engine/snapshot/image.ts";
+import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
+import { applyTransaction } from "../../src/engine/transaction.ts";
+import { engineVersionMax } from "../../src/engine/version.ts";
+import type { Arguments } from "../../src/protocol/arguments.ts";
+import { ReplyWriter } from "../../src/protocol/reply-writer.ts";
+import type { Command } from "../../src/protocol/spec/row.ts";
+import { asRead, commandOf } from "../../src/protocol/spec/table.ts";
+import { admit } from "./admission.ts";
+import type { Step } from "./step.ts";
+
+/** What one member does for one step, in this order. */
+export interface Task {
+  /** Starts with an empty engine. */
+  readonly isFirst: boolean;
+  /** Replaces the engine with one that is loaded from its snapshot. */
+  readonly restores: boolean;
+  readonly step: Step;
+  /** The step is traffic at this member alone: it is executed only if it is read-only. */
+  readonly isLocal: boolean;
+  /** Discards the reply and listens for changes, as a member with other clients does. */
+  readonly isMuted: boolean;
+  /** Cluster time of the log entry. */
+  readonly nowMs: number;
+  readonly wantsHash: boolean;
+}
+
+/** The outcome of a task. */
+export interface Result {
+  /** The start of the reply and its digest. Undefined if replies may differ between members. */
+  readonly reply: string | undefined;
+  /** The revision, and the state hash if the task asked for it. */
+  readonly state: string;
+  /** CPU time of the longest part that ran without yielding to the event loop. */
+  readonly blockedMs: number;
+  /** By how much the step raised the peak memory usage of the process above the usage before it. */
+  readonly grownMiB: number;
+}
+
+/** An engine that executes tasks as a cluster member executes log entries and reads. */
+export class Member {
+  #engine = newEngine();
+  #blockedMs = 0;
+
+  execute(task: Task): Result {
+    if (task.isFirst) this.#engine = newEngine();
+    if (task.restores) this.#engine = restored(this.#engine);
+    if (task.isMuted && !this.#engine.changes.isHeard) this.#engine.changes.listen(() => {});
+    const args = admit(task.step);
+    const out = new ReplyWriter();
+    out.muted = task.isMuted;
+    out.protocol = task.isMuted ? 3 : 2;
+    this.#blockedMs = 0;
+    const [rss, peak] = [process.memoryUsage.rss(), peakBytes()];
+    const isComparable = args !== undefined && this.#run(task, args, out);
+    const grownMiB = peakBytes() > peak ? (peakBytes() - rss) / 2 ** 20 : 0;
+    return {
+      reply: isComparable && !task.isMuted ? summarize(out) : undefined,
+      state: `revision ${this.#engine.revision}${task.wantsHash ? `, hash ${stateHash(this.#engine)}` : ""}`,
+      blockedMs: this.#blockedMs,
+      grownMiB,
+    };
+  }
+
+  /** Executes a request. Returns whether every member must give the same reply. */
+  #run({ isLocal, nowMs, step }: Task, args: Arguments, out: ReplyWriter): boolean {
+    const engine = this.#engine;
+    const command = commandOf(args);
+    if (!isLocal) this.#timed(() => engine.advance(nowMs, 256));
+    const routed = command.isWrite ? asRead(command, args) : command;
+    if ((isLocal || step.isMulti ? routed : this.#scriptRoute(routed, args)).route === "read") {
+      this.#finish(this.#timed(() => engine.read(routed, args, 0, out, engine.now)));
+      return routed.script === undefined && !localReplies.test(routed.fullName);
+    }
+    if (isLocal) return false;
+    if (step.isMulti) this.#timed(() => applyTransaction(engine, args, out, () => {}));
+    else this.#finish(this.#timed(() => engine.execute(command, args, 0, out)));
+    engine.waiters.begun = 0;
+    return true;
+  }
+
+  /** Routes EVAL_RO, which goes through the log if its script is new. Other scripts are log entries or reads on all members alike. */
+  #scriptRoute(command: Command, args: Arguments): Command {
+    return command.name === "eval_ro" ? routedScript(this.#engine, command, args) : command;
+  }
+
+  #finish(slice: Slice | boolean | undefined): void {
+    if (typeof slice === "function") while (!this.#timed(slice));
+  }
+
+  #timed<T>(work: () => T): T {
+    const before = process.cpuUsage();
+    const result = work();
+    const { user, system } = process.cpuUsage(before);
+    this.#blockedMs = Math.max(this.#blockedMs, (user + system) / 1000);
+    return result;
+  }
+}
+
+/** Reads whose reply depends on the member when they are executed outside a transaction. */
+const localReplies = /rand|^object\|(freq|idletime)$/;
+
+function newEngine(): Engine {
+  const engine = new Engine([1, 2]);
+  engine.raiseVersion(engineVersionMax);
+  return engine;
+}
+
+function restored(engine: Engine): Engine {
+  const image = new Image(engine);
+  const copy = engine.twin();
+  copy.begin(image.revision, image.now, [], engine.version, engine.wallAheadMs);
+  for (let hasMore = true; hasMore; ) {
+    hasMore = image.next(10_000);
+    for (let chunk = image.take(); chunk !== undefined; chunk = image.take())
+      loadChunk(copy, Buffer.concat(chunk));
+  }
+  image.close();
+  return copy;
+}
+
+function peakBytes(): number {
+  return process.resourceUsage().maxRSS * 1024;
+}
+
+function summarize(out: ReplyWriter): string {
+  if (out.overflowed) return "exceeds the output buffer limit";
+  const hash = createHash("sha1");
+  let start = "";
+  out.flush((bytes) => {
+    hash.update(bytes);
+    start += bytes.toString("latin1", 0, 160 - start.length);
+    return true;
+  });
+  return `${JSON.stringify(start)} (${hash.digest("hex").slice(0, 8)})`;
+}

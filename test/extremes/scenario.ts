@@ -1,0 +1,89 @@
+import { Prng } from "../../sim/prng.ts";
+import type { Command } from "../../src/protocol/spec/row.ts";
+import { commandStep, engineCommands } from "./commands.ts";
+import { dataGroups, dataset, keysOf } from "./datasets.ts";
+import { etcdDataset, etcdRead, etcdStep } from "./etcd.ts";
+import { allocation, libraryCall } from "./lua-calls.ts";
+import { recursion } from "./lua-recursion.ts";
+import { largeSource } from "./lua-source.ts";
+import { hyperLogLog, restorePayload } from "./payloads.ts";
+import { type Step, single } from "./step.ts";
+import { times } from "./values.ts";
+
+/** The input for one seed. It starts on empty engines. */
+export interface Scenario {
+  /** The requests that every member executes. */
+  readonly steps: readonly Step[];
+  /** Generates a request for one member alone. The member ignores it unless it is read-only. */
+  read(random: Prng): Step;
+}
+
+export const kinds = ["lua", "commands", "etcd"] as const;
+export type Kind = (typeof kinds)[number];
+
+const generators: Readonly<Record<Kind, (random: Prng) => Scenario>> = { lua, commands, etcd };
+
+/** Generates the scenario of a seed. */
+export function scenarioOf(kind: Kind, seed: number): Scenario {
+  return generators[kind](new Prng(Math.imul(seed, 0x2c1b3c6d)));
+}
+
+function lua(random: Prng): Scenario {
+  const programs = times(8, () =>
+    random.pick([recursion, largeSource, libraryCall, libraryCall, allocation])(random),
+  );
+  const steps = programs.flatMap((program): Step[] => {
+    const route = random.below(10);
+    if (route === 0)
+      return [
+        {
+          commands: [
+            ["INCR", "n"],
+            ["EVAL", program, "0"],
+          ],
+          isMulti: true,
+        },
+      ];
+    if (route === 1) return [single("EVAL", "return assert(loadstring(ARGV[1]))()", 0, program)];
+    if (route === 2) return [single("EVAL_RO", program, 0)];
+    if (route === 3) return [single("FUNCTION", "LOAD", "REPLACE", `#!lua name=l\n${program}`)];
+    if (route > 4) return [single("EVAL", program, 0)];
+    const library = `#!lua name=l\nredis.register_function('f', function(KEYS, ARGV) ${program} end)`;
+    return [single("FUNCTION", "LOAD", "REPLACE", library), single("FCALL", "f", 0)];
+  });
+  // A low time limit lets more programs run in the same time. Only the highest limit reaches the largest sizes.
+  const limit = single("KVORUM", "SCRIPTTIME", random.pick([10, 10, 150]));
+  return { steps: [limit, ...steps], read: (other) => single("EVAL_RO", other.pick(programs), 0) };
+}
+
+function commands(random: Prng): Scenario {
+  const group = random.pick(dataGroups);
+  const hasManyKeys = random.chance(0.3);
+  const ofGroup = engineCommands.filter(
+    (command) => command.group === group || (group === "geo" && command.group === "sorted-set"),
+  );
+  const generic = engineCommands.filter(
+    (command) => !(dataGroups as readonly string[]).includes(command.group),
+  );
+  const generate = (source: Prng, accepts: (command: Command) => boolean): Step =>
+    commandStep(source, source.pick((source.chance(0.65) ? ofGroup : generic).filter(accepts)), group);
+  const crafted = (): Step => {
+    const key = random.pick(keysOf(group));
+    if (group === "hyperloglog") return single("SET", key, hyperLogLog(random));
+    return single("RESTORE", key, 0, restorePayload(random), "REPLACE");
+  };
+  const steps = [
+    single("SESSION", "OPEN", 3_600_000),
+    single("KVORUM", "SCRIPTTIME", random.pick([10, 10, 150])),
+    single("LEASE", "GRANT", 60_000),
+    ...(random.chance(0.3) ? [single("ETCD", "KEEP", "")] : []),
+    ...dataset(random, group),
+    ...(hasManyKeys ? dataset(random, "generic") : []),
+    ...times(40, () => (random.chance(0.04) ? crafted() : generate(random, () => true))),
+  ];
+  return { steps, read: (other) => generate(other, (command) => command.route === "read") };
+}
+
+function etcd(random: Prng): Scenario {
+  return { steps: [...etcdDataset(random), ...times(12, () => etcdStep(random))], read: etcdRead };
+}
