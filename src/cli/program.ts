@@ -62,6 +62,7 @@ const commands: readonly (readonly [names: string, load: () => Promise<AddComman
   ["import", async () => (await import("./commands/import.ts")).addImportCommand],
   ["export", async () => (await import("./commands/export.ts")).addExportCommand],
   ["recover", async () => (await import("./commands/recover.ts")).addRecoverCommand],
+  ["skip", async () => (await import("./commands/skip.ts")).addSkipCommand],
   ["cert", async () => (await import("./commands/cert.ts")).addCertCommand],
   ["check", async () => (await import("./commands/check.ts")).addCheckCommand],
   ["dump-log", async () => (await import("./commands/dump-log.ts")).addDumpLogCommand],

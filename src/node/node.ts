@@ -221,6 +221,7 @@ async function durable(
       peers: place.network,
       bind: () => place.bind(),
       startAgain: () => endedBy({ reason: "the master has lost what this replica has", startsAgain: true }),
+      exit: (reason) => endedBy({ reason, startsAgain: false }),
       raft: raftConfigOf(config),
     },
   });

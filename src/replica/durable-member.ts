@@ -26,11 +26,13 @@ import { DiskUpkeep } from "./snapshots/disk-upkeep.ts";
 import { type Base, loadNewest, progressLogger, replay } from "./snapshots/recovery.ts";
 import { Snapshotter } from "./snapshots/snapshotter.ts";
 import {
+  applyFailed,
   diskTrouble,
   loading,
   outdatedTrouble,
   unknownInTime,
   unknownOutcome,
+  unknownSinceApplyFailed,
   unknownSinceOutdated,
 } from "./trouble.ts";
 import { nodeSessionMs } from "./write/numbering.ts";
@@ -68,6 +70,8 @@ export interface ClusterOptions {
    * Called when log and snapshots were marked as void. The node has to be started again, to receive its state from the leader.
    */
   startAgain?(): void;
+  /** Called when an entry cannot be applied: the node must exit with this message. Without this callback the error is thrown. */
+  exit?(reason: string): void;
   /** Finds a cluster for a directory that belongs to none yet. May take any time. */
   bind?(): Promise<Binding>;
   /** Settings of Raft that differ from the defaults. */
@@ -126,6 +130,8 @@ export class DurableMember implements Persistence, ConsensusKeeper {
       leaderWaitMs: options.leaderWaitMs ?? Number.POSITIVE_INFINITY,
       nodeSessionMs: options.cluster?.nodeSessionMs ?? nodeSessionMs,
       onFailed: (error) => this.failed(error),
+      onApplyFailed: (error) => this.#applyFailed(error),
+      skipped: directory.skipped,
     });
     this.member.persistence = this;
     this.fsync = options.fsync;
@@ -192,7 +198,8 @@ export class DurableMember implements Persistence, ConsensusKeeper {
     if (this.fsync === "interval" && !isAlone && isVoterIn(inForce, nodeId)) throw votesRestOnDisks();
     const index = isAlone ? log.lastIndex : Math.max(base.index, Math.min(commit, log.lastIndex));
     const replaying = this.#phase("replaying the log", 0.6, 1);
-    await replay(log, base, index, new Applier(this.#engine, this.#clock), this.#clock, replaying);
+    const applier = new Applier(this.#engine, this.#clock, this.#directory.skipped);
+    await replay(log, base, index, applier, this.#clock, replaying);
     // Log this without entries behind the snapshot, too: all of them may have been lost.
     if (this.fsync === "interval" && log.lastIndex > 0) {
       this.#logger.info(
@@ -321,7 +328,7 @@ export class DurableMember implements Persistence, ConsensusKeeper {
     await this.member.close();
     // The directory is unlocked only when no snapshot is being written in it any more.
     if (this.isSaving) await this.save(true).catch(() => {});
-    if (this.diskState === "ok" && saves && !this.#isVoid && this.entriesSinceSave > 0) {
+    if (this.diskState === "ok" && saves && !this.#isVoid && this.#maySave && this.entriesSinceSave > 0) {
       reached("saved-at-end");
       await this.#snapshotter?.save(true).catch(() => {});
     }
@@ -405,7 +412,30 @@ export class DurableMember implements Persistence, ConsensusKeeper {
 
   #look(): void {
     this.#tellVersion();
-    if (this.#diskFailure === undefined) this.#upkeep.look();
+    if (this.#diskFailure !== undefined || !this.#maySave) return;
+    this.#upkeep.look();
+    this.#saveAfterSkip();
+  }
+
+  get #maySave(): boolean {
+    return this.#snapshotter?.refusal === undefined;
+  }
+
+  /** Takes a snapshot as soon as a command was skipped, for members that join later: see StoredLog.firstIndex. */
+  #saveAfterSkip(): void {
+    const { lastSkippedIndex: index, snapshots } = this.#directory;
+    const isDue = index > (snapshots.newest()?.index ?? 0) && this.member.appliedIndex >= index;
+    const mayRetry = this.#clock.monotonicMs() >= this.#snapshotter!.failedMs + limits.snapshotRetryMs;
+    if (isDue && mayRetry) this.save(true).catch(() => {});
+  }
+
+  #applyFailed(error: KvorumError): void {
+    const exit = this.#options.cluster?.exit;
+    if (exit === undefined) throw error.cause;
+    this.#hasFailed = true;
+    this.#snapshotter!.refusal = "an entry could not be applied";
+    this.member.fail(applyFailed, unknownSinceApplyFailed);
+    exit(error.message);
   }
 
   #tellVersion(): void {

@@ -1,4 +1,5 @@
 import { assert } from "../base/assert.ts";
+import type { KvorumError } from "../base/errors.ts";
 import type { Histogram } from "../base/histogram.ts";
 import type { Changes } from "../engine/changes.ts";
 import type { Engine } from "../engine/engine.ts";
@@ -6,6 +7,7 @@ import type { Eviction } from "../engine/eviction/eviction.ts";
 import { routedScript } from "../engine/scripts/route.ts";
 import { ChangeReader } from "../engine/tables/change-reader.ts";
 import type { Users } from "../engine/users/users.ts";
+import type { SkippedCommand } from "../log/directory/skipped-commands.ts";
 import type { Wal } from "../log/wal/wal.ts";
 import type { PeerMessage } from "../peers/message.ts";
 import type { Clock, Timer } from "../platform/clock.ts";
@@ -60,6 +62,10 @@ export interface MemberOptions {
   readonly nodeSessionMs: number;
   /** A committed entry cannot be read from the log, or needs a newer program. The owner of the member answers with `fail`. */
   readonly onFailed: (error: unknown) => void;
+  /** The engine has thrown while it applied an entry. The owner of the member answers with `fail`. */
+  readonly onApplyFailed: (error: KvorumError) => void;
+  /** Logged commands that are not executed. */
+  readonly skipped: readonly SkippedCommand[];
 }
 
 /**
@@ -508,6 +514,8 @@ export class Member implements Replica, Administration, ConsensusHost {
       onAnswered: (writes) => this.#proposer.answered(writes),
       onProgress: () => this.#progressed(),
       onFailed: (error) => this.#options.onFailed(error),
+      onApplyFailed: (error) => this.#options.onApplyFailed(error),
+      skipped: this.#options.skipped,
     });
   }
 }

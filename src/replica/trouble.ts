@@ -23,6 +23,17 @@ export const failedInstalling: Trouble = {
   growth: undefined,
 };
 
+/** Refuses every command after applying an entry has thrown: the state may contain half of a command. */
+export const applyFailed: Trouble = {
+  everything: "MISCONF this member failed to apply a log entry and is exiting: see its log",
+  everyWrite: undefined,
+  growth: undefined,
+};
+
+/** Answers writes that were in progress when applying an entry threw. */
+export const unknownSinceApplyFailed =
+  "UNKNOWN_OUTCOME this member failed to apply a log entry and is exiting: the write may or may not be applied";
+
 /** Refuses writes after the cluster has raised its engine version to one that this program does not know. */
 export function outdatedTrouble(reason: string): Trouble {
   const everyWrite = `MISCONF ${reason}; this node takes no more writes, and knows nothing that is newer`;

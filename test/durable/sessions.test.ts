@@ -161,6 +161,8 @@ test("a node that is running applies nothing from an entry of a later engine ver
   await log.settled();
   const failures: unknown[] = [];
   const loop = new ApplyLoop({
+    skipped: [],
+    onApplyFailed: assert.fail,
     ...{
       engine,
       clock: systemClock,

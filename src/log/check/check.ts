@@ -6,6 +6,7 @@ import { stateFolders } from "../directory/anew.ts";
 import { readHardState, type StoredHardState, staleness } from "../directory/hard-state.ts";
 import { type Identity, readIdentity, unfinishedWork } from "../directory/identity.ts";
 import { readPeerBoots } from "../directory/peer-boots.ts";
+import { readSkipped, type SkippedCommand, skippedFile } from "../directory/skipped-commands.ts";
 import { isNewer } from "../fault.ts";
 import { checkLog, type LogReport } from "./check-log.ts";
 import { checkSnapshots, type SnapshotsReport } from "./check-snapshots.ts";
@@ -54,6 +55,7 @@ export async function checkDirectory(options: CheckOptions): Promise<DirectoryRe
   const identity = await reading("identity.json", readIdentity(disk, directory));
   const hardState = await reading("hard-state", readHardState(disk, directory));
   const peerBoots = await reading("peers.json", readPeerBoots(disk, directory));
+  const skipped = await reading(skippedFile, readSkipped(disk, directory));
   const clusterId = identity.value?.clusterId;
   const walNames = await namesIn(disk, join(directory, "wal"));
   const snapshotFiles = await namesIn(disk, join(directory, "snapshots"));
@@ -66,6 +68,7 @@ export async function checkDirectory(options: CheckOptions): Promise<DirectoryRe
     ...(identity.fault ?? identityReports(identity.value)),
     ...(hardState.fault ?? hardStateReports(hardState.value, log, snapshots)),
     ...(peerBoots.fault ?? peerBootsReports(peerBoots.value)),
+    ...(skipped.fault ?? skippedReports(skipped.value)),
     ...log.files,
     ...wholeLogReports(hardState.value, log, snapshots),
     ...snapshots.files,
@@ -142,6 +145,11 @@ function hardStateReports(
 function peerBootsReports(boots: ReadonlyMap<string, unknown> | undefined): FileReport[] {
   if (boots === undefined) return [];
   return [{ file: "peers.json", state: "whole", text: `knows ${boots.size} other nodes` }];
+}
+
+function skippedReports(commands: readonly SkippedCommand[] = []): FileReport[] {
+  const list = commands.map(({ index, position }) => `command ${position} of entry ${index}`).join(", ");
+  return list === "" ? [] : [{ file: skippedFile, state: "whole", text: `skips ${list}` }];
 }
 
 /** Finds entries that are missing from the log as a whole: neither the log nor the snapshot before it has them. */

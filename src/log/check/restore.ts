@@ -9,6 +9,7 @@ import { namesIn, removeIfThere } from "../calls.ts";
 import { beginLog, clearState, stateFolders } from "../directory/anew.ts";
 import { saveHardState } from "../directory/hard-state.ts";
 import { type Identity, newIdentity, readIdentity, saveIdentity } from "../directory/identity.ts";
+import { skippedFile } from "../directory/skipped-commands.ts";
 import { readSnapshotFile, type SnapshotMeta } from "../snapshots/snapshot-file.ts";
 import { SnapshotStore } from "../snapshots/snapshots.ts";
 import { verifySnapshot } from "../snapshots/verify-snapshot.ts";
@@ -109,7 +110,8 @@ async function makeSureOfRoom(disk: Disk, directory: string): Promise<void> {
 
 /** Removes the files of the old cluster. The identity already says that they may go. */
 async function clear(disk: Disk, directory: string): Promise<void> {
-  for (const name of ["hard-state", "peers.json"]) await removeIfThere(disk, join(directory, name));
+  for (const name of ["hard-state", "peers.json", skippedFile])
+    await removeIfThere(disk, join(directory, name));
   await clearState(disk, directory);
 }
 

@@ -15,6 +15,7 @@ import { Wal, type WalOptions } from "../wal/wal.ts";
 import { beginLog, clearState } from "./anew.ts";
 import { readHardState, refuseStaleHardState, type StoredHardState, saveHardState } from "./hard-state.ts";
 import { type Binding, type ClusterIdentity, type Identity, openIdentity, saveIdentity } from "./identity.ts";
+import { readSkipped, type SkippedCommand } from "./skipped-commands.ts";
 
 export interface DataDirectoryParts {
   readonly disk: Disk;
@@ -39,6 +40,8 @@ export type LogOptions = Pick<
 /** The data directory of a node, locked by this process. */
 export class DataDirectory {
   readonly snapshots: SnapshotStore;
+  /** Logged commands that an operator has excluded with `kvorum skip`. */
+  readonly skipped: readonly SkippedCommand[];
   #identity: Identity;
   readonly #parts: DataDirectoryParts;
   readonly #lock: DiskLock;
@@ -51,7 +54,9 @@ export class DataDirectory {
     lock: DiskLock,
     identity: Identity,
     snapshots: SnapshotStore,
+    skipped: readonly SkippedCommand[],
   ) {
+    this.skipped = skipped;
     this.#parts = parts;
     this.#logDisk = logDisk;
     this.#lock = lock;
@@ -61,6 +66,11 @@ export class DataDirectory {
 
   get identity(): Identity {
     return this.#identity;
+  }
+
+  /** The last entry with a skipped command; 0 if there is none. */
+  get lastSkippedIndex(): number {
+    return Math.max(0, ...this.skipped.map(({ index }) => index));
   }
 
   /**
@@ -92,7 +102,7 @@ export class DataDirectory {
       refuseForeign(directory, identity, snapshots);
       const hardState = (await readHardState(disk, directory)) ?? "none";
       for (const { term } of snapshots.all) refuseStaleHardState(directory, hardState, term, "a snapshot");
-      return new DataDirectory(parts, logDisk, lock, identity, snapshots);
+      return new DataDirectory(parts, logDisk, lock, identity, snapshots, await readSkipped(disk, directory));
     } catch (error) {
       await lock.release();
       throw error;

@@ -4,8 +4,10 @@ import { isQuick } from "../../engine/commands/index.ts";
 import type { Engine } from "../../engine/engine.ts";
 import type { Slice } from "../../engine/execution.ts";
 import type { Admission } from "../../engine/sessions/session.ts";
+import { loggedName, skipCommand } from "../../engine/skipped-command.ts";
 import { applyTransaction } from "../../engine/transaction.ts";
 import { decodeEngineVersion } from "../../engine/version.ts";
+import type { SkippedCommand } from "../../log/directory/skipped-commands.ts";
 import { entryKinds } from "../../log/entry.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
@@ -18,11 +20,12 @@ import type { Origin } from "../contract.ts";
 import type { WaitingClients } from "../waiting/waiting-clients.ts";
 import { type Batch, comesLater } from "../write/batch.ts";
 import { decodeSessionEntry } from "../write/session-entry.ts";
+import { ApplyError } from "./apply-error.ts";
 import { decodeWallAhead } from "./wall-time-entry.ts";
 
 /**
  * Applies committed entries to the engine, in order. The callers of an entry that was proposed at this node get their replies;
- * for any other entry the replies are dropped.
+ * for any other entry the replies are dropped. Throws ApplyError if the engine throws.
  */
 export class Applier {
   readonly #engine: Engine;
@@ -40,16 +43,25 @@ export class Applier {
   #restOut: ReplyWriter = this.#dropped;
   /** What the command in slices has answered so far, if the replies of its batch are kept back. */
   #restReply: Buffer[] = [];
+  /** The command in slices is a read, which is not in the log. */
+  #isRestRead = false;
+  /** Position of the current write in its entry, from 1. */
+  #position = 0;
+  readonly #skipped: readonly SkippedCommand[];
+  /** Positions of the commands to skip in the current entry. */
+  #skippedHere: readonly number[] = [];
 
   /** `onSession` is called for each session that a node opens. `waiting` is absent while a node starts and has no clients. */
   constructor(
     engine: Engine,
     clock: Clock,
+    skipped: readonly SkippedCommand[] = [],
     onSession: (id: number, label: string) => void = () => {},
     waiting?: WaitingClients,
   ) {
     this.#engine = engine;
     this.#clock = clock;
+    this.#skipped = skipped;
     this.#onSession = onSession;
     this.#waiting = waiting;
     this.#dropped.muted = true;
@@ -116,14 +128,18 @@ export class Applier {
     const reader = this.#reader;
     while (admission === "apply" && reader.next()) {
       this.#writeAlone(reader.command, reader.args, reader.db);
-      while (this.#rest?.() === false);
+      while (this.#rest !== undefined && !this.#runSlice(this.#rest));
       this.#rest = undefined;
     }
     return admission;
   }
 
   /** Moves the engine to the time of a batch, then asks the session whether the batch is the next one. */
-  admit({ kind, payload }: Entry): Admission {
+  admit({ kind, payload, index, term }: Entry): Admission {
+    if (this.#skipped.length > 0)
+      this.#skippedHere = this.#skipped
+        .filter((one) => one.index === index && one.term === term)
+        .map(({ position }) => position);
     this.#begin(payload, kind === entryKinds.time);
     const { session, sequence } = this.#reader;
     return session === 0 ? "apply" : this.#engine.sessions.admit(session, sequence);
@@ -167,7 +183,12 @@ export class Applier {
 
   #begin(payload: Buffer, isTime: boolean): void {
     this.#reader.begin(payload);
-    this.#engine.advance(this.#reader.timeMs, isTime ? limits.expiredPerTick : limits.expiredPerEntry);
+    this.#position = 0;
+    try {
+      this.#engine.advance(this.#reader.timeMs, isTime ? limits.expiredPerTick : limits.expiredPerEntry);
+    } catch (error) {
+      throw new ApplyError(error);
+    }
   }
 
   /** Applies one item of a batch, or goes on with it. Returns whether the turn is over. */
@@ -210,10 +231,23 @@ export class Applier {
   /** Goes on with a long command until the turn is over. Returns whether the command is done. */
   #goOnWithRest(): boolean {
     while (this.#rest !== undefined) {
-      if (this.#rest()) this.#rest = undefined;
+      if (this.#runSlice(this.#rest)) this.#rest = undefined;
       else if (this.isTurnOver) return false;
     }
     return true;
+  }
+
+  /** Executes the next slice of a long command. Returns whether the command is done. */
+  #runSlice(rest: Slice): boolean {
+    try {
+      return rest();
+    } catch (error) {
+      throw this.#isRestRead ? error : this.#commandFailed(error);
+    }
+  }
+
+  #commandFailed(error: unknown): ApplyError {
+    return new ApplyError(error, this.#position, loggedName(this.#reader.args));
   }
 
   #isTurnOverAfter(item: number, command: Command): boolean {
@@ -229,18 +263,32 @@ export class Applier {
     return true;
   }
 
-  /** Applies a write without a caller. */
+  /** Applies a write without a caller. A skipped command is from before the last restart, so it never has one. */
   #writeAlone(command: Command, args: Arguments, db: number): void {
+    if (this.#skippedHere.length > 0 && this.#skippedHere.includes(this.#position + 1)) {
+      this.#position++;
+      skipCommand(this.#engine, args);
+      return;
+    }
     this.#write(command, args, db, this.#dropped, noOrigin);
     this.#hasBegunToWait(undefined);
   }
 
   #write(command: Command, args: Arguments, db: number, out: ReplyWriter, origin: Origin): void {
-    if (command.route !== "transaction") {
-      this.#rest = this.#engine.execute(command, args, db, out);
-      this.#restOut = out;
-    } else {
-      applyTransaction(this.#engine, args, out, (c, a) => origin.perform(c, a));
+    this.#position++;
+    const before = out.length;
+    try {
+      if (command.route !== "transaction") {
+        this.#rest = this.#engine.execute(command, args, db, out);
+        this.#restOut = out;
+        this.#isRestRead = false;
+      } else {
+        applyTransaction(this.#engine, args, out, (c, a) => origin.perform(c, a));
+      }
+    } catch (error) {
+      // The client gets an error instead of a partial reply.
+      out.truncate(before);
+      throw this.#commandFailed(error);
     }
   }
 
@@ -257,6 +305,7 @@ export class Applier {
     const rest = this.#engine.read(command, args, db, out, this.#engine.quietTimeUpTo(batch.sealedAtMs));
     if (typeof rest !== "function") return;
     this.#rest = rest;
+    this.#isRestRead = true;
     this.#restOut = out;
   }
 }

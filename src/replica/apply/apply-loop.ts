@@ -4,6 +4,7 @@ import { limits } from "../../base/limits.ts";
 import { reached } from "../../base/reached.ts";
 import type { Engine } from "../../engine/engine.ts";
 import type { Admission } from "../../engine/sessions/session.ts";
+import type { SkippedCommand } from "../../log/directory/skipped-commands.ts";
 import { entryKinds } from "../../log/entry.ts";
 import type { Wal } from "../../log/wal/wal.ts";
 import type { Clock } from "../../platform/clock.ts";
@@ -15,6 +16,7 @@ import type { Batch } from "../write/batch.ts";
 import type { Numbering } from "../write/numbering.ts";
 import type { WriteQueue } from "../write/write-queue.ts";
 import { Applier } from "./applier.ts";
+import { ApplyError } from "./apply-error.ts";
 
 /** The last entry that the engine's state contains, and the members as of then with the index of the entry that set them. */
 export interface AppliedState extends EntryId {
@@ -40,6 +42,9 @@ export interface ApplyLoopParts {
   readonly onProgress: () => void;
   /** Called when a committed entry cannot be read from the log, or needs a newer program. */
   readonly onFailed: (error: unknown) => void;
+  /** Called when the engine has thrown. Nothing is applied afterwards. */
+  readonly onApplyFailed: (error: KvorumError) => void;
+  readonly skipped: readonly SkippedCommand[];
 }
 
 /**
@@ -83,8 +88,8 @@ export class ApplyLoop {
 
   constructor(parts: ApplyLoopParts) {
     this.#parts = parts;
-    const { engine, clock, numbering, waiting } = parts;
-    this.#applier = new Applier(engine, clock, (id, label) => numbering.opened(id, label), waiting);
+    const { engine, clock, numbering, waiting, skipped } = parts;
+    this.#applier = new Applier(engine, clock, skipped, (id, label) => numbering.opened(id, label), waiting);
   }
 
   /** No entry is partly applied. */
@@ -122,8 +127,15 @@ export class ApplyLoop {
   run(): void {
     if (this.#isPaused) return;
     this.#applier.beginTurn();
-    const isDone = this.#applyAll() && this.#answerReads();
-    if (!isDone) this.#runSoon();
+    try {
+      if (!(this.#applyAll() && this.#answerReads())) this.#runSoon();
+    } catch (error) {
+      if (!(error instanceof ApplyError)) throw error;
+      this.#isPaused = true;
+      const index = this.applied.index + 1;
+      this.#parts.onApplyFailed(error.inEntry({ index, term: this.#log!.termOf(index)! }));
+      return;
+    }
     this.#parts.onProgress();
   }
 

@@ -127,7 +127,7 @@ export class Consensus {
     const { config, restored, directory, log, clock, peers, logger, snapshotPieceBytes: pieceBytes } = parts;
     this.#parts = parts;
     this.#lines = new ConsensusLog(logger);
-    this.#view = new StoredLog(log, directory.snapshots, parts.first);
+    this.#view = new StoredLog(log, directory.snapshots, parts.first, directory.lastSkippedIndex);
     const toleratesLostTail = (): boolean => this.#mayHaveLostTail;
     this.#node = new RawNode({ ...config, toleratesLostTail }, { ...restored, log: this.#view });
     this.#persister = new Persister({

@@ -19,15 +19,24 @@ export class StoredLog implements LogView {
   readonly #first: Configuration;
   readonly #loaded = new Map<NodeId, readonly Entry[]>();
   #snapshot: Snapshot | undefined;
+  /** The last entry with a command that this member skips; 0 if there is none. */
+  readonly #lastSkipped: LogIndex;
 
-  constructor(log: Wal, store: SnapshotStore, first: Configuration) {
+  constructor(log: Wal, store: SnapshotStore, first: Configuration, lastSkipped: LogIndex = 0) {
+    this.#lastSkipped = lastSkipped;
     this.#log = log;
     this.#store = store;
     this.#first = first;
   }
 
+  /**
+   * An entry with a skipped command counts as compacted once a snapshot includes it. A member that lacks the entry then receives the
+   * snapshot, so it does not need to know what to skip.
+   */
   get firstIndex(): LogIndex {
-    return this.#log.firstIndex;
+    const { firstIndex } = this.#log;
+    const skipped = this.#lastSkipped;
+    return skipped >= firstIndex && this.snapshot.index >= skipped ? skipped + 1 : firstIndex;
   }
 
   get lastIndex(): LogIndex {

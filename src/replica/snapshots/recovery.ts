@@ -14,6 +14,7 @@ import { DiskError } from "../../platform/disk/disk.ts";
 import type { Logger } from "../../platform/logger.ts";
 import type { Entry, EntryId, EntryKind } from "../../raft/types.ts";
 import type { Applier } from "../apply/applier.ts";
+import { ApplyError } from "../apply/apply-error.ts";
 import { beginState } from "./state-meta.ts";
 
 /** The last entry that a snapshot contains, and the members then; entry 0: there is no snapshot. */
@@ -111,7 +112,7 @@ class Turns {
   }
 }
 
-/** Applies the entries behind `base` up to `to`. */
+/** Applies the entries after `base` up to `to`. Rejects with KvorumError if one of them cannot be applied. */
 export async function replay(
   log: Wal,
   base: EntryId,
@@ -130,7 +131,11 @@ export async function replay(
     for (const entry of await log.read(next, limits.replayBytes)) {
       if (entry.index > to) break;
       refuseUnknown(entry);
-      for (let isDone = applier.beginEntry(entry); !isDone; isDone = applier.goOn()) await nextTurn();
+      try {
+        for (let isDone = applier.beginEntry(entry); !isDone; isDone = applier.goOn()) await nextTurn();
+      } catch (error) {
+        throw error instanceof ApplyError ? error.inEntry(entry) : error;
+      }
       next = entry.index + 1;
       if (applier.isTurnOver) await nextTurn();
     }

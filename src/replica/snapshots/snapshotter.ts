@@ -43,6 +43,8 @@ export class Snapshotter {
   #hurries = false;
   #underWay: Promise<void> = Promise.resolve();
   #isGivenUp = false;
+  /** Why no snapshot may be taken, while the engine's state is not trustworthy. Also ends a snapshot in progress. */
+  refusal: string | undefined;
 
   constructor(parts: SnapshotterParts) {
     this.#parts = parts;
@@ -129,8 +131,7 @@ export class Snapshotter {
 
   async #write(): Promise<void> {
     const { engine, member, store, clock, logger } = this.#parts;
-    while (!member.isBetweenEntries) await turn(clock);
-    this.#refuseIfGivenUp();
+    for (this.#refuseIfGivenUp(); !member.isBetweenEntries; this.#refuseIfGivenUp()) await turn(clock);
     const startMs = clock.monotonicMs();
     const meta = this.#meta();
     const image = new Image(engine);
@@ -171,6 +172,7 @@ export class Snapshotter {
   }
 
   #refuseIfGivenUp(): void {
+    if (this.refusal !== undefined) throw new KvorumError("ERR", this.refusal);
     if (!this.#isGivenUp) return;
     reached("own-snapshot-given-up");
     throw new KvorumError("ERR", "a newer state came from the leader");

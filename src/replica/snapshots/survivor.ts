@@ -160,7 +160,7 @@ async function readAll(
     throw damage ?? error;
   });
   try {
-    const applier = new Applier(engine, clock);
+    const applier = new Applier(engine, clock, directory.skipped);
     await replay(log, base, log.lastIndex, applier, clock, (part) => onProgress((1 + part) / 2));
     const configuration =
       configurationsOf(log).at(-1)?.configuration ?? base.configuration ?? firstOf(identity);

@@ -1,0 +1,32 @@
+import { KvorumError } from "../../base/errors.ts";
+import type { Disk } from "../../platform/disk/disk.ts";
+import type { EntryId } from "../../raft/types.ts";
+import { readSmallFile, replaceSmallFile } from "./small-file.ts";
+
+/** A command in a log entry that must not be executed. An entry with the same index and another term is not affected. */
+export interface SkippedCommand extends EntryId {
+  /** Position of the command in its entry, from 1. A transaction counts as one command. */
+  readonly position: number;
+}
+
+export const skippedFile = "skipped.json";
+const format = 1;
+
+/** Reads the commands that `kvorum skip` has recorded in a data directory. Rejects with KvorumError if the file is damaged. */
+export async function readSkipped(disk: Disk, directory: string): Promise<readonly SkippedCommand[]> {
+  const { commands = [] }: { readonly [field: string]: unknown } =
+    (await readSmallFile(disk, directory, skippedFile, format)) ?? {};
+  if (Array.isArray(commands) && commands.every(isSkippedCommand)) return commands;
+  throw new KvorumError("ERR", `${directory}/${skippedFile} is invalid: copy it from another member`);
+}
+
+/** Records a command, atomically and durably. */
+export async function addSkipped(disk: Disk, directory: string, added: SkippedCommand): Promise<void> {
+  const commands = await readSkipped(disk, directory);
+  await replaceSmallFile(disk, directory, skippedFile, { format, commands: [...commands, added] });
+}
+
+function isSkippedCommand(value: unknown): value is SkippedCommand {
+  const { index, term, position } = (value ?? {}) as Record<string, unknown>;
+  return [index, term, position].every(Number.isSafeInteger);
+}
