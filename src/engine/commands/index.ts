@@ -13,6 +13,7 @@ import { counterCommands } from "./counters.ts";
 import { databaseCommands } from "./databases.ts";
 import { dumpCommands } from "./dump.ts";
 import { etcdCommands } from "./etcd.ts";
+import { etcdImportCommands } from "./etcd-import.ts";
 import { evictionCommands } from "./eviction.ts";
 import { expiryCommands } from "./expiry.ts";
 import { fieldDeadlineCommands } from "./field-deadlines.ts";
@@ -86,6 +87,7 @@ const engineCommands: EngineCommands = {
   ...sessionCommands,
   ...longArgumentCommands,
   ...userCommands,
+  ...etcdImportCommands,
   ...since(broughtBy.collections, {
     ...bitCommands,
     ...bitRangeCommands,

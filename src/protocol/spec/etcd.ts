@@ -81,6 +81,18 @@ export const etcdRows: readonly CommandRow[] = [
         "O(log(N)+M) where M is the number of its keys",
       ),
       read("leases", "Answers a LeaseLeasesRequest", "O(N) where N is the number of leases"),
+      {
+        ...upkeep("raise", "Raises the revision, and compacts the history up to it", "O(1)"),
+        syntax: "revision",
+      },
+      {
+        ...read("roles", "Lists the roles with their key ranges", "O(N) where N is the number of users"),
+        ...{ arity: 2, syntax: "" },
+      },
+      {
+        ...write("roleadd", "Creates a role with its key ranges", "O(N) where N is the number of users"),
+        ...{ arity: 4, syntax: "name ranges" },
+      },
     ],
   },
 ];
