@@ -22,12 +22,31 @@ export class RdbReader {
   /** The bytes of the input before this place are in the checksum. */
   #summed = 0;
   readonly #steps: Steps;
+  readonly #isPreamble: boolean;
   #isDone = false;
 
-  /** A string of more than `stringBytesMax` bytes goes to `sink.unknown`, and is not held in memory. */
-  constructor(sink: FileSink, stringBytesMax: number = Number.POSITIVE_INFINITY) {
+  /**
+   * A string of more than `stringBytesMax` bytes goes to `sink.unknown`, and is not held in memory. With `isPreamble`, the commands of
+   * an AOF may follow the checksum.
+   */
+  constructor(
+    sink: FileSink,
+    stringBytesMax: number = Number.POSITIVE_INFINITY,
+    isPreamble: boolean = false,
+  ) {
+    this.#isPreamble = isPreamble;
     this.#input.stringBytesMax = stringBytesMax;
     this.#steps = this.#read(sink);
+  }
+
+  /** Whether the end of the RDB data was read. */
+  get isDone(): boolean {
+    return this.#isDone;
+  }
+
+  /** Number of bytes that were consumed. */
+  get position(): number {
+    return this.#input.passed + this.#input.at;
   }
 
   add(piece: Uint8Array): void {
@@ -36,7 +55,7 @@ export class RdbReader {
     input.bytes.set(piece, input.end);
     input.end += piece.length;
     if (!this.#isDone) this.#isDone = this.#steps.next().done === true;
-    if (this.#isDone && input.hasBytes(1))
+    if (this.#isDone && !this.#isPreamble && input.hasBytes(1))
       input.refuse("the file goes on behind its checksum, as one of AOF does: its last writes would be lost");
   }
 
@@ -102,10 +121,12 @@ function* readHead(input: RdbInput): Steps<number> {
   while (!input.hasBytes(headBytes)) yield;
   const head = input.bytes.toString("latin1", input.at, input.at + headBytes);
   const version = /^REDIS(\d{4})$/.exec(head)?.[1];
+  if (head.startsWith("VALKEY"))
+    input.refuse("kvorum cannot read the RDB format of Valkey 9 and later: import from the running server");
   if (version === undefined) input.refuse("this is no RDB file of Redis");
   if (Number(version) > newestVersion)
     input.refuse(
-      `version ${Number(version)} of the format is newer than ${newestVersion}, which kvorum reads`,
+      `version ${Number(version)} of the format is newer than ${newestVersion}, which kvorum reads: import from the running server`,
     );
   input.at += headBytes;
   return Number(version);

@@ -6,9 +6,10 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { Cluster, Redis } from "ioredis";
 import { runKvorum, startKvorum } from "../command-line.ts";
-import { freePort, type RedisServer, redis, startRedis } from "../redis-server.ts";
+import { redis, startRedis } from "../redis-server.ts";
 import { LiveServer } from "../server/live-server.ts";
 import { TemporaryFolder } from "../temporary-folder.ts";
+import { startCluster } from "./redis-cluster.ts";
 import { connect, fill, importFrom } from "./source-keys.ts";
 
 test("large collections go over in parts, from a Redis and from its file", redis, async () => {
@@ -198,33 +199,8 @@ test("a wrong file or server is refused with the cause", redis, async () => {
   assert.equal(code, 0);
 });
 
-/** Two nodes of a Redis cluster with half of the slots each. */
-async function startCluster(): Promise<readonly [RedisServer, RedisServer]> {
-  const buses = [await freePort(), await freePort()] as const;
-  const start = (bus: number): Promise<RedisServer> =>
-    startRedis(
-      "--cluster-enabled",
-      "yes",
-      "--cluster-port",
-      String(bus),
-      "--cluster-announce-ip",
-      "127.0.0.1",
-    );
-  const nodes = [await start(buses[0]), await start(buses[1])] as const;
-  await using first = connect(nodes[0].port);
-  await using second = connect(nodes[1].port);
-  await first.call("CLUSTER", "ADDSLOTSRANGE", 0, 8_191);
-  await second.call("CLUSTER", "ADDSLOTSRANGE", 8_192, 16_383);
-  await second.call("CLUSTER", "SET-CONFIG-EPOCH", 2);
-  await first.call("CLUSTER", "MEET", "127.0.0.1", nodes[1].port, buses[1]);
-  for (const client of [first, second])
-    while (!String(await client.call("CLUSTER", "INFO")).includes("cluster_state:ok"))
-      await new Promise((resolve) => setTimeout(resolve, 10));
-  return nodes;
-}
-
 test("each key of a Redis cluster comes from its node", redis, async () => {
-  const [one, other] = await startCluster();
+  const [one, other] = await startCluster(redis.path);
   await using first = one;
   await using second = other;
   await using target = await LiveServer.start();

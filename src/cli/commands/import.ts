@@ -6,9 +6,11 @@ import { addServerOptions, targetOf } from "../target.ts";
 
 export function addImportCommand(program: Command): void {
   addServerOptions(program.command("import <source>"))
-    .description("Copy the keys of a running Redis or etcd, or of an RDB file, into a cluster")
+    .description("Copy a running Redis or etcd, an RDB file or an AOF into a cluster")
     .option("--verify", "copy nothing, but compare key by key, and name what differs")
     .option("--delete", "also remove the keys that only the cluster has")
+    .option("--no-users", "do not copy or compare users and roles")
+    .option("--no-functions", "do not copy or compare function libraries")
     .option("--json", "print what was done as JSON")
     .addOption(new Option("--source-user <NAME>", "user of the source").env("KVORUM_SOURCE_USER"))
     .addOption(
@@ -25,19 +27,22 @@ export function addImportCommand(program: Command): void {
 }
 
 const examples = `
-The source is a file that Redis has written, or redis://[USER:PASSWORD@]HOST:PORT[/DATABASE]; rediss:// for TLS.
+The source is an RDB file, an AOF or its directory, or redis://[USER:PASSWORD@]HOST:PORT[/DATABASE]; rediss:// for TLS.
 An etcd is etcd://[USER:PASSWORD@]HOST[:PORT]; etcds:// for TLS.
 Where it is a cluster, name any of its nodes.
 
 Examples:
   kvorum import redis://10.0.0.5:6379 -c 127.0.0.1:6379
   kvorum import etcd://10.0.0.5:2379 -c 127.0.0.1:6379
+  kvorum import /var/lib/redis/appendonlydir
   kvorum import dump.rdb
   kvorum import dump.rdb --verify`;
 
 interface ImportCommandOptions extends Readonly<Record<string, unknown>> {
   readonly verify?: true;
   readonly delete?: true;
+  readonly users: boolean;
+  readonly functions: boolean;
   readonly json?: true;
   readonly sourceUser?: string;
   readonly sourcePassword?: string;
@@ -61,6 +66,8 @@ async function importKeys(source: string, options: ImportCommandOptions): Promis
     target: targetOf(options),
     isVerifying: options.verify === true,
     isMirror: options.delete === true,
+    skipsUsers: !options.users,
+    skipsFunctions: !options.functions,
     asJson: options.json === true,
   });
 }

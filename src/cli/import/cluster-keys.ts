@@ -1,3 +1,4 @@
+import { X509Certificate } from "node:crypto";
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import type { KvClient } from "../../client/api/client.ts";
@@ -8,6 +9,14 @@ import type { Target } from "../target.ts";
 
 /** Sends one command. Resolves with the reply, which may be an error. */
 export type Ask = (words: readonly RequestArgument[]) => Promise<Reply>;
+
+/** Sends one command about a database. Resolves with the reply, which may be an error. */
+export type Call = (db: number, words: readonly RequestArgument[]) => Promise<Reply>;
+
+/** Whether an error says that the server, or a member of its cluster, does not have the command. */
+export function isUnsupported({ message }: ReplyError): boolean {
+  return /^ERR (?:unknown (?:sub)?command|'[^']+' needs a newer release)/i.test(message);
+}
 
 /** Numbers of keys by database. */
 export type Databases = ReadonlyMap<number, number>;
@@ -29,10 +38,21 @@ export class ClusterKeys {
    * would refuse all others as well.
    */
   async ask(db: number, words: readonly RequestArgument[]): Promise<Reply> {
-    const reply = await callCluster(await this.#clientOf(db), words);
+    const reply = await this.call(db, words);
     if (reply instanceof ReplyError && refusesAll.test(reply.message))
       throw new KvorumError("ERR", `${this.#name} refuses ${words[0]}: ${reply.message}`);
     return reply;
+  }
+
+  /** Sends a command about a database. Resolves with the reply, which may be any error. */
+  async call(db: number, words: readonly RequestArgument[]): Promise<Reply> {
+    return callCluster(await this.#clientOf(db), words);
+  }
+
+  /** The common name in the certificate with which this client connects. */
+  get certifiedName(): string | undefined {
+    const cert = this.#target.tls?.cert;
+    return cert === undefined ? undefined : /^CN=(.*)$/m.exec(new X509Certificate(String(cert)).subject)?.[1];
   }
 
   async size(db: number): Promise<number> {

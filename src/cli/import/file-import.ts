@@ -3,11 +3,12 @@ import { limits } from "../../base/limits.ts";
 import { isCode } from "../../log/calls.ts";
 import type { FileSink } from "../../rdb/file.ts";
 import { UsageError } from "../failure.ts";
+import { locateAof } from "./aof/locate.ts";
 import { onlyThere } from "./compare.ts";
 import { refusalToEmpty } from "./databases.ts";
 import { FileCheck, FileComparison, FileCopy, FileNames } from "./file-sinks.ts";
 import { pagesOf } from "./key-pages.ts";
-import { librariesOf, nameOfLibrary } from "./libraries.ts";
+import { LibraryTransfer } from "./libraries.ts";
 import { readRdb } from "./read-rdb.ts";
 import type { Source, SourceParts } from "./source.ts";
 import { Underway } from "./underway.ts";
@@ -15,7 +16,7 @@ import { Underway } from "./underway.ts";
 /** Names of keys that are held in memory at a time: about 200 MiB. */
 const namesMax = 4_000_000;
 
-/** Copies the keys of an RDB file, or compares them. */
+/** Copies an RDB file or an AOF, or compares it with the cluster. */
 export class FileImport implements Source {
   readonly #parts: SourceParts;
   #reason: string | undefined;
@@ -26,12 +27,15 @@ export class FileImport implements Source {
 
   /** Reads the file to its end before the first key is written, since its checksum stands there. */
   async copy(): Promise<void> {
-    const { cluster, report, isMirror } = this.#parts;
+    if (await this.#importAof("copy")) return;
+    const { cluster, report, isMirror, skipsFunctions } = this.#parts;
     const check = new FileCheck();
     await this.#read("checking", check, new Underway());
     if (isMirror && check.keys === 0) throw refusalToEmpty();
     const underway = new Underway();
-    await this.#read("copying", new FileCopy(this.#parts, underway), underway);
+    const copy = new FileCopy((db, words) => cluster.ask(db, words), report, underway);
+    await this.#read("copying", copy, underway);
+    if (!skipsFunctions) await new LibraryTransfer(this.#parts).copy(copy.libraries);
     if (!isMirror) return;
     await this.#forEachForeign(check.keys, async (db, key) => {
       if ((await cluster.ask(db, ["DEL", key])) === 1) report.removed++;
@@ -39,6 +43,7 @@ export class FileImport implements Source {
   }
 
   async compare(): Promise<void> {
+    if (await this.#importAof("compare")) return;
     const underway = new Underway();
     const comparison = new FileComparison(this.#parts, underway);
     await this.#read("comparing", comparison, underway);
@@ -46,18 +51,25 @@ export class FileImport implements Source {
     const sizes = await Promise.all(comparison.there.map((_, db) => cluster.size(db)));
     if (sizes.some((size, db) => size > comparison.there[db]!))
       await this.#forEachForeign(comparison.keys, async (db, key) => report.add(onlyThere, db, key));
-    if (comparison.libraries.length > 0) await this.#compareLibraries(comparison.libraries);
+    if (!this.#parts.skipsFunctions) await new LibraryTransfer(this.#parts).compare(comparison.libraries);
   }
 
-  async #compareLibraries(wanted: readonly Buffer[]): Promise<void> {
-    const { cluster, report } = this.#parts;
-    const there = new Map((await librariesOf(cluster)).map((code) => [nameOfLibrary(code), code]));
-    for (const code of wanted) {
-      const name = nameOfLibrary(code);
-      const found = there.get(name);
-      if (found === undefined) report.addLibrary("missing in the cluster", name);
-      else if (!found.equals(code)) report.addLibrary("with other code in the cluster", name);
-    }
+  /** Resolves with false if the source is not an AOF. */
+  async #importAof(mode: "copy" | "compare"): Promise<boolean> {
+    const { name } = this.#parts;
+    const aof = await locateAof(name).catch((error: unknown) => {
+      if (isCode(error, "ENOENT") && /^[^/]+:\d+$/.test(name))
+        throw new UsageError(`there is no file ${name}; a server is named redis://${name}`);
+      throw error;
+    });
+    if (aof === undefined) return false;
+    const { importAof } = await import("./aof/aof-import.ts");
+    await importAof(aof, this.#parts, mode, () => this.#checkOpen());
+    return true;
+  }
+
+  #checkOpen(): void {
+    if (this.#reason !== undefined) throw new KvorumError("ERR", this.#reason);
   }
 
   close(reason: string): void {
@@ -80,17 +92,11 @@ export class FileImport implements Source {
   async #read(what: string, sink: FileSink, underway: Underway): Promise<void> {
     const { name, bars } = this.#parts;
     await bars.begin(what);
-    try {
-      await readRdb(name, sink, async (done, total) => {
-        if (this.#reason !== undefined) throw new KvorumError("ERR", this.#reason);
-        await underway.room();
-        bars.update(done, total);
-      });
-    } catch (error) {
-      if (isCode(error, "ENOENT") && /^[^/]+:\d+$/.test(name))
-        throw new UsageError(`there is no file ${name}; a server is named redis://${name}`);
-      throw error;
-    }
+    await readRdb(name, sink, async (done, total) => {
+      this.#checkOpen();
+      await underway.room();
+      bars.update(done, total);
+    });
     await underway.end();
   }
 }

@@ -1,15 +1,14 @@
 import { limits } from "../../base/limits.ts";
 import { systemClock } from "../../platform/clock.ts";
-import { ReplyError } from "../../protocol/reply.ts";
 import type { FileSink, KeyFacts } from "../../rdb/file.ts";
 import { noStreamSink, type StreamSink } from "../../rdb/value.ts";
-import type { Ask } from "./cluster-keys.ts";
+import type { Ask, Call } from "./cluster-keys.ts";
 import { cannotHold, differenceFrom, findKeys, missing } from "./compare.ts";
 import { checkDatabase } from "./databases.ts";
 import { Fingerprint, hashOfName } from "./fingerprint.ts";
 import { type Group, valueBytesMax } from "./key-pages.ts";
 import { KeyWriter } from "./key-writer.ts";
-import { nameOfLibrary } from "./libraries.ts";
+import type { ImportReport } from "./report.ts";
 import type { SourceParts } from "./source.ts";
 import type { Underway } from "./underway.ts";
 
@@ -37,23 +36,25 @@ export class FileCheck implements FileSink {
   skipped(): void {}
 }
 
-/** Writes the keys of a file to the cluster. */
+/** Writes the keys of a file to a store, and collects its function libraries. */
 export class FileCopy extends KeyWriter implements FileSink {
-  readonly #parts: SourceParts;
-  readonly #underway: Underway;
+  readonly libraries: Buffer[] = [];
+  readonly #call: Call;
+  readonly #report: ImportReport;
 
-  constructor(parts: SourceParts, underway: Underway) {
+  constructor(call: Call, report: ImportReport, underway: Underway) {
     super(underway);
-    this.#parts = parts;
-    this.#underway = underway;
+    this.#call = call;
+    this.#report = report;
   }
 
   key({ db, deadline }: Readonly<KeyFacts>, bytes: Buffer, from: number, to: number): void {
-    const { cluster, report } = this.#parts;
+    checkDatabase(db);
+    const report = this.#report;
     const key = Buffer.from(bytes.subarray(from, to));
     const isOver = hasPassed(deadline);
     this.begins({
-      ask: (words) => cluster.ask(db, words),
+      ask: (words) => this.#call(db, words),
       key,
       deadline,
       done: (problem) => {
@@ -66,19 +67,12 @@ export class FileCopy extends KeyWriter implements FileSink {
 
   fact(): void {}
 
-  /** Loads a library of functions, in the place of one with the same name. */
   library(bytes: Buffer, from: number, to: number): void {
-    const { cluster, report } = this.#parts;
-    const code = Buffer.from(bytes.subarray(from, to));
-    const loaded = cluster.ask(0, ["FUNCTION", "LOAD", "REPLACE", code]).then((reply) => {
-      if (reply instanceof ReplyError)
-        report.skipped.push(`the function library ${nameOfLibrary(code)}: ${reply.message}`);
-    });
-    this.#underway.add(code.length, loaded);
+    this.libraries.push(Buffer.from(bytes.subarray(from, to)));
   }
 
   skipped(what: string): void {
-    this.#parts.report.skipped.push(what);
+    skip(this.#report, what);
   }
 }
 
@@ -124,7 +118,10 @@ export class FileComparison extends Fingerprint implements FileSink {
   library(bytes: Buffer, from: number, to: number): void {
     this.libraries.push(Buffer.from(bytes.subarray(from, to)));
   }
-  skipped(): void {}
+
+  skipped(what: string): void {
+    skip(this.#parts.report, what);
+  }
 
   async #compare(db: number, group: Group, wanted: { value: string; deadline: number }): Promise<void> {
     const { cluster, report } = this.#parts;
@@ -160,6 +157,11 @@ export class FileNames extends FileCheck {
     const hash = hashOfName(db, key, 0, key.length);
     return hash % this.#parts === this.#part && !this.#names.has(hash);
   }
+}
+
+/** Reports module data once: a module may write it both before and after the keys. */
+function skip({ skipped }: ImportReport, what: string): void {
+  if (!skipped.includes(what)) skipped.push(what);
 }
 
 /** Whether a key has expired since the file was written. */

@@ -33,6 +33,14 @@ export class Fingerprint implements ValueSink {
   item(bytes: Buffer, from: number, to: number): void {
     this.#count++;
     this.bytes += to - from;
+    if (this.#kind === "string" && isHyperLogLog(bytes, from, to)) {
+      // PFCOUNT in Redis caches its result in bytes 8 to 15, which does not change the value.
+      this.#hashItem(bytes, from, from + 8);
+      this.#hashItem(bytes, from + 16, to);
+    } else this.#hashItem(bytes, from, to);
+  }
+
+  #hashItem(bytes: Buffer, from: number, to: number): void {
     for (const i of both) {
       const sum = this.#sums[i]!;
       const isOrdered = this.#kind !== "set";
@@ -103,6 +111,10 @@ export class Fingerprint implements ValueSink {
 export function hashOfName(db: number, key: Buffer, from: number, to: number): number {
   const view = viewOf(key);
   return hashOf(0, db, view, from, to) * 2 ** 22 + (hashOf(1, db, view, from, to) >>> 9);
+}
+
+function isHyperLogLog(bytes: Buffer, from: number, to: number): boolean {
+  return to - from > 16 && bytes[from] === 0x48 && bytes.toString("latin1", from, from + 4) === "HYLL";
 }
 
 const both = [0, 1] as const;

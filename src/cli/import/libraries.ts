@@ -1,19 +1,90 @@
 import { KvorumError } from "../../base/errors.ts";
-import type { Reply } from "../../protocol/reply.ts";
-import { decodeFunctions } from "../../rdb/functions.ts";
-import type { ClusterKeys } from "./cluster-keys.ts";
+import { type Reply, ReplyError } from "../../protocol/reply.ts";
+import { type ClusterKeys, isUnsupported } from "./cluster-keys.ts";
+import { factsOf } from "./pages.ts";
+import type { RedisSource } from "./redis-source.ts";
+import type { SourceParts } from "./source.ts";
 
-/** The code of all libraries of functions. Members of an older release have none. */
-export async function librariesOf(cluster: ClusterKeys): Promise<readonly Buffer[]> {
-  const [known] = (await cluster.ask(0, ["COMMAND", "INFO", "function"])) as readonly Reply[];
-  if (known === null) return [];
-  const payload = await cluster.ask(0, ["FUNCTION", "DUMP"]);
-  if (!Buffer.isBuffer(payload))
-    throw new KvorumError("ERR", `the functions cannot be read: ${String(payload)}`);
-  return decodeFunctions(payload, 0, payload.length);
+/** FUNCTION DUMP would reply in the server's own RDB version, which may be newer than kvorum reads. */
+const listCommand = ["FUNCTION", "LIST", "WITHCODE"];
+
+/** The code of all function libraries of a kvorum. Members of an older release have none. */
+export async function librariesOf(cluster: Pick<ClusterKeys, "call">): Promise<readonly Buffer[]> {
+  const reply = await cluster.call(0, listCommand);
+  if (!(reply instanceof ReplyError)) return codesIn(reply);
+  if (isUnsupported(reply)) return [];
+  throw new KvorumError("ERR", `the functions cannot be read: ${reply.message}`);
+}
+
+/** The code of the function libraries on all nodes of a source. Reports those that cannot be read, or that differ between nodes. */
+export async function librariesOfSource(source: RedisSource, { report }: SourceParts): Promise<Buffer[]> {
+  const codes = new Map<string, Buffer>();
+  const conflicts = new Set<string>();
+  for (const reply of await source.callNodes(listCommand)) {
+    if (reply instanceof ReplyError) {
+      const count = /^number_of_libraries:(\d+)/m.exec(source.info)?.[1];
+      if (count === undefined ? isUnsupported(reply) : count === "0") continue;
+      report.skipped.push(
+        `the functions: allow FUNCTION LIST in the source, or use --no-functions (${reply.message})`,
+      );
+      return [];
+    }
+    for (const code of codesIn(reply)) {
+      const name = nameOfLibrary(code);
+      if (codes.get(name)?.equals(code) === false) conflicts.add(name);
+      codes.set(name, code);
+    }
+  }
+  for (const name of conflicts) {
+    report.addNamed("library", "functions that differ between the nodes of the source", name);
+    codes.delete(name);
+  }
+  return [...codes.values()];
+}
+
+/** Loads function libraries into the cluster, or compares them with the cluster's. */
+export class LibraryTransfer {
+  readonly #parts: SourceParts;
+
+  constructor(parts: SourceParts) {
+    this.#parts = parts;
+  }
+
+  /** Replaces libraries of the same name. */
+  async copy(codes: readonly Buffer[]): Promise<void> {
+    const { cluster, report } = this.#parts;
+    const load = (code: Buffer): Promise<Reply> => cluster.call(0, ["FUNCTION", "LOAD", "REPLACE", code]);
+    // A function that has moved to another library can be loaded only after its old library was replaced.
+    const refused: Buffer[] = [];
+    for (const code of codes) if ((await load(code)) instanceof ReplyError) refused.push(code);
+    report.libraries += codes.length - refused.length;
+    for (const code of refused) {
+      const reply = await load(code);
+      if (reply instanceof ReplyError)
+        report.skipped.push(`the function library ${nameOfLibrary(code)}: ${reply.message}`);
+      else report.libraries++;
+    }
+  }
+
+  async compare(codes: readonly Buffer[]): Promise<void> {
+    if (codes.length === 0) return;
+    const { cluster, report } = this.#parts;
+    const there = new Map((await librariesOf(cluster)).map((code) => [nameOfLibrary(code), code]));
+    for (const code of codes) {
+      const name = nameOfLibrary(code);
+      const found = there.get(name);
+      if (found === undefined) report.addNamed("library", "functions missing in the cluster", name);
+      else if (!found.equals(code))
+        report.addNamed("library", "functions with other code in the cluster", name);
+    }
+  }
+}
+
+function codesIn(list: Reply): Buffer[] {
+  return (list as readonly Reply[]).map((library) => factsOf(library).library_code as Buffer);
 }
 
 /** The name in the first line of a library's code. */
-export function nameOfLibrary(code: Buffer): string {
+function nameOfLibrary(code: Buffer): string {
   return /^#!.*\bname=(\S+)/i.exec(code.toString("latin1"))?.[1] ?? "";
 }

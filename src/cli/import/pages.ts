@@ -36,3 +36,11 @@ export function valid(reply: Reply): Reply {
   if (reply instanceof ReplyError) throw new KvorumError("ERR", reply.message);
   return reply;
 }
+
+export type Facts = Readonly<Record<string, Reply | undefined>>;
+
+/** The fields of a reply by name. RESP3 has them in a map, RESP2 in a list of names and values. Throws KvorumError for an error. */
+export function factsOf(reply: Reply): Facts {
+  const words = reply instanceof Map ? [...reply].flat() : (valid(reply) as readonly Reply[]);
+  return Object.fromEntries(words.flatMap((word, i) => (i % 2 === 0 ? [[String(word), words[i + 1]]] : [])));
+}

@@ -10,13 +10,14 @@ const readBytes = 65_536; // 64 KiB
 
 /**
  * Gives an RDB file to a sink. Calls `onPiece` after each piece, and waits for it: what the piece held is taken care of by then.
- * Rejects with KvorumError where the file is damaged.
+ * Rejects with KvorumError where the file is damaged. Resolves with the length of the RDB data; other data may follow only if `isPreamble`.
  */
 export function readRdb(
   path: string,
   sink: FileSink,
   onPiece: (done: number, total: number) => Promise<void>,
-): Promise<void> {
+  isPreamble: boolean = false,
+): Promise<number> {
   const inFile = (read: () => void): void => {
     try {
       read();
@@ -27,9 +28,9 @@ export function readRdb(
   };
   return withFile(systemDisk, path, { mode: "read" }, async (input) => {
     const size = await input.size();
-    const reader = new RdbReader(sink, limits.valueBytesMax);
+    const reader = new RdbReader(sink, limits.valueBytesMax, isPreamble);
     const piece = Buffer.alloc(readBytes);
-    for (let at = 0; at < size; ) {
+    for (let at = 0; at < size && !(isPreamble && reader.isDone); ) {
       const count = await input.read(piece, 0, readBytes, at);
       if (count === 0) break;
       inFile(() => reader.add(piece.subarray(0, count)));
@@ -37,5 +38,6 @@ export function readRdb(
       await onPiece(at, size);
     }
     inFile(() => reader.end());
+    return reader.position;
   });
 }

@@ -3,7 +3,7 @@ import { limits } from "../../base/limits.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import { decodeDump, dumpFootBytes } from "../../rdb/dump.ts";
 import { newestVersion, type ValueSink } from "../../rdb/value.ts";
-import type { Ask } from "./cluster-keys.ts";
+import { type Ask, isUnsupported } from "./cluster-keys.ts";
 import { isTooLarge, PageSize, valid } from "./pages.ts";
 import { readStreamInPages } from "./stream-pages.ts";
 
@@ -109,6 +109,8 @@ const scans = { set: "SSCAN", hash: "HSCAN", zset: "ZSCAN" } as const;
 async function giveFields(ask: Ask, key: Buffer, texts: readonly Buffer[], sink: ValueSink): Promise<void> {
   const fields = texts.filter((_, i) => i % 2 === 0);
   const deadlines = await ask(["HPEXPIRETIME", key, "FIELDS", fields.length, ...fields]);
+  if (deadlines instanceof ReplyError && !isUnsupported(deadlines))
+    throw new KvorumError("ERR", `the TTLs of hash fields cannot be read: ${deadlines.message}`);
   for (const [i, field] of fields.entries()) {
     const value = texts[i * 2 + 1]!;
     const deadline = Array.isArray(deadlines) ? Number(deadlines[i]) : 0;

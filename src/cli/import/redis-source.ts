@@ -11,6 +11,7 @@ import { UsageError } from "../failure.ts";
 import { visible } from "../print/print-pretty.ts";
 import { type Ask, ClusterKeys, type Databases } from "./cluster-keys.ts";
 import { pagesOf } from "./key-pages.ts";
+import type { KeySource } from "./key-transfer.ts";
 import { RedisLink } from "./redis-link.ts";
 import { SlotOwners } from "./slot-owners.ts";
 
@@ -26,9 +27,11 @@ export interface SourceOptions {
 }
 
 /** The server whose keys are copied: a Redis, a Redis cluster, or a kvorum. */
-export class RedisSource {
+export class RedisSource implements KeySource {
   /** "HOST:PORT" */
   readonly address: string;
+  /** The reply to INFO, as of the last call of `databases`. */
+  info = "";
   readonly #settings: Settings;
   /** The database that the URL names. */
   readonly #db: number | undefined;
@@ -54,21 +57,46 @@ export class RedisSource {
     return this.#db === undefined;
   }
 
+  get isKvorum(): boolean {
+    return this.info.includes("kvorum_version:");
+  }
+
   /** Finds out what kind of server it is, and which databases have keys now; if the URL names one, only that counts. */
   async databases(): Promise<Databases> {
     const first = this.#db ?? 0;
-    const info = await this.#info(first);
+    const info = String(await this.#valid(first, ["INFO"]));
+    this.info = info;
     const { seeds, username, password, tls } = this.#settings;
     this.#isOld = Number(/^redis_version:(\d+)/m.exec(info)?.[1]) < 7;
-    if (info.includes("kvorum_version:") && tls === undefined)
+    if (this.isKvorum && tls === undefined)
       this.#kvorum ??= new ClusterKeys({ addresses: seeds, username, password, db: 0 }, this.address);
-    else if (/^cluster_enabled:1/m.test(info))
-      this.#owners.learn(await this.#valid(first, ["CLUSTER", "SLOTS"]));
+    else if (/^cluster_enabled:1/m.test(info) && !this.isKvorum)
+      this.#owners.learn(
+        await this.#valid(first, ["CLUSTER", "SLOTS"]),
+        await this.call(first, ["CLUSTER", "NODES"]),
+      );
     // The member that was asked may lag behind the others, which its INFO does not show.
     if (this.#db === undefined && this.#kvorum !== undefined) return this.#kvorum.databases();
-    if (this.#db === undefined && this.#owners.nodes.length === 1) return databasesIn(info);
-    const sizes = await this.#askAll(first, ["DBSIZE"]);
-    return new Map([[first, sizes.reduce<number>((sum, size) => sum + Number(size), 0)]]);
+    // A proxy or a Sentinel has no keyspace in INFO. That must not pass for a server without keys.
+    const hasKeyspace = /^(?:# Keyspace|db\d+:)/m.test(info);
+    const words = this.#db === undefined && hasKeyspace ? ["INFO", "keyspace"] : ["DBSIZE"];
+    const databases = new Map<number, number>();
+    for (const reply of await this.#askAll(first, words)) {
+      if (reply instanceof ReplyError) throw this.#refusal(reply, words);
+      const sizes = typeof reply === "number" ? [[first, reply] as const] : databasesIn(String(reply));
+      for (const [db, keys] of sizes) databases.set(db, keys + (databases.get(db) ?? 0));
+    }
+    return databases;
+  }
+
+  /** Sends a command without a key. Resolves with the reply, which may be any error. */
+  call(db: number, words: readonly RequestArgument[]): Promise<Reply> {
+    return this.#kvorum?.call(db, words) ?? this.#linkOf(db).ask(words);
+  }
+
+  /** Sends a command to each primary: in a Redis cluster, each one has its own users and functions. */
+  async callNodes(words: readonly RequestArgument[]): Promise<Reply[]> {
+    return this.#kvorum === undefined ? this.#askAll(this.#db ?? 0, words) : [await this.call(0, words)];
   }
 
   /** A way to ask about the keys of a database. Each one has its own connections. */
@@ -105,19 +133,10 @@ export class RedisSource {
     return isKnown ? facts.join() : undefined;
   }
 
-  /** Tells servers apart: the members of a cluster, and a Redis and its replicas, have the same. */
-  async id(): Promise<string | undefined> {
-    return replicationIdIn(await this.#info(this.#db ?? 0));
-  }
-
   close(reason: string): void {
     this.#kvorum?.destroy(reason);
     for (const connection of this.#connections) connection.destroy(new ConnectionError("CLOSED", reason));
     this.#connections.clear();
-  }
-
-  async #info(db: number): Promise<string> {
-    return String(await this.#valid(db, ["INFO"]));
   }
 
   async #valid(db: number, words: readonly RequestArgument[]): Promise<Reply> {
@@ -191,6 +210,7 @@ function databasesIn(info: string): Databases {
   );
 }
 
+/** Identifies a server: the members of a cluster, and a Redis and its replicas, have the same ID. */
 export function replicationIdIn(info: string): string | undefined {
   return /^master_replid:(\w+)/m.exec(info)?.[1];
 }

@@ -4,13 +4,13 @@ import { quoted, visible } from "../print/print-pretty.ts";
 const namesMax = 10_000;
 const shownMax = 24;
 
-const plurals = { key: "keys", library: "libraries" } as const;
+const plurals = { key: "keys", library: "libraries", user: "users", role: "roles", lease: "leases" } as const;
 
-/** Keys or libraries of functions with which the same is wrong. */
+/** Items of one kind that have the same problem. */
 interface Trouble {
   readonly what: keyof typeof plurals;
   count: number;
-  readonly names: string[];
+  readonly names: Set<string>;
 }
 
 /** What an import has done, and the keys with which something is wrong. */
@@ -24,7 +24,14 @@ export class ImportReport {
   removed = 0;
   /** Keys that have expired since their file was written. */
   expired = 0;
-  /** What is no key and was left out: function libraries, data of modules. */
+  /** Number of function libraries that were loaded. */
+  libraries = 0;
+  /** Names of the users and roles that were created. */
+  readonly users: string[] = [];
+  readonly roles: string[] = [];
+  /** Intended differences between the source and the cluster. They do not fail the import. */
+  readonly notes: string[] = [];
+  /** Descriptions of what was not copied and is not a key, such as module data. Each one fails the import. */
   readonly skipped: string[] = [];
   readonly #troubles = new Map<string, Trouble>();
 
@@ -34,15 +41,15 @@ export class ImportReport {
     this.#add("key", reason, `${quoted(key)}${db === 0 ? "" : ` in database ${db}`}`);
   }
 
-  /** Notes a library of functions that differs, and how. */
-  addLibrary(reason: string, name: string): void {
-    this.#add("library", `functions ${reason}`, name);
+  /** Records an item other than a key that was not copied, or that differs, and why. */
+  addNamed(what: Trouble["what"], reason: string, name: string): void {
+    this.#add(what, reason, visible(name));
   }
 
   #add(what: Trouble["what"], reason: string, name: string): void {
-    const trouble = this.#troubles.get(reason) ?? { what, count: 0, names: [] };
+    const trouble = this.#troubles.get(reason) ?? { what, count: 0, names: new Set() };
     this.#troubles.set(reason, trouble);
-    if (trouble.count++ < namesMax) trouble.names.push(name);
+    if (!trouble.names.has(name) && trouble.count++ < namesMax) trouble.names.add(name);
   }
 
   /** Forgets the troubles of a pass, since the next one meets them again. */
@@ -50,7 +57,7 @@ export class ImportReport {
     this.#troubles.clear();
   }
 
-  /** Number of keys and libraries with which something is wrong. */
+  /** Number of keys and other items that have a problem. */
   get troubled(): number {
     let sum = 0;
     for (const { count } of this.#troubles.values()) sum += count;
@@ -62,11 +69,11 @@ export class ImportReport {
     return [...this.#troubles].map(([reason, { what, count, names }]) => {
       const rest = count > shownMax ? `, and ${count - shownMax} more (--json names them)` : "";
       const number = `${count} ${count === 1 ? what : plurals[what]}`;
-      return `${visible(reason)}, ${number}: ${names.slice(0, shownMax).join(", ")}${rest}`;
+      return `${visible(reason)}, ${number}: ${[...names].slice(0, shownMax).join(", ")}${rest}`;
     });
   }
 
   get troubles(): readonly { reason: string; count: number; keys: readonly string[] }[] {
-    return [...this.#troubles].map(([reason, { count, names }]) => ({ reason, count, keys: names }));
+    return [...this.#troubles].map(([reason, { count, names }]) => ({ reason, count, keys: [...names] }));
   }
 }

@@ -1,6 +1,7 @@
 import { refuseExisting, writeNewFile } from "../../log/new-file.ts";
 import { systemDisk } from "../../platform/disk/disk-system.ts";
 import { write } from "../print/output.ts";
+import { visible } from "../print/print-pretty.ts";
 import { progressBar } from "../print/progress.ts";
 import { Interruption } from "../shell/interruption.ts";
 import type { Target } from "../target.ts";
@@ -30,16 +31,19 @@ export async function runExport(file: string, { target, isForced, asJson }: Expo
       fill: async (out) => {
         exported = await writeRdb(cluster, out, bar.update);
       },
-      check: (partial) => readRdb(partial, new FileCheck(), async () => interruption.check()),
+      check: async (partial) => {
+        await readRdb(partial, new FileCheck(), async () => interruption.check());
+      },
     });
   } finally {
     bar.stop();
     interruption.stop();
     await cluster.close();
   }
-  const { keys, since } = exported!;
+  const { keys, since, omitted } = exported!;
+  for (const what of omitted) await write(process.stderr, `not exported: ${visible(what)}\n`);
   const text = asJson
-    ? JSON.stringify({ file, keys, redisSince: since })
+    ? JSON.stringify({ file, keys, redisSince: since, ...(omitted.length > 0 && { omitted }) })
     : `${file}: ${keys} keys, for Redis ${since} and later`;
   await write(process.stdout, `${text}\n`);
 }

@@ -1,10 +1,12 @@
 import { KvorumError } from "../../base/errors.ts";
 import { ReportedError } from "../failure.ts";
 import { write } from "../print/output.ts";
+import { visible } from "../print/print-pretty.ts";
 import { PhaseBars } from "../print/progress.ts";
 import { Interruption } from "../shell/interruption.ts";
 import type { Target } from "../target.ts";
 import { ClusterKeys } from "./cluster-keys.ts";
+import { watchingEvictions } from "./evictions.ts";
 import type { SourceOptions } from "./redis-source.ts";
 import { ImportReport } from "./report.ts";
 import { openSource } from "./source.ts";
@@ -14,16 +16,18 @@ export interface ImportOptions extends SourceOptions {
   readonly isVerifying: boolean;
   /** Removes the keys that only the cluster has. */
   readonly isMirror: boolean;
+  readonly skipsUsers: boolean;
+  readonly skipsFunctions: boolean;
   readonly asJson: boolean;
 }
 
-/** Copies a source into the cluster, or compares them, and prints what was done. Rejects with ReportedError if something is wrong with a key. */
+/** Copies a source into the cluster, or compares them, and prints what was done. Rejects with ReportedError if anything is missing or differs. */
 export async function runImport(name: string, options: ImportOptions): Promise<void> {
-  const { target, isVerifying, isMirror } = options;
+  const { target, isVerifying, isMirror, skipsUsers, skipsFunctions } = options;
   const cluster = new ClusterKeys(target);
   const report = new ImportReport();
   const bars = new PhaseBars();
-  const source = openSource({ name, options, isMirror, cluster, report, bars });
+  const source = openSource({ name, options, isMirror, skipsUsers, skipsFunctions, cluster, report, bars });
   let reason: string | undefined;
   const interruption = new Interruption(() => {
     reason = isVerifying ? "interrupted" : "interrupted: what was copied stays, and the same command goes on";
@@ -32,7 +36,7 @@ export async function runImport(name: string, options: ImportOptions): Promise<v
   });
   const startMs = performance.now();
   try {
-    await (isVerifying ? source.compare() : source.copy());
+    await (isVerifying ? source.compare() : watchingEvictions(cluster, report, () => source.copy()));
   } catch (error) {
     throw reason === undefined ? error : new KvorumError("ERR", reason, { cause: error });
   } finally {
@@ -45,31 +49,51 @@ export async function runImport(name: string, options: ImportOptions): Promise<v
 }
 
 async function tell(report: ImportReport, options: ImportOptions, seconds: number): Promise<void> {
-  const { copied, again, same, removed, expired, skipped, troubles, troubled } = report;
+  const {
+    copied,
+    again,
+    same,
+    removed,
+    expired,
+    libraries,
+    users,
+    roles,
+    notes,
+    skipped,
+    troubles,
+    troubled,
+  } = report;
   const { isVerifying, asJson } = options;
   if (asJson) {
-    const counts = isVerifying ? { same } : { copied, again, removed, same, expired };
-    const facts = { ...counts, skipped, troubles, seconds: Math.round(seconds * 10) / 10 };
+    const counts = isVerifying
+      ? { same }
+      : { copied, again, removed, same, expired, libraries, users, roles };
+    const facts = { ...counts, notes, skipped, troubles, seconds: Math.round(seconds * 10) / 10 };
     await write(process.stdout, `${JSON.stringify(facts)}\n`);
   } else {
     for (const line of report.lines) await write(process.stderr, `${line}\n`);
-    for (const what of skipped) await write(process.stderr, `not copied: ${what}\n`);
-    await write(process.stdout, `${isVerifying ? compared(report) : summary(report, seconds)}\n`);
+    for (const what of skipped) await write(process.stderr, `not copied: ${visible(what)}\n`);
+    const lines = [isVerifying ? compared(report) : summary(report, seconds)];
+    if (libraries > 0) lines.push(`function libraries loaded: ${libraries}`);
+    if (roles.length > 0) lines.push(`roles created: ${roles.join(", ")}`);
+    if (users.length > 0) lines.push(`users created: ${users.join(", ")}`);
+    await write(process.stdout, `${visible([...lines, ...notes].join("\n"))}\n`);
   }
-  if (troubled > 0) throw new ReportedError(`${troubled} keys`);
+  if (troubled + skipped.length > 0) throw new ReportedError("the import is incomplete");
 }
 
-function compared({ same, troubled }: ImportReport): string {
-  return troubled === 0 ? `${same} keys are the same` : `${same} keys are the same, ${troubled} differ`;
+function compared({ same, troubled, skipped }: ImportReport): string {
+  const different = troubled + skipped.length;
+  return different === 0 ? `${same} keys are the same` : `${same} keys are the same, ${different} differ`;
 }
 
 function summary(report: ImportReport, seconds: number): string {
-  const { copied, again, same, removed, expired, troubled } = report;
+  const { copied, again, same, removed, expired, troubled, skipped } = report;
   const parts = [`copied ${copied} keys in ${seconds.toFixed(1)} s`];
   if (same > 0) parts.push(`${same} were there already`);
   if (again > 0) parts.push(`${again} again, which had changed meanwhile`);
   if (removed > 0) parts.push(`${removed} removed, which the source has no more`);
   if (expired > 0) parts.push(`${expired} have expired`);
-  if (troubled > 0) parts.push(`${troubled} not copied`);
+  if (troubled + skipped.length > 0) parts.push(`${troubled + skipped.length} not copied`);
   return parts.join("; ");
 }

@@ -6,6 +6,8 @@ export class SlotOwners {
   /** "HOST:PORT" of the server that was named. */
   readonly home: string;
   #owners: string[] | undefined;
+  /** Primaries without a slot. One has keys while its first slot is being migrated to it. */
+  #importing: string[] = [];
 
   constructor(home: string) {
     this.home = home;
@@ -13,15 +15,19 @@ export class SlotOwners {
 
   /** All nodes that have keys. */
   get nodes(): readonly string[] {
-    return this.#owners === undefined ? [this.home] : [...new Set(this.#owners)];
+    return this.#owners === undefined ? [this.home] : [...new Set([...this.#owners, ...this.#importing])];
   }
 
   of(key: Buffer): string {
     return this.#owners === undefined ? this.home : this.#owners[keySlot(key)]!;
   }
 
-  /** Takes the answer to CLUSTER SLOTS: first and last slot, then the nodes that have them, the master first. */
-  learn(slots: Reply): void {
+  /** Takes the replies to CLUSTER SLOTS (first and last slot, then their nodes, the primary first) and to CLUSTER NODES. */
+  learn(slots: Reply, nodes: Reply): void {
+    const withoutSlots = /^\w+ (\S*):(\d+)@\S+ (?:myself,)?master (?:\S+ ){4}connected(?: \[\S+)*$/gm;
+    this.#importing = [...String(nodes).matchAll(withoutSlots)].map(([, host, port]) =>
+      this.#addressOf(host!, port!),
+    );
     const owners = Array<string>(slotCount).fill(this.home);
     for (const [first, last, [host, port]] of slots as unknown as readonly SlotRange[])
       owners.fill(this.#addressOf(String(host ?? ""), String(port)), first, last + 1);

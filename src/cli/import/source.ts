@@ -23,6 +23,9 @@ export interface SourceParts {
   readonly options: SourceOptions;
   /** Whether `copy` removes the keys that only the cluster has. */
   readonly isMirror: boolean;
+  /** Set by --no-users and --no-functions. */
+  readonly skipsUsers?: boolean;
+  readonly skipsFunctions?: boolean;
   readonly cluster: ClusterKeys;
   readonly report: ImportReport;
   readonly bars: PhaseBars;
@@ -50,5 +53,7 @@ export function openSource(parts: SourceParts): Source {
   const open = Object.hasOwn(servers, scheme) ? servers[scheme] : undefined;
   if (open !== undefined) return open(parts);
   const known = Object.keys(servers).map((name) => `${name}://`);
-  throw new UsageError(`${scheme}:// is no source: expected ${known.join(", ")} or the path of an RDB file`);
+  throw new UsageError(
+    `${scheme}:// is no source: expected ${known.join(", ")}, the path of an AOF, or the path of an RDB file`,
+  );
 }

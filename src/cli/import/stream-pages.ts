@@ -4,7 +4,7 @@ import { systemClock } from "../../platform/clock.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import type { ConsumerValue, GroupValue, StreamSink } from "../../rdb/value.ts";
 import type { Ask } from "./cluster-keys.ts";
-import { PageSize, valid } from "./pages.ts";
+import { type Facts, factsOf, PageSize, valid } from "./pages.ts";
 
 /**
  * Reads a stream in pages. The groups come first, and then the entries up to the one that is the last by then. So where consumers work
@@ -103,17 +103,8 @@ async function* pagesUpTo(
   }
 }
 
-type Facts = Readonly<Record<string, Reply | undefined>>;
-
 function listOf(reply: Reply): readonly Reply[] {
   return valid(reply) as readonly Reply[];
-}
-
-/** The facts of XINFO by their names. RESP3 has them in a map, RESP2 in turn. */
-function factsOf(reply: Reply): Facts {
-  const words =
-    valid(reply) instanceof Map ? [...(reply as ReadonlyMap<Reply, Reply>)].flat() : listOf(reply);
-  return Object.fromEntries(words.flatMap((word, i) => (i % 2 === 0 ? [[String(word), words[i + 1]]] : [])));
 }
 
 /** An absent id is 0-0. */

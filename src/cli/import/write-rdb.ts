@@ -1,11 +1,13 @@
 import { KvorumError } from "../../base/errors.ts";
 import { writeTo } from "../../log/calls.ts";
 import type { DiskFile } from "../../platform/disk/disk.ts";
+import { ReplyError } from "../../protocol/reply.ts";
 import { decodeDump, isStreamDump } from "../../rdb/dump.ts";
 import { RdbWriter } from "../../rdb/write-file.ts";
-import type { Ask, ClusterKeys } from "./cluster-keys.ts";
+import { type Ask, type ClusterKeys, isUnsupported } from "./cluster-keys.ts";
 import { type Found, findKeys, isAbsent, problemOf } from "./compare.ts";
 import { groupsOf, pagesOf } from "./key-pages.ts";
+import { LeasedKeys } from "./leased-keys.ts";
 import { librariesOf } from "./libraries.ts";
 import { readValue } from "./read-value.ts";
 import { Spool } from "./spool.ts";
@@ -21,6 +23,8 @@ export interface Exported {
   readonly keys: number;
   /** The first release of Redis that can load the file. */
   readonly since: string;
+  /** What the cluster has and an RDB file cannot hold. */
+  readonly omitted: readonly string[];
 }
 
 /** Writes all keys of a cluster into an empty file, as an RDB file of Redis. */
@@ -44,15 +48,32 @@ export async function writeRdb(
   const writer = new RdbWriter(version, { "redis-bits": "64" });
   for (const code of libraries) writer.library(code);
   const file = new FileOfKeys(out, writer);
+  const leased = await LeasedKeys.read((db, words) => cluster.call(db, words), [...databases.keys()]);
   for (const db of databases.keys()) {
-    const ask: Ask = (words) => cluster.ask(db, words);
+    const ask = leased.withDeadlines(db, (words) => cluster.ask(db, words));
     for await (const [keys, found] of foundAhead(ask)) {
       for (const [i, key] of keys.entries()) await file.add(db, key, found[i]!, ask);
       onProgress(Math.min(file.keys, total), total);
     }
   }
   await file.end();
-  return { keys: file.keys, since: releases[file.hasStreams && version < 10 ? 10 : version] };
+  const since = releases[file.hasStreams && version < 10 ? 10 : version];
+  return { keys: file.keys, since, omitted: await omissionsOf(cluster, leased) };
+}
+
+/** Describes the leases and users of a cluster, which have no place in an RDB file. */
+async function omissionsOf(cluster: ClusterKeys, { keys, problem }: LeasedKeys): Promise<string[]> {
+  const omitted = problem === "" ? [] : [problem];
+  if (keys.length > 0)
+    omitted.push(`the leases of ${keys.length} keys, which have the remaining time as their TTL`);
+  const reply = await cluster.call(0, ["ACL", "USERS"]);
+  if (reply instanceof ReplyError) {
+    if (!isUnsupported(reply)) omitted.push("the users: an RDB file cannot hold them");
+    return omitted;
+  }
+  const users = (reply as readonly Buffer[]).map(String).filter((name) => name !== "default");
+  if (users.length > 0) omitted.push(`the users ${users.join(", ")}: an RDB file cannot hold them`);
+  return omitted;
 }
 
 /** The first release of Redis that reads each version. */

@@ -110,12 +110,12 @@ export class Roles {
 type Permission = Message<"Permission">;
 
 /** What rights.ts has for a type of permission: etcd's READ, WRITE and READWRITE are 0, 1 and 2, and here 1, 2 and 3. */
-const rightsOf = ({ permType }: Pick<Permission, "permType">): number => permType + 1;
+export const rightsOf = ({ permType }: Pick<Permission, "permType">): number => permType + 1;
 const readWrite = 2;
 const everything: Draft<"Permission"> = { permType: readWrite, range_end: Buffer.from([0]) };
 
 /** The rules that give the role "root", and those that take it. */
-const allRights = ["allkeys", "allchannels", "allcommands"];
+export const allRights: readonly string[] = ["allkeys", "allchannels", "allcommands"];
 const noRights = ["resetkeys", "resetchannels", "nocommands", "clearselectors"];
 
 function has({ isAll, rules }: User, role: string): boolean {
@@ -123,12 +123,12 @@ function has({ isAll, rules }: User, role: string): boolean {
 }
 
 /** The rule by which a user has a role: "role:NAME", with everything escaped that means something in rules. */
-function grantOf(role: string): string {
+export function grantOf(role: string): string {
   return `role:${encodeURIComponent(role)}`;
 }
 
 /** The rule by which a role has a range of keys, without what may be done there: "range:KEY:END". */
-function placeOf({ key, range_end }: Pick<Permission, "key" | "range_end">): string {
+export function placeOf({ key, range_end }: Pick<Permission, "key" | "range_end">): string {
   return `range:${key.toString("hex")}:${range_end.toString("hex")}`;
 }
 

@@ -3,7 +3,9 @@ import { UsageError } from "../../failure.ts";
 import { missing, onlyThere, otherValue } from "../compare.ts";
 import { refusalToEmpty } from "../databases.ts";
 import { replicationIdIn } from "../redis-source.ts";
+import { checkRevision, raiseRevision } from "../revisions.ts";
 import type { Source, SourceParts } from "../source.ts";
+import { transferAccounts } from "../users/transfer.ts";
 import { EtcdSource, type LeaseLife, type ListedKey, type Listing } from "./etcd-source.ts";
 import { EtcdTarget } from "./etcd-target.ts";
 import { type Copy, isLast, isSame, OrderedWriter, type Step, stepsOf } from "./ordered-writer.ts";
@@ -20,7 +22,7 @@ const leasesAtOnce = 1_000;
 /** Life of a lease while the copy is under way, in seconds: none ends before its owner could renew it in the cluster. */
 const heldSeconds = 3_600n;
 
-/** Copies the keys and leases of a running etcd, or compares them. */
+/** Copies the keys, leases, users and roles of a running etcd, or compares them. */
 export class EtcdImport implements Source {
   readonly #parts: SourceParts;
   readonly #source: EtcdSource;
@@ -41,7 +43,8 @@ export class EtcdImport implements Source {
     const isNew = (await cluster.size(0)) === 0;
     const first = await this.#list();
     if (isMirror && first.keys.length === 0) throw refusalToEmpty();
-    const writer = new OrderedWriter(this.#target, report);
+    const isRaised = await raiseRevision(this.#parts, first.revision, []);
+    const writer = new OrderedWriter(this.#target, report, isRaised ? first.revision : 0);
     await this.#copyAll("copying", stepsOf(first.keys, 0), writer, isNew);
     const last = await this.#list();
     const { copied, same } = report;
@@ -52,12 +55,13 @@ export class EtcdImport implements Source {
     await this.#remove(namesOnlyIn(first.keys, last.keys));
     await this.#finishLeases();
     if (isMirror) for await (const names of this.#foreign(last.keys)) await this.#remove(names);
+    await this.#transferAccounts("copy");
   }
 
   async compare(): Promise<void> {
     const { bars, report } = this.#parts;
     await this.#connect();
-    const { keys } = await this.#list();
+    const { keys, revision } = await this.#list();
     const steps = stepsOf(keys, 0).filter(isLast);
     await bars.begin("comparing");
     let done = 0;
@@ -73,6 +77,16 @@ export class EtcdImport implements Source {
     }
     for await (const names of this.#foreign(keys))
       for (const name of names) report.add(onlyThere, 0, Buffer.from(name, "latin1"));
+    await checkRevision(this.#parts, revision);
+    const leases = await this.#target.leases();
+    for (const { id } of await this.#source.leases())
+      if (!leases.has(id)) report.addNamed("lease", "leases missing in the cluster", id.toString(16));
+    await this.#transferAccounts("compare");
+  }
+
+  async #transferAccounts(mode: "copy" | "compare"): Promise<void> {
+    const parts = this.#parts;
+    if (!parts.skipsUsers) await transferAccounts(await this.#source.accounts(parts.report), parts, mode);
   }
 
   close(reason: string): void {
@@ -185,6 +199,8 @@ export class EtcdImport implements Source {
       if (found === undefined) different.set(names[i]!, missing);
       else if (!isSame(value, found))
         different.set(names[i]!, value.value.equals(found.value) ? otherLease : otherValue);
+      else if (found.create_revision < value.create_revision || found.mod_revision < value.mod_revision)
+        different.set(names[i]!, "a lower revision in the cluster");
     }
     return different;
   }

@@ -3,6 +3,9 @@ import type { Message } from "../../../etcd/messages/schema.ts";
 import type { TlsOptions } from "../../../platform/net/net-connect.ts";
 import { UsageError } from "../../failure.ts";
 import type { SourceOptions } from "../redis-source.ts";
+import type { ImportReport } from "../report.ts";
+import type { Accounts } from "../users/accounts.ts";
+import { accountsOfEtcd } from "./etcd-accounts.ts";
 import { GrpcClient, GrpcError } from "./grpc-client.ts";
 
 /** A key of etcd without its value. */
@@ -158,6 +161,11 @@ export class EtcdSource {
         if (TTL >= 0n) lives.push({ id: ID, granted: grantedTTL, left: TTL < grantedTTL ? TTL + 1n : TTL });
     }
     return lives;
+  }
+
+  /** Reads the users and roles. */
+  accounts(report: ImportReport): Promise<Accounts> {
+    return accountsOfEtcd(this.#connected, report);
   }
 
   close(reason: string): void {

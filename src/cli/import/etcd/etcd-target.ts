@@ -11,7 +11,8 @@ import type { LeaseLife } from "./etcd-source.ts";
 
 /** Keys that are listed at a time. */
 const pageKeys = 1_000;
-const revisionBytes = 6;
+/** A reply to ETCD begins with the revision of the store. */
+export const revisionBytes = 6;
 /** How often a request is sent: the cluster may lose so many leaders while the request is under way. */
 const triesMax = 5;
 
@@ -27,6 +28,18 @@ export class EtcdTarget {
     const request = { key: Buffer.from(name, "latin1") };
     const { response } = await this.#ask("RANGE", ["RangeRequest", request], "RangeResponse");
     return response.kvs[0];
+  }
+
+  /** The current revision of the store. */
+  async revision(): Promise<number> {
+    const request = { key: Buffer.from([0]), count_only: true };
+    return (await this.#ask("RANGE", ["RangeRequest", request], "RangeResponse")).revision;
+  }
+
+  /** The IDs of all leases. */
+  async leases(): Promise<ReadonlySet<bigint>> {
+    const { response } = await this.#ask("LEASES", ["Nothing", {}], "LeaseLeasesResponse");
+    return new Set(response.leases.map(({ ID }) => ID));
   }
 
   /** Resolves with the revision of the put, which is that of the key. */

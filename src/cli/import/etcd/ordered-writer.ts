@@ -45,9 +45,11 @@ export class OrderedWriter {
   readonly #target: EtcdTarget;
   readonly #report: ImportReport;
   /** The revision in the cluster of the last key that is in its place. */
-  readonly #places: Record<Kind, number> = { leased: 0, lasting: 0 };
+  readonly #places: Record<Kind, number>;
 
-  constructor(target: EtcdTarget, report: ImportReport) {
+  /** Keys whose revision in the cluster is not above `floor` are written again. The cluster's revision must be at least `floor`. */
+  constructor(target: EtcdTarget, report: ImportReport, floor: number) {
+    this.#places = { leased: floor, lasting: floor };
     this.#target = target;
     this.#report = report;
   }

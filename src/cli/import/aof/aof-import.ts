@@ -1,0 +1,44 @@
+import { basename } from "node:path";
+import { KvorumError } from "../../../base/errors.ts";
+import { KeyTransfer } from "../key-transfer.ts";
+import { LibraryTransfer, librariesOf } from "../libraries.ts";
+import type { SourceParts } from "../source.ts";
+import type { Aof } from "./locate.ts";
+import { Replay } from "./replay.ts";
+import { ReplayStore } from "./replay-store.ts";
+
+/**
+ * Copies the final state of an AOF, or compares it. The commands are replayed in this process, not in the cluster: FLUSHALL or INCR must
+ * not affect the cluster's own keys, and a repeated import must give the same result. `check` throws to stop the import.
+ */
+export async function importAof(
+  { files, isFragment }: Aof,
+  parts: SourceParts,
+  mode: "copy" | "compare",
+  check: () => void,
+): Promise<void> {
+  const { bars, report, isMirror, skipsFunctions = false } = parts;
+  if (isFragment) {
+    const missing = `the other files of the AOF that ${files[0]} belongs to: its manifest is missing`;
+    if (isMirror) throw new KvorumError("ERR", `--delete needs ${missing}`);
+    report.skipped.push(`${missing}; import the whole AOF directory`);
+  }
+  const store = new ReplayStore();
+  const replay = new Replay(store, report, skipsFunctions);
+  for (const [i, path] of files.entries()) {
+    await bars.begin(`replaying ${basename(path)}`);
+    const truncatedAt = await replay.file(path, (done, total) => {
+      check();
+      bars.update(done, total);
+    });
+    if (truncatedAt === undefined) continue;
+    const what = `${path} ends with an incomplete command or transaction at byte ${truncatedAt}`;
+    if (i < files.length - 1) throw new KvorumError("ERR", `${what}, but is not the last file of the AOF`);
+    report.skipped.push(`the end of the AOF: ${what}; copy the file again, or run redis-check-aof --fix`);
+  }
+  // Loading an RDB preamble has counted its keys.
+  report.copied = 0;
+  report.expired = store.finishLoading();
+  await new KeyTransfer(parts, store)[mode]();
+  await new LibraryTransfer(parts)[mode](await librariesOf(store));
+}

@@ -1,0 +1,133 @@
+import { limits } from "../../../base/limits.ts";
+import { withFile } from "../../../log/calls.ts";
+import type { ReadableFile } from "../../../platform/disk/disk.ts";
+import { systemDisk } from "../../../platform/disk/disk-system.ts";
+import { type Reply, ReplyError } from "../../../protocol/reply.ts";
+import { decodeDump } from "../../../rdb/dump.ts";
+import { problemOf } from "../compare.ts";
+import { checkDatabase } from "../databases.ts";
+import { FileCopy } from "../file-sinks.ts";
+import { KeyWriter } from "../key-writer.ts";
+import { isTooLarge } from "../pages.ts";
+import { readRdb } from "../read-rdb.ts";
+import type { ImportReport } from "../report.ts";
+import { Underway } from "../underway.ts";
+import { CommandReader } from "./command-reader.ts";
+import type { ReplayStore } from "./replay-store.ts";
+
+/** Called after each part of a file. Throws to stop the replay. */
+type Progress = (done: number, total: number) => void;
+
+/** Commands that Redis may write to an AOF and that change no data. */
+const ignored: ReadonlySet<string> = new Set(["PING", "PUBLISH", "SPUBLISH", "REPLCONF"]);
+
+/** Replays the files of an AOF into a store, and reports each command that fails. */
+export class Replay {
+  readonly #store: ReplayStore;
+  readonly #report: ImportReport;
+  readonly #skipsFunctions: boolean;
+  #db = 0;
+
+  constructor(store: ReplayStore, report: ImportReport, skipsFunctions: boolean) {
+    this.#store = store;
+    this.#report = report;
+    this.#skipsFunctions = skipsFunctions;
+  }
+
+  /**
+   * Replays one file: RDB, commands, or both. Resolves with the offset of an incomplete command or transaction at its end, or with
+   * undefined. Rejects with KvorumError if the file is corrupt.
+   */
+  file(path: string, progress: Progress): Promise<number | undefined> {
+    return withFile(systemDisk, path, { mode: "read" }, async (file) => {
+      const from = (await hasPreamble(file)) ? await this.#loadPreamble(path, progress) : 0;
+      const size = await file.size();
+      const reader = new CommandReader(file, from, size);
+      let transaction: Buffer[][] | undefined;
+      let complete = from;
+      this.#db = 0;
+      while (await reader.fill()) {
+        for (let words = reader.next(); words !== undefined; words = reader.next()) {
+          const name = nameOf(words);
+          if (name === "MULTI") transaction ??= [];
+          else if (name === "EXEC" || name === "DISCARD") {
+            if (name === "EXEC") for (const queued of transaction ?? []) await this.#execute(queued);
+            transaction = undefined;
+          } else if (transaction !== undefined) transaction.push(words);
+          else await this.#execute(words);
+          if (transaction === undefined) complete = reader.position;
+        }
+        progress(reader.position, size);
+      }
+      return transaction === undefined && reader.position === size ? undefined : complete;
+    });
+  }
+
+  /** Resolves with the length of the RDB part. */
+  async #loadPreamble(path: string, progress: Progress): Promise<number> {
+    const underway = new Underway();
+    const sink = new FileCopy((db, words) => this.#store.call(db, words), this.#report, underway);
+    const onPiece = async (done: number, total: number): Promise<void> => {
+      await underway.room();
+      progress(done, total);
+    };
+    const length = await readRdb(path, sink, onPiece, true);
+    await underway.end();
+    for (const code of sink.libraries) await this.#execute([...loadLibrary, code]);
+    return length;
+  }
+
+  async #execute(words: readonly Buffer[]): Promise<void> {
+    const name = nameOf(words);
+    if (ignored.has(name) || (name === "FUNCTION" && this.#skipsFunctions)) return;
+    if (name === "SELECT" && /^\d+$/.test(String(words[1]))) {
+      this.#db = Number(words[1]);
+      return;
+    }
+    const db = this.#db;
+    if (db >= limits.databases && (name === "FLUSHALL" || name === "FLUSHDB")) {
+      if (name === "FLUSHALL") this.#store.execute(0, words);
+      return;
+    }
+    checkDatabase(db);
+    let reply = this.#store.execute(db, words);
+    if (name === "RESTORE" && isTooLarge(reply)) reply = await this.#restoreInParts(db, words);
+    if (!(reply instanceof ReplyError)) return;
+    const reason = `${name} in the AOF failed (${reply.message.replace(/^ERR /, "")})`;
+    const keys = this.#store.keysOf(words);
+    if (keys.length === 0 && !this.#report.skipped.includes(reason)) this.#report.skipped.push(reason);
+    for (const key of keys) this.#report.add(reason, db, key);
+  }
+
+  /** Executes a RESTORE whose value has more elements than one command may write. */
+  async #restoreInParts(db: number, [, key, ttl, payload, ...options]: readonly Buffer[]): Promise<Reply> {
+    const underway = new Underway();
+    const writer = new KeyWriter(underway);
+    let problem = "";
+    writer.begins({ ask: this.#store.open(db), key: key!, deadline: 0, done: (text) => (problem = text) });
+    try {
+      decodeDump(payload!, 0, payload!.length, writer);
+    } catch (error) {
+      problem = problemOf(error);
+    }
+    await underway.end();
+    if (problem !== "") return new ReplyError(problem);
+    const isAbsolute = options.some((option) => /^absttl$/i.test(String(option)));
+    return Number(ttl) === 0
+      ? null
+      : this.#store.execute(db, [isAbsolute ? "PEXPIREAT" : "PEXPIRE", key!, ttl!]);
+  }
+}
+
+const loadLibrary: readonly Buffer[] = ["FUNCTION", "LOAD", "REPLACE"].map((word) => Buffer.from(word));
+
+function nameOf([name]: readonly Buffer[]): string {
+  return name!.toString("latin1", 0, 64).toUpperCase();
+}
+
+/** Whether a file begins in the RDB format: with "REDIS" or "VALKEY". */
+async function hasPreamble(file: ReadableFile): Promise<boolean> {
+  const head = Buffer.alloc(6);
+  await file.read(head, 0, head.length, 0);
+  return /^(?:REDIS|VALKEY)/.test(head.toString("latin1"));
+}

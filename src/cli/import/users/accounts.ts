@@ -1,0 +1,48 @@
+import { type Reply, ReplyError } from "../../../protocol/reply.ts";
+import { factsOf } from "../pages.ts";
+
+/** The rules of ACL SETUSER by name. Names and rules are latin1 text. */
+export type RulesByName = ReadonlyMap<string, readonly string[]>;
+
+/** The users of a server, and the roles of etcd's API with their "range:" rules. */
+export interface Accounts {
+  readonly users: RulesByName;
+  readonly roles: RulesByName;
+  /** False for etcd, which does not reveal password hashes. */
+  readonly hasPasswords: boolean;
+}
+
+export const noAccounts: Accounts = { users: new Map(), roles: new Map(), hasPasswords: true };
+
+/** Parses the reply to ACL LIST. A selector in parentheses is one rule. */
+export function usersIn(list: Reply): RulesByName {
+  return new Map(
+    (list as readonly Buffer[]).map((line) => {
+      const [, name, ...rules] = line.toString("latin1").match(/\(.*?\)(?= |$)|[^ ]+/gs)!;
+      return [name!, rules];
+    }),
+  );
+}
+
+/** Parses the reply to ETCD ROLES. */
+export function rolesIn(list: Reply): RulesByName {
+  return new Map(
+    (list as readonly (readonly [Buffer, Buffer])[]).map(([name, ranges]) => [
+      name.toString("latin1"),
+      ranges.length === 0 ? [] : String(ranges).split(" "),
+    ]),
+  );
+}
+
+/** Asks a kvorum for the password of its default user, which ACL LIST shows as "nopass". */
+export const requirepass: readonly string[] = ["CONFIG", "GET", "requirepass"];
+
+/** Interprets the reply to `requirepass`. An error counts as a password. */
+export function hasRequirepass(reply: Reply): boolean {
+  return reply instanceof ReplyError || String(factsOf(reply).requirepass ?? "") !== "";
+}
+
+/** The text that a latin1 name stands for. */
+export function shown(name: string): string {
+  return Buffer.from(name, "latin1").toString();
+}
