@@ -3,6 +3,7 @@ import {
   bytesOf,
   createdOf,
   deadlineOf,
+  isEtcdKey,
   isRaw,
   keyLength,
   keyStart,
@@ -22,7 +23,8 @@ export function dump(engine: Engine): string[] {
       const key = bytes.toString("latin1", start, keyEnd);
       const value = bytes.toString("latin1", keyEnd, keyEnd + valueLength(arena, handle));
       const facts = [deadlineOf, createdOf, modifiedOf, versionOf].map((of) => of(arena, handle));
-      lines.push(`${db} ${key} ${facts.join(" ")} ${isRaw(arena, handle) ? "raw" : ""} ${value}`);
+      const mark = isRaw(arena, handle) ? "raw" : isEtcdKey(arena, handle) ? "etcd" : "";
+      lines.push(`${db} ${key} ${facts.join(" ")} ${mark} ${value}`);
     });
   }
   return [`revision ${engine.revision} time ${Math.max(0, engine.now)}`, ...lines.sort()];

@@ -24,7 +24,7 @@ import { sparse } from "./log-shapes.ts";
  */
 const root = join(import.meta.dirname, "../../test/golden");
 /** Directories with a state of the first engine version, and of a later one. */
-const written = ["format-2", "format-3", "format-4", "format-5", "format-6", "format-7"];
+const written = ["format-2", "format-3", "format-4", "format-5", "format-6", "format-7", "format-8"];
 
 const identity = {
   clusterId: clusterId.toString("hex"),
@@ -50,6 +50,7 @@ const meta: SnapshotMeta = {
 };
 
 function metaIn(format: string): SnapshotMeta {
+  if (format === "format-8") return { ...meta, format: 8, engineVersion: 8, wallAheadMs: -3_600_000 };
   if (format === "format-7") return { ...meta, format: 7, engineVersion: 7, wallAheadMs: -3_600_000 };
   if (format === "format-6") return { ...meta, format: 6, engineVersion: 6, wallAheadMs: -3_600_000 };
   if (format === "format-5") return { ...meta, format: 5, engineVersion: 5, wallAheadMs: -3_600_000 };

@@ -13,6 +13,7 @@ import { changeNamesById, commandsById, handlersById, isTransactionById } from "
 import { Listings } from "./etcd/listings.ts";
 import { Accesses } from "./eviction/accesses.ts";
 import { Eviction } from "./eviction/eviction.ts";
+import { noteMarksBegin } from "./eviction/unmarked-keys.ts";
 import { WriteTimes } from "./eviction/write-times.ts";
 import type { Execution, Slice } from "./execution.ts";
 import { Databases } from "./keys/databases.ts";
@@ -318,6 +319,7 @@ export class Engine {
       const versions = `engine version ${version}, and this one knows ${engineVersionMax}`;
       throw new KvorumError("ERR", `a newer kvorum wrote this state (${versions}): start that one`);
     }
+    if (this.version < broughtBy.containment && version >= broughtBy.containment) noteMarksBegin(this);
     this.version = Math.max(this.version, version);
   }
 

@@ -19,7 +19,7 @@ export class EvictionLine implements Origin {
   goingBytes = 0;
   /** The replica takes no command until it calls `drain`. */
   isFull = false;
-  /** What became of the last command. "refused": at once, as beside a member of an older release. "lost": as without a leader. */
+  /** The result of the last command. "refused": a member of an older release cannot evict. "lost": the cluster has a fault. */
   outcome: "applied" | "refused" | "lost" = "applied";
   readonly #replica: Replica;
   readonly #onProgress: () => void;
@@ -47,10 +47,12 @@ export class EvictionLine implements Origin {
     const args = encodeArguments([Buffer.from("kvorum"), Buffer.from(name), ...words]);
     const verdict = this.#replica.submit({
       ...{ command: commandOf(args), args, db, origin: this },
-      ...{ readMode: "linearizable", readQuorum: 0, readLagMs: 0, writeQuorum: 0 },
+      ...{ readMode: "linearizable", readQuorum: 0, readLagMs: 0, writeQuorum: majority },
     });
     this.isFull = verdict === FULL;
-    if (verdict === DONE) this.#readReply("refused");
+    // A failed disk refuses the client's write as well, and with a more accurate error than OOM.
+    if (verdict === DONE)
+      this.#readReply(this.#replica.trouble?.everyWrite === undefined ? "refused" : "lost");
     if (verdict === LATER) {
       if (this.outcome === "refused") this.outcome = "applied";
       this.#offered.push({ comingBytes: this.unmarkedBytes, goingBytes });
@@ -82,3 +84,6 @@ export class EvictionLine implements Origin {
     this.out.truncate(0);
   }
 }
+
+/** Eviction needs only the majority that commits it. The configured write quorum may be out of reach while clients still write. */
+const majority = 1;

@@ -36,8 +36,8 @@ interface Held {
 export class Evictor {
   /** Writes that may take memory have to wait: see `hold`. */
   isBehind = false;
-  /** Whether the policy of the leader evicts, as far as this member has heard. */
-  leaderEvicts = false;
+  /** Whether the policy of the leader evicts; undefined until this member has heard from a leader. */
+  leaderEvicts: boolean | undefined;
   readonly #replica: Replica;
   readonly #clock: Clock;
   readonly #settings: MemorySettings;
@@ -51,6 +51,8 @@ export class Evictor {
   #members = 1;
   /** The last search found no key that may go. */
   #isExhausted = false;
+  /** Monotonic time at which this member first knew a leader. */
+  #leaderKnownMs: number | undefined;
   #isPlanned = false;
   #isOpen = true;
 
@@ -73,8 +75,24 @@ export class Evictor {
   /** Whether there is a limit, and a policy that evicts, here and at the leader. */
   get isOn(): boolean {
     const { eviction, leads } = this.#replica;
-    const evicts = eviction.policy !== undefined && (this.leaderEvicts || leads);
+    const evicts = eviction.policy !== undefined && (this.leaderEvicts === true || leads);
     return this.#isOpen && this.#settings.maxmemoryBytes > 0 && evicts;
+  }
+
+  /**
+   * Whether this member is configured as a cache but has just started, and does not know yet if the leader evicts. A full cache is
+   * always at its limit, so writes must not be refused for that meanwhile.
+   */
+  get awaitsLeader(): boolean {
+    if (this.leaderEvicts !== undefined || this.#replica.eviction.policy === undefined) return false;
+    return this.#leaderKnownMs === undefined || this.#clock.monotonicMs() - this.#leaderKnownMs < policyMsMax;
+  }
+
+  /** Whether writes are refused because the data is over the limit and no key can be evicted. */
+  get isFull(): boolean {
+    const line = this.#line;
+    const isStuck = (this.#isExhausted && line.goingBytes === 0) || line.outcome === "refused";
+    return isStuck && this.#overBytes > 0;
   }
 
   /**
@@ -86,8 +104,7 @@ export class Evictor {
     const line = this.#line;
     if (bytes > this.#creditBytes || (!isBounded && this.#isFarOver)) {
       this.#makeRoom();
-      const isStuck = (this.#isExhausted && line.goingBytes === 0) || line.outcome === "refused";
-      if (isStuck && this.#overBytes > 0) {
+      if (this.isFull) {
         this.#creditBytes = 0;
         return false;
       }
@@ -106,6 +123,8 @@ export class Evictor {
 
   /** Does what no write asks for: follows a lower limit, gives memory back, and tells other members which keys are read here. */
   tick(): void {
+    if (this.awaitsLeader && this.#replica.status?.leaderId !== undefined)
+      this.#leaderKnownMs ??= this.#clock.monotonicMs();
     if (!this.isOn || this.#replica.trouble?.everything !== undefined) return;
     const { eviction, status } = this.#replica;
     this.#members = Math.max(1, status?.configuration.members.length ?? 1);
@@ -171,7 +190,7 @@ export class Evictor {
     const scope = Buffer.from(eviction.policy?.isVolatile ? "VOLATILE" : "ALLKEYS");
     for (const each of victims) this.#line.offer("evict", each.db, [scope, ...each.keys], each.bytes);
     const freedBytes = victims.reduce((sum, each) => sum + each.bytes, 0);
-    this.#isExhausted = victims.length === 0;
+    this.#isExhausted = victims.length === 0 && eviction.isExhausted;
     this.#backlogBytes = Math.max(0, this.#backlogBytes - freedBytes / 2);
     return freedBytes;
   }
@@ -249,5 +268,7 @@ export class Evictor {
 const recordOverheadBytes = 16;
 /** Bytes that one step evicts at most, beside its last key: closing their gaps may move many times as much. */
 const stepBytesMax = 262_144;
+/** A leader announces its policy within a tick. One of release 0.1.0 says nothing if it does not evict. */
+const policyMsMax = 1_000;
 /** The part of maxmemory from which on memory is tight. */
 const tightShare = 0.9;

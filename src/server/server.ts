@@ -16,6 +16,7 @@ import { WatchHub } from "../watches/hub.ts";
 import { AccessControl } from "./access/access-control.ts";
 import { Newcomers } from "./access/newcomers.ts";
 import { Backups } from "./backups.ts";
+import { standingOf } from "./cluster/standing.ts";
 import { endTracking } from "./commands/client-tracking.ts";
 import { followCacheSettings, tellWhetherLeaderEvicts } from "./commands/config-cache.ts";
 import { localHandlers, promptHandlers } from "./commands/index.ts";
@@ -104,6 +105,9 @@ export class Server implements ServerContext {
     this.stats = new Stats(parts.clock);
     this.budget = new MemoryBudget(this.replica, this.settings, this.stats);
     this.evictor = new Evictor(this.replica, this.clock, this.settings, this.budget);
+    this.replica.eviction.servesEtcd = () =>
+      this.stats.etcd !== undefined ||
+      (standingOf(this)?.members ?? []).some(({ etcd }) => etcd !== undefined);
     this.#own = new OwnCommands(this.replica);
     this.access = new AccessControl(this);
     const hasLeader = (): boolean =>
@@ -265,6 +269,7 @@ export class Server implements ServerContext {
     if (this.replica.isFull) return true;
     if (maxmemoryBytes === 0) return false;
     if (this.evictor.isOn) return !this.evictor.admits(args.to - args.from, growsWithRequest(command));
+    if (this.evictor.awaitsLeader) return false;
     return this.#memoryLimit.isPassed(maxmemoryBytes, command, args);
   }
 

@@ -6,7 +6,7 @@ import { SimDisk } from "../../sim/disk/disk.ts";
 import { Engine } from "../../src/engine/engine.ts";
 import { loadChunk } from "../../src/engine/snapshot/chunk.ts";
 import { Image } from "../../src/engine/snapshot/image.ts";
-import { Rows } from "../../src/engine/tables/tables.ts";
+import { Rows, tables as tableNumbers } from "../../src/engine/tables/tables.ts";
 import { engineVersionMax } from "../../src/engine/version.ts";
 import { readSnapshotFile } from "../../src/log/snapshots/snapshot-file.ts";
 import { dump } from "../engine-dump.ts";
@@ -136,6 +136,8 @@ function rowsOf({ tables }: Engine): string[] {
     for (leaf.toSlot(0); leaf.slot < leaf.count; ) {
       const { at } = leaf;
       leaf.forward();
+      // The upgrade of an older directory adds this row.
+      if (leaf.view.getInt32(at, true) === tableNumbers.etcdMarks) continue;
       lines.push(`row ${leaf.bytes.toString("hex", at, leaf.at)}`);
     }
   return lines;

@@ -80,3 +80,25 @@ test("history-size holds where one database has many changes and another has lon
     await fill(0, 100, "v");
   } while ((await info(redis, "mem_history")) > 1_000_000);
 });
+
+test("a cache evicts no key of etcd clients, and raises the alarm when only those are left", async () => {
+  await using front = await Front.start({ maxmemoryBytes, maxmemoryPolicy: "allkeys-lru" });
+  await using etcd = await GrpcClient.connect(front.port);
+  using redis = await RawClient.connect(front.redis.port);
+  let stored = 0;
+  const put = async (): Promise<void> => {
+    const request = { key: bytes(`/${stored}`), value: Buffer.alloc(50_000) };
+    await etcd.call("KV/Put", ["PutRequest", request], "PutResponse");
+    stored++;
+  };
+  while (stored < 20) await put();
+  assert.deepEqual(await flood(redis, 3_000, set), []);
+  await assert.rejects(async () => {
+    while (stored < 300) await put();
+  }, /database space exceeded/);
+  assert.match(String(await redis.call("SET", "k", value)), /^-OOM/);
+  assert.equal(await redis.call("DBSIZE"), stored);
+  assert.deepEqual(await redis.call("KEYS", "k*"), []);
+  const { alarms } = await etcd.call("Maintenance/Alarm", ["AlarmRequest", {}], "AlarmResponse");
+  assert.equal(alarms.length, 1);
+});

@@ -3,6 +3,7 @@ import type { Arena } from "../memory/arena.ts";
 import {
   bytesOf,
   collectionFlag,
+  etcdFlags,
   firstByte,
   firstWord,
   headerBytes,
@@ -25,7 +26,7 @@ export function findInPlace(arena: Arena, handle: number, field: Buffer, from: n
   const words = wordsOf(arena, handle);
   const word = firstWord(handle);
   const word0 = words[word]!;
-  if ((word0 & collectionFlag) === 0) return elsewhere;
+  if ((word0 & etcdFlags) !== collectionFlag) return elsewhere;
   const page = viewOfPage(arena, handle);
   const start = firstByte(handle) + headerBytes(word0) + keyLengthAt(words, word);
   if ((page.getUint8(start) & formMask) !== kinds.hash) return elsewhere;

@@ -12,6 +12,7 @@ import {
   deadlineOf,
   flagsOf,
   isCollection,
+  isEtcdKey,
   markRaw,
   setFlagsAndLength,
   valueLength,
@@ -287,7 +288,8 @@ const renamed: Span = new Span();
 function copyValue(x: Execution, handle: number, target: Keyspace, key: number): number {
   const { args } = x;
   const { arena } = x.keyspace;
-  const flags = flagsOf(arena, handle);
+  // The etcd mark belongs to the key, not to its value.
+  const flags = isEtcdKey(arena, handle) ? 0 : flagsOf(arena, handle);
   const start = valueStart(arena, handle);
   const length = valueLength(arena, handle);
   x.work += length;

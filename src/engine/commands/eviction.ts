@@ -18,7 +18,7 @@ export const evictionCommands: EngineCommands = {
 
 /**
  * KVORUM EVICT [ALLKEYS | VOLATILE] key … The keys were chosen before the entries in front of this one were applied. A key stays
- * that has got a lease since, or with VOLATILE has lost its deadline.
+ * that has got a lease or an etcd put since, or with VOLATILE has lost its deadline.
  */
 function evict(x: Execution): void {
   const { args, engine, keyspace } = x;

@@ -1,8 +1,10 @@
 import type { ProtobufWriter } from "../../base/protobuf.ts";
 import { Span } from "../collections/item.ts";
 import type { Engine } from "../engine.ts";
+import { markEtcdKey } from "../memory/record.ts";
 import { countRecords, forEachKey } from "../tables/key-range.ts";
 import { KeyVersion } from "../tables/key-version.ts";
+import { broughtBy } from "../version.ts";
 import { stepsPerChange } from "../work.ts";
 import { holds } from "./compare.ts";
 import { EtcdFault, noLease } from "./fault.ts";
@@ -61,7 +63,8 @@ export class EtcdWrites {
     if (wantsPrevious && before.exists) writeKeyValue(this.#writer, 2, named, before);
     const owner = ignoresLease ? before.lease : lease;
     const bytes = ignoresValue ? before.value.copy() : value;
-    keyspace.put(key, 0, key.length, bytes, 0, bytes.length, 0);
+    const record = keyspace.put(key, 0, key.length, bytes, 0, bytes.length, 0);
+    if (this.#engine.version >= broughtBy.containment) markEtcdKey(keyspace.arena, record);
     if (owner !== undefined) leases.attach(etcdDatabase, named, owner);
     this.changed = true;
     this.work += stepsPerChange + bytes.length;

@@ -2,13 +2,24 @@ import { limits } from "../../base/limits.ts";
 import { Span } from "../collections/item.ts";
 import { treeBytesOf } from "../collections/size.ts";
 import type { Engine } from "../engine.ts";
+import { etcdDatabase } from "../etcd/range.ts";
 import { clusterTimeOf } from "../keys/deadline.ts";
 import type { Keyspace } from "../keys/keyspace.ts";
-import { bytesOf, createdOf, deadlineOf, keyLength, keyStart, recordLength } from "../memory/record.ts";
+import {
+  bytesOf,
+  createdOf,
+  deadlineOf,
+  isEtcdKey,
+  keyLength,
+  keyStart,
+  recordLength,
+} from "../memory/record.ts";
 import { readKeyOf } from "../memory/record-key.ts";
 import type { Image } from "../snapshot/image.ts";
 import type { Accesses } from "./accesses.ts";
+import { CandidateSet } from "./candidate-set.ts";
 import { type EvictionPolicy, policyNamed } from "./policy.ts";
+import { lastUnmarkedRevision, mayBeEtcdKey } from "./unmarked-keys.ts";
 
 /** Keys of one database that are to be removed. */
 export interface Victims {
@@ -26,6 +37,10 @@ export class Eviction {
   policy: EvictionPolicy | undefined;
   /** Keys that are looked at for each key that goes: Redis' maxmemory-samples. */
   samples = 5;
+  /** Whether the last `choose` proved that no key is evictable. An empty result alone may mean that the search is not finished. */
+  isExhausted = false;
+  /** Whether any member serves the etcd API. If so, keys that an older release may have stored for etcd clients are not chosen. */
+  servesEtcd: () => boolean = () => false;
   readonly accesses: Accesses;
   readonly #engine: Engine;
   #draw = 1;
@@ -55,9 +70,9 @@ export class Eviction {
       : gapBytes + image.residentBytes + (this.#lingering.get(image) ?? 0);
   }
 
-  /** Whether a key may be evicted. One with a lease stays: a lock would be gone, and its owner would not know. */
+  /** Whether a key may be evicted. Keys of etcd clients and keys with a lease stay: their owners rely on them. */
   mayGo({ arena, leases, db }: Keyspace, handle: number, isVolatile: boolean): boolean {
-    if (isVolatile && deadlineOf(arena, handle) === 0) return false;
+    if (isEtcdKey(arena, handle) || (isVolatile && deadlineOf(arena, handle) === 0)) return false;
     return !leases.hasKeysIn(db) || !leases.has(db, readKeyOf(arena, handle, sampledKey));
   }
 
@@ -89,9 +104,10 @@ export class Eviction {
     this.#engine.isTight = isTight;
   }
 
-  /** Up to `most` keys that take about `bytes` together, the coldest of a sample; none if no key may go. */
+  /** Up to `most` keys that take about `bytes` together, the coldest of a sample. If there are none, see `isExhausted`. */
   choose(bytes: number, most: number): Victims[] {
     const { policy } = this;
+    this.isExhausted = true;
     if (policy === undefined) return [];
     const { keyspaces, recordBytes, revision } = this.#engine;
     // Members that drew the same numbers would choose the same keys.
@@ -120,24 +136,62 @@ export class Eviction {
     return [...chosen.values()];
   }
 
-  /** Finds about `wanted` random keys that may go. */
+  /** Finds about `wanted` random evictable keys. */
   #sample(policy: EvictionPolicy, wanted: number): Candidate[] {
+    const { keyspaces } = this.#engine;
+    const rules = this.#rules(policy);
+    for (const keyspace of keyspaces) {
+      if (keyspace.candidates?.rule !== rules[keyspace.db]!.name) keyspace.candidates = undefined;
+      keyspace.candidates?.scan();
+    }
     const found: Candidate[] = [];
     const seen = new Set<number>();
-    const total = this.#engine.keyspaces.reduce((sum, keyspace) => sum + sizeOf(keyspace, policy), 0);
-    if (total === 0) return found;
+    /** By database: protected keys in the sample, less `protectedPerEvictable` for each evictable one. */
+    const excess = keyspaces.map(() => 0);
     for (let rounds = roundsMax; rounds > 0 && found.length < wanted; rounds--) {
+      const total = this.#population(policy);
+      if (found.length >= total) break;
       const keyspace = this.#drawKeyspace(policy, total);
-      keyspace.sample(policy.isVolatile, this.#random(2 ** 31), perRound, (handle, hash) => {
-        const id = handle * limits.databases + keyspace.db;
-        if (seen.has(id)) return;
+      const { db, candidates } = keyspace;
+      const { name, allows } = rules[db]!;
+      const visit = (handle: number, hash: number): void => {
+        const isEvictable = candidates !== undefined || allows(handle);
+        excess[db]! += isEvictable ? -protectedPerEvictable : 1;
+        const id = handle * limits.databases + db;
+        if (!isEvictable || seen.has(id)) return;
         seen.add(id);
-        if (this.mayGo(keyspace, handle, policy.isVolatile))
-          found.push({ keyspace, handle, coldness: this.#coldness(policy, keyspace, handle, hash) });
-      });
-      if (seen.size >= total) break;
+        found.push({ keyspace, handle, coldness: this.#coldness(policy, keyspace, handle, hash) });
+      };
+      if (candidates !== undefined) candidates.sample(this.#random(2 ** 31), perRound, visit);
+      else keyspace.sample(policy.isVolatile, this.#random(2 ** 31), perRound, visit);
+      if (excess[db]! < excessMax) continue;
+      excess[db] = 0;
+      keyspace.candidates = new CandidateSet(keyspace, name, allows);
+      keyspace.candidates.scan();
     }
+    this.isExhausted =
+      this.#population(policy) === 0 && keyspaces.every(({ candidates }) => candidates?.isComplete !== false);
     return found;
+  }
+
+  /** Which keys this member may choose now, by database. */
+  #rules({ isVolatile }: EvictionPolicy): Rule[] {
+    const unmarked = lastUnmarkedRevision(this.#engine);
+    return this.#engine.keyspaces.map((keyspace) => {
+      const upTo = keyspace.db === etcdDatabase && unmarked > 0 && this.servesEtcd() ? unmarked : 0;
+      return {
+        name: `${isVolatile} ${upTo}`,
+        allows: (handle) =>
+          !mayBeEtcdKey(keyspace.arena, handle, upTo) && this.mayGo(keyspace, handle, isVolatile),
+      };
+    });
+  }
+
+  /** The number of keys that samples are drawn from. */
+  #population(policy: EvictionPolicy): number {
+    let total = 0;
+    for (const keyspace of this.#engine.keyspaces) total += sizeOf(keyspace, policy);
+    return total;
   }
 
   #coldness({ by }: EvictionPolicy, keyspace: Keyspace, handle: number, hash: number): number {
@@ -165,6 +219,12 @@ export class Eviction {
   }
 }
 
+/** Decides which keys of one database may be chosen. Rules with the same name decide the same. */
+interface Rule {
+  readonly name: string;
+  readonly allows: (handle: number) => boolean;
+}
+
 interface Candidate {
   readonly keyspace: Keyspace;
   readonly handle: number;
@@ -181,15 +241,18 @@ function coldest(found: readonly Candidate[], count: number): Candidate[] {
   return colder.concat(found.filter(({ coldness }) => coldness === bound)).slice(0, count);
 }
 
-function sizeOf({ records, recordsWithDeadline }: Keyspace, { isVolatile }: EvictionPolicy): number {
-  return isVolatile ? recordsWithDeadline : records;
+function sizeOf(keyspace: Keyspace, { isVolatile }: EvictionPolicy): number {
+  return keyspace.candidates?.size ?? (isVolatile ? keyspace.recordsWithDeadline : keyspace.records);
 }
 
 /** Neighbours that are looked at from each random place. Their names have nothing in common, only their hashes. */
 const perRound = 8;
-/** Twice the rounds of the largest sample: some keys are met again, or have a lease. */
+/** Twice the rounds of the largest sample: some keys are found twice, or are protected. */
 const roundsMax = (2 * limits.evictionCandidatesMax) / perRound;
 const candidatesMin = 32;
+/** A database gets a CandidateSet when samples find clearly more than this many protected keys for each evictable one. */
+const protectedPerEvictable = 7;
+const excessMax = 64;
 /** Redis keeps the best candidates of earlier samples. Here each sample is larger instead. */
 const samplesFactor = 2;
 /** Bytes of the index for a key, with the cell for its use. */

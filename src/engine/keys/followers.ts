@@ -29,7 +29,8 @@ export class Followers {
 
   /** Whether anything but waiting commands follows the keys. */
   get areThere(): boolean {
-    return this.#changes.isHeard || this.#hasHistory || this.leases.hasKeysIn(this.#keyspace.db);
+    const { db, candidates } = this.#keyspace;
+    return this.#changes.isHeard || this.#hasHistory || this.leases.hasKeysIn(db) || candidates !== undefined;
   }
 
   /** A new key is there. */
@@ -41,6 +42,7 @@ export class Followers {
   /** A record is about to change. */
   changes(handle: number): void {
     if (this.#changes.isHeard) this.#changes.set(this.#keyspace, handle, false);
+    this.#keyspace.candidates?.add(this.#keyspace.hashOf(handle));
     if (this.#hasHistory) this.#history.replaces(this.#keyspace, handle);
   }
 

@@ -6,6 +6,7 @@ import { removeExpiredFields } from "../collections/field-expiry.ts";
 import { dropNodes, mayExpireInPart } from "../collections/head.ts";
 import { Nodes } from "../collections/nodes.ts";
 import type { Accesses, Uses } from "../eviction/accesses.ts";
+import type { CandidateSet } from "../eviction/candidate-set.ts";
 import { Arena } from "../memory/arena.ts";
 import { pagesAmple } from "../memory/demand.ts";
 import type { PagePool } from "../memory/pages.ts";
@@ -16,6 +17,7 @@ import {
   createdOf,
   deadlineFlag,
   deadlineOf,
+  etcdFlags,
   firstByte,
   firstWord,
   flagsOf,
@@ -23,6 +25,7 @@ import {
   historyFlag,
   historyFor,
   isCollection,
+  isEtcdKey,
   keyLength,
   keyLengthAt,
   keyStart,
@@ -70,6 +73,8 @@ export class Keyspace {
   readonly expiring: ExpiringHashes;
   /** The keys in the order of their bytes; undefined: nothing has asked for ranges of keys yet. */
   order: KeyOrder | undefined = undefined;
+  /** The evictable keys; undefined unless eviction has found that most keys are protected. */
+  candidates: CandidateSet | undefined = undefined;
   /** The number of the database that has these keys. SWAPDB changes it. */
   db: number;
   /** Set while an image is taken and may still need records of this keyspace. */
@@ -297,7 +302,8 @@ export class Keyspace {
     const handle = arena.adopt(value.subarray(keyAt - headerBytes(shape)));
     assert(handle !== 0, "a write was proposed without asking Engine.hasRoomFor");
     const words = wordsOf(arena, handle);
-    words[0] = shape | (value.length - valueFrom);
+    words[0] =
+      shape | (before !== 0 && isEtcdKey(arena, before) ? etcdFlags : 0) | (value.length - valueFrom);
     writeModified(words, 0, keyTo - keyFrom, moment.revision);
     key.copy(value, keyAt, keyFrom, keyTo);
     if (before === 0) {
@@ -553,8 +559,7 @@ export class Keyspace {
     const handle = this.#allocate(recordBytes(shape, keyTo - keyFrom, valueTo - keyTo));
     const words = wordsOf(arena, handle);
     const at = firstWord(handle);
-    const flags = (facts.isRaw ? rawFlag : 0) | (facts.isCollection ? collectionFlag : 0);
-    words[at] = shape | flags | (valueTo - keyTo);
+    words[at] = shape | facts.flags | (valueTo - keyTo);
     writeModified(words, at, keyTo - keyFrom, modified);
     writeHistory(words, at, created, version);
     const end = Math.min(keyFrom + limits.copyBytesPerStep, valueTo);
@@ -582,6 +587,7 @@ export class Keyspace {
     this.nodes.clear();
     this.expiring.clear();
     this.order?.clear();
+    this.candidates = undefined;
     this.#index.clear();
     this.#deadlines.clear();
     this.#tidier.forget();
@@ -613,7 +619,7 @@ export class Keyspace {
   }
 
   /** Visits records in the order of their hashes, also expired ones. Stops and returns as Index.scan does. */
-  walk(hash: number, count: number, visit: (handle: number) => void): number {
+  walk(hash: number, count: number, visit: (handle: number, hash: number) => void): number {
     return this.#index.scan(hash, count, visit);
   }
 
@@ -678,6 +684,7 @@ export class Keyspace {
   #enter(hash: number, handle: number, deadline: number): void {
     if (this.moment.isUndoable) this.#added.push(hash);
     this.#index.insert(hash, handle);
+    if (this.candidates !== undefined) this.candidates.add(hash);
     if (this.#accesses.kind !== undefined) this.#accesses.created(this, hash, this.moment.now);
     if (deadline !== 0) this.#deadlines.add(handle, deadline);
   }
@@ -714,16 +721,17 @@ export class Keyspace {
     const isLent = isEdited && this.arena.isLent(handle);
     const mustMove = this.#mustKeep(handle) || (this.saver !== undefined && this.#save(handle)) || isLent;
     const word0 = words[at]!;
+    const newFlags = (word0 & etcdFlags) === etcdFlags && flags !== collectionFlag ? etcdFlags : flags;
     if (!mustMove && ((word0 & deadlineFlag) === 0) === (deadline === 0)) {
       const valueAt = recordBytes(word0, keyLengthAt(words, at), 0);
       const fits = this.#fits(handle, valueAt + size, valueAt + Math.max(room, size));
       if (fits && bumpVersion(words, at, this.moment.revision)) {
-        setFlagsAndLength(this.arena, handle, flags, size);
+        setFlagsAndLength(this.arena, handle, newFlags, size);
         if (deadline !== 0) this.#deadlines.change(handle, deadline);
         return handle;
       }
     }
-    return this.#reshape(handle, flags, deadline, size, kept, room);
+    return this.#reshape(handle, newFlags, deadline, size, kept, room);
   }
 
   /** Writes the next version of a record to another place. */

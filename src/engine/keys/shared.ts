@@ -70,6 +70,6 @@ export interface RecordFacts {
   created: number;
   modified: number;
   version: number;
-  isRaw: boolean;
-  isCollection: boolean;
+  /** What the value is, as `flagsOf` in ../memory/record.ts returns it. */
+  flags: number;
 }

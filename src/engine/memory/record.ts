@@ -25,6 +25,11 @@ export const deadlineFlag: number = 1 << 30;
 export const rawFlag: number = 1 << 29;
 /** The value is no string, but a list, a set, a hash or a sorted set: ../collections/README.md. */
 export const collectionFlag: number = 1 << 28;
+/**
+ * Both flags together mark a string that was written through the etcd API. Eviction never removes it. The mark stays until the key is
+ * deleted or replaced by a collection.
+ */
+export const etcdFlags: number = rawFlag | collectionFlag;
 /** The history takes one word instead of three. */
 export const briefFlag: number = 1 << 27;
 export const lengthMask = 0x07ffffff;
@@ -108,15 +113,27 @@ export function recordLength(arena: Arena, handle: number): number {
 }
 
 export function isRaw(arena: Arena, handle: number): boolean {
-  return (wordsOf(arena, handle)[firstWord(handle)]! & rawFlag) !== 0;
+  return (wordsOf(arena, handle)[firstWord(handle)]! & etcdFlags) === rawFlag;
 }
 
 /** Whether the value is a list, a set, a hash or a sorted set. Commands of strings answer WRONGTYPE then. */
 export function isCollection(arena: Arena, handle: number): boolean {
-  return (wordsOf(arena, handle)[firstWord(handle)]! & collectionFlag) !== 0;
+  return (wordsOf(arena, handle)[firstWord(handle)]! & etcdFlags) === collectionFlag;
 }
 
-/** What the value of a record is: `rawFlag`, `collectionFlag`, or neither. */
+/** Whether the key was written through the etcd API. */
+export function isEtcdKey(arena: Arena, handle: number): boolean {
+  return flagsOf(arena, handle) === etcdFlags;
+}
+
+/** Marks a string as written through the etcd API. */
+export function markEtcdKey(arena: Arena, handle: number): void {
+  const words = wordsOf(arena, handle);
+  const at = firstWord(handle);
+  words[at] = words[at]! | etcdFlags;
+}
+
+/** What the value of a record is: `rawFlag`, `collectionFlag`, `etcdFlags`, or 0. */
 export function flagsOf(arena: Arena, handle: number): number {
   return wordsOf(arena, handle)[firstWord(handle)]! & (rawFlag | collectionFlag);
 }

@@ -88,8 +88,7 @@ test("revisions, versions and deadlines beyond 32 bits come back", () => {
     created: 2 ** 33 + 1,
     modified: 2 ** 40 + 7,
     version: 2 ** 47 + 3,
-    isRaw: false,
-    isCollection: false,
+    flags: 0,
   };
   const key = Buffer.from("a");
   assert.ok(engine.keyspaces[0]!.restore({ ...facts, deadline: limits.deadlineMsMax }, key, 0, 1, 1));
@@ -150,7 +149,7 @@ test("an impossible record is refused, and the error says where", () => {
   const cases: readonly (readonly [Buffer, RegExp])[] = [
     [Buffer.alloc(0), /kind undefined/],
     [spoilt(3, 0), /at byte 0: a chunk of kind 3, which this version does not know/],
-    [spoilt(255, 1), /a collection of no known kind/],
+    [spoilt(239, 1), /a collection of no known kind/],
     [spoilt(3, 8), /revisions 1 to 3 in a state of revision 2/],
     [spoilt(3, 22), /revisions 3 to 2/],
     [spoilt(0, 22), /revisions 0 to 2/],

@@ -8,13 +8,14 @@ import type { RecordFacts } from "../keys/shared.ts";
 import type { Arena } from "../memory/arena.ts";
 import {
   bytesOf,
+  collectionFlag,
   createdOf,
   deadlineOf,
-  isCollection,
-  isRaw,
+  flagsOf,
   keyLength,
   keyStart,
   modifiedOf,
+  rawFlag,
   valueLength,
   versionOf,
   viewOfPage,
@@ -35,6 +36,7 @@ import { refuseChunk as refuse } from "./chunk-fault.ts";
  *              1  …    up to the end
  *
  *     record   0  u8   database 4 bits | raw 1 bit | deadline 1 bit | history 1 bit | collection 1 bit
+ *                      raw and collection together: a string that was written through the etcd API
  *              1  u16  length of the key
  *              3  u32  length of the value
  *              7  u48  modified revision
@@ -254,11 +256,12 @@ function writeHead(into: Buffer, at: number, db: number, arena: Arena, handle: n
   const modified = modifiedOf(arena, handle);
   const version = versionOf(arena, handle);
   const isNew = version === 1 && created === modified;
+  const valueFlags = flagsOf(arena, handle);
   const flags =
-    (isRaw(arena, handle) ? rawBit : 0) |
+    (valueFlags & rawFlag ? rawBit : 0) |
     (deadline === 0 ? 0 : deadlineBit) |
     (isNew ? 0 : historyBit) |
-    (isCollection(arena, handle) ? collectionBit : 0);
+    (valueFlags & collectionFlag ? collectionBit : 0);
   view.setUint8(at, db | flags);
   view.setUint16(at + 1, keyLength(arena, handle), true);
   view.setUint32(at + 3, savedLength(arena, handle), true);
@@ -307,7 +310,7 @@ function* recordSteps({ revision, keyspaces }: Engine, chunk: Buffer): Iterable<
     readRecord(chunk, at, revision);
     const { db, keyFrom, keyTo, valueTo } = place;
     const keyspace = keyspaces[db]!;
-    if (facts.isCollection && (chunk[keyTo]! & treeBit) !== 0) {
+    if (facts.flags === collectionFlag && (chunk[keyTo]! & treeBit) !== 0) {
       if (!restoreTree(keyspace, facts, chunk.subarray(keyFrom, keyTo), chunk.subarray(keyTo, valueTo)))
         refuse(at, "a second record of the same key");
       at = valueTo;
@@ -397,8 +400,7 @@ const facts: RecordFacts = {
   created: 0,
   modified: 0,
   version: 0,
-  isRaw: false,
-  isCollection: false,
+  flags: 0,
 };
 /** The database of the record that was read last, and its place in the chunk. The next record begins at `valueTo`. */
 const place: Place = { db: 0, keyFrom: 0, keyTo: 0, valueTo: 0 };
@@ -422,9 +424,8 @@ function readRecord(chunk: Buffer, at: number, revision: number): void {
   const valueTo = keyTo + view.getUint32(at + 3, true);
   if (valueTo > chunk.length) refuse(at, "the chunk ends within a record");
   const history = keyFrom - historyBytes;
-  facts.isRaw = (flags & rawBit) !== 0;
-  facts.isCollection = (flags & collectionBit) !== 0;
-  if (facts.isCollection && !isCollectionHead(chunk, keyTo, valueTo))
+  facts.flags = (flags & rawBit ? rawFlag : 0) | (flags & collectionBit ? collectionFlag : 0);
+  if (facts.flags === collectionFlag && !isCollectionHead(chunk, keyTo, valueTo))
     refuse(at, "a collection of no known kind");
   facts.modified = getU48(view, at + 7);
   facts.created = hasHistory ? getU48(view, history) : facts.modified;

@@ -9,8 +9,7 @@ import type { Arena } from "../memory/arena.ts";
 import {
   createdOf,
   deadlineOf,
-  isCollection,
-  isRaw,
+  flagsOf,
   keyLength,
   keyStart,
   modifiedOf,
@@ -88,7 +87,7 @@ function addRecord(sums: Uint32Array, db: number, arena: Arena, handle: number):
     : valueLength(arena, handle);
   const view = viewOfPage(arena, handle);
   facts[0] = 1 + db;
-  facts[1] = (isRaw(arena, handle) ? 1 : 0) + (isCollection(arena, handle) ? 2 : 0);
+  facts[1] = flagsOf(arena, handle);
   facts[2] = keyBytes;
   facts[3] = valueBytes;
   facts[4] = deadlineOf(arena, handle);

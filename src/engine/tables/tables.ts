@@ -40,6 +40,8 @@ export const tables = {
   sessionOwners: 15,
   /** How long scripts may take: ../scripts/script-time.ts. */
   scriptTime: 16,
+  /** The last revision before etcd puts began to mark their keys: ../eviction/unmarked-keys.ts. */
+  etcdMarks: 20,
 } as const;
 export type Table = (typeof tables)[keyof typeof tables];
 

@@ -79,7 +79,9 @@ function statusOf(server: ServerContext): Draft<"StatusResponse"> {
 function alarmsOf(server: ServerContext): Draft<"AlarmMember">[] {
   const { isFull, trouble } = server.replica;
   const { maxmemoryBytes } = server.settings;
-  const isOver = maxmemoryBytes > 0 && !server.evictor.isOn && server.budget.roomBytes() < 0;
+  const { evictor, budget } = server;
+  const isOver =
+    maxmemoryBytes > 0 && (evictor.isOn ? evictor.isFull : !evictor.awaitsLeader && budget.roomBytes() < 0);
   const self = standingOf(server)?.self;
   if (self === undefined || !(isFull || isOver || trouble?.growth !== undefined)) return [];
   return [{ memberID: numberOf(self.name), alarm: noSpace }];

@@ -56,8 +56,9 @@ export interface SnapshotMeta {
  *     5   with the engine's tables
  *     6   with values over limits.elementBytesMax, and with parts of them
  *     7   with streams, scripts and waiting commands
+ *     8   with a mark on keys that were written through the etcd API
  */
-export const snapshotFormat = 7;
+export const snapshotFormat = 8;
 
 /** The format for a state of this engine version: all members that know the version can read it. */
 export function snapshotFormatOf(engineVersion: number): number {
@@ -65,7 +66,8 @@ export function snapshotFormatOf(engineVersion: number): number {
   if (engineVersion < broughtBy.collections) return 3;
   if (engineVersion < broughtBy.history) return 4;
   if (engineVersion < broughtBy.longArguments) return 5;
-  return engineVersion < broughtBy.applications ? 6 : snapshotFormat;
+  if (engineVersion < broughtBy.applications) return 6;
+  return engineVersion < broughtBy.containment ? 7 : snapshotFormat;
 }
 
 /** Writes a snapshot file at a bounded rate, and syncs it a little at a time. */

@@ -1,0 +1,35 @@
+import { Span } from "../collections/item.ts";
+import type { Engine } from "../engine.ts";
+import { etcdDatabase } from "../etcd/range.ts";
+import type { Arena } from "../memory/arena.ts";
+import { deadlineOf, flagsOf, modifiedOf } from "../memory/record.ts";
+import { RowKey, readNumber } from "../tables/row-key.ts";
+import { Rows, tables } from "../tables/tables.ts";
+import { broughtBy } from "../version.ts";
+
+/**
+ * Records the revision from which on etcd puts mark their keys, when the engine version is raised. Older keys do not show
+ * which API wrote them.
+ */
+export function noteMarksBegin(engine: Engine): void {
+  if (engine.keyspaces[etcdDatabase]!.records === 0) return;
+  engine.tables.set(tables.etcdMarks, new RowKey(), new RowKey().number(engine.revision));
+}
+
+/** The last revision in which an etcd client may have written a key without marking it; 0: there is none. */
+export function lastUnmarkedRevision(engine: Engine): number {
+  // The first call of an etcd client starts the history.
+  if (!engine.history.isKept(etcdDatabase)) return 0;
+  if (engine.version < broughtBy.containment) return Number.POSITIVE_INFINITY;
+  const rows = new Rows(engine.tables);
+  return rows.seek(tables.etcdMarks, noKey) ? readNumber(rows.readValue(new Span()), 0) : 0;
+}
+
+/** Whether an etcd put up to this revision may have written the record: a plain string without a TTL. */
+export function mayBeEtcdKey(arena: Arena, handle: number, revision: number): boolean {
+  return (
+    modifiedOf(arena, handle) <= revision && deadlineOf(arena, handle) === 0 && flagsOf(arena, handle) === 0
+  );
+}
+
+const noKey: RowKey = new RowKey();
