@@ -3,9 +3,11 @@ import { useEffect, useState } from "preact/hooks";
 import "uplot/dist/uPlot.min.css";
 import { cluster } from "./cluster/cluster.ts";
 import { login } from "./cluster/login.ts";
+import { healthOf } from "./cluster/verdict.ts";
 import { useSignal } from "./parts/signal.ts";
 import "./style.css";
 import { ChangesPage } from "./views/changes.tsx";
+import { HealthBanner, headlineOf } from "./views/health.tsx";
 import { KeysPage } from "./views/keys.tsx";
 import { LoginDialog, LoginPage } from "./views/login.tsx";
 import { OverviewPage } from "./views/overview.tsx";
@@ -19,7 +21,7 @@ const views = {
 } as const;
 
 function Page() {
-  const { failure, facts } = useSignal(cluster);
+  const { failure, facts, members } = useSignal(cluster);
   const { user, isAsking } = useSignal(login);
   const [place, setPlace] = useState(location.hash);
   useEffect(() => {
@@ -32,6 +34,13 @@ function Page() {
   const isStranger = failure?.status === 401;
   // Only the figures of the cluster need INFO: the other views go by the rights of their own commands.
   const lacksFigures = failure?.needsLogin === true && !isStranger;
+  const health = facts && healthOf(members, facts);
+  const isUnreachable = failure !== undefined && !failure.needsLogin && !isStranger;
+  const headline = health ? headlineOf(health) : isUnreachable ? "No member answers" : undefined;
+  // The title keeps a background tab up to date, whichever view it shows.
+  useEffect(() => {
+    document.title = headline === undefined ? "kvorum" : `${headline} · kvorum`;
+  }, [headline]);
   return (
     <>
       <header class="top">
@@ -52,6 +61,7 @@ function Page() {
         )}
       </header>
       <main>
+        {health?.severity === "critical" && View !== OverviewPage && <HealthBanner health={health} />}
         {facts !== undefined || (lacksFigures && View !== OverviewPage) ? (
           <View />
         ) : isStranger ? (

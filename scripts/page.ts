@@ -16,6 +16,7 @@ function origin(): string {
   const names = readdirSync(join(root, "page"), { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile())
     .map((entry) => join(entry.parentPath, entry.name));
+  names.push(join(root, "src/base/health.ts"));
   for (const name of names.sort()) hash.update(name.slice(root.length)).update(readFileSync(name));
   for (const name of ["preact", "uplot", "vite"])
     hash.update(readFileSync(join(root, "node_modules", name, "package.json")));

@@ -47,11 +47,6 @@ export function count(value: number, word: string, plural: string = `${word}s`):
   return `${number(value)} ${value === 1 ? word : plural}`;
 }
 
-/** "n1", "n1 and n2", "n1, n2 and n3" */
-export function list(names: readonly string[]): string {
-  return names.length < 2 ? names.join("") : `${names.slice(0, -1).join(", ")} and ${names.at(-1)}`;
-}
-
 function trim(value: number): string {
   return `${Number(value.toFixed(value < 10 ? 1 : 0))}`;
 }

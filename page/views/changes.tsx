@@ -21,6 +21,7 @@ const keptChanges = 200;
 /** Shows keys change while they do. It goes on at another member where one breaks off, and misses nothing. */
 export function ChangesPage() {
   const { credentials } = useSignal(login);
+  const hasLeader = useSignal(cluster).facts?.leader !== undefined;
   const [prefix, setPrefix] = useState("");
   const [isOn, setOn] = useState(true);
   const [changes, setChanges] = useState<readonly Change[]>([]);
@@ -75,9 +76,9 @@ export function ChangesPage() {
       <p class="remark" aria-live="polite">
         {!isOn
           ? "Held. Changes that come meanwhile are shown afterwards."
-          : isFollowing
+          : isFollowing && hasLeader
             ? "Following database 0."
-            : "…"}
+            : "Waiting for the cluster…"}
       </p>
       <div class="wide">
         <table>

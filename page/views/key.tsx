@@ -51,7 +51,11 @@ export function KeyView({ db, name, close, changed }: KeyProps) {
 
   const title = shown(name) || "(empty name)";
   if (content === undefined)
-    return <section class="key">{error !== undefined && <Failed error={error} />}</section>;
+    return (
+      <section class="key">
+        {error === undefined ? <p class="remark">Waiting for the cluster…</p> : <Failed error={error} />}
+      </section>
+    );
   const kind = kinds[content.type];
   return (
     <section class="key">
@@ -136,7 +140,8 @@ async function read(db: number, name: Text, rowsMax: number): Promise<Content> {
         ]
       : [[kind.count, name], kind.read(name, rowsMax)],
   );
-  if (shown(type) !== "none" && isError(value)) throw new Failure(value.error);
+  const failed = [length, value].find(isError);
+  if (shown(type) !== "none" && failed !== undefined) throw new Failure(failed.error);
   return {
     type: shown(type),
     livesMs: Number(lives),

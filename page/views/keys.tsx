@@ -1,6 +1,6 @@
 import { useEffect, useState } from "preact/hooks";
 import type { Text, Value } from "../../src/http/api.ts";
-import { call, callAll, isError } from "../cluster/ask.ts";
+import { call, callAll, Failure, isError } from "../cluster/ask.ts";
 import { cluster } from "../cluster/cluster.ts";
 import { login } from "../cluster/login.ts";
 import { Failed } from "../parts/failed.tsx";
@@ -42,6 +42,8 @@ export function KeysPage() {
   const [chosen, setChosen] = useState<Text>();
   const [isAdding, setAdding] = useState(false);
   const [turn, setTurn] = useState(0);
+  const [isSearching, setSearching] = useState(true);
+  const hasLeader = useSignal(cluster).facts?.leader !== undefined;
 
   async function find(from: string, before: readonly KeyRow[], isWanted: () => boolean): Promise<void> {
     try {
@@ -55,17 +57,19 @@ export function KeysPage() {
     } catch (failure) {
       if (isWanted()) setError(failure);
     }
+    if (isWanted()) setSearching(false);
   }
 
-  // Waits until nobody types any more.
+  // Searches after a pause in typing, and again when an outage begins or ends.
   useEffect(() => {
     let isWanted = true;
+    setSearching(true);
     const timer = setTimeout(() => void find("0", [], () => isWanted), 200);
     return () => {
       isWanted = false;
       clearTimeout(timer);
     };
-  }, [search, credentials, turn]);
+  }, [search, credentials, turn, hasLeader]);
 
   const change = (part: Partial<Search>): void => setSearch({ ...search, ...part });
   return (
@@ -123,7 +127,10 @@ export function KeysPage() {
             </li>
           ))}
         </ul>
-        {error === undefined && rows.length === 0 && cursor === "0" && <p class="remark">No key is found.</p>}
+        {rows.length === 0 && isSearching && <p class="remark">Waiting for the cluster…</p>}
+        {rows.length === 0 && !isSearching && error === undefined && cursor === "0" && (
+          <p class="remark">No key is found.</p>
+        )}
         <div class="buttons">
           {cursor !== "0" && (
             <button type="button" onClick={() => void find(cursor, rows, () => true)}>
@@ -187,12 +194,15 @@ async function scan({ db, words, type }: Search, from: string): Promise<{ rows: 
       ["MEMORY", "USAGE", key],
     ]),
   );
+  // A user may lack permission for a key. Any other error means that the list would be wrong.
+  const failed = facts.filter(isError).find(({ error }) => !error.startsWith("NOPERM"));
+  if (failed !== undefined) throw new Failure(failed.error);
   const rows = shownKeys.map((key, i) => {
     const [type, lives, size] = facts.slice(3 * i, 3 * i + 3);
     return {
       key,
       type: textOf(type),
-      livesMs: Number(lives) < 0 ? undefined : Number(lives),
+      livesMs: Number(lives) >= 0 ? Number(lives) : undefined,
       size: Number(size) || 0,
     };
   });

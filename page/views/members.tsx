@@ -1,5 +1,5 @@
 import { useState } from "preact/hooks";
-import type { ClusterFacts } from "../../src/http/api.ts";
+import type { ClusterFacts, Overview } from "../../src/http/api.ts";
 import { call, Failure } from "../cluster/ask.ts";
 import { cluster, type Known } from "../cluster/cluster.ts";
 import { isThere, type Quorums } from "../cluster/verdict.ts";
@@ -62,7 +62,7 @@ function Member({ member, facts, place, choose }: MemberProps) {
       <header>
         <i class="mark" style={{ background: `var(--member-${place % colors})` }} />
         <h3>{id}</h3>
-        <span class="role">{roleText(member, leads, isUp)}</span>
+        <span class="role">{roleText(member, leads, isUp, facts.leader !== undefined)}</span>
       </header>
       <dl>
         <dt>How far</dt>
@@ -75,9 +75,7 @@ function Member({ member, facts, place, choose }: MemberProps) {
         {figures && (
           <>
             <dt>Data</dt>
-            <dd>
-              {count(figures.keys, "key")}, {bytes(figures.dataBytes)}
-            </dd>
+            <dd>{dataText(overview!, facts)}</dd>
             <dt>Memory</dt>
             <dd>
               {bytes(figures.usedBytes)}
@@ -112,12 +110,13 @@ function Member({ member, facts, place, choose }: MemberProps) {
   );
 }
 
-function roleText({ facts, overview }: Known, leads: boolean, isUp: boolean): string {
+function roleText({ facts, overview }: Known, leads: boolean, isUp: boolean, hasLeader: boolean): string {
   if (facts?.isAwaited) return "awaited";
   if (!isUp) return "does not answer";
   if (leads) return "leads";
   if (facts?.link === "loading") return "gets a snapshot";
   if (overview?.role === "loading") return "loads its data";
+  if (!hasLeader) return "waits for a leader";
   return facts?.isVoter === false ? "follows, without a vote" : "follows";
 }
 
@@ -132,6 +131,13 @@ function progressText({ id, facts, overview }: Known, { leader }: ClusterFacts):
 }
 
 const noticedMs = 250;
+
+/** A member that is loading, or that restarted during an outage, has not applied all of its data: its key count would mislead. */
+function dataText({ figures, role, trouble }: Overview, { leader }: ClusterFacts): string {
+  if (role === "loading" || trouble.startsWith("LOADING")) return "loading";
+  if (leader === undefined) return "unknown until a leader is elected";
+  return `${count(figures.keys, "key")}, ${bytes(figures.dataBytes)}`;
+}
 
 function diskText(disk: string, logBytes: number): string {
   if (disk === "none") return "none: all is in memory";

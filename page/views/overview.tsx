@@ -1,10 +1,10 @@
-import { useEffect } from "preact/hooks";
 import type { ClusterFacts, Sample } from "../../src/http/api.ts";
 import { cluster, type Known } from "../cluster/cluster.ts";
-import { quorumsOf, verdictOn } from "../cluster/verdict.ts";
+import { healthOf, quorumsOf } from "../cluster/verdict.ts";
 import { Chart, type Line } from "../parts/chart.tsx";
 import { duration, number, short } from "../parts/words.ts";
 import { Events } from "./events.tsx";
+import { HealthBanner } from "./health.tsx";
 import { Members } from "./members.tsx";
 import { Promises } from "./promises.tsx";
 
@@ -19,19 +19,15 @@ export function OverviewPage() {
 }
 
 function Overview({ members, facts }: { readonly members: readonly Known[]; readonly facts: ClusterFacts }) {
-  const quorums = quorumsOf(members, facts.leader, facts.writeQuorum, facts.readQuorum);
-  const { grade, headline, detail, advice } = verdictOn(members, facts.leader, quorums);
-  // A tab in the background tells it, too.
-  useEffect(() => {
-    document.title = `${headline} · kvorum`;
-  }, [headline]);
+  const quorums = quorumsOf(members, facts);
+  const { voters, spare } = quorums;
+  const summary =
+    voters === 1
+      ? `${facts.leader} is the only voter.`
+      : `${facts.leader} leads, and all ${voters} voters are available. ${spare === 0 ? "None" : spare === 1 ? "Any one" : `Any ${spare}`} of them may fail.`;
   return (
     <>
-      <section class={`verdict ${grade}`} aria-live="polite">
-        <h1>{headline}</h1>
-        <p>{detail}</p>
-        {advice !== "" && <p class="advice">{advice}</p>}
-      </section>
+      <HealthBanner health={healthOf(members, facts)} summary={summary} />
       <Members members={members} facts={facts} quorums={quorums} />
       <Charts members={members} />
       <div class="columns">

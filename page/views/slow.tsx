@@ -22,7 +22,10 @@ const everyMs = 3_000;
 /** The slow log of all members in one list. */
 export function SlowPage() {
   const { credentials } = useSignal(login);
-  const [commands, setCommands] = useState<readonly SlowCommand[]>([]);
+  const [commands, setCommands] = useState<readonly SlowCommand[]>();
+  const missing = useSignal(cluster)
+    .members.filter(({ overview, facts }) => overview === undefined && !facts?.isAwaited)
+    .map(({ id }) => id);
   const [limitMs, setLimit] = useState<number>();
   const [error, setError] = useState<unknown>();
   useEffect(() => {
@@ -54,8 +57,11 @@ export function SlowPage() {
           : `Commands with which a member was busy for ${duration(limitMs)} or longer (slowlog-log-slower-than). Other clients waited for that long.`}
       </p>
       <Failed error={error} />
-      {commands.length === 0 && error === undefined ? (
-        <p>There is none.</p>
+      {missing.length > 0 && (
+        <p class="failure">Not included, because this browser cannot reach them: {missing.join(", ")}.</p>
+      )}
+      {commands === undefined || commands.length === 0 ? (
+        error === undefined && <p>{commands === undefined ? "Waiting for the cluster…" : "There is none."}</p>
       ) : (
         <div class="wide">
           <table class="slow">

@@ -3,6 +3,8 @@
  * same words. Times are in ms since 1970 by the clock of the node that tells them, unless their name says otherwise.
  */
 
+import type { Alarm } from "../base/health.ts";
+
 /** GET /api/overview?since=MS&event=NUMBER: a node, its cluster as it sees it, and what is new since an earlier answer. */
 export interface Overview {
   readonly nowMs: number;
@@ -12,6 +14,8 @@ export interface Overview {
   readonly role: "leader" | "follower" | "candidate" | "learner" | "loading";
   /** Why this node cannot take reads and writes; "": it can. */
   readonly trouble: string;
+  /** Conditions of this node that need attention. Absent in releases before 0.2.0. */
+  readonly alarms?: readonly Alarm[];
   readonly cluster: ClusterFacts;
   readonly figures: Figures;
   readonly samples: readonly Sample[];
@@ -44,6 +48,10 @@ export interface MemberFacts {
   readonly http?: string;
   /** A place is kept for this member, and it has not come yet. */
   readonly isAwaited: boolean;
+  /** Whether the answering node has a connection to this member. Absent in releases before 0.2.0. */
+  readonly isConnected?: boolean;
+  /** The alarms that this member has reported to the answering node. Absent in releases before 0.2.0. */
+  readonly alarms?: readonly Alarm[];
   /** The rest is known to the leader alone. */
   readonly link?: "online" | "loading" | "lost";
   readonly silentMs?: number;

@@ -46,6 +46,7 @@ export class Observer {
       startedMs: server.stats.startedWallMs,
       role: roleOf(server) as Overview["role"],
       trouble: unreadiness(server),
+      alarms: server.parts.health?.alarmsOf(server.parts.nodeId) ?? [],
       cluster: clusterOf(server),
       figures: figuresOf(server),
       samples: this.#samples.since(sinceMs),
@@ -76,11 +77,13 @@ function memberOf(server: ServerContext, standing: Standing, member: MemberStand
   const { administration, status } = server.replica;
   const { about = "" } = status?.configuration.members.find((one) => one.id === id) ?? {};
   const lag = administration?.lags.get(id);
+  const { health } = server.parts;
   const isSeen = standing.leader === standing.self && member !== standing.self;
   return {
     ...{ id, isVoter, isAwaited: decodeAbout(about)?.incarnation === "" },
     ...(client && { client: formatAddress(client) }),
     ...(http && { http: formatAddress(http) }),
+    ...(health && { isConnected: health.isConnected(id), alarms: health.alarmsOf(id) }),
     ...(isSeen && { link, silentMs }),
     ...(lag && { lagEntries: lag.entries, lagBytes: lag.bytes, lagMs: lag.ms }),
   };

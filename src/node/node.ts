@@ -4,7 +4,7 @@ import { EtcdServer } from "../etcd/server.ts";
 import { HttpServer } from "../http/http-server.ts";
 import { DataDirectory } from "../log/directory/data-directory.ts";
 import { PeerBoots } from "../log/directory/peer-boots.ts";
-import type { Relay } from "../peers/contract.ts";
+import type { PeerNetwork } from "../peers/network.ts";
 import { stayAwake } from "../platform/awake.ts";
 import { type Logger, unfailing } from "../platform/logger.ts";
 import { type Platform, systemPlatform } from "../platform/platform.ts";
@@ -15,6 +15,7 @@ import { MemoryReplica } from "../replica/memory.ts";
 import { SentinelServer } from "../sentinel/server.ts";
 import { Server } from "../server/server.ts";
 import type { NodeConfig } from "./config.ts";
+import { HealthMonitor } from "./health-monitor.ts";
 import { type OpenPorts, Place } from "./place.ts";
 import { ScheduledBackups } from "./scheduled-backups.ts";
 import { logScripts } from "./script-log.ts";
@@ -58,9 +59,10 @@ export async function startNode(
   // A failed disk call is tried again after a timer. No socket is open yet that would keep the process alive until then.
   const opening = stayAwake();
   const tls = config.tls && new NodeTls(config.tls, config.server, platform, logger);
+  const health = new HealthMonitor(config.id, platform.clock);
   const opened = config.memory
     ? inMemory(platform, logger)
-    : durable(config, logger, { ...platform, ...tls?.members }, (ending) => void stop(false, ending));
+    : durable(config, logger, { ...platform, ...tls?.members }, health, (ending) => void stop(false, ending));
   const store = await Promise.resolve(opened).finally(() => opening.cancel());
   const backups =
     config.backups &&
@@ -71,13 +73,14 @@ export async function startNode(
       clock: platform.clock,
       net: tls?.net ?? platform.net,
       logger,
-      relay: store.relay,
+      relay: store.network,
       nodeId: config.id,
       clusterId: store.clusterId,
       writeQuorum: config.writeQuorum,
       runId: platform.random.bytes(20).toString("hex"),
       process: platform.process,
       scheduledBackups: backups,
+      health,
       tls: tls?.facts,
       requestShutdown: ({ saves }) => void stop(saves),
     },
@@ -118,6 +121,7 @@ export async function startNode(
     tls?.close();
     throw error;
   }
+  health.start(server, store.network);
   let isStopping = false;
   async function stop(saves: boolean, ending?: Ending): Promise<void> {
     if (isStopping) {
@@ -129,6 +133,7 @@ export async function startNode(
     // Node.js would end the process with exit code 13.
     const awake = stayAwake();
     try {
+      health.close();
       if (ending === undefined) await store.handOver();
       await etcd?.close();
       await sentinel?.close();
@@ -158,7 +163,7 @@ export async function startNode(
 /** The data of a node: in memory, or with a data directory. */
 interface Store {
   readonly member: Replica;
-  readonly relay: Relay | undefined;
+  readonly network: PeerNetwork | undefined;
   /** Id of the cluster; "" if there is none, or it is not known yet. */
   readonly clusterId: () => string;
   /** Opens the port for other members, and tells them where clients connect. */
@@ -188,13 +193,14 @@ function inMemory({ random, clock }: Platform, logger: Logger): Store {
     start: async () => {},
     handOver: async () => {},
   };
-  return { member, relay: undefined, clusterId: () => "", ...ports, close: () => member.close() };
+  return { member, network: undefined, clusterId: () => "", ...ports, close: () => member.close() };
 }
 
 async function durable(
   config: NodeConfig,
   logger: Logger,
   platform: Platform,
+  health: HealthMonitor,
   endedBy: (ending: Ending) => void,
 ): Promise<Store> {
   const { listed, join } = config.place;
@@ -210,7 +216,7 @@ async function durable(
   });
   const boots = await PeerBoots.open(directory.disk, config.data);
   const removed = (reason: string): void => endedBy({ reason, startsAgain: false });
-  const place = new Place(config.place, { ...platform, directory, boots, logger, removed });
+  const place = new Place(config.place, { ...platform, directory, boots, logger, health, removed });
   const engine = new Engine(directory.identity.hashKey);
   const durable = new DurableMember(engine, directory, clock, logger, {
     ...config,
@@ -232,7 +238,7 @@ async function durable(
   durable.member.writeTracer = traces;
   return {
     member: durable.member,
-    relay: place.network,
+    network: place.network,
     clusterId: () => (directory.identity.isUnbound ? "" : directory.identity.clusterId),
     listen: (clientPort, others) => listen(place, config, clientPort, others),
     reaches: (id) => place.network.isUp(id),

@@ -13,6 +13,7 @@ import type { NodeId } from "../raft/types.ts";
 import type { MemberChanges } from "../replica/contract.ts";
 import type { Member } from "../replica/member.ts";
 import { AlreadyThere, found, listText, type Who } from "./founding.ts";
+import type { HealthMonitor } from "./health-monitor.ts";
 import { join } from "./joining.ts";
 import { OwnMembership } from "./membership.ts";
 
@@ -43,6 +44,7 @@ export interface OpenPorts {
 }
 
 export interface PlaceParts extends Omit<NetworkParts, "secret" | "boots" | "hints"> {
+  readonly health: HealthMonitor;
   readonly directory: DataDirectory;
   readonly boots: PeerBoots;
   readonly clock: Clock;
@@ -82,6 +84,7 @@ export class Place {
     );
     this.network.answer(async (question, from) => {
       if (question.type === "who") return { ...this.#who() };
+      if (question.type === "alarms") return parts.health.receive(question, from.id);
       if (this.#membership !== undefined) return this.#membership.answer(question, from);
       throw new KvorumError("LOADING", `${directory.identity.nodeId} is starting`);
     });

@@ -1,3 +1,4 @@
+import type { Alarm } from "../base/health.ts";
 import type { MessageHub } from "../messages/hub.ts";
 import type { Tracking } from "../messages/tracking.ts";
 import type { Relay } from "../peers/contract.ts";
@@ -116,6 +117,13 @@ export interface BackupState {
   readonly isOk: boolean;
 }
 
+/** What this node knows about the health of each member, itself included. */
+export interface HealthView {
+  alarmsOf(id: string): readonly Alarm[];
+  /** Whether this node has a working connection to the member. */
+  isConnected(id: string): boolean;
+}
+
 /** What the server needs from the node around it. */
 export interface ServerParts {
   readonly replica: Replica;
@@ -134,6 +142,8 @@ export interface ServerParts {
   readonly process: HostProcess;
   /** The backups that the node makes by itself; undefined: it makes none. */
   readonly scheduledBackups?: BackupState | undefined;
+  /** Undefined for a server that is not part of a complete node, as in the simulator. */
+  readonly health?: HealthView | undefined;
   /** Undefined without a certificate. */
   readonly tls?: TlsFacts | undefined;
   /** Called by SHUTDOWN. `saves`: take a last snapshot, if there is a disk. */

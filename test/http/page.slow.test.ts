@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
+import { rmSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
 import { type Browser, chromium, type Page } from "playwright-core";
 import { Cluster } from "../cluster/cluster.ts";
+import { runKvorum } from "../command-line.ts";
 import { requireProgram } from "../programs.ts";
 import { freePort } from "../redis-server.ts";
 import { RawClient } from "../server/raw-client.ts";
@@ -71,6 +73,56 @@ test("the page goes on when the leader dies that has served it", program, async 
     const lost = page.getByRole("listitem").filter({ has: page.getByRole("heading", { name: other }) });
     await lost.getByRole("button", { name: "Remove" }).click(patience);
     await page.getByText("Not now: 2 voters would remain, and only 1 of them answer").waitFor(patience);
+    assert.deepEqual(faults, []);
+  } finally {
+    await browser.close();
+  }
+});
+
+test("status and the dashboard report failing backups, a dead voter and an outage", program, async () => {
+  await using cluster = new Cluster(["n1", "n2", "n3"]);
+  const host = `${cluster.hostOf("n1")}:${httpPort}`;
+  const backups = cluster.directoryOf("backups");
+  // Only n1 serves the dashboard, and the problem is at n2.
+  cluster.start("n1", "--cluster", cluster.list, "--http-listen", host);
+  cluster.start("n2", "--cluster", cluster.list, "--backup-dir", backups, "--backup-interval", "1");
+  cluster.start("n3");
+  await cluster.call("n1", "SET", "key", "value");
+  const status = async () => (await runKvorum(["status", "-c", cluster.clientsOf("n1")])).stdout;
+  const faults: string[] = [];
+  const browser = await browse();
+  try {
+    const page = await open(browser, `http://${host}/`, [host], faults);
+    const headline = (name: string) => page.getByRole("heading", { name }).waitFor(patience);
+    await headline("All is well");
+    // Pause n2, so that it cannot create the directory again before the file has replaced it.
+    cluster.pause("n2");
+    rmSync(backups, { recursive: true, force: true, maxRetries: 3 });
+    writeFileSync(backups, "not a directory");
+    cluster.resume("n2");
+    await headline("n2: backups are failing");
+
+    await cluster.kill("n3");
+    await headline("n3 does not answer");
+    const text = await status();
+    assert.match(
+      text,
+      /WARNING n3 does not answer\. 2 of 3 voters are available; writes stop if one more fails/,
+    );
+    assert.match(text, /WARNING n2: backups are failing/);
+    assert.doesNotMatch(text, /without any 1/);
+
+    await cluster.kill("n2");
+    await headline("There is no leader");
+    await page.getByText("unknown until a leader is elected").waitFor(patience);
+    await page.getByRole("link", { name: "Keys" }).click();
+    await page.getByText("Waiting for the cluster").waitFor(patience);
+    await headline("There is no leader");
+    assert.equal(await page.getByText("No key is found").count(), 0);
+    await cluster.kill("n1");
+    await page
+      .locator("xpath=//title[text()='No member answers · kvorum']")
+      .waitFor({ ...patience, state: "attached" });
     assert.deepEqual(faults, []);
   } finally {
     await browser.close();

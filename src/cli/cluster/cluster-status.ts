@@ -1,5 +1,6 @@
 import { formatAddress, parseAddress } from "../../base/address.ts";
 import { KvorumError } from "../../base/errors.ts";
+import { type Alarm, refusalAlarm } from "../../base/health.ts";
 import type { KvClient } from "../../client/api/client.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import { dial, type Line } from "../shell/line.ts";
@@ -39,6 +40,10 @@ export interface MemberStatus {
   readonly lag?: MemberLag;
   /** Ms since the leader last heard from the member. */
   readonly heardMs?: number;
+  /** Whether the leader, or failing that the first node that answered, has a connection to the member. Absent for older releases. */
+  readonly isConnected?: boolean;
+  /** The member's own alarms or, if it cannot be reached from here, those that it has reported to the other members. */
+  readonly alarms: readonly Alarm[];
   readonly report?: NodeReport;
   /** Why the member sent no report. */
   readonly problem?: string;
@@ -58,10 +63,11 @@ interface Answer extends NodeReport {
   readonly client: string;
   readonly leader: string;
   readonly writeQuorum: number;
+  readonly alarms: readonly Alarm[];
   readonly members: readonly Fields[];
 }
 
-type Fields = Readonly<Record<string, string | number>>;
+type Fields = Readonly<Record<string, unknown>>;
 
 /** Limit for the answer of each member. A reachable one answers at once. */
 const memberMs = 1_500;
@@ -93,6 +99,8 @@ class Survey {
   readonly #first: Answer;
   /** Answers by the id of the member. */
   readonly #known: Map<string, Answer>;
+  /** The address at which each member answered, by its id. */
+  readonly #addresses: Map<string, string>;
   /** Questions by address, so that no address is asked twice. */
   readonly #asked = new Map<string, Promise<Answer | string>>();
 
@@ -101,6 +109,7 @@ class Survey {
     this.#failures = failures;
     this.#first = first;
     this.#known = new Map([[first.id, first]]);
+    this.#addresses = new Map([[first.id, address]]);
     this.#asked.set(address, Promise.resolve(first));
   }
 
@@ -108,16 +117,27 @@ class Survey {
     const first = this.#first;
     const leaderAt = first.members.find(({ id }) => id === first.leader)?.client ?? "";
     const leader = this.#known.get(first.leader) ?? (await this.askAt(String(leaderAt)));
-    const answer = typeof leader === "string" ? first : leader;
-    const rows = answer.members.length > 0 ? answer.members : [{ id: answer.id, kind: "voter" }];
-    const members = await Promise.all(rows.map((row) => this.#member(row)));
+    let answer = typeof leader === "string" ? first : leader;
+    let members = await this.#members(answer);
+    // Ask the leader again: a member that has just stopped responding still looked alive in its first answer.
+    if (typeof leader !== "string" && members.some(({ report, isAwaited }) => !report && !isAwaited)) {
+      const again = await this.#ask(this.#addresses.get(leader.id)!);
+      if (typeof again !== "string") answer = again;
+      members = await this.#members(answer);
+    }
     const { term, writeQuorum } = answer;
     return {
-      leader: answer.leader || (answer.members.length === 0 ? answer.id : ""),
+      // A node without a member list is either in memory, and leads itself, or has not found its cluster yet.
+      leader: answer.leader || (answer.members.length === 0 && answer.state === "ok" ? answer.id : ""),
       term,
       writeQuorum,
       members,
     };
+  }
+
+  #members({ id, members }: Answer): Promise<MemberStatus[]> {
+    const rows = members.length > 0 ? members : [{ id, kind: "voter" }];
+    return Promise.all(rows.map((row) => this.#member(row)));
   }
 
   async #member(row: Fields): Promise<MemberStatus> {
@@ -132,6 +152,8 @@ class Survey {
         lag: { entries: row.lag_entries, bytes: Number(row.lag_bytes), ms: Number(row.lag_ms) },
         heardMs: Number(row.heard_ms),
       }),
+      ...(row.connected !== undefined && { isConnected: row.connected === 1 }),
+      alarms: typeof said === "string" ? ((row.alarms as Alarm[] | undefined) ?? []) : said.alarms,
       ...(typeof said === "string" ? { problem: said } : { report: reportOf(said) }),
     };
   }
@@ -149,6 +171,7 @@ class Survey {
       using lease = await this.#client.acquire({ node, timeout: memberMs });
       const answer = answerTo(await lease.send(status, { as: "bytes", timeout: memberMs }), node);
       this.#known.set(answer.id, answer);
+      this.#addresses.set(answer.id, node);
       return answer;
     } catch (error) {
       const { message } = this.#failures.get(node.toLowerCase()) ?? (error as Error);
@@ -172,7 +195,10 @@ function answerOf(fields: Fields): Answer {
     ...{ term: number("term"), commit: number("commit"), applied: number("applied"), last: number("last") },
     ...{ logBytes: number("log_bytes"), dataBytes: number("data_bytes") },
     writeQuorum: number("write_quorum"),
-    members: fields.members as unknown as readonly Fields[],
+    // Releases before 0.2.0 report no alarms, only the error with which they refuse commands.
+    alarms:
+      (fields.alarms as Alarm[] | undefined) ?? (fields.state === "ok" ? [] : [refusalAlarm(text("state"))]),
+    members: fields.members as readonly Fields[],
   };
 }
 

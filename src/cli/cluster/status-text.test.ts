@@ -14,7 +14,7 @@ const lag = { entries: 0, bytes: 0, ms: 0 };
 /** The sentences about three voters, of which only n1 answers. */
 function said(leader: string, others: Partial<MemberStatus>): string {
   const members = ["n1", "n2", "n3"].map((id): MemberStatus => {
-    const known = { id, kind: "voter", address: "10.0.0.1:6379", isAwaited: false } as const;
+    const known = { id, kind: "voter", address: "10.0.0.1:6379", isAwaited: false, alarms: [] } as const;
     return id === "n1" ? { ...known, report } : { ...known, problem: "no answer", ...others };
   });
   const cluster: ClusterStatus = { leader, term: 1, writeQuorum: 2, members };
@@ -26,12 +26,22 @@ test("voters that only this command cannot reach are no reason to say that no wr
   assert.match(heard, /no answer; the leader hears it/);
   assert.doesNotMatch(heard, /no write/);
   const behindNat = said("n2", {});
-  assert.match(behindNat, /2 of 3 voters cannot be reached from here; the others may reach them\.\n$/);
+  assert.match(behindNat, /WARNING The state of n2 and n3 is unknown\. .* may still have a connection\.\n$/);
   assert.doesNotMatch(behindNat, /no write/);
 });
 
 test("voters that the leader does not hear either, or that leave nobody to lead, make writes impossible", () => {
-  const lost = /2 of 3 voters cannot be reached: no write can be acknowledged\.\n$/;
+  const lost = /CRITICAL .* 1 of 3 voters is available .*: no write can be acknowledged\. Restart n2 and n3/;
   assert.match(said("n1", { lag, heardMs: 5_000 }), lost);
   assert.match(said("", {}), lost);
+});
+
+test("a voter whose connection has just closed is down, although the leader heard it a moment ago", () => {
+  const text = said("n1", { lag, heardMs: 40, isConnected: false });
+  assert.match(text, /1 of 3 voters is available/);
+  assert.doesNotMatch(text, /without any|the leader hears it/);
+});
+
+test("a leader that its follower has lost is no leader", () => {
+  assert.match(said("n2", { isConnected: false }), /CRITICAL There is no leader/);
 });

@@ -1,7 +1,8 @@
 import type { Colors } from "picocolors/types.js";
+import { assessHealth, countVoters, type Health, type MemberHealth } from "../../base/health.ts";
 import type { ClusterStatus, MemberStatus } from "./cluster-status.ts";
 
-/** The status of a cluster for people: a line for each member, then sentences about N, W and R. */
+/** The status of a cluster for people: a line for each member, then sentences about N, W and R, then its problems. */
 export function statusText(cluster: ClusterStatus, colors: Colors): string {
   const rows = cluster.members.map((member) => rowOf(member, cluster));
   const table = columns([titles, ...rows]);
@@ -10,7 +11,32 @@ export function statusText(cluster: ClusterStatus, colors: Colors): string {
     const { id, problem } = cluster.members[i - 1]!;
     return problem !== undefined ? colors.red(line) : id === cluster.leader ? colors.bold(line) : line;
   });
-  return `${[...lines, "", ...sentences(cluster)].join("\n")}\n`;
+  const health = healthOf(cluster);
+  const problems = health.problems.map(({ severity, headline, detail }) => {
+    const label = severity === "critical" ? colors.red("CRITICAL") : colors.yellow("WARNING");
+    return `${label} ${headline}. ${detail}`;
+  });
+  return `${[...lines, "", ...sentences(cluster, health), ...problems].join("\n")}\n`;
+}
+
+export function healthOf(cluster: ClusterStatus): Health {
+  return assessHealth(memberHealthOf(cluster), cluster.leader || undefined, cluster.writeQuorum);
+}
+
+function memberHealthOf({ members, leader }: ClusterStatus): MemberHealth[] {
+  return members
+    .filter(({ isAwaited }) => !isAwaited)
+    .map((member) => {
+      const { id, kind, alarms } = member;
+      return { id, isVoter: kind === "voter", isUp: isUp(member, leader), alarms };
+    });
+}
+
+/** Prefers the leader's view, since this command may be unable to reach a member that participates in the cluster. */
+function isUp(member: MemberStatus, leader: string): boolean | undefined {
+  if (member.heardMs !== undefined) return isHeard(member);
+  if (member.report !== undefined) return true;
+  return member.isConnected ?? (leader === "" ? false : undefined);
 }
 
 const titles = [
@@ -59,8 +85,8 @@ function problemOf(member: MemberStatus): string {
   return isHeard(member) ? `${problem}; the leader hears it` : problem;
 }
 
-function isHeard({ heardMs }: MemberStatus): boolean {
-  return heardMs !== undefined && heardMs <= silentMsMax;
+function isHeard({ heardMs, isConnected, report }: MemberStatus): boolean {
+  return heardMs !== undefined && heardMs <= silentMsMax && (report !== undefined || isConnected !== false);
 }
 
 /** A member is taken for lost after this silence. Members send something every half second. */
@@ -91,30 +117,17 @@ export function columns(rows: readonly (readonly string[])[]): string[] {
   );
 }
 
-function sentences(cluster: ClusterStatus): string[] {
+function sentences(cluster: ClusterStatus, health: Health): string[] {
   const { leader, members, writeQuorum } = cluster;
-  const voters = members.filter(({ kind }) => kind === "voter").length;
-  const majority = Math.floor(voters / 2) + 1;
-  const spare = voters - Math.max(writeQuorum, majority);
-  const lost = spare === 0 ? "no voter may be lost" : `goes on without any ${spare} of them`;
+  const { voters, majority, spare } = countVoters(memberHealthOf(cluster), writeQuorum);
+  const tolerance = spare === 0 ? "; no voter may be lost" : `; goes on without any ${spare} of them`;
   const learners = members.length - voters;
-  const said = [
+  return [
     leader === "" ? "No leader is known: writes wait, stale reads are answered." : `${leader} leads.`,
     voters === 1
       ? `One voter${learners > 0 ? `, ${learners} ${learners === 1 ? "replica" : "replicas"} that it never waits for` : ""}: what it acknowledged is ${whereFor(members)}.`
-      : `Strong: W ${writeQuorum} + R ${majority} > N ${voters}, so a read sees every acknowledged write; ${lost}.`,
+      : `Strong: W ${writeQuorum} + R ${majority} > N ${voters}, so a read sees every acknowledged write${health.severity === "ok" ? tolerance : ""}.`,
   ];
-  return [...said, ...troubles(cluster, voters, spare)];
-}
-
-/** A sentence about voters that this command cannot reach. The leader's report tells which of them are really lost. */
-function troubles({ leader, members }: ClusterStatus, voters: number, spare: number): string[] {
-  const missing = members.filter((member) => member.kind === "voter" && member.report === undefined);
-  if (missing.length === 0) return [];
-  if (missing.some(({ id }) => id === leader))
-    return [`${missing.length} of ${voters} voters cannot be reached from here; the others may reach them.`];
-  const lost = missing.filter((member) => !isHeard(member)).length;
-  return lost > spare ? [`${lost} of ${voters} voters cannot be reached: no write can be acknowledged.`] : [];
 }
 
 /** Where the acknowledged writes of a single voter are stored. */

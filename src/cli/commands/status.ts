@@ -1,12 +1,12 @@
 import type { Command } from "commander";
 import { type ClusterStatus, clusterStatus } from "../cluster/cluster-status.ts";
-import { statusText } from "../cluster/status-text.ts";
+import { healthOf, statusText } from "../cluster/status-text.ts";
 import { colorsFor, write } from "../print/output.ts";
 import { addServerOptions, type Target, targetOf } from "../target.ts";
 
 export function addStatusCommand(program: Command): void {
   addServerOptions(program.command("status"))
-    .description("Show the members of a cluster: roles, term, indexes, lag, disk and versions")
+    .description("Show the members of a cluster: roles, term, indexes, lag, disk, versions and problems")
     .option("--json", "print as JSON")
     .option("--watch", "show it again every second, until Ctrl-C")
     .addHelpText("after", "\nExamples:\n  kvorum status\n  kvorum status -c 127.0.0.1:6380 --watch")
@@ -23,7 +23,7 @@ async function status(options: Readonly<Record<string, unknown>>): Promise<void>
 }
 
 function shown(cluster: ClusterStatus, isJson: boolean): string {
-  if (isJson) return `${JSON.stringify(cluster)}\n`;
+  if (isJson) return `${JSON.stringify({ ...cluster, health: healthOf(cluster) })}\n`;
   return statusText(cluster, colorsFor(process.stdout));
 }
 

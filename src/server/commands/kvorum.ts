@@ -1,5 +1,6 @@
 import { formatAddress, parseAddress } from "../../base/address.ts";
 import { KvorumError } from "../../base/errors.ts";
+import type { Alarm } from "../../base/health.ts";
 import { nodeIdExpected, nodeIdPattern } from "../../base/node-id.ts";
 import { version } from "../../base/version.ts";
 import { decodeAbout, encodeAbout, peerPortFor } from "../../peers/about.ts";
@@ -9,7 +10,7 @@ import type { Member } from "../../raft/configuration.ts";
 import type { NodeStatus } from "../../raft/raw-node.ts";
 import type { Administration, Trouble } from "../../replica/contract.ts";
 import { leaderAddress, roleOf } from "../cluster/whereabouts.ts";
-import type { ClientContext, LocalHandler } from "../context.ts";
+import type { ClientContext, HealthView, LocalHandler } from "../context.ts";
 import { errorOf, syntaxError } from "./reading.ts";
 
 /** KVORUM: shows and changes members and leader. Only the leader changes them; others answer NOT_LEADER leader=HOST:PORT. */
@@ -103,7 +104,7 @@ function inWords(failure: Error, { server }: ClientContext): string {
   return leader === "" ? "CLUSTERDOWN no leader is known, try again" : `NOT_LEADER leader=${leader}`;
 }
 
-/** KVORUM STATUS: a map, in which `members` is a list of maps. */
+/** KVORUM STATUS: a map, in which `alarms` and `members` are lists of maps. */
 function status({ out, server }: ClientContext): void {
   const { replica, parts } = server;
   const { persistence, administration, trouble } = replica;
@@ -127,12 +128,13 @@ function status({ out, server }: ClientContext): void {
     ["log_bytes", persistence?.logBytes ?? 0],
     ["data_bytes", replica.store.residentBytes],
   ];
-  out.map(fields.length + 1);
+  out.map(fields.length + 2);
   for (const [name, value] of fields) writeField(out, name, value);
   out.bulkText("members");
   out.array(members.length);
   const lags = administration?.lags ?? new Map();
-  for (const member of members) writeMember(out, member, state!, lags.get(member.id));
+  for (const member of members) writeMember(out, member, state!, lags.get(member.id), parts.health);
+  writeAlarms(out, parts.health?.alarmsOf(parts.nodeId));
 }
 
 function writeMember(
@@ -140,6 +142,7 @@ function writeMember(
   { id, isVoter, about }: Member,
   { peers }: NodeStatus,
   lag: { readonly entries: number; readonly bytes: number; readonly ms: number } | undefined,
+  health: HealthView | undefined,
 ): void {
   const known = decodeAbout(about);
   const peer = peers.find((one) => one.id === id);
@@ -160,8 +163,19 @@ function writeMember(
       ["lag_bytes", lag.bytes],
       ["lag_ms", lag.ms],
     );
-  out.map(fields.length);
+  if (health !== undefined) fields.push(["connected", Number(health.isConnected(id))]);
+  out.map(fields.length + 1);
   for (const [name, value] of fields) writeField(out, name, value);
+  writeAlarms(out, health?.alarmsOf(id));
+}
+
+function writeAlarms(out: ReplyWriter, alarms: readonly Alarm[] = []): void {
+  out.bulkText("alarms");
+  out.array(alarms.length);
+  for (const alarm of alarms) {
+    out.map(3);
+    for (const name of ["severity", "summary", "detail"] as const) writeField(out, name, alarm[name]);
+  }
 }
 
 function writeField(out: ReplyWriter, name: string, value: string | number): void {

@@ -1,0 +1,124 @@
+/** A condition of one member that needs an operator's attention. Members report their alarms to each other. */
+export interface Alarm {
+  /** "critical": the member refuses commands because of it. */
+  readonly severity: "warning" | "critical";
+  /** A few words in lower case, shown after the member's id: "backups are failing". */
+  readonly summary: string;
+  /** Full sentences that explain the condition and say what to do. */
+  readonly detail: string;
+}
+
+/** What an observer has found out about one member. */
+export interface MemberHealth {
+  readonly id: string;
+  readonly isVoter: boolean;
+  /** Whether the member participates in the cluster; undefined if the observer cannot tell. */
+  readonly isUp: boolean | undefined;
+  readonly alarms: readonly Alarm[];
+}
+
+export interface Problem {
+  readonly severity: Alarm["severity"];
+  readonly headline: string;
+  readonly detail: string;
+}
+
+export interface Health {
+  /** The highest severity among the problems. */
+  readonly severity: "ok" | Alarm["severity"];
+  /** Critical problems come first. */
+  readonly problems: readonly Problem[];
+}
+
+/** Voter counts that decide whether writes can be committed. */
+export interface VoterCounts {
+  readonly voters: number;
+  readonly majority: number;
+  /** Voters that must store a write before it is acknowledged. */
+  readonly writes: number;
+  /** Voters that are not known to be down. */
+  readonly alive: number;
+  /** How many more voters can fail before writes stop; negative if they have stopped. */
+  readonly spare: number;
+}
+
+export function countVoters(members: readonly MemberHealth[], writeQuorum: number): VoterCounts {
+  const voters = members.filter(({ isVoter }) => isVoter);
+  const majority = Math.floor(voters.length / 2) + 1;
+  const writes = Math.max(writeQuorum, majority);
+  const alive = voters.filter(({ isUp }) => isUp !== false).length;
+  return { voters: voters.length, majority, writes, alive, spare: alive - writes };
+}
+
+/** The health assessment that `kvorum status` and the dashboard both show. */
+export function assessHealth(
+  members: readonly MemberHealth[],
+  leader: string | undefined,
+  writeQuorum: number,
+): Health {
+  const alarms = members.flatMap(({ id, alarms }) =>
+    alarms.map(({ severity, summary, detail }) => ({ severity, headline: `${id}: ${summary}`, detail })),
+  );
+  const problems = [...availabilityProblems(members, leader, writeQuorum), ...alarms].sort(
+    (a, b) => Number(b.severity === "critical") - Number(a.severity === "critical"),
+  );
+  return { severity: problems[0]?.severity ?? "ok", problems };
+}
+
+/** Converts the error with which a member refuses commands, such as "MISCONF the disk is full: …", to an alarm. */
+export function refusalAlarm(error: string): Alarm {
+  if (error.startsWith("LOADING"))
+    return {
+      severity: "warning",
+      summary: "loading data",
+      detail: "The member answers LOADING until it has finished.",
+    };
+  const reason = error.replace(/^[A-Z]+ /, "");
+  const detail = `${reason.charAt(0).toUpperCase()}${reason.slice(1)}.`;
+  return { severity: "critical", summary: "commands are refused", detail };
+}
+
+function availabilityProblems(
+  members: readonly MemberHealth[],
+  leader: string | undefined,
+  writeQuorum: number,
+): Problem[] {
+  const { voters, majority, writes, alive, spare } = countVoters(members, writeQuorum);
+  const down = members.filter(({ isUp }) => isUp === false).map(({ id }) => id);
+  const unknown = members.filter(({ isUp }) => isUp === undefined).map(({ id }) => id);
+  const available = `${alive} of ${voters} voters ${alive === 1 ? "is" : "are"} available`;
+  const restart = `Restart ${listOf(down)}, or check the network.`;
+  if (leader === undefined || down.includes(leader)) {
+    const detail =
+      alive >= majority
+        ? `${available}. An election takes about a second; if this persists, check that the members can reach each other's peer ports.`
+        : `${available} and an election needs ${majority}: no write can be acknowledged. ${restart} If the data is lost, see docs/operations.md, "A majority is lost for good".`;
+    return [{ severity: "critical", headline: "There is no leader", detail }];
+  }
+  if (spare < 0) {
+    const advice = down.length > 0 ? restart : "Lower write-quorum, or add voters.";
+    const detail = `${available} and a write needs ${writes}: no write can be acknowledged. ${advice}`;
+    return [{ severity: "critical", headline: "Writes are refused", detail }];
+  }
+  const problems: Problem[] = [];
+  if (down.length > 0) {
+    const margin = spare === 0 ? "writes stop if one more fails" : `${spare} more can fail`;
+    problems.push({
+      severity: "warning",
+      headline: `${listOf(down)} ${down.length === 1 ? "does" : "do"} not answer`,
+      detail: `${alive === voters ? "All voters are available" : `${available}; ${margin}`}. ${restart}`,
+    });
+  }
+  if (unknown.length > 0)
+    problems.push({
+      severity: "warning",
+      headline: `The state of ${listOf(unknown)} is unknown`,
+      detail: "No report can be obtained from here; the other members may still have a connection.",
+    });
+  return problems;
+}
+
+/** "n1", "n1 and n2", "n1, n2 and n3" */
+function listOf(names: readonly string[]): string {
+  return names.length < 2 ? names.join("") : `${names.slice(0, -1).join(", ")} and ${names.at(-1)}`;
+}

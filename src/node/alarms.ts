@@ -1,0 +1,86 @@
+import { type Alarm, refusalAlarm } from "../base/health.ts";
+import { limits } from "../base/limits.ts";
+import type { ServerContext } from "../server/context.ts";
+
+/** Memory counts as nearly full above this fraction of maxmemory. */
+const nearlyFull = 0.9;
+/** How long the memory alarm stays active after the last write that was refused with OOM. */
+const oomAlarmMs = 60_000;
+
+/** Finds the alarms of this node. To add an alarm to `kvorum status` and the dashboard, add it to `current`. */
+export class LocalAlarms {
+  readonly #server: ServerContext;
+  #oomErrors = 0;
+  #lastOomMs = Number.NEGATIVE_INFINITY;
+
+  constructor(server: ServerContext) {
+    this.#server = server;
+  }
+
+  /** Call this regularly: it also records when writes were last refused. */
+  current(): Alarm[] {
+    const server = this.#server;
+    return [
+      troubleAlarm(server),
+      backupAlarm(server),
+      snapshotAlarm(server),
+      this.#memoryAlarm(),
+      ...certificateAlarms(server),
+    ].filter((alarm) => alarm !== undefined);
+  }
+
+  /** A full cache is healthy as long as eviction makes room for writes. */
+  #memoryAlarm(): Alarm | undefined {
+    const { settings, budget, evictor, replica, stats, clock } = this.#server;
+    const oomErrors = stats.errors.get("OOM") ?? 0;
+    if (oomErrors > this.#oomErrors) this.#lastOomMs = clock.monotonicMs();
+    this.#oomErrors = oomErrors;
+    const { maxmemoryBytes, maxmemoryPolicy } = settings;
+    if (maxmemoryBytes === 0) return undefined;
+    // Memory that deleted keys have freed is still allocated, but new keys can use it.
+    const isNearlyFull = budget.countedBytes - replica.eviction.looseBytes > nearlyFull * maxmemoryBytes;
+    const advice = "Raise maxmemory on all members, or delete keys.";
+    if (clock.monotonicMs() - this.#lastOomMs < oomAlarmMs && (isNearlyFull || budget.roomBytes() < 0)) {
+      const detail = `Writes were refused with OOM in the last minute (maxmemory-policy ${maxmemoryPolicy}). ${advice}`;
+      return { severity: "critical", summary: "memory is full", detail };
+    }
+    if (!isNearlyFull || (evictor.isOn && hasEvictionCandidates(this.#server))) return undefined;
+    const detail = `Less than 10 % of maxmemory is free and no key can be evicted, so writes will be refused at the limit. ${advice}`;
+    return { severity: "warning", summary: "memory is almost full", detail };
+  }
+}
+
+function hasEvictionCandidates({ replica }: ServerContext): boolean {
+  if (replica.eviction.policy?.isVolatile !== true) return true;
+  for (let db = 0; db < limits.databases; db++) if (replica.store.keyspace(db).expires > 0) return true;
+  return false;
+}
+
+function troubleAlarm({ replica: { trouble } }: ServerContext): Alarm | undefined {
+  const error = trouble?.everything ?? trouble?.everyWrite ?? trouble?.growth;
+  return error === undefined ? undefined : refusalAlarm(error);
+}
+
+function backupAlarm({ parts: { scheduledBackups } }: ServerContext): Alarm | undefined {
+  if (scheduledBackups === undefined || scheduledBackups.isOk) return undefined;
+  const { lastMs } = scheduledBackups;
+  const last = lastMs > 0 ? ` The last successful one is from ${new Date(lastMs).toISOString()}.` : "";
+  const detail = `The last scheduled backup failed.${last} See the member's log for the reason.`;
+  return { severity: "warning", summary: "backups are failing", detail };
+}
+
+function snapshotAlarm({ replica }: ServerContext): Alarm | undefined {
+  if (replica.persistence?.lastSaveOk !== false) return undefined;
+  const detail = "The write-ahead log grows until a snapshot succeeds. See the member's log for the reason.";
+  return { severity: "warning", summary: "the last snapshot failed", detail };
+}
+
+function certificateAlarms({ parts, clock }: ServerContext): Alarm[] {
+  return Object.entries(parts.tls?.certificates.expiryMs ?? {})
+    .filter(([, expiryMs]) => expiryMs < clock.wallMs())
+    .map(([setting, expiryMs]) => ({
+      severity: "critical",
+      summary: "a certificate has expired",
+      detail: `The certificate in ${setting} expired on ${new Date(expiryMs).toISOString()}, so new TLS connections fail. Replace the file; no restart is needed.`,
+    }));
+}

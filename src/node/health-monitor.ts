@@ -1,0 +1,106 @@
+import { parseAddress } from "../base/address.ts";
+import type { Alarm } from "../base/health.ts";
+import { broughtBy } from "../engine/version.ts";
+import type { Answer, Question } from "../peers/asks.ts";
+import type { PeerNetwork } from "../peers/network.ts";
+import type { Clock, Timer } from "../platform/clock.ts";
+import type { NodeId } from "../raft/types.ts";
+import type { HealthView, ServerContext } from "../server/context.ts";
+import { LocalAlarms } from "./alarms.ts";
+
+const checkMs = 250;
+/** Active alarms are sent again at this interval, so that a member that has restarted learns of them. */
+const repeatMs = 2_000;
+/** Alarms that were not repeated for this long are dropped. */
+const expiryMs = 10_000;
+
+/** The alarms of one member, and when they were sent or received (monotonic ms). */
+interface Report {
+  readonly alarms: readonly Alarm[];
+  readonly atMs: number;
+}
+
+/**
+ * Exchanges alarms with the other members, so that every member can report the health of the whole cluster, including members
+ * that the operator cannot reach directly. A member without alarms sends nothing.
+ */
+export class HealthMonitor implements HealthView {
+  readonly #id: NodeId;
+  readonly #clock: Clock;
+  readonly #received = new Map<NodeId, Report>();
+  readonly #sent = new Map<NodeId, Report>();
+  readonly #sending = new Set<NodeId>();
+  #local: LocalAlarms | undefined;
+  #network: PeerNetwork | undefined;
+  #timer: Timer | undefined;
+
+  constructor(id: NodeId, clock: Clock) {
+    this.#id = id;
+    this.#clock = clock;
+  }
+
+  /** `network` is undefined for a node that cannot have other members. */
+  start(server: ServerContext, network: PeerNetwork | undefined): void {
+    this.#local = new LocalAlarms(server);
+    this.#network = network;
+    this.#timer = this.#clock.every(checkMs, () => {
+      const alarms = this.alarmsOf(this.#id);
+      for (const { id } of server.replica.status?.configuration.members ?? []) void this.#send(id, alarms);
+    });
+  }
+
+  close(): void {
+    this.#timer?.cancel();
+  }
+
+  alarmsOf(id: NodeId): readonly Alarm[] {
+    if (id === this.#id) return this.#local?.current() ?? [];
+    const report = this.#received.get(id);
+    return report !== undefined && this.#ageMs(report) < expiryMs ? report.alarms : [];
+  }
+
+  isConnected(id: NodeId): boolean {
+    return id === this.#id || this.#network?.isUp(id) === true;
+  }
+
+  /** Handles the question "alarms" of another member. */
+  receive({ alarms }: Question, from: NodeId): Answer {
+    if (this.isConnected(from) && Array.isArray(alarms))
+      this.#received.set(from, { alarms: alarms.filter(isAlarm), atMs: this.#clock.monotonicMs() });
+    return {};
+  }
+
+  async #send(id: NodeId, alarms: readonly Alarm[]): Promise<void> {
+    const network = this.#network;
+    if (network === undefined || !network.isUp(id) || this.#sending.has(id) || !this.#isDue(id, alarms))
+      return;
+    const address = parseAddress(network.addressOf(id) ?? "");
+    // Older releases do not know the question.
+    if (address === undefined || (network.engineVersionOf(id) ?? 0) < broughtBy.containment) return;
+    this.#sending.add(id);
+    this.#sent.set(id, { alarms, atMs: this.#clock.monotonicMs() });
+    // After a failure, active alarms are repeated and cleared ones expire at the receiver.
+    await network.ask(address, { type: "alarms", alarms }).catch(() => {});
+    this.#sending.delete(id);
+  }
+
+  #isDue(id: NodeId, alarms: readonly Alarm[]): boolean {
+    const last = this.#sent.get(id);
+    if (last === undefined) return alarms.length > 0;
+    if (JSON.stringify(last.alarms) !== JSON.stringify(alarms)) return true;
+    return alarms.length > 0 && this.#ageMs(last) >= repeatMs;
+  }
+
+  #ageMs({ atMs }: Report): number {
+    return this.#clock.monotonicMs() - atMs;
+  }
+}
+
+function isAlarm(value: Partial<Alarm> | null): value is Alarm {
+  const { severity, summary, detail } = value ?? {};
+  return (
+    (severity === "warning" || severity === "critical") &&
+    typeof summary === "string" &&
+    typeof detail === "string"
+  );
+}
