@@ -236,6 +236,7 @@ export class NodeLife {
       segmentBytes: knobs.segmentBytes,
       writeTimeoutMs: knobs.writeTimeoutMs,
       writeQuorum: knobs.writeQuorum,
+      stateCheckIntervalMs: knobs.stateCheckMs,
       cluster: {
         ...{ peers: this.#watched(peers), first: this.node.first, raft: knobs.raft },
         ...{ snapshotPieceBytes: knobs.snapshotPieceBytes, nodeSessionMs: knobs.nodeSessionMs },

@@ -64,6 +64,7 @@ export class Watch implements NodeObserver {
   readonly #hashes: Map<string, string> = new Map();
   /** At which revision each unnumbered write was carried out. */
   readonly #revisions: Map<Pending, number> = new Map();
+  readonly #alarmed: WeakSet<NodeLife> = new WeakSet();
   readonly #hashed: Set<string> = new Set();
   readonly #lives: WeakMap<SimProcess, NodeLife> = new WeakMap();
   /** By their names: voters of configurations that were in force somewhere. */
@@ -250,6 +251,10 @@ export class Watch implements NodeObserver {
     const status = member?.status;
     if (log === undefined || status === undefined) return;
     life.node.hasTakenPart = true;
+    if (life.durable!.guard.check.failed > 0 && !this.#alarmed.has(life)) {
+      this.#alarmed.add(life);
+      this.violations.add(`${life.id} raised an alarm: its state check found a difference between members.`);
+    }
     if (status.leaderId === undefined) this.hearing.leaderGone(life);
     if (status.role === "leader" && seen.ledTerm !== status.term) {
       seen.ledTerm = status.term;

@@ -66,6 +66,8 @@ export interface Knobs {
   /** How long the sessions live under which nodes forward. */
   readonly nodeSessionMs: number;
   readonly segmentBytes: number;
+  /** Time between two state checks; 0: there are none. */
+  readonly stateCheckMs: number;
   readonly writeTimeoutMs: number;
   /** Voters that must hold each write; 0: a majority. */
   readonly writeQuorum: number;
@@ -114,6 +116,7 @@ export function drawKnobs(random: Prng): Knobs {
     faultEvery: { minMs: 1, meanMs: random.pick([200, 700, 3_000]) },
     faultFor: { minMs: 1, meanMs: random.pick([30, 500, 3_000]) },
     cache: random.chance(0.25) ? drawCache(random) : undefined,
+    stateCheckMs: random.pick([0, 200, 2_000]),
   };
 }
 

@@ -21,6 +21,12 @@ export function peerText(message: PeerMessage): string {
       return `LOG_END_REQUEST round=${message.boot}.${message.round}`;
     case "logEnd":
       return `LOG_END round=${message.boot}.${message.round} last=${message.lastIndex} configuration=${message.configurationIndex}`;
+    case "stateCheckRequest":
+      return `STATE_CHECK round=${message.term}.${message.round} index=${message.index}`;
+    case "stateHashReport":
+      return `STATE_HASH round=${message.term}.${message.round} ${message.hash || "missed"}`;
+    case "repairRequest":
+      return `REPAIR_REQUEST index=${message.index}`;
     case "relayed":
     case "held":
     case "alive":

@@ -313,6 +313,12 @@ export const points = {
       is: "term and vote cannot be saved on a full disk: no vote until there is room",
     },
   },
+  "replica/state-check/state-check.ts": {
+    "state-check-passed": {
+      of: ["state check"],
+      is: "its state hash equals the majority's at the same index",
+    },
+  },
   "replica/durable-member.ts": {
     "disk-failed": {
       of: [15, "sync error", "read-only disk"],

@@ -19,6 +19,7 @@ export function metricsOf(server: ServerContext): string {
   aboutData(text, server);
   aboutCluster(text, server);
   aboutDisk(text, server);
+  aboutStateCheck(text, server);
   return text.toString();
 }
 
@@ -187,6 +188,37 @@ function lagsOf(
 ): Sample[] {
   const others = (standing?.members ?? []).filter((member) => member !== standing?.self);
   return others.map((member) => [lag(member), { member: member.id }]);
+}
+
+function aboutStateCheck(text: MetricsText, server: ServerContext): void {
+  const check = server.replica.persistence?.stateCheck;
+  if (check === undefined) return;
+  text
+    .gauge(
+      "kvorum_state_corrupt",
+      "Whether this member's data differs from the majority's and awaits repair.",
+      [check.alarm === "corrupt"],
+    )
+    .gauge("kvorum_state_mismatch", "Whether members have different data and there is no majority.", [
+      check.alarm === "mismatch",
+    ])
+    .counter(
+      "kvorum_state_checks_passed_total",
+      "State checks in which this member agreed with the majority.",
+      [check.passed],
+    )
+    .counter("kvorum_state_checks_failed_total", "State checks that raised an alarm at this member.", [
+      check.failed,
+    ])
+    .counter("kvorum_state_repairs_total", "Times this member replaced corrupt data with a snapshot.", [
+      check.repairs,
+    ])
+    .counter("kvorum_state_check_seconds_total", "Time spent on hashing the state.", [check.costMs / 1000])
+    .gauge(
+      "kvorum_state_check_time_seconds",
+      "When this member last passed a state check, in seconds since 1970.",
+      [check.passedWallMs / 1000],
+    );
 }
 
 function aboutDisk(text: MetricsText, server: ServerContext): void {

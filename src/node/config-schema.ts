@@ -61,6 +61,7 @@ export interface SettingValues {
   readonly "write-quorum": number;
   readonly "write-timeout": number;
   readonly "election-timeout": number;
+  readonly "state-check-interval": number;
   readonly fsync: "always" | "interval";
   readonly "snapshot-log-size": number;
   readonly "otlp-endpoint": string;
@@ -233,6 +234,11 @@ const shape: Shape = {
     initial: 500,
     placeholder: "MILLISECONDS",
     help: "members that hear no leader for this long, up to twice, elect one; the same on all members",
+  }),
+  "state-check-interval": setting(wholeNumber(0, 31_536_000), {
+    initial: 15,
+    placeholder: "SECONDS",
+    help: "minimum time between two comparisons of the members' data; large stores are checked less often; 0: never",
   }),
   fsync: setting(oneOf(["always", "interval"] as const, { everysec: "interval", no: "interval" }), {
     initial: "always",

@@ -56,6 +56,8 @@ export interface NodeConfig {
   readonly writeQuorum: number;
   readonly writeTimeoutMs: number;
   readonly electionTimeoutMs: number;
+  /** Shortest time between two comparisons of the members' data; 0 or absent: no comparisons. */
+  readonly stateCheckIntervalMs?: number;
   readonly memory: boolean;
   /** `maxmemory` is the size of the data alone: --cache. */
   readonly isCache: boolean;
@@ -205,6 +207,7 @@ function toConfig(
     writeQuorum: values["write-quorum"],
     writeTimeoutMs: values["write-timeout"],
     electionTimeoutMs: values["election-timeout"],
+    stateCheckIntervalMs: values["state-check-interval"] * 1000,
     memory: values.memory || values.cache > 0,
     isCache: values.cache > 0,
     data: values.data === "" ? `./kvorum-data/${values.id}` : values.data,

@@ -36,6 +36,7 @@ type RaftLayouts = {
 type HostType = Exclude<PeerMessage["type"], "consensus">;
 type HostLayouts = { readonly [T in HostType]: Layout<Extract<PeerMessage, { type: T }>, Ends> };
 
+const hashBytesMax = 64;
 const entryHeadBytes = 6 + 1 + 4;
 /** Kinds of entries that are sent. Kind 8 exists on disks only. */
 const sentKinds: ReadonlySet<number> = new Set([1, 2, 3, 4, 5, 6, 7, 9]);
@@ -248,6 +249,47 @@ export const hostLayouts: HostLayouts = {
       configurationIndex: from.u48(),
       heldIndex: from.u48(),
     }),
+  },
+  stateCheckRequest: {
+    kind: 48,
+    ...fixed(18),
+    write(out, { term, round, index }) {
+      out.u48(term);
+      out.u48(round);
+      out.u48(index);
+    },
+    read: (from, ends) => ({
+      type: "stateCheckRequest",
+      ...ends,
+      term: from.u48(),
+      round: from.u48(),
+      index: from.u48(),
+    }),
+  },
+  stateHashReport: {
+    kind: 49,
+    bytesMin: 22,
+    bytesMax: 22 + hashBytesMax,
+    write(out, { term, round, costMs, hash }) {
+      out.u48(term);
+      out.u48(round);
+      out.u48(costMs);
+      out.text(Buffer.from(hash));
+    },
+    read: (from, ends) => ({
+      type: "stateHashReport",
+      ...ends,
+      term: from.u48(),
+      round: from.u48(),
+      costMs: from.u48(),
+      hash: from.text(hashBytesMax).toString(),
+    }),
+  },
+  repairRequest: {
+    kind: 50,
+    ...fixed(6),
+    write: (out, { index }) => out.u48(index),
+    read: (from, ends) => ({ type: "repairRequest", ...ends, index: from.u48() }),
   },
   relayed: {
     kind: 39,

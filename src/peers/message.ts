@@ -10,6 +10,9 @@ export type PeerMessage =
   | ForwardReply
   | LogEndRequest
   | LogEnd
+  | StateCheckRequest
+  | StateHashReport
+  | RepairRequest
   | Relayed
   | Held
   | Alive;
@@ -90,6 +93,34 @@ export interface LogEnd extends Envelope {
   readonly heldIndex: LogIndex;
   /** Index of the last configuration in the sender's log, committed or not. */
   readonly configurationIndex: LogIndex;
+}
+
+/**
+ * The leader asks each member to hash its state after an entry of the leader's term. Term and round identify the check. Sent only
+ * from engine version 8 on, like the two messages that follow from it.
+ */
+export interface StateCheckRequest extends Envelope {
+  readonly type: "stateCheckRequest";
+  readonly term: number;
+  readonly round: number;
+  readonly index: LogIndex;
+}
+
+/** A member's answer to a StateCheckRequest, sent to all members. */
+export interface StateHashReport extends Envelope {
+  readonly type: "stateHashReport";
+  readonly term: number;
+  readonly round: number;
+  /** Empty if the member could not take part in this round. */
+  readonly hash: string;
+  /** CPU time that the member needs for a hash. */
+  readonly costMs: number;
+}
+
+/** A member that failed the state check asks the leader for a snapshot that includes at least this entry. */
+export interface RepairRequest extends Envelope {
+  readonly type: "repairRequest";
+  readonly index: LogIndex;
 }
 
 /** What clients of the sender have published, in the words of src/messages. The replica never sees it. */

@@ -1,5 +1,5 @@
 import type { Trouble } from "./contract.ts";
-import { failedInstalling, loading } from "./trouble.ts";
+import { corrupt, failedInstalling, loading } from "./trouble.ts";
 
 /**
  *     loading ─► starting ─► serving ⇄ installing
@@ -14,6 +14,8 @@ type Stage = "loading" | "starting" | "serving" | "installing";
 export class Condition {
   /** The commands that are refused since the disk is full, or almost. */
   shortage: Trouble | undefined;
+  /** The state is being replaced because it failed the state check. */
+  isCorrupt = false;
   #stage: Stage = "loading";
   /** Why this member takes no part in consensus any more. A failure is final. */
   #failure: Trouble | undefined;
@@ -23,7 +25,8 @@ export class Condition {
     if (this.#stage === "serving") return failure ?? this.shortage;
     // A member that failed while it installed a snapshot has half of a state. It can never answer from that.
     const isHalfForGood = this.#stage === "installing" && failure !== undefined && failure !== loading;
-    return isHalfForGood ? failedInstalling : loading;
+    if (isHalfForGood) return failedInstalling;
+    return this.isCorrupt ? corrupt : loading;
   }
 
   get hasFailed(): boolean {
@@ -45,6 +48,7 @@ export class Condition {
   }
 
   serves(): void {
+    this.isCorrupt = false;
     this.#stage = "serving";
   }
 

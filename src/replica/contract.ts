@@ -199,6 +199,7 @@ export interface Persistence {
   readonly fsync: "always" | "interval";
   /** "ok", or the code of the disk error that stopped all writing. */
   readonly diskState: string;
+  readonly stateCheck: StateCheckView;
   /** Progress of loading, 0 to 1. */
   readonly loaded: number;
   /**
@@ -209,6 +210,26 @@ export interface Persistence {
   sync(): Promise<void>;
   /** Takes a snapshot that has every write acknowledged before this call. Its file stays until the snapshot is released. */
   takeBackup(): Promise<HeldSnapshot>;
+}
+
+/**
+ * "corrupt": this member's data differs from the majority's; it does not serve and is fetching a snapshot. "mismatch": it differs
+ * from another member's and there is no majority; the member keeps serving.
+ */
+export type StateAlarm = "none" | "corrupt" | "mismatch";
+
+/** Results of the background comparison of members' data, since this member started. */
+export interface StateCheckView {
+  readonly alarm: StateAlarm;
+  /** Checks in which this member agreed with the majority, and the log index and wall time of the last one; 0 without any. */
+  readonly passed: number;
+  readonly passedIndex: number;
+  readonly passedWallMs: number;
+  /** Checks that raised an alarm at this member. */
+  readonly failed: number;
+  readonly repairs: number;
+  /** Total time spent on hashing. */
+  readonly costMs: number;
 }
 
 /** Changes of members and leader that an operator asks for. */

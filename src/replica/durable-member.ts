@@ -19,12 +19,13 @@ import type { EntryId, LogIndex, PlacedConfiguration, Snapshot } from "../raft/t
 import { Applier } from "./apply/applier.ts";
 import type { AppliedState } from "./apply/apply-loop.ts";
 import { Consensus, type ConsensusKeeper } from "./consensus/consensus.ts";
-import type { HeldSnapshot, Persistence } from "./contract.ts";
+import type { HeldSnapshot, Persistence, StateCheckView } from "./contract.ts";
 import { Member } from "./member.ts";
 import { alone, begin, configurationAt, configurationsOf, isAloneIn, isVoterIn } from "./members/members.ts";
 import { DiskUpkeep } from "./snapshots/disk-upkeep.ts";
 import { type Base, loadNewest, progressLogger, replay } from "./snapshots/recovery.ts";
 import { Snapshotter } from "./snapshots/snapshotter.ts";
+import { StateGuard } from "./state-check/guard.ts";
 import {
   applyFailed,
   diskTrouble,
@@ -55,6 +56,8 @@ export interface DurableOptions {
    * timeout.
    */
   readonly leaderWaitMs?: number;
+  /** Shortest time between two comparisons of the members' data; 0 or absent: no comparisons. */
+  readonly stateCheckIntervalMs?: number;
   /** The connection to other members; without it the node is alone. */
   readonly cluster?: ClusterOptions;
 }
@@ -92,6 +95,7 @@ const lookMs = 200;
 export class DurableMember implements Persistence, ConsensusKeeper {
   readonly member: Member;
   readonly fsync: "always" | "interval";
+  readonly guard: StateGuard;
   loaded = 0;
   readonly #engine: Engine;
   readonly #directory: DataDirectory;
@@ -113,6 +117,7 @@ export class DurableMember implements Persistence, ConsensusKeeper {
   #isVoid = false;
   #isOpen = true;
   #started: Promise<void> = Promise.resolve();
+  #repairing: Promise<void> | undefined;
 
   constructor(
     engine: Engine,
@@ -131,6 +136,7 @@ export class DurableMember implements Persistence, ConsensusKeeper {
       nodeSessionMs: options.cluster?.nodeSessionMs ?? nodeSessionMs,
       onFailed: (error) => this.failed(error),
       onApplyFailed: (error) => this.#applyFailed(error),
+      onMessage: (message) => this.guard.received(message),
       skipped: directory.skipped,
     });
     this.member.persistence = this;
@@ -140,6 +146,11 @@ export class DurableMember implements Persistence, ConsensusKeeper {
     this.#clock = clock;
     this.#logger = logger;
     this.#options = options;
+    this.guard = new StateGuard({
+      ...{ engine, directory, clock, logger, member: this.member, id: directory.identity.nodeId },
+      intervalMs: options.stateCheckIntervalMs ?? 0,
+      snapshotter: () => this.#snapshotter!,
+    });
     this.#upkeep = new DiskUpkeep({
       ...{ engine, clock, logger, member: this.member, persistence: this },
       snapshotLogBytes: options.snapshotLogBytes,
@@ -250,10 +261,28 @@ export class DurableMember implements Persistence, ConsensusKeeper {
 
   /** Puts the snapshot that was just received from the leader in the place of the member's state. */
   async install({ index }: Snapshot): Promise<void> {
+    this.guard.check.cancel();
     this.member.install();
     const state = await this.#loadNewest();
     assert(state.index === index, "the installed snapshot is loaded");
+    if (this.isCorrupt) await this.guard.repair.finish(index);
     this.member.installed(state);
+  }
+
+  get isCorrupt(): boolean {
+    return this.guard.repair.isNeeded;
+  }
+
+  repair(snapshot: Snapshot, adopt: () => Promise<void>): Promise<void> | undefined {
+    if (!this.isCorrupt || !this.#isOpen || snapshot.index < this.member.appliedIndex) return undefined;
+    this.#repairing = this.#snapshotter!.giveUp()
+      .then(adopt)
+      .then(() => this.install(snapshot));
+    return this.#repairing;
+  }
+
+  get stateCheck(): StateCheckView {
+    return this.guard.view;
   }
 
   async #loadNewest(): Promise<AppliedState> {
@@ -326,6 +355,8 @@ export class DurableMember implements Persistence, ConsensusKeeper {
     await this.#started.catch(() => {});
     this.#looks?.cancel();
     await this.member.close();
+    this.guard.check.cancel();
+    if (this.isCorrupt) await Promise.allSettled([this.#repairing, this.guard.repair.settled()]);
     // The directory is unlocked only when no snapshot is being written in it any more.
     if (this.isSaving) await this.save(true).catch(() => {});
     if (this.diskState === "ok" && saves && !this.#isVoid && this.#maySave && this.entriesSinceSave > 0) {
@@ -400,6 +431,7 @@ export class DurableMember implements Persistence, ConsensusKeeper {
       logger: this.#logger,
       clusterId,
       hashKey,
+      awaitImage: () => this.guard.check.hurry(),
     });
     this.#upkeep.begin(log, this.#snapshotter);
     this.#looks = this.#clock.every(lookMs, () => this.#look());
@@ -407,11 +439,14 @@ export class DurableMember implements Persistence, ConsensusKeeper {
       this.#giveUp = resolve;
     });
     if (!this.#isOpen) this.#giveUp();
-    return Promise.race([this.member.serve(consensus, log, state), givenUp]);
+    const served = this.member.serve(consensus, log, state);
+    this.guard.repair.resume();
+    return Promise.race([served, givenUp]);
   }
 
   #look(): void {
     this.#tellVersion();
+    if (!this.#hasFailed) this.guard.tick();
     if (this.#diskFailure !== undefined || !this.#maySave) return;
     this.#upkeep.look();
     this.#saveAfterSkip();

@@ -64,6 +64,8 @@ export interface MemberOptions {
   readonly onFailed: (error: unknown) => void;
   /** The engine has thrown while it applied an entry. The owner of the member answers with `fail`. */
   readonly onApplyFailed: (error: KvorumError) => void;
+  /** Receives the messages that the member does not handle itself: those of the state check. */
+  readonly onMessage: (message: PeerMessage) => void;
   /** Logged commands that are not executed. */
   readonly skipped: readonly SkippedCommand[];
 }
@@ -415,6 +417,17 @@ export class Member implements Replica, Administration, ConsensusHost {
     this.#changes.failAll();
   }
 
+  /** The engine's state is corrupt: nothing is applied or answered until `installed`. Consensus continues. */
+  quarantine(): void {
+    this.#condition.isCorrupt = true;
+    this.install();
+  }
+
+  /** See ApplyLoop.whenApplied. */
+  whenApplied(index: LogIndex, notify: (isExact: boolean) => void): void {
+    this.#loop.whenApplied(index, notify);
+  }
+
   /** The engine has the state of the snapshot. */
   installed(state: AppliedState): void {
     // A failure during the load has stopped consensus, and decides what this node answers.
@@ -443,6 +456,9 @@ export class Member implements Replica, Administration, ConsensusHost {
         break;
       case "forwardReply":
         if (this.#proposer.numbering.answered(message)) this.#proposer.runSoon();
+        break;
+      default:
+        this.#options.onMessage(message);
     }
   }
 

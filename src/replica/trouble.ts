@@ -6,6 +6,14 @@ export const loading: Trouble = {
   growth: undefined,
 };
 
+/** Refuses every command while a member that failed the state check waits for a snapshot. Clients retry after LOADING. */
+export const corrupt: Trouble = {
+  everything:
+    "LOADING this member's data differs from the majority's and is being replaced: retry, or use another member",
+  everyWrite: undefined,
+  growth: undefined,
+};
+
 /** Refuses writes after a failed write or sync. What is on the disk is unknown then, so nothing is written to it again. */
 export function diskTrouble(code: string): Trouble {
   return {

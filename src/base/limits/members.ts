@@ -5,6 +5,15 @@ export const memberLimits = {
   /** All snapshots together are sent to members no faster, so that entries have the larger part of a 1 Gbit/s network. */
   snapshotSendBytesPerSecond: 67_108_864, // 64 MiB
 
+  /** The time between two state checks is at least this multiple of the CPU time of one, so they use about 1 % of a core. */
+  stateCheckIntervalPerCost: 100,
+  /** Pause after each millisecond of hashing while there are few writes: even the check itself stays below 2 % of a core. */
+  stateHashQuietPauseMs: 60,
+  /** The same under many writes. They are slower and keep old data alive until the hash is done, so it has to end sooner. */
+  stateHashBusyPauseMs: 10,
+  /** Old data that only the hash still needs. Above this it runs without pauses, to free that memory. */
+  stateHashHeldBytes: 8_388_608, // 8 MiB
+
   /** Entries in one message to a member, one larger entry excepted: far less than a heartbeat takes on any network. */
   appendBytesMax: 1_048_576, // 1 MiB
   /** Messages, and their bytes, that a leader sends to a member before it acknowledges them: enough to keep a fast network and

@@ -1,4 +1,5 @@
 import { limits } from "../../base/limits.ts";
+import { readU32 } from "../../base/numbers.ts";
 import { copyRange, viewOf } from "../../base/words.ts";
 import { isCollectionHead, isTree, kindOf, savedTreeBytes, treeBit } from "../collections/head.ts";
 import { appendElements, restoreTree } from "../collections/load.ts";
@@ -68,10 +69,10 @@ import { refuseChunk as refuse } from "./chunk-fault.ts";
  *            │    u32  length; 2^32 − 1: it was not kept  │
  *            └    …    reply                              ┘
  */
-const recordsKind = 1;
-const sessionsKind = 2;
-const elementsKind = 4;
-const rowsKind = 5;
+export const recordsKind = 1;
+export const sessionsKind = 2;
+export const elementsKind = 4;
+export const rowsKind = 5;
 export const partKind = 6;
 const fixedBytes = 13;
 const deadlineBytes = 8;
@@ -328,7 +329,7 @@ function* recordSteps({ revision, keyspaces }: Engine, chunk: Buffer): Iterable<
 
 /** Appends the elements of a chunk to their collection, whose record was loaded before. */
 function loadElements({ keyspaces }: Engine, chunk: Buffer): void {
-  const keyTo = elementsHeadBytes + readElementsHead(chunk);
+  const keyTo = elementsStart(chunk);
   const keyspace = keyspaces[chunk[1]!]!;
   if (!appendElements(keyspace, chunk.subarray(elementsHeadBytes, keyTo), chunk.subarray(keyTo)))
     refuse(0, "elements of a collection that has no record, or that are damaged");
@@ -346,6 +347,18 @@ function readElementsHead(chunk: Buffer): number {
   if (chunk[1]! > databaseMask || elementsHeadBytes + length > chunk.length)
     refuse(0, "the chunk ends within a key");
   return length;
+}
+
+/** Where the elements begin in a chunk of elements: after the database and the key. */
+export function elementsStart(chunk: Buffer): number {
+  return elementsHeadBytes + readElementsHead(chunk);
+}
+
+/** The end of the record that begins at `at`, in a chunk from an Image. Nothing is validated. */
+export function recordEnd(chunk: Buffer, at: number): number {
+  const flags = chunk[at]!;
+  const optionalBytes = (flags & deadlineBit ? deadlineBytes : 0) + (flags & historyBit ? historyBytes : 0);
+  return at + fixedBytes + optionalBytes + (chunk[at + 1]! | (chunk[at + 2]! << 8)) + readU32(chunk, at + 3);
 }
 
 /** Numbers of keys and sessions in some chunks. */

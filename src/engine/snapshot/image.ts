@@ -37,6 +37,8 @@ export class Image {
   readonly revision: number;
   /** Cluster time when the image was made, in ms since 1970; 0: no entry was applied yet. */
   readonly now: number;
+  /** The image serves the state check: any other image closes it, and its memory does not count toward maxmemory. */
+  readonly isBackground: boolean;
 
   readonly #engine: Engine;
   readonly #parts: readonly Part[];
@@ -52,7 +54,9 @@ export class Image {
   readonly #lingering: Part[] = [];
 
   /** Begins an image, between two commands. An engine has at most one at a time. */
-  constructor(engine: Engine) {
+  constructor(engine: Engine, { isBackground = false }: { readonly isBackground?: boolean } = {}) {
+    if (engine.image?.isBackground) engine.image.close();
+    this.isBackground = isBackground;
     assert(engine.image === undefined, "one image is taken at a time");
     this.#engine = engine;
     this.revision = engine.revision;
@@ -109,8 +113,13 @@ export class Image {
     return this.#chunks.bytes;
   }
 
-  /** Bytes of memory that only the image still needs. */
+  /** The part of `heldBytes` that counts as the engine's memory. A background check must not make writes fail with OOM. */
   get residentBytes(): number {
+    return this.isBackground ? 0 : this.heldBytes;
+  }
+
+  /** Bytes of memory that only the image still needs. */
+  get heldBytes(): number {
     let bytes = this.#chunks.bytes;
     for (const part of this.#parts) if (!this.#isInUse(part)) bytes += part.keyspace.residentBytes;
     return bytes;

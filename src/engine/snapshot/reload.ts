@@ -8,7 +8,7 @@ import { stateHash } from "./state-hash.ts";
  * DEBUG RELOAD: it needs as much memory again, and all of it happens in one turn.
  */
 export function reloadFault(engine: Engine): string {
-  if (engine.image !== undefined) return "a snapshot is being taken: try again when it is finished";
+  if (engine.image?.isBackground === false) return "a snapshot is being taken: try again when it is finished";
   const image = new Image(engine);
   const copy = engine.twin();
   copy.begin(image.revision, image.now, [], engine.version, engine.wallAheadMs);

@@ -75,19 +75,22 @@ function statusOf(server: ServerContext): Draft<"StatusResponse"> {
   };
 }
 
-/** etcd's alarm for a full store. It ends by itself when there is room again. */
+/** This member's alarms: NOSPACE for a full store, CORRUPT after a failed state check. Each ends when its cause is gone. */
 function alarmsOf(server: ServerContext): Draft<"AlarmMember">[] {
-  const { isFull, trouble } = server.replica;
+  const { isFull, trouble, persistence } = server.replica;
   const { maxmemoryBytes } = server.settings;
   const { evictor, budget } = server;
   const isOver =
     maxmemoryBytes > 0 && (evictor.isOn ? evictor.isFull : !evictor.awaitsLeader && budget.roomBytes() < 0);
   const self = standingOf(server)?.self;
-  if (self === undefined || !(isFull || isOver || trouble?.growth !== undefined)) return [];
-  return [{ memberID: numberOf(self.name), alarm: noSpace }];
+  if (self === undefined) return [];
+  const alarms = isFull || isOver || trouble?.growth !== undefined ? [noSpace] : [];
+  if ((persistence?.stateCheck.alarm ?? "none") !== "none") alarms.push(corrupt);
+  return alarms.map((alarm) => ({ memberID: numberOf(self.name), alarm }));
 }
 
 const noSpace = 1;
+const corrupt = 2;
 const activate = 1;
 const notByHand = new EtcdError(
   codes.unimplemented,

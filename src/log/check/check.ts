@@ -3,6 +3,7 @@ import { KvorumError } from "../../base/errors.ts";
 import type { Disk } from "../../platform/disk/disk.ts";
 import { isCode, namesIn } from "../calls.ts";
 import { stateFolders } from "../directory/anew.ts";
+import { corruptionFile, readCorruptionMark } from "../directory/corruption-mark.ts";
 import { readHardState, type StoredHardState, staleness } from "../directory/hard-state.ts";
 import { type Identity, readIdentity, unfinishedWork } from "../directory/identity.ts";
 import { readPeerBoots } from "../directory/peer-boots.ts";
@@ -56,6 +57,7 @@ export async function checkDirectory(options: CheckOptions): Promise<DirectoryRe
   const hardState = await reading("hard-state", readHardState(disk, directory));
   const peerBoots = await reading("peers.json", readPeerBoots(disk, directory));
   const skipped = await reading(skippedFile, readSkipped(disk, directory));
+  const mark = await reading(corruptionFile, readCorruptionMark(disk, directory));
   const clusterId = identity.value?.clusterId;
   const walNames = await namesIn(disk, join(directory, "wal"));
   const snapshotFiles = await namesIn(disk, join(directory, "snapshots"));
@@ -69,6 +71,7 @@ export async function checkDirectory(options: CheckOptions): Promise<DirectoryRe
     ...(hardState.fault ?? hardStateReports(hardState.value, log, snapshots)),
     ...(peerBoots.fault ?? peerBootsReports(peerBoots.value)),
     ...(skipped.fault ?? skippedReports(skipped.value)),
+    ...(mark.fault ?? markReports(mark.value)),
     ...log.files,
     ...wholeLogReports(hardState.value, log, snapshots),
     ...snapshots.files,
@@ -150,6 +153,11 @@ function peerBootsReports(boots: ReadonlyMap<string, unknown> | undefined): File
 function skippedReports(commands: readonly SkippedCommand[] = []): FileReport[] {
   const list = commands.map(({ index, position }) => `command ${position} of entry ${index}`).join(", ");
   return list === "" ? [] : [{ file: skippedFile, state: "whole", text: `skips ${list}` }];
+}
+
+function markReports(index: number | undefined): FileReport[] {
+  const text = `the data differed from the majority's at entry ${index}: start the member, and it fetches a snapshot`;
+  return index === undefined ? [] : [{ file: corruptionFile, state: "corrupt", text }];
 }
 
 /** Finds entries that are missing from the log as a whole: neither the log nor the snapshot before it has them. */

@@ -13,6 +13,7 @@ import { SnapshotStore } from "../snapshots/snapshots.ts";
 import { releaseRoom } from "../wal/ballast.ts";
 import { Wal, type WalOptions } from "../wal/wal.ts";
 import { beginLog, clearState } from "./anew.ts";
+import { readCorruptionMark, saveCorruptionMark } from "./corruption-mark.ts";
 import { readHardState, refuseStaleHardState, type StoredHardState, saveHardState } from "./hard-state.ts";
 import { type Binding, type ClusterIdentity, type Identity, openIdentity, saveIdentity } from "./identity.ts";
 import { readSkipped, type SkippedCommand } from "./skipped-commands.ts";
@@ -42,6 +43,8 @@ export class DataDirectory {
   readonly snapshots: SnapshotStore;
   /** Logged commands that an operator has excluded with `kvorum skip`. */
   readonly skipped: readonly SkippedCommand[];
+  /** The log index at which the state failed the state check, if it has not been repaired since. */
+  corruptAt: number | undefined;
   #identity: Identity;
   readonly #parts: DataDirectoryParts;
   readonly #lock: DiskLock;
@@ -102,7 +105,10 @@ export class DataDirectory {
       refuseForeign(directory, identity, snapshots);
       const hardState = (await readHardState(disk, directory)) ?? "none";
       for (const { term } of snapshots.all) refuseStaleHardState(directory, hardState, term, "a snapshot");
-      return new DataDirectory(parts, logDisk, lock, identity, snapshots, await readSkipped(disk, directory));
+      const skipped = await readSkipped(disk, directory);
+      const result = new DataDirectory(parts, logDisk, lock, identity, snapshots, skipped);
+      result.corruptAt = await readCorruptionMark(disk, directory);
+      return result;
     } catch (error) {
       await lock.release();
       throw error;
@@ -126,6 +132,12 @@ export class DataDirectory {
     const identity = { ...this.#identity, isVoid: true as const };
     await saveIdentity(this.#parts.disk, this.#parts.directory, identity);
     this.#identity = identity;
+  }
+
+  /** Sets `corruptAt`; durable when this resolves. */
+  async markCorrupt(index: number | undefined): Promise<void> {
+    await saveCorruptionMark(this.#parts.disk, this.#parts.directory, index);
+    this.corruptAt = index;
   }
 
   /** Opens the log. Rejects with KvorumError if it is corrupt, or has entries of a later term than the hard state. */

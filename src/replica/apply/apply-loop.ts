@@ -85,6 +85,8 @@ export class ApplyLoop {
   #isLoading = false;
   /** Entries that were read from the disk, since the log no longer has them in memory. */
   #loaded: readonly Entry[] = [];
+  /** The caller of `whenApplied` that is still waiting. */
+  #awaited: { readonly index: LogIndex; readonly notify: (isExact: boolean) => void } | undefined;
 
   constructor(parts: ApplyLoopParts) {
     this.#parts = parts;
@@ -117,6 +119,23 @@ export class ApplyLoop {
   /** The engine is being replaced: nothing is applied until `begin`. */
   pause(): void {
     this.#isPaused = true;
+    this.#notifyAwaited(false);
+  }
+
+  /**
+   * Calls `notify(true)` when the state is exactly that after this entry, or `notify(false)` if that moment is missed. A later call
+   * replaces an earlier one.
+   */
+  whenApplied(index: LogIndex, notify: (isExact: boolean) => void): void {
+    this.#awaited = { index, notify };
+    if (this.#isPaused || index <= this.applied.index)
+      this.#notifyAwaited(!this.#isPaused && index === this.applied.index && this.isBetweenEntries);
+  }
+
+  #notifyAwaited(isExact: boolean): void {
+    const awaited = this.#awaited;
+    this.#awaited = undefined;
+    awaited?.notify(isExact);
   }
 
   mayApply(index: LogIndex): void {
@@ -171,6 +190,7 @@ export class ApplyLoop {
     changes.isRepeated = false;
     if (!isApplied) return false;
     this.applied = { term, index };
+    if (this.#awaited?.index === index) this.#notifyAwaited(true);
     return true;
   }
 

@@ -10,7 +10,7 @@ import type { Clock } from "../../platform/clock.ts";
 import type { Logger } from "../../platform/logger.ts";
 import type { Config } from "../../raft/config.ts";
 import type { Change, Configuration, Member } from "../../raft/configuration.ts";
-import type { Message } from "../../raft/message.ts";
+import type { InstallSnapshot, Message } from "../../raft/message.ts";
 import { type NodeStatus, RawNode } from "../../raft/raw-node.ts";
 import type { Ready, Status } from "../../raft/ready.ts";
 import type {
@@ -80,6 +80,13 @@ export interface ConsensusHost {
 export interface ConsensusKeeper {
   /** Loads a received snapshot, which is the newest of the directory. Resolves when the engine has the state. */
   install(snapshot: Snapshot): Promise<void>;
+  /** The engine's state failed the state check, so this member's snapshots must not be sent. */
+  readonly isCorrupt: boolean;
+  /**
+   * Replaces a corrupt state by a received snapshot whose entries are all in the log, which is kept. `adopt` makes it the only snapshot
+   * of the directory. Returns undefined if the snapshot is not wanted.
+   */
+  repair(snapshot: Snapshot, adopt: () => Promise<void>): Promise<void> | undefined;
   /** A write, a sync or a read of the disk has failed: consensus has stopped for good. */
   failed(error: unknown): void;
   /** The only voter, another node, has lost entries that are committed here, from `index` on: consensus has stopped. */
@@ -122,6 +129,10 @@ export class Consensus {
   #toldLeader: NodeId | undefined;
   readonly #lines: ConsensusLog;
   #isStopped = false;
+  /** Why a received snapshot is being adopted and loaded; undefined if none is. */
+  #loading: "install" | "repair" | undefined;
+  /** Members to which a snapshot is being sent. */
+  readonly #sendingTo = new Set<NodeId>();
 
   constructor(parts: ConsensusParts) {
     const { config, restored, directory, log, clock, peers, logger, snapshotPieceBytes: pieceBytes } = parts;
@@ -146,11 +157,12 @@ export class Consensus {
     this.#sender = new SnapshotSender(
       { store, pieceBytes, bytesPerSecond, clock, peers, logger },
       (id, isDone) => {
+        this.#sendingTo.delete(id);
         this.#input(() => this.#node.reportSnapshot(id, isDone));
       },
     );
     this.#receiver = new SnapshotReceiver({ directory, peers, logger }, (message) => {
-      this.#input(() => this.#node.step(message));
+      this.#snapshotArrived(message);
     });
     this.#tickedMs = clock.monotonicMs();
     peers.listen({
@@ -245,6 +257,27 @@ export class Consensus {
 
   send(message: PeerMessage): void {
     if (!this.#isStopped) this.#parts.peers.send(message);
+  }
+
+  /** Sends the newest snapshot to a member that has asked for it, if this node leads and is not sending it one already. */
+  sendSnapshot(to: NodeId): void {
+    const { config } = this.#parts;
+    if (!this.leads || this.#sendingTo.has(to)) return;
+    this.#send({
+      type: "installSnapshot",
+      from: config.id,
+      to,
+      term: this.term,
+      snapshot: this.#view.snapshot,
+    });
+  }
+
+  stopSendingSnapshots(): void {
+    this.#sender.stopAll();
+  }
+
+  get isLoadingSnapshot(): boolean {
+    return this.#loading !== undefined;
   }
 
   get leads(): boolean {
@@ -433,7 +466,11 @@ export class Consensus {
   #send(message: Message): void {
     this.#lines.message("→", message.to, message);
     if (message.type === "installSnapshot") {
-      this.#sender.send(message);
+      if (this.#parts.keeper.isCorrupt) this.#node.reportSnapshot(message.to, false);
+      else {
+        this.#sender.send(message);
+        this.#sendingTo.add(message.to);
+      }
       return;
     }
     const { peers, host, clock } = this.#parts;
@@ -512,10 +549,34 @@ export class Consensus {
 
   async #install(snapshot: Snapshot): Promise<void> {
     const { log, keeper } = this.#parts;
+    this.#loading = "install";
     await this.#receiver.adopt(snapshot);
     log.reset(snapshot);
     await log.sync();
     if (!this.#isStopped) await keeper.install(snapshot);
+    this.#loading = undefined;
+  }
+
+  /** The core installs a snapshot only if the log lacks its entries. A corrupt member needs it in the other case too. */
+  #snapshotArrived(message: InstallSnapshot): void {
+    // The leader sends it again if it is still needed.
+    if (this.#loading === "repair") return;
+    this.#input(() => this.#node.step(message));
+    const { snapshot } = message;
+    const isInLog =
+      snapshot.index <= this.#node.status().applyIndex && this.#view.termOf(snapshot.index) === snapshot.term;
+    if (!isInLog || this.#loading !== undefined || this.#isStopped) return;
+    const repaired = this.#parts.keeper.repair(snapshot, () => this.#receiver.adopt(snapshot));
+    if (repaired === undefined) return;
+    this.#loading = "repair";
+    this.#receiver.hold();
+    repaired.then(
+      () => {
+        this.#loading = undefined;
+        this.#input(() => this.#parts.host.mayApply(this.#node.status().applyIndex));
+      },
+      (error) => this.#failed(error),
+    );
   }
 
   #failed(error: unknown): void {

@@ -22,6 +22,8 @@ export interface SnapshotterParts {
   readonly logger: Logger;
   readonly clusterId: string;
   readonly hashKey: readonly [number, number];
+  /** Resolves when the state check has released the engine's image; undefined if it has none. */
+  readonly awaitImage: () => Promise<unknown> | undefined;
 }
 
 /**
@@ -131,6 +133,8 @@ export class Snapshotter {
 
   async #write(): Promise<void> {
     const { engine, member, store, clock, logger } = this.#parts;
+    const released = this.#parts.awaitImage();
+    if (released !== undefined) await released;
     for (this.#refuseIfGivenUp(); !member.isBetweenEntries; this.#refuseIfGivenUp()) await turn(clock);
     const startMs = clock.monotonicMs();
     const meta = this.#meta();

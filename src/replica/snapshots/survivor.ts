@@ -5,6 +5,7 @@ import { Engine } from "../../engine/engine.ts";
 import { Image } from "../../engine/snapshot/image.ts";
 import { removeIfThere, withFile } from "../../log/calls.ts";
 import { refill } from "../../log/check/restore.ts";
+import { corruptionFile } from "../../log/directory/corruption-mark.ts";
 import { DataDirectory } from "../../log/directory/data-directory.ts";
 import { type Identity, readIdentity } from "../../log/directory/identity.ts";
 import { SnapshotFileWriter, type SnapshotMeta } from "../../log/snapshots/snapshot-file.ts";
@@ -102,6 +103,11 @@ export class Survivor {
   static async #openMember(parts: SurvivorParts, nodeId: string): Promise<Survivor> {
     const directory = await DataDirectory.open({ ...parts, nodeId, logger: silentLogger });
     try {
+      if (directory.corruptAt !== undefined)
+        throw new KvorumError(
+          "ERR",
+          `the data of ${nodeId} differed from the majority's at entry ${directory.corruptAt}: recover from another member, or delete ${join(parts.directory, corruptionFile)} to accept this data`,
+        );
       await removeIfThere(parts.disk, join(parts.directory, stateFile));
       const engine = new Engine(directory.identity.hashKey);
       const meta = await readAll(parts, directory, engine);

@@ -127,6 +127,9 @@ function status({ out, server }: ClientContext): void {
     ["fsync", persistence?.fsync ?? "never"],
     ["log_bytes", persistence?.logBytes ?? 0],
     ["data_bytes", replica.store.residentBytes],
+    ["state_check_alarm", persistence?.stateCheck.alarm ?? "none"],
+    ["state_check_index", persistence?.stateCheck.passedIndex ?? 0],
+    ["state_repairs", persistence?.stateCheck.repairs ?? 0],
   ];
   out.map(fields.length + 2);
   for (const [name, value] of fields) writeField(out, name, value);

@@ -83,3 +83,21 @@ test("a single node names a long write that throws, live and on replay, and star
   assert.equal(await cluster.call("n1", "EXISTS", "kept", "poison-slice"), 1);
   assert.equal(await cluster.call("n1", "EXISTS", "kept"), 1);
 });
+
+test("a replica that computes a different result raises an alarm and is repaired", async () => {
+  await using cluster = new Cluster(["n1", "n2"]);
+  cluster.program = program;
+  const often = ["--state-check-interval", "1"];
+  for (const id of ["n1", "n2"]) cluster.start(id, "--cluster", cluster.list, ...often);
+  await cluster.leader("n1");
+  cluster.start("n3", "--replica-of", cluster.clientsOf("n1"), ...often);
+  await cluster.call("n3", "SET", "differ:n3", "right");
+  await cluster.logs("n3", /this member's data differs from the majority's at entry \d+/);
+  await cluster.logs("n1", /the data of n3 differs/);
+  await cluster.logs("n3", /repaired from the leader's snapshot/);
+  assert.equal(String(await cluster.call("n3", "GET", "differ:n3")), "right");
+  assert.match(
+    String(await cluster.call("n3", "KVORUM", "STATUS")),
+    /state_check_alarm,none,.*state_repairs,1,/,
+  );
+});

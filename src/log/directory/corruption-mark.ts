@@ -1,0 +1,25 @@
+import { join } from "node:path";
+import type { Disk } from "../../platform/disk/disk.ts";
+import { removeIfThere } from "../calls.ts";
+import { readSmallFile, replaceSmallFile } from "./small-file.ts";
+
+/** Exists from the moment a member fails the state check until it is repaired, so that a restart does not serve the bad state. */
+export const corruptionFile = "corrupt.json";
+const format = 1;
+
+/** The log index at which the state differed from the majority's; undefined if the directory is not marked. */
+export async function readCorruptionMark(disk: Disk, directory: string): Promise<number | undefined> {
+  const file = await readSmallFile(disk, directory, corruptionFile, format);
+  return file && Number(file.index);
+}
+
+/** Writes the mark, or removes it if `index` is undefined. Durable when this resolves. */
+export async function saveCorruptionMark(
+  disk: Disk,
+  directory: string,
+  index: number | undefined,
+): Promise<void> {
+  if (index !== undefined) return replaceSmallFile(disk, directory, corruptionFile, { format, index });
+  await removeIfThere(disk, join(directory, corruptionFile));
+  await disk.syncDirectory(directory);
+}

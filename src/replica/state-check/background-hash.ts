@@ -1,0 +1,120 @@
+import { limits } from "../../base/limits.ts";
+import type { Engine } from "../../engine/engine.ts";
+import type { Clock, Timer } from "../../platform/clock.ts";
+import type { Logger } from "../../platform/logger.ts";
+import { ImageHash } from "./image-hash.ts";
+
+export interface BackgroundHashParts {
+  readonly engine: Engine;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/**
+ * Computes an ImageHash in slices of a millisecond. While the image is open, writes must preserve the old versions of what they
+ * change, so the pause between slices depends on the load:
+ *
+ *     few writes                                          limits.stateHashQuietPauseMs
+ *     many writes                                         limits.stateHashBusyPauseMs
+ *     old versions pile up, or a snapshot is waiting      one turn of the event loop
+ */
+export class BackgroundHash {
+  /** Resolves with the hash, or with "" if it was cancelled. */
+  readonly result: Promise<string>;
+  /** Time spent in slices. */
+  costMs = 0;
+  readonly #parts: BackgroundHashParts;
+  readonly #hash: ImageHash;
+  #resolve: (hash: string) => void = () => {};
+  #timer: Timer | undefined;
+  #isUrgent = false;
+  /** The engine's revision at the previous slice. */
+  #revision: number;
+
+  /** Must be called between two entries, while the engine has no other image. */
+  constructor(parts: BackgroundHashParts) {
+    this.#parts = parts;
+    this.#revision = parts.engine.revision;
+    this.#hash = new ImageHash(parts.engine);
+    this.result = new Promise((resolve) => {
+      this.#resolve = resolve;
+    });
+    this.#continueAfter(0);
+  }
+
+  /** Finishes without further pauses. */
+  hurry(): void {
+    this.#isUrgent = true;
+    if (this.#timer !== undefined) this.#continueAfter(0);
+  }
+
+  cancel(): void {
+    this.#end("");
+  }
+
+  #continueAfter(pauseMs: number): void {
+    const { clock } = this.#parts;
+    this.#timer?.cancel();
+    this.#timer = pauseMs > 0 ? clock.after(pauseMs, () => this.#continue()) : undefined;
+    if (pauseMs === 0) clock.nextTurn(() => this.#continue());
+  }
+
+  #continue(): void {
+    const { engine, logger } = this.#parts;
+    const { image } = this.#hash;
+    if (engine.image !== image || image.pendingBytes > limits.imagePendingBytesMax) {
+      this.cancel();
+      return;
+    }
+    try {
+      const hash = this.#slice();
+      if (hash === undefined) this.#continueAfter(this.#nextPauseMs());
+      else this.#end(hash);
+    } catch (error) {
+      logger.error(
+        `state check: this member's state cannot be hashed (${String(error)}): replace the member`,
+      );
+      this.cancel();
+    }
+  }
+
+  #slice(): string | undefined {
+    const { clock } = this.#parts;
+    const startMs = clock.monotonicMs();
+    let hash: string | undefined;
+    let elapsedMs = 0;
+    for (
+      let left = stepsPerSliceMax;
+      left > 0 && hash === undefined && elapsedMs < limits.imageMsPerTurn;
+      left--
+    ) {
+      hash = this.#hash.step();
+      elapsedMs = clock.monotonicMs() - startMs;
+    }
+    this.costMs += Math.min(elapsedMs, sliceMsMax);
+    return hash;
+  }
+
+  #nextPauseMs(): number {
+    const { revision } = this.#parts.engine;
+    const writes = revision - this.#revision;
+    this.#revision = revision;
+    if (this.#isUrgent || this.#hash.image.heldBytes > limits.stateHashHeldBytes) return 0;
+    return writes > busyWrites ? limits.stateHashBusyPauseMs : limits.stateHashQuietPauseMs;
+  }
+
+  #end(hash: string): void {
+    const { image } = this.#hash;
+    this.#timer?.cancel();
+    this.#timer = undefined;
+    if (this.#parts.engine.image === image) image.close();
+    this.#resolve(hash);
+  }
+}
+
+/** Ends a slice even if the clock stands still. */
+const stepsPerSliceMax = 100;
+/** A slice that took longer was interrupted, for example by SIGSTOP, which must not postpone the next check. */
+const sliceMsMax = 5;
+/** More writes than this between two slices count as many. */
+const busyWrites = 100;

@@ -1,0 +1,138 @@
+import { corruptionFile } from "../../log/directory/corruption-mark.ts";
+import type { DataDirectory } from "../../log/directory/data-directory.ts";
+import type { RepairRequest } from "../../peers/message.ts";
+import type { Clock } from "../../platform/clock.ts";
+import type { Logger } from "../../platform/logger.ts";
+import type { LogIndex } from "../../raft/types.ts";
+import type { Member } from "../member.ts";
+import type { Snapshotter } from "../snapshots/snapshotter.ts";
+
+export interface RepairParts {
+  readonly member: Member;
+  readonly directory: DataDirectory;
+  readonly snapshotter: () => Snapshotter;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/**
+ * Replaces the state of a member that failed the state check with a snapshot from the leader.
+ *
+ *     stop serving, write the mark ──► transfer leadership ──► request a snapshot ──► load it ──► remove the mark, serve
+ *
+ * Only the state is suspect. The member keeps its log and continues to vote and to acknowledge entries, so the repair takes nothing
+ * away from any quorum. It can still win an election, which is necessary if it alone has the newest entries; it then transfers
+ * leadership again.
+ */
+export class Repair {
+  /** This member's state is corrupt: it is neither served nor saved nor sent. */
+  isNeeded = false;
+  /** Repairs completed since the start. */
+  count = 0;
+  readonly #parts: RepairParts;
+  #requestedMs = Number.NEGATIVE_INFINITY;
+  /** Settles when the last change of the mark is on disk. */
+  #marking: Promise<void> = Promise.resolve();
+  /** The index of the last snapshot that this leader took for a repair. */
+  #offeredIndex: LogIndex = -1;
+
+  constructor(parts: RepairParts) {
+    this.#parts = parts;
+  }
+
+  /** Continues a repair that a restart has interrupted. */
+  resume(): void {
+    const { directory, logger } = this.#parts;
+    if (directory.corruptAt === undefined) return;
+    logger.error(
+      `state check: this member's data differed from the majority's at entry ${directory.corruptAt}: it does not serve until it has a snapshot from the leader; if no other member is left, delete ${corruptionFile} in the data directory to accept the data`,
+    );
+    this.#stopServing();
+  }
+
+  begin(index: LogIndex): void {
+    this.#stopServing();
+    void this.#mark(index);
+  }
+
+  /** Transfers leadership, or requests a snapshot. Call it periodically. */
+  tick(): void {
+    if (!this.isNeeded) return;
+    const { member, directory, clock } = this.#parts;
+    const consensus = member.consensus!;
+    const { leaderId: to } = consensus;
+    if (consensus.leads) {
+      const { bestSuccessor } = consensus;
+      if (consensus.successor === undefined && bestSuccessor !== undefined) consensus.transfer(bestSuccessor);
+    } else if (
+      to !== undefined &&
+      !consensus.isLoadingSnapshot &&
+      clock.monotonicMs() >= this.#requestedMs + retryMs
+    ) {
+      this.#requestedMs = clock.monotonicMs();
+      consensus.send({
+        type: "repairRequest",
+        from: directory.identity.nodeId,
+        to,
+        index: member.appliedIndex,
+      });
+    }
+  }
+
+  /** Sends a new snapshot to a corrupt member. An older one could date from before this member's own state was checked. */
+  requested({ from, index }: RepairRequest): void {
+    const { member, snapshotter, directory, clock } = this.#parts;
+    const consensus = member.consensus!;
+    const saver = snapshotter();
+    if (!consensus.leads || member.trouble?.everything !== undefined || member.appliedIndex < index) return;
+    const newestIndex = directory.snapshots.newest()?.index ?? -1;
+    if (this.#offeredIndex >= index && newestIndex >= index) consensus.sendSnapshot(from);
+    else if (!saver.isSaving && clock.monotonicMs() >= saver.failedMs + retryMs) {
+      const { appliedIndex } = member;
+      const send = (): void => {
+        this.#offeredIndex = appliedIndex;
+        consensus.sendSnapshot(from);
+      };
+      saver.save(true).then(send, () => {});
+    }
+  }
+
+  /** To be called when a snapshot from the leader is durable and loaded, before the member serves again. */
+  async finish(index: LogIndex): Promise<void> {
+    if (!this.isNeeded) return;
+    await this.#mark(undefined);
+    this.isNeeded = false;
+    this.count++;
+    const saver = this.#parts.snapshotter();
+    saver.refusal = undefined;
+    saver.lastSaveOk = true;
+    this.#parts.logger.info(`state check: repaired from the leader's snapshot up to entry ${index}`);
+  }
+
+  /** Resolves when no change of the mark is in progress. */
+  settled(): Promise<void> {
+    return this.#marking;
+  }
+
+  #stopServing(): void {
+    const { member, snapshotter } = this.#parts;
+    this.isNeeded = true;
+    this.#offeredIndex = -1;
+    snapshotter().refusal = "this member's data differs from the majority's: use another member";
+    member.quarantine();
+    member.consensus!.stopSendingSnapshots();
+  }
+
+  #mark(index: LogIndex | undefined): Promise<void> {
+    const { directory, logger } = this.#parts;
+    this.#marking = this.#marking
+      .then(() => directory.markCorrupt(index))
+      .catch((error) =>
+        logger.error(`state check: cannot update ${corruptionFile} (${String(error)}): check the disk`),
+      );
+    return this.#marking;
+  }
+}
+
+/** Time between two requests for a snapshot. The leader ignores them while it takes or sends one. */
+const retryMs = 1000;

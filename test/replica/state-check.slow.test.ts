@@ -1,0 +1,106 @@
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { bytesOf, valueStart } from "../../src/engine/memory/record.ts";
+import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
+import { broughtBy } from "../../src/engine/version.ts";
+import type { DurableRun } from "../durable/durable-run.ts";
+import { ClusterRun, until } from "./cluster-run.ts";
+
+const options = { stateCheckIntervalMs: 1 };
+
+async function started(
+  t: TestContext,
+  ...ids: string[]
+): Promise<{ cluster: ClusterRun; leader: string; others: string[] }> {
+  const cluster = await ClusterRun.start(ids, options);
+  t.after(() => cluster.close());
+  const leader = await cluster.leader();
+  await cluster.nodes.get(leader)!.client().call("SET", "key", "good");
+  await cluster.settled();
+  return { cluster, leader, others: ids.filter((id) => id !== leader) };
+}
+
+/** Flips a bit of the key's value in memory. */
+function flipBit({ engine }: DurableRun): void {
+  const keyspace = engine.keyspaces[0]!;
+  const handle = keyspace.peek(Buffer.from("key"), 0, 3);
+  bytesOf(keyspace.arena, handle)[valueStart(keyspace.arena, handle)]! ^= 1;
+}
+
+function get(node: DurableRun): Promise<string> {
+  return node.client().call("GET", "key");
+}
+
+test("a corrupt leader gives up leadership and is repaired, while no acknowledged write is lost", async (t) => {
+  const { cluster, leader, others } = await started(t, "n1", "n2", "n3");
+  const bad = cluster.nodes.get(leader)!;
+  const client = cluster.nodes.get(others[0]!)!.client();
+  flipBit(bad);
+  let writes = 0;
+  while (bad.durable.stateCheck.repairs === 0)
+    assert.equal(await client.call("INCR", "n"), `:${++writes}\r\n`);
+  assert.equal(bad.durable.member.leads, false);
+  assert.equal(await get(bad), "$4\r\ngood\r\n");
+  await cluster.settled();
+  const nodes = [...cluster.nodes.values()];
+  assert.equal(new Set(nodes.map(({ engine }) => stateHash(engine))).size, 1);
+  assert.deepEqual(nodes.map(({ durable }) => durable.stateCheck.failed).sort(), [0, 0, 1]);
+});
+
+test("a corrupt member refuses clients, also after a restart, and still counts toward the quorum", async (t) => {
+  const { cluster, leader, others } = await started(t, "n1", "n2", "n3");
+  const [id, third] = others as [string, string];
+  cluster.loses = ({ type }) => type === "repairRequest";
+  let bad = cluster.nodes.get(id)!;
+  flipBit(bad);
+  await bad.durable.save(true);
+  await until(() => bad.durable.isCorrupt);
+  await assert.rejects(bad.durable.takeBackup(), /differs from the majority/);
+  await bad.durable.guard.repair.settled();
+  cluster.kill(id);
+  bad = await cluster.startNode(id);
+  assert.match(bad.durable.member.trouble?.everything ?? "", /^LOADING .* differs from the majority/);
+
+  cluster.kill(third);
+  assert.equal(await cluster.nodes.get(leader)!.client().call("SET", "later", "1"), "+OK\r\n");
+  cluster.loses = () => false;
+  await until(() => bad.durable.member.trouble === undefined);
+  cluster.kill(id);
+  bad = await cluster.startNode(id);
+  assert.equal(bad.durable.stateCheck.alarm, "none");
+  assert.equal(await bad.client().call("MGET", "key", "later"), "*2\r\n$4\r\ngood\r\n$1\r\n1\r\n");
+});
+
+test("without a majority both members raise an alarm, keep their data, and clear it when they agree again", async (t) => {
+  const { cluster, leader, others } = await started(t, "n1", "n2");
+  const [good, bad] = [cluster.nodes.get(leader)!, cluster.nodes.get(others[0]!)!];
+  flipBit(bad);
+  await until(() => [good, bad].every(({ durable }) => durable.stateCheck.failed >= 2));
+  for (const { durable } of [good, bad]) assert.equal(durable.stateCheck.alarm, "mismatch");
+  assert.deepEqual([await get(good), await get(bad)], ["$4\r\ngood\r\n", "$4\r\nfood\r\n"]);
+  await good.client().call("SET", "key", "new");
+  await until(() => [good, bad].every(({ durable }) => durable.stateCheck.alarm === "none"));
+});
+
+test("checks wait until all members run this release, and write nothing to the log", async (t) => {
+  const cluster = new ClusterRun(["n1", "n2", "n3"], options);
+  t.after(() => cluster.close());
+  for (const id of ["n1", "n2", "n3"]) cluster.engineVersions.set(id, broughtBy.containment - 1);
+  let heartbeats = 0;
+  const types = new Set<string>();
+  cluster.loses = (message) => {
+    types.add(message.type);
+    if (message.type === "consensus" && message.message.type === "heartbeat") heartbeats++;
+    return false;
+  };
+  for (const id of ["n1", "n2", "n3"]) await cluster.startNode(id);
+  await until(() => heartbeats > 40);
+  assert.deepEqual([...types], ["consensus"]);
+
+  cluster.engineVersions.clear();
+  const { durable } = cluster.nodes.get(await cluster.leader())!;
+  await until(() => durable.stateCheck.passed >= 1);
+  const { passed, passedIndex } = durable.stateCheck;
+  await until(() => durable.stateCheck.passed >= passed + 2);
+  assert.equal(durable.member.status!.lastIndex, passedIndex);
+});
