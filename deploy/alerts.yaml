@@ -45,6 +45,14 @@ groups:
         for: 1h
         labels: { severity: warning }
         annotations: { summary: "{{ $labels.instance }} has no backup of the last two days" }
+      - alert: KvorumDataDiffers
+        expr: kvorum_state_corrupt == 1 or kvorum_state_mismatch == 1
+        labels: { severity: critical }
+        annotations: { summary: "the data of {{ $labels.instance }} differs from that of other members" }
+      - alert: KvorumDataWasRepaired
+        expr: increase(kvorum_state_repairs_total[1h]) > 0
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.instance }} had corrupt data and replaced it with a snapshot" }
       - alert: KvorumDiskIsSlow
         expr: >-
           histogram_quantile(0.99, rate(kvorum_log_write_duration_seconds_bucket[5m])) > 0.05

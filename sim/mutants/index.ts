@@ -7,6 +7,7 @@ import type { Finder, Mutant } from "./mutant.ts";
 import { reads } from "./reads.ts";
 import { replication } from "./replication.ts";
 import { sessions } from "./sessions.ts";
+import { stateCheck } from "./state-check.ts";
 import { storage } from "./storage.ts";
 import { time } from "./time.ts";
 
@@ -22,6 +23,7 @@ export const mutants: readonly Mutant[] = [
   ...collections,
   ...coordination,
   ...applications,
+  ...stateCheck,
 ];
 
 /** The bugs that this kind of test has to find. */

@@ -20,6 +20,12 @@ const transferEveryMs = 300;
 /** Between two orders of a series, and how often each is given. */
 const seriesEveryMs = 200;
 const triesMax = 8;
+/** Faults after which the cluster may have other voters. */
+const changesMembers: readonly string[] = ["members", "amnesia", "old directory", "bit flip"];
+
+function isHealthy({ alive }: SimNode): boolean {
+  return alive?.isServing === true && !alive.isClosing && alive.member!.trouble === undefined;
+}
 
 /**
  * People and their scripts: they hand over the lead, change the members and restart nodes, at the worst moments. What they are answered is
@@ -32,6 +38,8 @@ export class ClusterOperator implements Operator {
   readonly #orders: Orders;
   readonly #disks: LostDisks;
   #isOver = false;
+  /** The node that was last told that its state is corrupt. */
+  #repaired: SimNode | undefined;
 
   constructor(world: SimWorld, nodes: readonly SimNode[]) {
     this.#world = world;
@@ -79,6 +87,9 @@ export class ClusterOperator implements Operator {
       case "bit flip":
         this.#disks.flip(machine);
         break;
+      case "state repair":
+        this.#repair(machine);
+        break;
       default:
         this.#spoil(fault, machine);
     }
@@ -96,6 +107,27 @@ export class ClusterOperator implements Operator {
     if (this.#random.chance(0.5)) scheduler.after(forMs / 2, () => makeRoom(machine));
     scheduler.after(forMs, () => {
       if (!this.#isOver) mend(machine);
+    });
+  }
+
+  /**
+   * Makes a member act as if it had failed the state check; its data is intact, so the checkers still apply. Only one member at a
+   * time, and only among a fixed set of voters: a repair needs a healthy leader.
+   */
+  #repair(machine: SimMachine): void {
+    const { voters, faults } = this.#world.knobs;
+    const isFixed = voters >= 3 && !faults.some((fault) => changesMembers.includes(fault));
+    const node = this.#nodes.find((one) => one.machine === machine)!;
+    const isMember = node.alive?.member?.inForce?.configuration.members.some(({ id }) => id === node.id);
+    if (!isFixed || !isMember || machine.process!.isPaused) return;
+    const life = node.alive!;
+    life.reach(() => {
+      if (!isHealthy(node) || (this.#repaired !== undefined && !isHealthy(this.#repaired))) return;
+      this.#repaired = node;
+      this.#world.faults.count("state repair");
+      this.#world.trace.note(`${node.id} takes its state for corrupt`);
+      life.durable!.guard.check.cancel();
+      life.durable!.guard.repair.begin(life.member!.appliedIndex);
     });
   }
 

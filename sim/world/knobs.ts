@@ -33,6 +33,7 @@ const orders = [
   "foreign directory",
   "old directory",
   "bit flip",
+  "state repair",
 ] as const;
 
 export type MachineFault = (typeof machineFaults)[number];

@@ -319,6 +319,9 @@ export const points = {
       is: "its state hash equals the majority's at the same index",
     },
   },
+  "replica/state-check/repair.ts": {
+    "state-repaired": { of: ["state repair"], is: "a snapshot of the leader has replaced its corrupt state" },
+  },
   "replica/durable-member.ts": {
     "disk-failed": {
       of: [15, "sync error", "read-only disk"],

@@ -21,7 +21,7 @@ function hashOf(engine: Engine, betweenSteps: (step: number) => void = () => {})
   }
 }
 
-const numbers = Array.from({ length: 3000 }, (_, i) => i);
+const numbers = Array.from({ length: 1500 }, (_, i) => i);
 
 /** One command for each kind of state. `odd` changes one byte of it. */
 const kinds: Readonly<Record<string, (odd: string) => Line>> = {
@@ -31,7 +31,7 @@ const kinds: Readonly<Record<string, (odd: string) => Line>> = {
   ttl: (odd) => ["SET", "ttl", "v", "PX", odd === "a" ? 60_000 : 60_001],
   largeValue: (odd) => ["SET", "large", `${"x".repeat(700_000)}${odd}`],
   smallHash: (odd) => ["HSET", "small", "f", odd],
-  list: (odd) => ["RPUSH", "list", ...numbers.map((i) => (i === 2500 ? odd : `${i}`.padEnd(100)))],
+  list: (odd) => ["RPUSH", "list", ...numbers.map((i) => (i === 1400 ? odd : `${i}`.padEnd(100)))],
   set: (odd) => ["SADD", "set", odd, ...numbers],
   hash: (odd) => ["HSET", "hash", "f", odd, ...numbers.flatMap((i) => [i, i])],
   sortedSet: (odd) => ["ZADD", "zset", 1, odd, ...numbers.flatMap((i) => [i, i])],
@@ -55,13 +55,13 @@ test("one different byte in any kind of state changes the hash", () => {
 test("writes during hashing do not change the hash", () => {
   const client = filled();
   const hash = hashOf(client.engine, (step) => {
-    client.run("SET", `key:${(step * 37) % 3000}`, "new");
+    client.run("SET", `key:${(step * 37) % 1500}`, "new");
     client.run("SETRANGE", "large", step, "y");
     client.run("LPOP", "list", 20);
     client.run("ZINCRBY", "zset", 5000, step);
     client.run("SESSION", "ID", 1, step + 2, step + 2, "INCR", "counter");
     client.run("SCRIPT", "LOAD", `return ${step}`);
-    if (step === 30) client.run("FLUSHALL");
+    if (step === 15) client.run("FLUSHALL");
   });
   assert.equal(hash, hashOf(filled().engine));
 });

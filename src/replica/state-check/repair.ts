@@ -1,3 +1,4 @@
+import { reached } from "../../base/reached.ts";
 import { corruptionFile } from "../../log/directory/corruption-mark.ts";
 import type { DataDirectory } from "../../log/directory/data-directory.ts";
 import type { RepairRequest } from "../../peers/message.ts";
@@ -102,6 +103,7 @@ export class Repair {
     if (!this.isNeeded) return;
     await this.#mark(undefined);
     this.isNeeded = false;
+    reached("state-repaired");
     this.count++;
     const saver = this.#parts.snapshotter();
     saver.refusal = undefined;
