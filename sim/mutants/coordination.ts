@@ -76,13 +76,13 @@ export const coordination: readonly Mutant[] = [
     run: { programs: 5 },
     file: "replica/apply/apply-loop.js",
     right: `this.applied = { term, index };
-        return true;`,
+        if (this.#awaited`,
     wrong: `const { leases } = this.#parts.engine;
         if (term !== this.applied.term)
             for (const id of leases.all())
                 leases.grant(id, leases.read(id)?.ttlMs ?? 0);
         this.applied = { term, index };
-        return true;`,
+        if (this.#awaited`,
   },
   {
     name: "keys-survive-lease",
