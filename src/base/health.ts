@@ -1,6 +1,6 @@
 /** A condition of one member that needs an operator's attention. Members report their alarms to each other. */
 export interface Alarm {
-  /** "critical": the member refuses commands because of it. */
+  /** "critical": the member refuses commands, or may answer wrongly, because of it. */
   readonly severity: "warning" | "critical";
   /** A few words in lower case, shown after the member's id: "backups are failing". */
   readonly summary: string;

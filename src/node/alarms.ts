@@ -1,11 +1,14 @@
 import { type Alarm, refusalAlarm } from "../base/health.ts";
 import { limits } from "../base/limits.ts";
+import { corrupt } from "../replica/trouble.ts";
 import type { ServerContext } from "../server/context.ts";
 
 /** Memory counts as nearly full above this fraction of maxmemory. */
 const nearlyFull = 0.9;
 /** How long the memory alarm stays active after the last write that was refused with OOM. */
 const oomAlarmMs = 60_000;
+/** How long a repair stays visible. The repair itself is often over before anyone looks. */
+const repairAlarmMs = 600_000;
 
 /** Finds the alarms of this node. To add an alarm to `kvorum status` and the dashboard, add it to `current`. */
 export class LocalAlarms {
@@ -21,6 +24,7 @@ export class LocalAlarms {
   current(): Alarm[] {
     const server = this.#server;
     return [
+      stateAlarm(server),
       troubleAlarm(server),
       backupAlarm(server),
       snapshotAlarm(server),
@@ -56,7 +60,27 @@ function hasEvictionCandidates({ replica }: ServerContext): boolean {
   return false;
 }
 
+function stateAlarm({ replica, clock }: ServerContext): Alarm | undefined {
+  const check = replica.persistence?.stateCheck;
+  if (check === undefined) return undefined;
+  if (check.alarm === "corrupt") {
+    const detail =
+      "Its data differs from the majority's. It does not serve until it has loaded a snapshot from the leader.";
+    return { severity: "critical", summary: "data is corrupt", detail };
+  }
+  if (check.alarm === "mismatch") {
+    const detail =
+      'There is no majority to repair it from. See docs/operations.md, "Members have different data".';
+    return { severity: "critical", summary: "data differs from another member's", detail };
+  }
+  if (clock.monotonicMs() - check.repairedMs >= repairAlarmMs) return undefined;
+  const detail =
+    "Its data differed from the majority's and was replaced with a snapshot. Test the machine's memory; if this recurs, report a bug.";
+  return { severity: "warning", summary: "corrupt data was repaired", detail };
+}
+
 function troubleAlarm({ replica: { trouble } }: ServerContext): Alarm | undefined {
+  if (trouble === corrupt) return undefined;
   const error = trouble?.everything ?? trouble?.everyWrite ?? trouble?.growth;
   return error === undefined ? undefined : refusalAlarm(error);
 }

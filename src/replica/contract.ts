@@ -228,6 +228,8 @@ export interface StateCheckView {
   /** Checks that raised an alarm at this member. */
   readonly failed: number;
   readonly repairs: number;
+  /** When the last repair ended, in monotonic ms; -Infinity without any. */
+  readonly repairedMs: number;
   /** Total time spent on hashing. */
   readonly costMs: number;
 }

@@ -23,6 +23,7 @@ export class StateGuard {
       failed,
       costMs,
       repairs: this.repair.count,
+      repairedMs: this.repair.endedMs,
     };
   }
 

@@ -30,6 +30,8 @@ export class Repair {
   isNeeded = false;
   /** Repairs completed since the start. */
   count = 0;
+  /** When the last one ended, in monotonic ms. */
+  endedMs: number = Number.NEGATIVE_INFINITY;
   readonly #parts: RepairParts;
   #requestedMs = Number.NEGATIVE_INFINITY;
   /** Settles when the last change of the mark is on disk. */
@@ -105,6 +107,7 @@ export class Repair {
     this.isNeeded = false;
     reached("state-repaired");
     this.count++;
+    this.endedMs = this.#parts.clock.monotonicMs();
     const saver = this.#parts.snapshotter();
     saver.refusal = undefined;
     saver.lastSaveOk = true;
