@@ -17,7 +17,7 @@ import { limits } from "./limits.ts";
 export class Glob {
   /** Steps taken by all matches so far, by which a caller limits its time. */
   steps = 0;
-  /** Whether a match was given up after limits.globStepsMax steps. Its result is then meaningless. */
+  /** Whether a match was given up because it took too many steps. Its result is then meaningless. */
   gaveUp = false;
   /** Whether the pattern has no special characters, and so matches only itself. */
   readonly isPlain: boolean;
@@ -33,7 +33,8 @@ export class Glob {
     this.isAll = pattern.length === 1 && pattern[0] === STAR;
   }
 
-  matches(text: Uint8Array, start: number, end: number): boolean {
+  /** Whether the pattern matches text[start, end). Sets `gaveUp` and returns false after `most` steps. */
+  matches(text: Uint8Array, start: number, end: number, most: number = limits.globStepsMax): boolean {
     if (this.isAll) return true;
     const pattern = this.#pattern;
     if (start === end) return pattern.length === 0;
@@ -41,7 +42,7 @@ export class Glob {
     let element = 0;
     let afterStar = -1;
     let starAt = 0;
-    const stepsMax = this.steps + limits.globStepsMax;
+    const stepsMax = this.steps + most;
     while (at < end) {
       this.steps++;
       if (this.steps > stepsMax) {

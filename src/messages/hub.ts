@@ -23,7 +23,7 @@ export interface MessageHubParts {
 /** Knows who has subscribed to what, and gives each message to its subscribers, here and at all other members. */
 export class MessageHub {
   readonly topics: Readonly<Record<TopicKind, Topics>>;
-  readonly #patterns: Patterns = new Patterns();
+  readonly #patterns: Patterns;
   readonly #clock: Clock;
   readonly #others: OtherMembers | undefined;
   /** Subscriptions of all clients of this member. */
@@ -37,6 +37,7 @@ export class MessageHub {
 
   constructor({ clock, relay, events, isLoading }: MessageHubParts) {
     this.#clock = clock;
+    this.#patterns = new Patterns(clock);
     const isOld = (): boolean => events.isRepeated || isLoading();
     this.topics = {
       channel: new Topics("channel"),

@@ -1,5 +1,7 @@
 import { Glob } from "../base/glob.ts";
-import type { TopicKind } from "./contract.ts";
+import type { Clock } from "../platform/clock.ts";
+import { ChannelMatcher } from "./channel-matcher.ts";
+import type { Subscriber, TopicKind } from "./contract.ts";
 import { type Topic, Topics } from "./topic.ts";
 
 /**
@@ -8,16 +10,20 @@ import { type Topic, Topics } from "./topic.ts";
  */
 export class Patterns extends Topics {
   /** Patterns by the length of their plain beginning, then by the beginning itself. */
-  readonly #byBeginning: Map<number, Map<string, Set<Pattern>>> = new Map();
+  readonly #byBeginning: Map<number, Map<string, Map<Topic, Glob>>> = new Map();
+  readonly #matcher: ChannelMatcher;
+  /** Subscribers whose connections are being closed. They keep their patterns until then. */
+  readonly #disconnected = new WeakSet<Subscriber>();
 
-  constructor() {
+  constructor(clock: Clock) {
     super("pattern");
+    this.#matcher = new ChannelMatcher(() => clock.nextTurn(() => this.#matcher.reset()));
   }
 
   override obtain(name: string): Topic {
     const { size } = this;
     const topic = super.obtain(name);
-    if (this.size > size) this.#placeOf(beginningOf(name)).add({ topic, glob: new Glob(topic.name) });
+    if (this.size > size) this.#placeOf(beginningOf(name)).set(topic, new Glob(topic.name));
     return topic;
   }
 
@@ -26,36 +32,48 @@ export class Patterns extends Topics {
     const beginning = beginningOf(topic.name.toString("latin1"));
     const ofLength = this.#byBeginning.get(beginning.length)!;
     const patterns = ofLength.get(beginning)!;
-    for (const pattern of patterns) if (pattern.topic === topic) patterns.delete(pattern);
+    patterns.delete(topic);
     if (patterns.size > 0) return;
     ofLength.delete(beginning);
     if (ofLength.size === 0) this.#byBeginning.delete(beginning.length);
   }
 
-  /** The patterns that match a channel. `name` is the channel as latin1 text. */
+  /**
+   * The patterns that match a channel. `name` is the channel as latin1 text. Disconnects the subscribers of a pattern that takes too
+   * long to match, since they would miss the message otherwise.
+   */
   matching(channel: Buffer, name: string): Topic[] {
     const found: Topic[] = [];
     for (const [length, ofLength] of this.#byBeginning) {
       const patterns = length <= name.length ? ofLength.get(name.slice(0, length)) : undefined;
       if (patterns === undefined) continue;
-      for (const { topic, glob } of patterns) if (matchesChannel(glob, channel)) found.push(topic);
+      for (const [topic, glob] of patterns) {
+        const isMatch = this.#matcher.matches(glob, channel);
+        if (isMatch) found.push(topic);
+        else if (isMatch === undefined) this.#disconnect(topic);
+      }
     }
     return found;
   }
 
-  #placeOf(beginning: string): Set<Pattern> {
-    const ofLength = this.#byBeginning.get(beginning.length) ?? new Map<string, Set<Pattern>>();
+  #disconnect({ subscribers }: Topic): void {
+    for (const subscriber of subscribers) {
+      if (!this.#disconnected.has(subscriber)) subscriber.disconnect(tooSlow);
+      this.#disconnected.add(subscriber);
+    }
+  }
+
+  #placeOf(beginning: string): Map<Topic, Glob> {
+    const ofLength = this.#byBeginning.get(beginning.length) ?? new Map<string, Map<Topic, Glob>>();
     this.#byBeginning.set(beginning.length, ofLength);
-    const patterns = ofLength.get(beginning) ?? new Set<Pattern>();
+    const patterns = ofLength.get(beginning) ?? new Map<Topic, Glob>();
     ofLength.set(beginning, patterns);
     return patterns;
   }
 }
 
-/** Whether a pattern matches a channel. Unlike in KEYS, `*` does not match the empty name. */
-export function matchesChannel(glob: Glob, channel: Buffer): boolean {
-  return (channel.length > 0 || !glob.isAll) && glob.matches(channel, 0, channel.length);
-}
+const tooSlow =
+  "its PSUBSCRIBE pattern takes too long to match a channel name: use a simpler pattern or shorter names";
 
 /** Whether subscribers of a topic may hear notices about keys, whose channels begin with `__keyspace@` or `__keyevent@`. */
 export function hearsNotices(kind: TopicKind, name: string): boolean {
@@ -64,11 +82,6 @@ export function hearsNotices(kind: TopicKind, name: string): boolean {
   return ["__keyspace@", "__keyevent@"].some(
     (start) => beginning.startsWith(start) || (kind === "pattern" && start.startsWith(beginning)),
   );
-}
-
-interface Pattern {
-  readonly topic: Topic;
-  readonly glob: Glob;
 }
 
 /** The bytes of a pattern before its first special character. */

@@ -1,17 +1,18 @@
 import { emptied } from "../base/emptied.ts";
 import type { ReplyWriter } from "../protocol/reply-writer.ts";
+import { NameMap } from "./name-map.ts";
 import type { Tracker } from "./tracker.ts";
 
 /** Clients that want to hear of all changes of keys with the same beginning. */
 export interface Prefix {
   readonly trackers: Set<Tracker>;
   /** Keys that have changed in this turn, as latin1 text, and who has changed each of them last. */
-  changed: Map<string, ReplyWriter | undefined>;
+  changed: NameMap<ReplyWriter | undefined>;
 }
 
 /** The prefixes of CLIENT TRACKING ON BCAST. A key costs one look for each length that a prefix has. */
 export class Prefixes {
-  readonly #byLength: Map<number, Map<string, Prefix>> = new Map();
+  readonly #byLength: Map<number, NameMap<Prefix>> = new Map();
   #changed: Set<Prefix> = new Set();
 
   get size(): number {
@@ -21,17 +22,17 @@ export class Prefixes {
   }
 
   join(name: string, tracker: Tracker): void {
-    tracker.prefixes.add(name);
-    const ofLength = this.#byLength.get(name.length) ?? new Map<string, Prefix>();
+    const ofLength = this.#byLength.get(name.length) ?? new NameMap<Prefix>();
     this.#byLength.set(name.length, ofLength);
-    const prefix = ofLength.get(name) ?? { trackers: new Set(), changed: new Map() };
+    const prefix = ofLength.get(name) ?? { trackers: new Set(), changed: new NameMap() };
     ofLength.set(name, prefix);
     prefix.trackers.add(tracker);
+    tracker.prefixes.set(name, prefix);
   }
 
   /** A client wants to hear of none of its prefixes any more. */
   leave(tracker: Tracker): void {
-    for (const name of tracker.prefixes) {
+    for (const name of tracker.prefixes.keys()) {
       const ofLength = this.#byLength.get(name.length)!;
       const prefix = ofLength.get(name)!;
       prefix.trackers.delete(tracker);
@@ -57,7 +58,7 @@ export class Prefixes {
   /** The prefixes with changes since the last call. */
   takeChanged(): Prefix[] {
     const taken = [...this.#changed].map((prefix) => ({ ...prefix }));
-    for (const prefix of this.#changed) prefix.changed = new Map();
+    for (const prefix of this.#changed) prefix.changed = new NameMap();
     this.#changed = emptied(this.#changed);
     return taken;
   }

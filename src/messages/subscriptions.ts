@@ -1,15 +1,16 @@
 import type { Subscriber, TopicKind } from "./contract.ts";
 import type { MessageHub } from "./hub.ts";
+import { NameMap } from "./name-map.ts";
 import type { Topic } from "./topic.ts";
 
 /** What one client has subscribed to. */
 export class Subscriptions {
   readonly #hub: MessageHub;
   readonly #subscriber: Subscriber;
-  readonly #topics: Readonly<Record<TopicKind, Map<string, Topic>>> = {
-    channel: new Map(),
-    pattern: new Map(),
-    shard: new Map(),
+  readonly #topics: Readonly<Record<TopicKind, NameMap<Topic>>> = {
+    channel: new NameMap(),
+    pattern: new NameMap(),
+    shard: new NameMap(),
   };
   #nameBytes = 0;
 

@@ -1,4 +1,5 @@
 import type { Subscriber, TopicKind } from "./contract.ts";
+import { NameMap } from "./name-map.ts";
 
 /** A channel, a pattern or a shard channel to which clients of the cluster have subscribed. */
 export class Topic {
@@ -23,7 +24,7 @@ export class Topic {
 /** The topics of one kind, by name. There is no topic without a subscriber. */
 export class Topics {
   readonly #kind: TopicKind;
-  readonly #byName: Map<string, Topic> = new Map();
+  readonly #byName: NameMap<Topic> = new NameMap();
 
   constructor(kind: TopicKind) {
     this.#kind = kind;

@@ -1,6 +1,8 @@
 import { PushMessage } from "../protocol/push-message.ts";
 import { ReplyWriter } from "../protocol/reply-writer.ts";
 import type { Invalidation } from "./invalidation.ts";
+import { NameMap } from "./name-map.ts";
+import type { Prefix } from "./prefixes.ts";
 
 /** A connection that can be told of changed keys. */
 export interface TrackedClient {
@@ -29,7 +31,7 @@ export class Tracker {
   /** The client is not told of its own changes. */
   noLoop = false;
   /** As latin1 text. */
-  readonly prefixes: Set<string> = new Set();
+  readonly prefixes: NameMap<Prefix> = new NameMap();
 
   constructor(client: TrackedClient, clientOf: (id: number) => TrackedClient | undefined) {
     this.#client = client;

@@ -6,6 +6,7 @@ import type { ReplyWriter } from "../protocol/reply-writer.ts";
 import { keyPositions, keySpecsOf } from "../protocol/spec/keys.ts";
 import type { Command } from "../protocol/spec/row.ts";
 import { Invalidation } from "./invalidation.ts";
+import { NameMap } from "./name-map.ts";
 import { Prefixes } from "./prefixes.ts";
 import type { Tracker } from "./tracker.ts";
 
@@ -30,7 +31,7 @@ export class Tracking {
   /** Clients that have switched tracking on. */
   readonly trackers: Set<Tracker> = new Set();
   /** Who may have a copy, by the key as latin1 text. Most keys have one client. */
-  readonly #readers: Map<string, Tracker | Set<Tracker>> = new Map();
+  readonly #readers: NameMap<Tracker | Set<Tracker>> = new NameMap();
   #readersBytes = 0;
   /** Copies that clients may have: a key counts once for each of its readers. */
   copies = 0;
@@ -91,7 +92,7 @@ export class Tracking {
       for (const tracker of trackers) {
         const { noLoop, out } = tracker;
         if (noLoop && [...changed.values()].includes(out)) {
-          const others = [...changed].filter(([, by]) => by !== out).map(([key]) => key);
+          const others = [...changed.keys()].filter((key) => changed.get(key) !== out);
           if (others.length > 0) tracker.tell(new Invalidation(others.sort()));
         } else tracker.tell(all);
       }

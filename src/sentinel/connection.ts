@@ -99,6 +99,10 @@ export class SentinelConnection implements StreamHandler, Subscriber {
     this.#send();
   }
 
+  disconnect(): void {
+    this.#stream.destroy();
+  }
+
   closeWhenSent(): void {
     if (this.#isClosing) return;
     this.#isClosing = true;

@@ -79,7 +79,10 @@ export class SentinelServer implements SentinelHost {
       events: new Changes(),
       isLoading: () => false,
     });
-    server.messages.join("channel", askedChannel, { push: (message) => this.#hearAsker(message) });
+    server.messages.join("channel", askedChannel, {
+      push: (message) => this.#hearAsker(message),
+      disconnect: () => {},
+    });
     this.#looks = server.clock.every(lookMs, () => this.#look());
   }
 

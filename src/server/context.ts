@@ -44,6 +44,8 @@ export interface ClientContext {
 
   /** Sends a message that answers no command: behind the replies so far, and never within one. */
   push(message: PushMessage): void;
+  /** Closes the connection at once, and logs the reason. */
+  disconnect(reason: string): void;
   /** Sends a line that answers no command, in the same way: MONITOR. */
   tell(line: string): void;
   /** The running command is a part of a transaction that may still be undone. */

@@ -139,7 +139,8 @@ test("a message over the limit, and more subscriptions than there may be, are re
   using client = await RawClient.connect(node.port);
   const tooLong = Buffer.alloc(limits.elementBytesMax + 1);
   assert.match(String(await client.call("publish", "a", tooLong)), /^-TOO_LARGE a message may have 8388608/);
-  for (let i = 0; i < limits.subscriptionsMax; i++) node.server.messages.join("channel", "a", { push() {} });
+  for (let i = 0; i < limits.subscriptionsMax; i++)
+    node.server.messages.join("channel", "a", { push() {}, disconnect() {} });
   assert.match(String(await client.call("subscribe", "b")), /^-TOO_LARGE .* 1000000 subscriptions/);
   assert.equal(await client.call("get", "x"), null);
 });

@@ -61,6 +61,10 @@ class Listener {
     this.member = member;
   }
 
+  disconnect(reason: string): void {
+    assert.fail(reason);
+  }
+
   push({ body }: PushMessage): void {
     this.heard.push(body.toString("latin1").split("\r\n").at(-2)!);
   }

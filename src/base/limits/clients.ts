@@ -38,6 +38,10 @@ export const clientLimits = {
   sentinelAskersMax: 10_000,
   /** Subscriptions of all clients of a node: some 512 MiB. */
   subscriptionsMax: 1_000_000,
+  /** Steps that any Pub/Sub pattern may take on any channel name: more than ordinary patterns need for names of several hundred bytes. */
+  channelGlobSteps: 1_024,
+  /** Further steps that all patterns may take together in one event loop iteration, or in one PUBSUB CHANNELS: about 100 ms. */
+  channelGlobExtraStepsMax: 33_554_432,
   /** Memory of the table of keys of which clients have copies (CLIENT TRACKING): above a million keys. Beyond that, clients are told
    * to drop some. */
   trackedBytesMax: 134_217_728, // 128 MiB
@@ -96,6 +100,9 @@ export const clientLimits = {
   slowlogArgumentBytes: 128,
   /** What MONITOR shows of the words of one command. */
   monitorLineBytes: 65_536, // 64 KiB
+  /** Error codes that INFO errorstats counts separately, as in Redis, and their length: scripts can return any code. */
+  errorCodesMax: 128,
+  errorCodeBytesMax: 32,
   /** Samples LATENCY HISTORY keeps for an event, as in Redis. */
   latencySamples: 160,
 } as const;

@@ -9,8 +9,10 @@ export const WRITE = 2;
 export class SelectorRules {
   /** Whether all commands are allowed, also those of later releases, unless a rule takes them away. */
   allowsCommands = false;
-  /** Rules for commands in the order in which they apply: "+get", "-@dangerous", "+config|get". */
-  commands: string[] = [];
+  /** The rules for commands in the order in which they apply, by the name without its sign. */
+  readonly #commands: Map<string, string> = new Map();
+  /** The names with "|" in `#commands`, by their first word. */
+  readonly #subcommands: Map<string, Set<string>> = new Map();
   allowsKeys = false;
   /** Patterns of keys, with READ and WRITE. */
   readonly keys: Map<string, number> = new Map();
@@ -38,7 +40,8 @@ export class SelectorRules {
       case "nocommands":
       case "-@all":
         this.allowsCommands = word === "allcommands" || word === "+@all";
-        this.commands = [];
+        this.#commands.clear();
+        this.#subcommands.clear();
         return "";
     }
     if (word.startsWith("~") || word.startsWith("%")) return this.#addKeys(rule);
@@ -69,10 +72,19 @@ export class SelectorRules {
   /** A rule takes the place of earlier ones for the same command or category, and for subcommands of that command. */
   #addCommand(rule: string): void {
     const name = rule.slice(1);
-    this.commands = this.commands.filter(
-      (old) => old.slice(1) !== name && !old.slice(1).startsWith(`${name}|`),
-    );
-    this.commands.push(rule);
+    const [outer = "", inner] = name.split("|", 2);
+    const subcommands = this.#subcommands.get(outer) ?? new Set();
+    if (inner === undefined) {
+      for (const subcommand of subcommands) this.#commands.delete(subcommand);
+      this.#subcommands.delete(outer);
+    } else this.#subcommands.set(outer, subcommands.add(name));
+    this.#commands.delete(name);
+    this.#commands.set(name, rule);
+  }
+
+  /** Rules for commands in the order in which they apply: "+get", "-@dangerous", "+config|get". */
+  get commands(): string[] {
+    return [...this.#commands.values()];
   }
 
   /** The rules for commands, as ACL GETUSER shows them. */

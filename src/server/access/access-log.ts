@@ -1,3 +1,4 @@
+import { limits } from "../../base/limits.ts";
 import type { Denial } from "../../engine/users/permissions.ts";
 
 /** Something that was denied, for ACL LOG. Texts are latin1. */
@@ -24,7 +25,8 @@ export class AccessLog {
     return this.#entries;
   }
 
-  add(entry: Omit<DeniedEntry, "count">, entriesMax: number): void {
+  add(denied: Omit<DeniedEntry, "count">, entriesMax: number): void {
+    const entry = { ...denied, object: shortened(denied.object), user: shortened(denied.user) };
     const same = this.#entries.slice(0, looked).find((other) => isSame(other, entry));
     if (same === undefined) this.#entries.unshift({ ...entry, count: 1 });
     else {
@@ -46,6 +48,12 @@ function isSame(a: Omit<DeniedEntry, "count">, b: Omit<DeniedEntry, "count">): b
   return (
     isNear && a.reason === b.reason && a.context === b.context && a.object === b.object && a.user === b.user
   );
+}
+
+/** Cuts a text to the length of the longest key. The result is a copy, since a slice would keep the whole text in memory. */
+function shortened(text: string): string {
+  if (text.length <= limits.keyBytesMax) return text;
+  return Buffer.from(text.slice(0, limits.keyBytesMax), "latin1").toString("latin1");
 }
 
 /** Entries that are compared with a new one. */

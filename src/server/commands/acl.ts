@@ -110,11 +110,18 @@ async function wordsFor(server: ServerContext, name: string, rules: readonly str
     let hashed = rule;
     if (isNew) hashed = `#${known ?? (await passwords.hash(password))}`;
     else if (known !== undefined) hashed = `!${known}`;
-    const problem = trial.apply(hashed) || trial.selectors.map(unknownIn).find((unknown) => unknown !== "");
+    const problem = trial.apply(hashed) || unknownInRule(hashed);
     if (problem) throw wrongRule(rule, problem);
     changed.push(hashed);
   }
   return ["KVORUM", "USER", name, ...changed].map((word) => Buffer.from(word, "latin1"));
+}
+
+/** What is wrong with the command and category names in one valid rule, or "". */
+function unknownInRule(rule: string): string {
+  const user = new UserRules();
+  user.apply(rule);
+  return unknownIn(user.selectors.at(-1)!);
 }
 
 function wrongRule(rule: string, problem: string): KvorumError {

@@ -90,7 +90,10 @@ function problemOf(before: Tracker, { isBroadcast, optsIn, optsOut, prefixes }: 
   if ((optsIn && before.optsOut) || (optsOut && before.optsIn)) return cannotSwitch("OPTIN/OPTOUT mode");
   if (before.prefixes.size + prefixes.length > limits.trackedPrefixesMax)
     return `TOO_LARGE a client may track ${limits.trackedPrefixesMax} prefixes`;
-  return overlapOf([...before.prefixes].sort(), prefixes);
+  // No key can start with a longer prefix.
+  if (prefixes.some(({ length }) => length > limits.keyBytesMax))
+    return `TOO_LARGE a prefix may have ${limits.keyBytesMax} bytes`;
+  return overlapOf([...before.prefixes.keys()].sort(), prefixes);
 }
 
 function cannotSwitch(what: string): string {
@@ -99,7 +102,9 @@ function cannotSwitch(what: string): string {
 
 /** The error for two prefixes of which one begins with the other: the client would hear twice of some keys. "" if there are none. */
 function overlapOf(existing: readonly string[], added: readonly string[]): string {
+  const overlapping = overlappingAmong([...added, ...existing]);
   for (const [i, name] of added.entries()) {
+    if (!overlapping.has(i)) continue;
     const known = existing.find((other) => overlap(name, other));
     const what = known === undefined ? "another provided" : "an existing";
     const other = known ?? added.slice(i + 1).find((later) => overlap(name, later));
@@ -107,6 +112,18 @@ function overlapOf(existing: readonly string[], added: readonly string[]): strin
       return `ERR Prefix '${name}' overlaps with ${what} prefix '${other}'. Prefixes for a single client must not overlap.`;
   }
   return "";
+}
+
+/** The indexes of the prefixes that overlap with another one. In sorted order, a prefix is followed by all that start with it. */
+function overlappingAmong(prefixes: readonly string[]): Set<number> {
+  const order = [...prefixes.keys()].sort((a, b) => (prefixes[a]! < prefixes[b]! ? -1 : 1));
+  const overlapping = new Set<number>();
+  let shortest = -1;
+  for (const i of order) {
+    if (shortest >= 0 && prefixes[i]!.startsWith(prefixes[shortest]!)) overlapping.add(shortest).add(i);
+    else shortest = i;
+  }
+  return overlapping;
 }
 
 function overlap(one: string, other: string): boolean {
@@ -147,7 +164,7 @@ function trackingInfo({ out, state: { tracker } }: ClientContext): void {
   for (const flag of flags) out.bulkText(flag);
   out.bulkText("redirect");
   out.integer(tracker?.isOn ? tracker.redirect : -1);
-  const prefixes = [...(tracker?.prefixes ?? [])].sort();
+  const prefixes = [...(tracker?.prefixes.keys() ?? [])].sort();
   out.bulkText("prefixes");
   out.array(prefixes.length);
   for (const prefix of prefixes) out.bulkText(prefix);

@@ -80,6 +80,8 @@ function readChanges(args: Arguments, server: ServerContext): (() => void)[] | s
   }
   const changes: (() => void)[] = [];
   for (const [i, parameter] of wanted.entries()) {
+    if (args.lengthOf(3 + 2 * i) > limits.configBytesMax)
+      return failure(parameter.name, `a value may have ${limits.configBytesMax} bytes`);
     const change = parameter.change!(args.text(3 + 2 * i), server.settings, server);
     if (typeof change === "string") return failure(parameter.name, change);
     changes.push(change);

@@ -1,7 +1,7 @@
 import { Glob, patternTooLong } from "../../base/glob.ts";
 import { limits } from "../../base/limits.ts";
+import { ChannelMatcher } from "../../messages/channel-matcher.ts";
 import type { TopicKind } from "../../messages/contract.ts";
-import { matchesChannel } from "../../messages/patterns.ts";
 import { Subscriptions } from "../../messages/subscriptions.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import { wrongSubcommand } from "../connection/dispatch.ts";
@@ -118,7 +118,13 @@ function listing(kind: TopicKind): LocalHandler {
     }
     const glob = args.count === 3 ? new Glob(args.copyOf(2)) : undefined;
     const topics = isCountedElsewhere(client) ? [] : [...server.messages.topics[kind].all()];
-    const found = topics.filter(({ name }) => glob === undefined || matchesChannel(glob, name));
+    const matcher = new ChannelMatcher();
+    const matches = topics.map(({ name }) => glob === undefined || matcher.matches(glob, name));
+    if (matches.includes(undefined)) {
+      out.error("TOO_LARGE the pattern takes too long to match the channel names: use a simpler pattern");
+      return;
+    }
+    const found = topics.filter((_, i) => matches[i]);
     out.array(found.length);
     for (const { name } of found) out.bulk(name, 0, name.length);
   };

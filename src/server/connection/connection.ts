@@ -233,6 +233,10 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     this.#flushSoon();
   }
 
+  disconnect(reason: string): void {
+    if (!this.isGone) this.server.cutOff(this, reason);
+  }
+
   get mayBeUndone(): boolean {
     return this.out.isWithinAnother && !this.isGone;
   }

@@ -3,6 +3,7 @@ import { overMaxmemory } from "../../engine/scripts/script-client.ts";
 import { denialOf } from "../../engine/users/rights.ts";
 import { requestWork } from "../../engine/work.ts";
 import { Arguments } from "../../protocol/arguments.ts";
+import { keyPositions, keySpecsOf } from "../../protocol/spec/keys.ts";
 import type { Command } from "../../protocol/spec/row.ts";
 import { mayBeNumbered } from "../../protocol/spec/session.ts";
 import {
@@ -282,8 +283,13 @@ function mayAlwaysEnd(transaction: Transaction, { insideMulti }: Command): boole
   return insideMulti === "commit" ? !transaction.denyOom : insideMulti === "end";
 }
 
-/** Whether a key at one of the fixed key positions of the command exceeds limits.keyBytesMax. */
+/** Whether a key that the command may create exceeds limits.keyBytesMax. */
 export function hasLongKey(command: Command, args: Arguments): boolean {
+  // The destination of SORT has no fixed position.
+  if (command.unknownKeys !== undefined)
+    return keySpecsOf(command).some((spec) =>
+      keyPositions(spec, args, 0)?.some((at) => args.lengthOf(at) > limits.keyBytesMax),
+    );
   if (command.firstKey > 0) {
     const last = command.lastKey < 0 ? args.count + command.lastKey : command.lastKey;
     for (let i = command.firstKey; i <= last; i += command.keyStep) {

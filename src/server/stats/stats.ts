@@ -1,4 +1,5 @@
 import { Histogram } from "../../base/histogram.ts";
+import { limits } from "../../base/limits.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Command } from "../../protocol/spec/row.ts";
 import { commands } from "../../protocol/spec/table.ts";
@@ -68,9 +69,11 @@ export class Stats {
     return sum(this.errors.values());
   }
 
+  /** Counts an error reply under its first word, or under ERR if that word is too long or there are too many different ones. */
   noteError(text: string): void {
-    const space = text.indexOf(" ");
-    const code = space < 0 ? text : text.slice(0, space);
+    const [word = ""] = text.slice(0, limits.errorCodeBytesMax + 1).split(" ", 1);
+    const hasRoom = this.errors.size < limits.errorCodesMax && word.length <= limits.errorCodeBytesMax;
+    const code = hasRoom || this.errors.has(word) ? word : "ERR";
     this.errors.set(code, (this.errors.get(code) ?? 0) + 1);
   }
 

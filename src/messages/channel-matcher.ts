@@ -1,0 +1,30 @@
+import type { Glob } from "../base/glob.ts";
+import { limits } from "../base/limits.ts";
+
+/** Matches patterns with channel names. Each match may take a few steps, and longer matches share one budget. */
+export class ChannelMatcher {
+  #extraSteps: number = limits.channelGlobExtraStepsMax;
+  readonly #onFirstUse: () => void;
+
+  /** `onFirstUse` is called when a match first takes steps from a full budget. */
+  constructor(onFirstUse: () => void = () => {}) {
+    this.#onFirstUse = onFirstUse;
+  }
+
+  /** Whether a pattern matches a channel; undefined if the budget is used up. Unlike in KEYS, `*` does not match the empty name. */
+  matches(glob: Glob, channel: Buffer): boolean | undefined {
+    if (channel.length === 0 && glob.isAll) return false;
+    glob.steps = 0;
+    glob.gaveUp = false;
+    const isMatch = glob.matches(channel, 0, channel.length, limits.channelGlobSteps + this.#extraSteps);
+    if (glob.steps <= limits.channelGlobSteps) return isMatch;
+    if (this.#extraSteps === limits.channelGlobExtraStepsMax) this.#onFirstUse();
+    this.#extraSteps = Math.max(0, this.#extraSteps + limits.channelGlobSteps - glob.steps);
+    return glob.gaveUp ? undefined : isMatch;
+  }
+
+  /** Restores the whole budget. */
+  reset(): void {
+    this.#extraSteps = limits.channelGlobExtraStepsMax;
+  }
+}

@@ -1,0 +1,56 @@
+import { createHash } from "node:crypto";
+
+/** V8 hashes a longer string by its length alone, so a Map compares it with every other key of that length. */
+const hashedLengthMax = 16_383;
+
+/** A Map whose keys are latin1 strings chosen by clients. A lookup takes time in proportion to its key, however long the keys are. */
+export class NameMap<Value> {
+  readonly #values = new Map<string, Value>();
+  /** The long names by their digests, which stand for them in `#values`. */
+  readonly #longNames = new Map<string, string>();
+
+  get size(): number {
+    return this.#values.size;
+  }
+
+  get(name: string): Value | undefined {
+    return this.#values.get(keyOf(name));
+  }
+
+  has(name: string): boolean {
+    return this.#values.has(keyOf(name));
+  }
+
+  set(name: string, value: Value): void {
+    const key = keyOf(name);
+    this.#values.set(key, value);
+    if (name.length > hashedLengthMax) this.#longNames.set(key, name);
+  }
+
+  delete(name: string): void {
+    const key = keyOf(name);
+    this.#values.delete(key);
+    if (name.length > hashedLengthMax) this.#longNames.delete(key);
+  }
+
+  clear(): void {
+    this.#values.clear();
+    this.#longNames.clear();
+  }
+
+  /** The names in insertion order. As with a Map, the iterator sees later changes. */
+  *keys(): IterableIterator<string> {
+    for (const key of this.#values.keys()) yield this.#longNames.get(key) ?? key;
+  }
+
+  values(): IterableIterator<Value> {
+    return this.#values.values();
+  }
+}
+
+/** The name itself, or its digest after a character that no latin1 string contains. */
+function keyOf(name: string): string {
+  return name.length <= hashedLengthMax
+    ? name
+    : `\u0100${createHash("sha256").update(name, "latin1").digest("base64")}`;
+}

@@ -1,0 +1,116 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { limits } from "../../src/base/limits.ts";
+import { Subscriptions } from "../../src/messages/subscriptions.ts";
+import { LiveServer } from "../server/live-server.ts";
+import { RawClient } from "../server/raw-client.ts";
+import { slowness, workedMs } from "../work.ts";
+import { times } from "./values.ts";
+
+/** Fails if `work` takes more than 2 s of CPU. The quadratic algorithms that these tests guard against take ten times as long. */
+async function assertQuick<T>(work: () => T | Promise<T>): Promise<T> {
+  const startMs = workedMs();
+  const result = await work();
+  const ms = workedMs() - startMs;
+  assert.ok(ms < 2000 || ms < 2000 * slowness(), `${Math.round(ms)} ms of CPU`);
+  return result;
+}
+
+function subscriptionsAt({ server }: LiveServer): Subscriptions {
+  return new Subscriptions(server.messages, { push() {}, disconnect() {} });
+}
+
+/** Names of equal length that differ only at the end. */
+function longNames(count: number, length: number): string[] {
+  return times(count, (i) => String(i).padStart(length, "0"));
+}
+
+test("a client with many patterns unsubscribes in linear time", async () => {
+  await using node = await LiveServer.start();
+  const subscriptions = subscriptionsAt(node);
+  for (let i = 0; i < 100_000; i++) subscriptions.add("pattern", `*${i}`);
+  await assertQuick(() => subscriptions.clear());
+  assert.equal(node.server.messages.topics.pattern.size, 0);
+});
+
+test("long channel names are found in linear time", async () => {
+  await using node = await LiveServer.start();
+  const subscriptions = subscriptionsAt(node);
+  const names = longNames(3000, 16_400);
+  await assertQuick(() => {
+    for (const name of names) subscriptions.add("channel", name);
+  });
+  assert.deepEqual(subscriptions.names("channel"), names);
+  subscriptions.remove("channel", names[1]!);
+  const receivers = names
+    .slice(0, 3)
+    .map((name) => node.server.messages.publish("channel", Buffer.from(name), Buffer.alloc(0)));
+  assert.deepEqual(receivers, [1, 0, 1]);
+});
+
+test("a subscriber whose patterns take too long is disconnected, and others get the message", async () => {
+  await using node = await LiveServer.start();
+  using slow = await RawClient.connect(node.port);
+  using ordinary = await RawClient.connect(node.port);
+  using publisher = await RawClient.connect(node.port);
+  const channel = "a".repeat(60_000);
+  await slow.call("PSUBSCRIBE", ...times(3000, (i) => `*${"a".repeat(100)}${i}`));
+  await ordinary.call("PSUBSCRIBE", "aa*");
+  assert.equal(await assertQuick(() => publisher.call("PUBLISH", channel, "hello")), 1);
+  assert.deepEqual(await ordinary.reply(), ["pmessage", "aa*", channel, "hello"]);
+  await slow.rest();
+  // The budget is back, and one pattern may use more of it than KEYS allows.
+  await ordinary.call("PSUBSCRIBE", `*${"a".repeat(30)}b`);
+  assert.equal(await publisher.call("PUBLISH", `${channel}b`, "hello"), 2);
+});
+
+test("PUBSUB CHANNELS rejects a pattern that takes too long", async () => {
+  await using node = await LiveServer.start();
+  using client = await RawClient.connect(node.port);
+  const subscriptions = subscriptionsAt(node);
+  for (const name of longNames(200, 10_000)) subscriptions.add("channel", name);
+  assert.match(
+    String(await client.call("PUBSUB", "CHANNELS", `*${"0".repeat(500)}x`)),
+    /^-TOO_LARGE the pattern/,
+  );
+  assert.equal(((await client.call("PUBSUB", "CHANNELS", "*199")) as unknown[]).length, 1);
+});
+
+test("CLIENT TRACKING compares long prefixes in linear time", async () => {
+  await using node = await LiveServer.start();
+  using client = await RawClient.connect(node.port);
+  const options = longNames(999, 16_000).flatMap((name) => ["PREFIX", name]);
+  assert.equal(await assertQuick(() => client.call("CLIENT", "TRACKING", "ON", "BCAST", ...options)), "OK");
+  assert.match(
+    String(await client.call("CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", "0")),
+    /^-ERR Prefix '0' overlaps with an existing/,
+  );
+});
+
+test("ACL SETUSER handles many rules in linear time", async () => {
+  await using node = await LiveServer.start();
+  using client = await RawClient.connect(node.port);
+  for (const rules of [times(20_000, (i) => `+select|${i}`), times(20_000, () => "(+get)")])
+    assert.match(
+      String(await assertQuick(() => client.call("ACL", "SETUSER", "user", ...rules))),
+      /^-TOO_LARGE/,
+    );
+});
+
+test("error codes from scripts and denied names take bounded memory", async () => {
+  await using node = await LiveServer.start();
+  using client = await RawClient.connect(node.port);
+  await client.call("EVAL", "return {err = ARGV[1]}", 0, "E".repeat(1000));
+  for (let i = 0; i < 200; i++) await client.call("EVAL", "return {err = ARGV[1]}", 0, `CODE${i} text`);
+  assert.equal(node.server.stats.errors.size, limits.errorCodesMax);
+  assert.equal(node.server.stats.errorReplies, 201);
+  await client.call("AUTH", "u".repeat(1 << 20), "password");
+  assert.equal(node.server.access.log.entries[0]!.user.length, limits.keyBytesMax);
+});
+
+test("SORT with a destination key that is too long is rejected before it reaches the log", async () => {
+  await using node = await LiveServer.start();
+  using client = await RawClient.connect(node.port);
+  await client.call("MULTI");
+  assert.match(String(await client.call("SORT", "list", "STORE", "k".repeat(70_000))), /^-TOO_LARGE a key/);
+});
