@@ -29,9 +29,9 @@ const infinite = /^([+-]?)inf(?:inity)?$/i;
  * Reads bytes[start, end) as Redis does (strtold). Undefined if Redis refuses the text: it is no number, is NaN, or is too
  * large or too small.
  */
-export function parseLongDouble(bytes: Uint8Array, start: number, end: number): LongDouble | undefined {
+export function parseLongDouble(bytes: Buffer, start: number, end: number): LongDouble | undefined {
   if (end - start >= textBytesMax) return undefined;
-  const text = String.fromCharCode(...bytes.subarray(start, end));
+  const text = bytes.toString("latin1", start, end);
   return parseDecimal(text) ?? parseHexadecimal(text) ?? parseInfinite(text);
 }
 
@@ -72,7 +72,10 @@ function parseHexadecimal(text: string): LongDouble | undefined {
   const [, sign, whole = "", fraction = match[4] ?? "", , power = "0"] = match;
   const digits = BigInt(`0x${whole}${fraction}`);
   if (digits === 0n) return zeroLongDouble;
-  return withSign(sign, nonZero(round(digits, clamp(Number(power)) - 4 * fraction.length, false)));
+  const exponent = clamp(Number(power)) - 4 * fraction.length;
+  // Rounds to zero. Computing that would shift by up to a million bits.
+  if (exponent + bitLength(digits) < exponentMin - 1) return undefined;
+  return withSign(sign, nonZero(round(digits, exponent, false)));
 }
 
 function parseInfinite(text: string): LongDouble | undefined {

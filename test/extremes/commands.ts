@@ -22,8 +22,8 @@ export function commandStep(random: Prng, command: Command, group: CommandGroup)
   const kind = random.below(20);
   if (kind < 3) return { commands: times(repeats, () => words), isMulti: true };
   if (kind < 6) {
-    // The result is stored, so a reply that differs between members changes the state hash.
-    const script = `local r for i = 1, ${repeats} do r = redis.pcall(unpack(ARGV)) end redis.call('SET', 'result', cmsgpack.pack(r))`;
+    // An endless loop finds work that is not counted. The result is stored, so a reply that differs between members changes the state hash.
+    const script = `local r for i = 1, ${random.chance(0.5) ? repeats : 1e9} do r = redis.pcall(unpack(ARGV)) end redis.call('SET', 'result', cmsgpack.pack(r))`;
     return stepOf(["EVAL", script, "0", ...words]);
   }
   if (kind === 6 && command.isWrite && !command.flags.includes("no_multi") && !command.waits)
@@ -85,7 +85,8 @@ class ArgumentGenerator {
       return random.chance(0.9) ? String(this.#width) : integer(random);
     const special = specialValue(random, name);
     if (special !== undefined) return special;
-    if (type === "key") return random.chance(0.9) ? random.pick(keysOf(this.#group)) : this.#otherKey();
+    if (type === "key")
+      return random.chance(name === "key" ? 0.9 : 0.7) ? random.pick(keysOf(this.#group)) : this.#otherKey();
     if (type === "integer" || type === "unix-time") return integer(random);
     if (type === "double") return float(random);
     if (type === "pattern") return glob(random);

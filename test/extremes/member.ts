@@ -7,6 +7,7 @@ import { Image } from "../../src/engine/snapshot/image.ts";
 import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
 import { applyTransaction } from "../../src/engine/transaction.ts";
 import { engineVersionMax } from "../../src/engine/version.ts";
+import { budget } from "../../src/lua/budget.ts";
 import type { Arguments } from "../../src/protocol/arguments.ts";
 import { ReplyWriter } from "../../src/protocol/reply-writer.ts";
 import type { Command } from "../../src/protocol/spec/row.ts";
@@ -34,7 +35,7 @@ export interface Task {
 export interface Result {
   /** The start of the reply and its digest. Undefined if replies may differ between members. */
   readonly reply: string | undefined;
-  /** The revision, and the state hash if the task asked for it. */
+  /** The revision, the work that a script had left, and the state hash if the task asked for it. */
   readonly state: string;
   /** CPU time of the longest part that ran without yielding to the event loop. */
   readonly blockedMs: number;
@@ -56,12 +57,15 @@ export class Member {
     out.muted = task.isMuted;
     out.protocol = task.isMuted ? 3 : 2;
     this.#blockedMs = 0;
+    budget.steps = 0;
     const [rss, peak] = [process.memoryUsage.rss(), peakBytes()];
     const isComparable = args !== undefined && this.#run(task, args, out);
     const grownMiB = peakBytes() > peak ? (peakBytes() - rss) / 2 ** 20 : 0;
+    // Members that count different work for a script would stop a longer run of it at different places.
+    const steps = isComparable ? `, script steps left ${budget.steps}` : "";
     return {
       reply: isComparable && !task.isMuted ? summarize(out) : undefined,
-      state: `revision ${this.#engine.revision}${task.wantsHash ? `, hash ${stateHash(this.#engine)}` : ""}`,
+      state: `revision ${this.#engine.revision}${steps}${task.wantsHash ? `, hash ${stateHash(this.#engine)}` : ""}`,
       blockedMs: this.#blockedMs,
       grownMiB,
     };
@@ -111,7 +115,8 @@ function newEngine(): Engine {
   return engine;
 }
 
-function restored(engine: Engine): Engine {
+/** Returns a new engine that is loaded from a snapshot of this one. */
+export function restored(engine: Engine): Engine {
   const image = new Image(engine);
   const copy = engine.twin();
   copy.begin(image.revision, image.now, [], engine.version, engine.wallAheadMs);

@@ -72,6 +72,12 @@ export const dataLimits = {
   /** Steps (engine/work.ts) of a SORT_RO that reads other keys, which it must do at one moment: some 30,000 elements, and far less than
    * an election timeout. */
   sortAtOnceWorkMax: 50_000_000,
+  /** Elements times BY and GET patterns of one SORT, about 10 s in slices, and the bytes that it may gather through those patterns.
+   * Members check these and repeatedBytesMax while they apply writes: change them only with a later engine version. */
+  sortLookupsMax: 10_000_000,
+  sortBytesMax: 536_870_912, // 512 MiB
+  /** Bytes that SUNION, ZINTER and similar commands may read again because they name the same keys many times: about 50 ms. */
+  repeatedBytesMax: 268_435_456, // 256 MiB
   /** Elements that one BLMPOP or BZMPOP takes, since a command that may wait has no slices: some 20 ms. Clients ask again for the rest.
    * Members check this while they apply writes: change it only with a later engine version. */
   waitingPopMax: 10_000,

@@ -1,4 +1,5 @@
 import { limits } from "../../base/limits.ts";
+import { addWork } from "../commands/added-work.ts";
 import type { Execution } from "../execution.ts";
 import type { Keyspace } from "../keys/keyspace.ts";
 import { bytesOf, isCollection, valueLength, valueStart, viewOfPage } from "../memory/record.ts";
@@ -20,6 +21,10 @@ import { Item, type Span } from "./item.ts";
 import { Pack } from "./pack.ts";
 import { SecondTree } from "./second-tree.ts";
 import { Tree } from "./tree.ts";
+
+/** The steps of an argument cover a search through this many elements, which is also Redis' largest default for a packed value. */
+const shortPackElements = 512;
+const stepsPerSearchedElement = 4;
 
 /**
  * The elements of one collection, small or large, behind one face. An object opens one collection after another:
@@ -70,7 +75,15 @@ export class Elements {
   /** Opens the collection of the key that an argument names. Returns false if the key holds something else. */
   open(x: Execution, key: number): boolean {
     const { args, keyspace } = x;
-    return this.openAt(x, keyspace, keyspace.find(args.bytes, args.start[key]!, args.end[key]!), key);
+    const isOpen = this.openAt(x, keyspace, keyspace.find(args.bytes, args.start[key]!, args.end[key]!), key);
+    if (this.count > shortPackElements && !this.isTree) this.#countSearches(x);
+    return isOpen;
+  }
+
+  /** Counts a linear search through the pack for each further argument of a command with one key. */
+  #countSearches(x: Execution): void {
+    if (this.kind === kinds.list || x.command.lastKey !== 1 || x.command.keyCount !== undefined) return;
+    addWork(x, Math.max(0, x.args.count - 4) * (this.count - shortPackElements) * stepsPerSearchedElement);
   }
 
   /** Opens the collection of a record; 0: the key that the argument `key` names is absent. */

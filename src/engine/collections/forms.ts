@@ -107,6 +107,7 @@ function isLong(elements: Elements, listSize: number): boolean {
   for (elements.seekRank(0); elements.isAtElement && packed.out.end < bytesMax; elements.forward()) {
     const { pack } = elements;
     pack.readKey(pack.at, present);
+    if (present.length >= bytesMax) return true;
     packed.text(present.bytes, present.from, present.to);
   }
   return packed.out.end >= bytesMax;

@@ -10,6 +10,7 @@ import { writeNumber, writeText } from "../../protocol/text-bytes.ts";
 import type { EngineCommands, Execution } from "../execution.ts";
 import { bytesOf, valueLength, valueStart } from "../memory/record.ts";
 import { findString, notAnInteger, putBytes, readInteger, replyInteger } from "./access.ts";
+import { addWork } from "./added-work.ts";
 
 /** Commands that add to a number in a string. */
 export const counterCommands: EngineCommands = {
@@ -82,7 +83,7 @@ function incrbyfloat(x: Execution): void {
   const handle = findString(x, 1);
   if (handle === undefined) return;
   const old = handle === 0 ? zeroLongDouble : longDoubleOf(x, handle);
-  const step = parseLongDouble(args.bytes, args.start[2]!, args.end[2]!);
+  const step = readLongDouble(x, args.bytes, args.start[2]!, args.end[2]!);
   if (old === undefined || step === undefined) {
     x.out.error(notAFloat);
     return;
@@ -110,10 +111,31 @@ export function sumOfFloats(x: Execution, old: LongDouble, step: LongDouble): st
 const floatWork = 10_000;
 const workPerPlace = 50;
 
+/** Parses bytes[from, to) as a long double, and counts the work for a number with many digits or a large exponent. */
+export function readLongDouble(
+  x: Execution,
+  bytes: Buffer,
+  from: number,
+  to: number,
+): LongDouble | undefined {
+  const value = parseLongDouble(bytes, from, to);
+  // A number whose exponent is out of range is computed before it is rejected. Such a text ends with a digit.
+  const isOutOfRange = value === undefined && to > from && bytes[to - 1]! >= 48 && bytes[to - 1]! <= 57;
+  const places = isOutOfRange ? placesMax : value?.mantissa ? Math.abs(value.exponent) : 0;
+  const size = Math.min(places, placesMax) + 4 * Math.min(to - from, placesMax);
+  if (size > ordinarySize) addWork(x, size * workPerParsedPlace);
+  return value;
+}
+
+const placesMax = 16_384;
+const workPerParsedPlace = 10;
+/** Binary places of exponent and digits that the steps of the command itself cover. */
+const ordinarySize = 256;
+
 function longDoubleOf(x: Execution, handle: number): LongDouble | undefined {
   const { arena } = x.keyspace;
   const start = valueStart(arena, handle);
-  return parseLongDouble(bytesOf(arena, handle), start, start + valueLength(arena, handle));
+  return readLongDouble(x, bytesOf(arena, handle), start, start + valueLength(arena, handle));
 }
 
 /** Writes a sum to the first key. A key that exists keeps its deadline. */

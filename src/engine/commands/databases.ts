@@ -6,7 +6,7 @@ import { treeBytesOf } from "../collections/size.ts";
 import { TreeCopy } from "../collections/tree-copy.ts";
 import type { EngineCommands, Execution } from "../execution.ts";
 import type { Keyspace } from "../keys/keyspace.ts";
-import { stepsPerElement } from "../work.ts";
+import { stepsPerChange, stepsPerElement } from "../work.ts";
 import {
   copyRecord,
   databaseOutOfRange,
@@ -20,6 +20,7 @@ import {
   sameObjects,
   syntaxError,
 } from "./access.ts";
+import { addWork } from "./added-work.ts";
 import { KeptExecution } from "./long-work.ts";
 import { givesUp, needsSlices } from "./pace.ts";
 
@@ -126,6 +127,7 @@ function swapdb(x: Execution): void {
     x.out.error(databaseOutOfRange);
     return;
   }
+  if (first !== second) addWork(x, 2 * (stepsToEmpty(x, first) + stepsToEmpty(x, second)));
   if (x.engine.databases.swap(first, second)) x.changed = true;
   x.out.ok();
 }
@@ -139,21 +141,35 @@ function readIndex(x: Execution, index: number, which: string): number | undefin
 }
 
 function dbsize(x: Execution): void {
-  x.out.integer(x.keyspace.count());
+  const count = x.keyspace.count();
+  addWork(x, (x.keyspace.records - count) * stepsPerElement);
+  x.out.integer(count);
 }
 
 function flushall(x: Execution): void {
   if (!hasFlushMode(x)) return;
   x.work += flushWork;
-  for (let db = 0; db < limits.databases; db++) if (x.engine.databases.clear(db)) x.changed = true;
+  for (let db = 0; db < limits.databases; db++) clear(x, db);
   x.out.ok();
 }
 
 function flushdb(x: Execution): void {
   if (!hasFlushMode(x)) return;
   x.work += flushWork;
-  if (x.engine.databases.clear(x.db)) x.changed = true;
+  clear(x, x.db);
   x.out.ok();
+}
+
+function clear(x: Execution, db: number): void {
+  const steps = stepsToEmpty(x, db);
+  if (!x.engine.databases.clear(db, x.engine.version)) return;
+  x.changed = true;
+  addWork(x, steps);
+}
+
+/** Steps to detach the keys of a database from their leases, and to check the blocked commands. */
+function stepsToEmpty({ engine }: Execution, db: number): number {
+  return engine.leases.countKeysIn(db) * stepsPerChange + engine.waiters.count * stepsPerElement;
 }
 
 /** Steps of work to give back the pages of a database, however many keys it has. */

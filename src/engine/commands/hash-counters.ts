@@ -1,10 +1,10 @@
 import { parseInt64 } from "../../base/int64.ts";
-import { type LongDouble, parseLongDouble, zeroLongDouble } from "../../base/long-double.ts";
+import { type LongDouble, zeroLongDouble } from "../../base/long-double.ts";
 import { Hash } from "../collections/hash.ts";
 import { Span } from "../collections/item.ts";
 import type { EngineCommands, Execution } from "../execution.ts";
 import { openToWrite, readArgument, readInteger, replyInteger } from "./access.ts";
-import { digits, notAFloat, sumOfFloats, sumOfIntegers, writeInteger } from "./counters.ts";
+import { digits, notAFloat, readLongDouble, sumOfFloats, sumOfIntegers, writeInteger } from "./counters.ts";
 
 /** Commands that add to a number in a field of a hash. The field keeps its deadline. */
 export const hashCounterCommands: EngineCommands = {
@@ -35,7 +35,7 @@ function hincrbyfloat(x: Execution): void {
   const step = readStep(x);
   if (step === undefined || !openToWrite(x, hash)) return;
   const isThere = findValue(x);
-  const old = isThere ? parseLongDouble(value.bytes, value.from, value.to) : zeroLongDouble;
+  const old = isThere ? readLongDouble(x, value.bytes, value.from, value.to) : zeroLongDouble;
   if (old === undefined) {
     x.out.error("ERR hash value is not a float");
     return;
@@ -56,7 +56,7 @@ function findValue(x: Execution): boolean {
 /** Reads the increment of HINCRBYFLOAT. If it is no finite number, answers the error and returns undefined. */
 function readStep(x: Execution): LongDouble | undefined {
   const { args } = x;
-  const step = parseLongDouble(args.bytes, args.start[3]!, args.end[3]!);
+  const step = readLongDouble(x, args.bytes, args.start[3]!, args.end[3]!);
   if (step !== undefined && Number.isFinite(step.exponent)) return step;
   x.out.error(step === undefined ? notAFloat : "ERR value is NaN or Infinity");
   return undefined;

@@ -1,5 +1,6 @@
 import { parseInt64 } from "../../base/int64.ts";
 import { type FormLimits, formNameOf, usualForms } from "../collections/forms.ts";
+import { countOf, kindOf, kinds } from "../collections/head.ts";
 import { treeBytesOf } from "../collections/size.ts";
 import type { EngineCommands, Execution } from "../execution.ts";
 import type { Keyspace } from "../keys/keyspace.ts";
@@ -18,7 +19,9 @@ import {
   wordsOf,
 } from "../memory/record.ts";
 import { placeBytes } from "../memory/size-classes.ts";
+import { stepsPerElement } from "../work.ts";
 import { readInteger, syntaxError } from "./access.ts";
+import { addWork } from "./added-work.ts";
 import { inspectKey, peekKey } from "./peek.ts";
 
 /** Commands that tell how a value is stored, as Redis would store it. */
@@ -40,9 +43,17 @@ const sharedCount = 2 ** 31 - 1;
 function encoding(x: Execution): void {
   const { engine, keyspace } = x;
   const handle = inspectKey(x, 2);
-  if (handle === 0) x.out.null();
-  else x.out.bulkText(encodingOf(keyspace, handle, engine.isInTransaction ? usualForms : engine.forms));
+  if (handle === 0) {
+    x.out.null();
+    return;
+  }
+  if (kindOf(keyspace.arena, handle) === kinds.list)
+    addWork(x, Math.min(countOf(keyspace.arena, handle), measuredElementsMax) * stepsPerElement);
+  x.out.bulkText(encodingOf(keyspace, handle, engine.isInTransaction ? usualForms : engine.forms));
 }
+
+/** The encoding of a list follows from its first 8 KiB as a listpack, which hold at most this many elements. */
+const measuredElementsMax = 4_096;
 
 /** Redis' name for the form of a value. */
 export function encodingOf(keyspace: Keyspace, handle: number, forms: Readonly<FormLimits>): string {

@@ -4,7 +4,9 @@ import { Span } from "../collections/item.ts";
 import type { EngineCommands, Execution } from "../execution.ts";
 import { createdOf } from "../memory/record.ts";
 import type { LeaseId } from "../tables/leases.ts";
+import { stepsPerWalkedKey } from "../work.ts";
 import { findKey, putArgument, readArgument, readInteger, syntaxError } from "./access.ts";
+import { addWork } from "./added-work.ts";
 
 /** Owners of keys: the keys end with the lease, which its owner renews. etcd's clients see the same leases. */
 export const leaseCommands: EngineCommands = {
@@ -25,8 +27,7 @@ function grant(x: Execution): void {
     return;
   }
   // The number is the revision of this write, which must take one. A transaction may grant several leases with one revision.
-  let number = x.engine.revision + 1;
-  while (x.engine.leases.isKnown(idOf(BigInt(number)))) number++;
+  const number = x.engine.leases.firstUnused(x.engine.revision + 1);
   x.engine.leases.grant(idOf(BigInt(number)), Number(ttlMs));
   x.changed = true;
   x.out.integer(number);
@@ -50,7 +51,7 @@ function revoke(x: Execution): void {
   const isThere = leases.read(id) !== undefined;
   if (isThere) {
     if (leases.keysOf(id, 1).length > 0) x.changed = true;
-    leases.revoke(id, keyspaces);
+    addWork(x, leases.revoke(id, keyspaces) * stepsPerRevokedRow);
   }
   x.out.integer(isThere ? 1 : 0);
 }
@@ -94,7 +95,12 @@ function ttl(x: Execution): void {
 function keys(x: Execution): void {
   const id = readId(x);
   if (id === undefined) return;
-  const found = x.engine.leases.keysOf(id, Number.POSITIVE_INFINITY).filter(({ db }) => db === x.db);
+  const all = x.engine.leases.keysOf(id, Number.POSITIVE_INFINITY);
+  addWork(
+    x,
+    all.reduce((steps, { key: name }) => steps + stepsPerWalkedKey + name.length, 0),
+  );
+  const found = all.filter(({ db }) => db === x.db);
   x.out.array(found.length);
   for (const { key: name } of found) x.out.bulk(name, 0, name.length);
 }
@@ -111,4 +117,6 @@ function idOf(number: bigint): LeaseId {
   return id;
 }
 
+/** Steps for each row that LEASE REVOKE removes. The lease and each of its keys have two. */
+const stepsPerRevokedRow = 200;
 const key: Span = new Span();

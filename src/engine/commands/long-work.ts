@@ -2,10 +2,12 @@ import { limits } from "../../base/limits.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
 import type { Command } from "../../protocol/spec/row.ts";
+import { treeBytesOf } from "../collections/size.ts";
 import type { Engine } from "../engine.ts";
 import type { Execution, Handler, Slice } from "../execution.ts";
 import type { Keyspace } from "../keys/keyspace.ts";
 import { stepsPerLookup } from "../work.ts";
+import { isContained } from "./added-work.ts";
 import { givesUp, Pace } from "./pace.ts";
 
 /**
@@ -41,7 +43,11 @@ export type Steps = Generator<"reading" | "replying", void>;
  */
 export function carryOut(work: LongWork, run: Handler): void {
   const { x } = work;
-  if (!x.maySlice || !work.isLong) finish(work);
+  if (repeatsTooMuch(work))
+    x.out.error(
+      `TOO_LARGE ${x.command.name.toUpperCase()} would read more than ${limits.repeatedBytesMax} bytes from repeated keys: name each key once`,
+    );
+  else if (!x.maySlice || !work.isLong) finish(work);
   else if (x.command.isWrite) writeInSlices(work);
   else {
     const own = x instanceof KeptExecution ? x : new KeptExecution(x);
@@ -49,6 +55,23 @@ export function carryOut(work: LongWork, run: Handler): void {
     x.slice = (isGone) => isGone === true || own.next();
   }
 }
+
+/** Whether the command names large collections so often that its work is out of proportion to the stored data. */
+function repeatsTooMuch({ x, firstKey, endOfKeys }: LongWork): boolean {
+  if (endOfKeys - firstKey <= fewKeys || !isContained(x)) return false;
+  const { args, keyspace } = x;
+  const seen = new Set<number>();
+  let bytes = 0;
+  for (let key = firstKey; key < endOfKeys; key++) {
+    const handle = keyspace.peek(args.bytes, args.start[key]!, args.end[key]!);
+    if (seen.has(handle)) bytes += treeBytesOf(keyspace, handle);
+    else if (handle !== 0) seen.add(handle);
+  }
+  return bytes > limits.repeatedBytesMax;
+}
+
+/** With up to this many keys, repeating one multiplies the work by a small factor only. */
+const fewKeys = 8;
 
 function writeInSlices(work: LongWork): void {
   const { x } = work;

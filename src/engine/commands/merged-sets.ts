@@ -18,7 +18,8 @@ export function workOfMerge(counts: readonly number[]): number {
 
 /** The least work to find what all sets have: the members of the smallest one can be looked for in the others. */
 export function workOfIntersection(counts: readonly number[]): number {
-  return Math.min(Math.min(...counts) * Math.max(1, counts.length - 1), workOfMerge(counts));
+  const smallest = counts.reduce((least, count) => Math.min(least, count), Number.POSITIVE_INFINITY);
+  return Math.min(smallest * Math.max(1, counts.length - 1), workOfMerge(counts));
 }
 
 /** The least work to find what only the first set has: its members can be looked for in the others. */

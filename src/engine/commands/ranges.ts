@@ -13,13 +13,15 @@ import {
 } from "../tables/key-range.ts";
 import type { KeyVersion } from "../tables/key-version.ts";
 import { readRangeWords } from "../tables/range-words.ts";
-import { stepsPerWalkedKey } from "../work.ts";
+import { skipped } from "../tables/skipped-rows.ts";
+import { stepsPerLookup, stepsPerWalkedKey } from "../work.ts";
 import { readInteger, syntaxError } from "./access.ts";
+import { addWork } from "./added-work.ts";
 import { inOrder } from "./long-work.ts";
 
 /** Reads keys in the order of their bytes. */
 export const rangeCommands: EngineCommands = {
-  range: { run: inOrder(range), room: "none", changes: "nothing", needsOrder: true },
+  range: { run: inOrder(countedRange), room: "none", changes: "nothing", needsOrder: true },
 };
 
 interface RangeOptions {
@@ -31,6 +33,12 @@ interface RangeOptions {
   answer: "values" | "keys" | "count" | "full";
   /** FULL also answers the number of keys in the whole range. */
   withTotal: boolean;
+}
+
+function countedRange(x: Execution): void {
+  const before = skipped.rows;
+  range(x);
+  addWork(x, (skipped.rows - before) * stepsPerLookup);
 }
 
 /** RANGE PREFIX prefix | FROM key [TO key]  [REV] [AT revision] [LIMIT count] [KEYSONLY | COUNT | FULL [TOTAL]] */

@@ -10,6 +10,7 @@ import { client } from "../scripts/redis-library.ts";
 import { broughtBy } from "../version.ts";
 import { stepsPerElement, stepsPerHashedByte } from "../work.ts";
 import { findKey, readInteger, readKey, replySpan, syntaxError, wrongType } from "./access.ts";
+import { isContained } from "./added-work.ts";
 import { GatheredMembers } from "./gathered-members.ts";
 import { carryOut, forEachBelow, type LongWork, type Steps } from "./long-work.ts";
 import { sumOf } from "./merged-sets.ts";
@@ -40,6 +41,11 @@ interface SortOptions {
 function sort(x: Execution): void {
   const options = readOptions(x);
   if (options === undefined) return;
+  // Not gated by the engine version: earlier releases corrupt their index with such a key.
+  if (options.store > 0 && x.args.lengthOf(options.store) > limits.keyBytesMax) {
+    x.out.error(`TOO_LARGE a key may have ${limits.keyBytesMax} bytes`);
+    return;
+  }
   const handle = readKey(x, 1);
   const kind = handle === 0 ? kinds.list : kindOf(x.keyspace.arena, handle);
   if (kind !== kinds.list && kind !== kinds.set && kind !== kinds.zset) {
@@ -85,6 +91,8 @@ class SortTask implements LongWork {
   /** What decides the order: a text for each element, or a number. */
   readonly #weights = new GatheredMembers();
   readonly #scores: Float64Array;
+  /** Bytes of the values that BY has read. */
+  #patternBytes = 0;
 
   constructor(x: Execution, kind: 1 | 2 | 4, handle: number, options: SortOptions) {
     this.x = x;
@@ -106,9 +114,17 @@ class SortTask implements LongWork {
     const { x } = this;
     const found = this.#found;
     const { isDescending, offset, count, gets, store: target } = this.#options;
+    if (isContained(x) && hasTooManyLookups(this.elements, this.#options)) {
+      x.out.error(tooManyLookups);
+      return;
+    }
     while (found.count < this.elements) {
       if (!this.#weigh(pace)) {
         x.out.error("ERR One or more scores can't be converted into double");
+        return;
+      }
+      if (this.#patternBytes > limits.sortBytesMax && isContained(x)) {
+        x.out.error(tooManyBytes);
         return;
       }
       if (found.count < this.elements) yield "reading";
@@ -126,6 +142,11 @@ class SortTask implements LongWork {
     };
     const answers = chosen.length * parts;
     if (target > 0) {
+      // A list that is being built cannot be abandoned, so it is measured first. In a transaction, the work limit bounds it.
+      if (gets.length > 0 && x.maySlice && isContained(x) && !(yield* fits(answers, read, pace))) {
+        x.out.error(tooManyBytes);
+        return;
+      }
       yield* storeList(x, target, answers, (i, into) => read(i, into) || into.set(none, 0, 0), pace);
       x.out.integer(answers);
       return;
@@ -152,6 +173,7 @@ class SortTask implements LongWork {
       if (isUnsorted) continue;
       const isThere = by === undefined || by.read(x, span);
       if (isThere) x.work += span.length;
+      if (isThere && by !== undefined) this.#patternBytes += span.length;
       if (isAlpha) {
         // Redis compares texts that it answers as those of C, which end at a zero byte, and texts that it stores as a whole.
         if (isThere && target === 0) cutAtZero(span);
@@ -184,6 +206,32 @@ class SortTask implements LongWork {
     };
   }
 }
+
+/** Whether the patterns would be applied too often, or would build too many bytes of key names. */
+function hasTooManyLookups(elements: number, { by, gets, count }: SortOptions): boolean {
+  const chosen = count < 0 ? elements : Math.min(elements, count);
+  const nameBytes = elements * (by?.length ?? 0) + chosen * sumOf(gets.map(({ length }) => length));
+  return (
+    (by ? elements : 0) + chosen * gets.length > limits.sortLookupsMax || nameBytes > limits.sortBytesMax
+  );
+}
+
+/** Whether the values that `read` gives for 0 to `count` - 1 fit into limits.sortBytesMax. */
+function* fits(
+  count: number,
+  read: (index: number, into: Span) => boolean,
+  pace: Pace,
+): Generator<"reading", boolean> {
+  for (let i = 0, bytes = 0; i < count; i++) {
+    if (read(i, span)) bytes += span.length;
+    if (bytes > limits.sortBytesMax) return false;
+    if (pace.isDueAfter(stepsPerElement)) yield "reading";
+  }
+  return true;
+}
+
+const tooManyLookups = `TOO_LARGE SORT may apply its patterns ${limits.sortLookupsMax} times, with ${limits.sortBytesMax} bytes in total: use LIMIT, or fewer or shorter patterns`;
+const tooManyBytes = `TOO_LARGE SORT may read ${limits.sortBytesMax} bytes through BY or GET: sort fewer elements`;
 
 function readOptions(x: Execution): SortOptions | undefined {
   const { args } = x;
@@ -227,6 +275,8 @@ class Pattern {
   readonly isConstant: boolean;
   /** The pattern names other keys. */
   readonly readsKeys: boolean;
+  /** Length of the pattern in bytes. */
+  readonly length: number;
   readonly #isElement: boolean;
   readonly #before: Buffer;
   readonly #after: Buffer;
@@ -237,6 +287,7 @@ class Pattern {
     const star = pattern.indexOf("*");
     const arrow = star < 0 ? -1 : pattern.indexOf("->", star + 1);
     const hasField = arrow >= 0 && arrow + 2 < pattern.length;
+    this.length = pattern.length;
     this.isConstant = star < 0;
     this.#isElement = pattern.equals(hash);
     this.readsKeys = !this.#isElement && !this.isConstant;

@@ -158,7 +158,8 @@ function endClaim(): void {
 }
 
 /** Gives the consumer an entry, and answers it. Returns the bytes of the reply; 0: the entry stays where it is. */
-function take({ now }: Execution, id: StreamId, out: ReplyWriter): number {
+function take(x: Execution, id: StreamId, out: ReplyWriter): number {
+  const { now } = x;
   const isPending = pending.find(stream, group.number, id);
   if (!isPending && !claim.isForced) return 0;
   const before = isPending ? pending.consumer : 0;
@@ -174,9 +175,17 @@ function take({ now }: Execution, id: StreamId, out: ReplyWriter): number {
     replyId(out, id);
     return 1;
   }
+  // XCLAIM may name one large entry many times. Such a reply closes the connection anyway, so the rest of it is not built.
+  if (x.maySlice && out === x.out && out.bulkBytes > replyBulkBytesMax) {
+    if (!out.muted) out.overflowed = true;
+    return 1;
+  }
   walk.find(stream, id);
   return replyEntry(out, walk.block);
 }
+
+/** `bulkBytes` counts 8 bytes for an empty bulk, which has 6: above this, a reply certainly exceeds limits.outputBytesMax. */
+const replyBulkBytesMax: number = (limits.outputBytesMax * 8) / 6;
 
 function xautoclaim(x: Execution): void {
   const { out, now, scratch } = x;

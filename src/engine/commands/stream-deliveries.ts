@@ -16,6 +16,7 @@ import { encodeArguments } from "../transaction.ts";
 import { groupAt, groupReaders } from "../waiting/waiters.ts";
 import { stepsPerChange } from "../work.ts";
 import { openToWrite, readArgument, replySpan, wrongType } from "./access.ts";
+import { addWork, isContained } from "./added-work.ts";
 import { readId, readIds } from "./stream-arguments.ts";
 import { type ReadOptions, readReadOptions } from "./stream-read-options.ts";
 import { replyEntry, replyId } from "./stream-reply.ts";
@@ -43,7 +44,7 @@ const idKey = new IdKey();
 
 function xreadgroup(x: Execution): void {
   const options = readReadOptions(x);
-  const after = options && readAfter(x, options);
+  const after = options && hasShortNames(x, options) ? readAfter(x, options) : undefined;
   if (after === undefined || options === undefined) return;
   const { out } = x;
   const start = out.length;
@@ -72,6 +73,19 @@ function xreadgroup(x: Execution): void {
     const args = withGroupFirst(x, options.group);
     waitFor(x, { kind: groupReaders, firstKey, endKey: firstKey + keys, timeoutMs: blockMs, args });
   }
+}
+
+/** Whether the group and consumer names, which are written to every stream, are short enough. If not, replies with an error. */
+function hasShortNames(x: Execution, { group: at, keys }: Readonly<ReadOptions>): boolean {
+  const bytes = (keys - 1) * (x.args.lengthOf(at) + x.args.lengthOf(at + 1));
+  if (bytes <= limits.itemBytesMax || !isContained(x)) {
+    addWork(x, bytes);
+    return true;
+  }
+  x.out.error(
+    `TOO_LARGE the group and consumer names may have ${limits.itemBytesMax} bytes in all streams together: use shorter names or fewer streams`,
+  );
+  return false;
 }
 
 /** The command with GROUP as its first option, where `Waiters` looks for the name of the group. */

@@ -1,11 +1,11 @@
 import { parseInt64 } from "../../base/int64.ts";
-import { parseLongDouble } from "../../base/long-double.ts";
 import { Arguments } from "../../protocol/arguments.ts";
 import { commandOf } from "../../protocol/spec/table.ts";
 import type { EngineCommands, Execution } from "../execution.ts";
 import { endWaiter } from "../waiting/serving.ts";
 import type { Wanted } from "../waiting/waiters.ts";
 import { readCount, syntaxError } from "./access.ts";
+import { readLongDouble } from "./counters.ts";
 
 /**
  * Commands that the members write to the log by themselves, for clients that wait:
@@ -76,11 +76,12 @@ export function waitFor(x: Execution, wanted: Wanted): void {
  * Reads the timeout of a command that waits, in seconds. Returns it in ms, 0: for ever. If it is wrong, answers the error and returns
  * undefined.
  */
-export function readTimeout({ args, out, now }: Execution, index: number): number | undefined {
+export function readTimeout(x: Execution, index: number): number | undefined {
+  const { args, out, now } = x;
   // Most clients send whole seconds, which need no long arithmetic.
   const whole = parseInt64(args.bytes, args.start[index]!, args.end[index]!);
   if (typeof whole === "number" && whole >= 0 && whole < 2 ** 31) return whole * 1000;
-  const seconds = parseLongDouble(args.bytes, args.start[index]!, args.end[index]!);
+  const seconds = readLongDouble(x, args.bytes, args.start[index]!, args.end[index]!);
   if (seconds === undefined) {
     out.error("ERR timeout is not a float or out of range");
     return undefined;

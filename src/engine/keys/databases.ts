@@ -22,11 +22,11 @@ export class Databases {
    * Removes all keys of a database. Returns false if there were none. Takes hardly longer for many keys than for few.
    * While an image, a long read or an unfinished transaction needs the old keys, the database gets a new keyspace.
    */
-  clear(db: number): boolean {
+  clear(db: number, version: number): boolean {
     const { history, leases, changes, waiters } = this.#shared;
     const keyspace = this.keyspaces[db]!;
     if (keyspace.records === 0) return false;
-    if (history.isKept(db)) history.clears(keyspace);
+    if (history.isKept(db)) history.clears(keyspace, version);
     if (leases.hasKeysIn(db)) leases.detachAll(db);
     this.#rearrange();
     // What the running transaction has made itself can go at once.

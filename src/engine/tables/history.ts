@@ -3,9 +3,11 @@ import { u48Max } from "../../base/numbers.ts";
 import { Span } from "../collections/item.ts";
 import type { Keyspace } from "../keys/keyspace.ts";
 import type { Moment } from "../keys/shared.ts";
-import { bytesOf, keyLength, keyStart, modifiedOf } from "../memory/record.ts";
+import { bytesOf, isCollection, keyLength, keyStart, modifiedOf, valueLength } from "../memory/record.ts";
+import { broughtBy } from "../version.ts";
 import { KeyVersion } from "./key-version.ts";
 import { RowKey, readNumber, readText, textEnd } from "./row-key.ts";
+import { skipped } from "./skipped-rows.ts";
 import { Rows, type Tables, tables } from "./tables.ts";
 
 /**
@@ -122,8 +124,9 @@ export class History {
   }
 
   /** Notes that all keys of a database are about to be removed. The history of one with many keys begins anew. */
-  clears(keyspace: Keyspace): void {
-    const isMuch = keyspace.records > limits.keysPerSlice || keyspace.arena.usedBytes > clearedBytesMax;
+  clears(keyspace: Keyspace, version: number): void {
+    const isMuch =
+      keyspace.records > limits.keysPerSlice || clearedBytes(keyspace, version) > clearedBytesMax;
     if (isMuch) this.restart(keyspace.db);
     else keyspace.walk(0, Number.POSITIVE_INFINITY, (handle) => this.replaces(keyspace, handle));
   }
@@ -268,6 +271,7 @@ export class ChangedKeys {
     this.key = undefined;
     const rows = this.#rows;
     while (rows.isAt(tables.replaced)) {
+      skipped.rows++;
       rows.readKey(found);
       if (found.bytes[found.from] !== this.#db) return;
       const end = textEnd(found, 1);
@@ -280,6 +284,17 @@ export class ChangedKeys {
       rows.seek(tables.replaced, this.#seek.number(this.#revision + 1));
     }
   }
+}
+
+/** Bytes of the keys and values of a database. Before engine version 8 it is their memory usage, which can differ between members. */
+function clearedBytes(keyspace: Keyspace, version: number): number {
+  const { arena } = keyspace;
+  if (version < broughtBy.containment) return arena.usedBytes;
+  let bytes = 0;
+  keyspace.walk(0, Number.POSITIVE_INFINITY, (handle) => {
+    bytes += keyLength(arena, handle) + (isCollection(arena, handle) ? 0 : valueLength(arena, handle));
+  });
+  return bytes;
 }
 
 /** Values that are kept when a database is emptied: copied in some 20 ms. */

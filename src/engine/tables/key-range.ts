@@ -5,6 +5,7 @@ import type { Keyspace } from "../keys/keyspace.ts";
 import { readKeyOf } from "../memory/record-key.ts";
 import type { History } from "./history.ts";
 import { KeyVersion } from "./key-version.ts";
+import { skipped } from "./skipped-rows.ts";
 
 /** Keys in the order of their bytes: from `from` up to, and without, `to`. Undefined: all behind `from`. */
 export interface KeyRange {
@@ -36,6 +37,7 @@ export function countKeys(keyspace: Keyspace, range: KeyRange): number {
   const expired = keyspace.forEachExpired((handle) => {
     if (isWithin(keyOf(keyspace, handle), range.from, range.to)) count--;
   });
+  skipped.rows += expired;
   if (expired < limits.expiredPerTick) return count;
   // More keys have expired than were looked at, and members differ in which ones: count the others one by one.
   count = 0;
@@ -43,6 +45,7 @@ export function countKeys(keyspace: Keyspace, range: KeyRange): number {
     count++;
     return true;
   });
+  skipped.rows += count;
   return count;
 }
 
@@ -104,7 +107,10 @@ function forEachRecord(
   if (left <= 0) return;
   order.forEach(isReversed ? end - 1 : first, isReversed, (handle) => {
     left--;
-    if (!withExpired && !keyspace.isLive(handle)) return left > 0;
+    if (!withExpired && !keyspace.isLive(handle)) {
+      skipped.rows++;
+      return left > 0;
+    }
     present.readRecord(keyspace, handle);
     return visit(keyOf(keyspace, handle), present) && left > 0;
   });

@@ -1,4 +1,5 @@
 import { limits } from "../../base/limits.ts";
+import { viewOf } from "../../base/words.ts";
 import { Span } from "../collections/item.ts";
 import type { Keyspace } from "../keys/keyspace.ts";
 import { endsAt, type Moment } from "../keys/shared.ts";
@@ -44,6 +45,11 @@ export class Leases {
     return this.#keys[db] !== 0;
   }
 
+  /** The number of keys in a database that have a lease. */
+  countKeysIn(db: number): number {
+    return this.#keys[db]!;
+  }
+
   /** Finds a lease. Undefined: there is none, or it has ended and its last keys are being removed. */
   read(id: LeaseId): LeaseTimes | undefined {
     const rows = this.#rows;
@@ -56,9 +62,22 @@ export class Leases {
     return undefined;
   }
 
-  /** Whether there is a lease, also one that has ended and still has keys. */
-  isKnown(id: LeaseId): boolean {
-    return this.#rows.seek(tables.leases, named(id));
+  /** The lowest id from `first` on that no lease has. A lease that has ended and still has keys keeps its id. */
+  firstUnused(first: number): number {
+    const id = Buffer.alloc(8);
+    const rankOf = (offset: number): number => {
+      viewOf(id).setBigInt64(0, BigInt(first + offset));
+      this.#rows.seek(tables.leases, named(id));
+      return this.#rows.rank;
+    };
+    // The first `count` ids are all in use if that many rows lie between them, so a binary search finds the first gap.
+    const start = rankOf(0);
+    const areUsed = (count: number): boolean => rankOf(count) - start === count;
+    let used = 0;
+    let step = 1;
+    for (; areUsed(used + step); step *= 2) used += step;
+    for (step /= 2; step >= 1; step /= 2) if (areUsed(used + step)) used += step;
+    return first + used;
   }
 
   /** Begins a lease, or gives one its life again: the whole of it, or what is left of it. */
