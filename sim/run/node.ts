@@ -1,3 +1,4 @@
+import { assert } from "../../src/base/assert.ts";
 import { eviction } from "../../src/engine/changes.ts";
 import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
 import { broughtBy } from "../../src/engine/version.ts";
@@ -282,6 +283,7 @@ export class NodeLife {
     this.saved = { term, vote: vote === "" ? undefined : vote };
     const save = directory.saveHardState.bind(directory);
     directory.saveHardState = async (state) => {
+      assert(state.lostEntries === undefined || this.node.isDamaged, "only a damaged disk loses entries");
       await save(state);
       this.saved = { term: state.term, vote: state.vote === "" ? undefined : state.vote };
     };

@@ -283,14 +283,22 @@ export const points = {
     },
   },
   "replica/snapshots/snapshot-receiver.ts": {
-    "snapshot-piece-left-out": { of: [10], is: "a piece comes while the one before is being written" },
+    "snapshot-piece-left-out": {
+      of: [10],
+      is: "a piece of an earlier transfer, or one during an installation",
+    },
     "snapshot-piece-out-of-order": { of: [10], is: "a piece that is there already, or has a gap before it" },
     "snapshot-of-another-transfer": { of: [10], is: "what had arrived of another transfer is thrown away" },
     "snapshot-not-taken": { of: [10, "read-only disk"], is: "what arrives is damaged, or cannot be written" },
   },
-  "replica/snapshots/snapshot-sender.ts": {
+  "replica/snapshots/outgoing-transfer.ts": {
     "snapshot-piece-sent-again": { of: [10], is: "a piece was not acknowledged in time" },
-    "snapshot-unreadable": { of: [10, "read error"], is: "the snapshot to be sent cannot be read" },
+  },
+  "replica/snapshots/snapshot-sender.ts": {
+    "snapshot-unreadable": {
+      of: [10, "read error"],
+      is: "the snapshot to be sent is damaged or cannot be read",
+    },
   },
   "platform/disk/patient-disk.ts": {
     "disk-call-tried-again": {

@@ -1,8 +1,10 @@
+import { KvorumError } from "../base/errors.ts";
 import { limits } from "../base/limits.ts";
 import { Engine } from "../engine/engine.ts";
 import { EtcdServer } from "../etcd/server.ts";
 import { HttpServer } from "../http/http-server.ts";
 import { DataDirectory } from "../log/directory/data-directory.ts";
+import { outdatedCopyText } from "../log/directory/identity.ts";
 import { PeerBoots } from "../log/directory/peer-boots.ts";
 import type { PeerNetwork } from "../peers/network.ts";
 import { stayAwake } from "../platform/awake.ts";
@@ -214,6 +216,10 @@ async function durable(
     random,
     logger,
   });
+  if (directory.identity.isOutdatedCopy) {
+    await directory.close();
+    throw new KvorumError("ERR", outdatedCopyText(config.data));
+  }
   const boots = await PeerBoots.open(directory.disk, config.data);
   const removed = (reason: string): void => endedBy({ reason, startsAgain: false });
   const place = new Place(config.place, { ...platform, directory, boots, logger, health, removed });

@@ -1,8 +1,8 @@
 import { type Address, formatAddress } from "../base/address.ts";
 import { KvorumError } from "../base/errors.ts";
 import type { DataDirectory } from "../log/directory/data-directory.ts";
-import type { Binding } from "../log/directory/identity.ts";
-import type { PeerBoots } from "../log/directory/peer-boots.ts";
+import { type Binding, outdatedCopyText } from "../log/directory/identity.ts";
+import { outdatedStartText, type PeerBoots } from "../log/directory/peer-boots.ts";
 import type { MemberAbout, Reached } from "../peers/about.ts";
 import { type NetworkParts, PeerNetwork } from "../peers/network.ts";
 import type { Clock } from "../platform/clock.ts";
@@ -80,7 +80,13 @@ export class Place {
         const place = { cluster: isUnbound ? "" : clusterId, ...this.#addresses };
         return { id: nodeId, incarnation, boot, ...place, ...(config.syncsLate && { syncsLate: true }) };
       },
-      { ...parts, logger: this.#networkLogger, secret: config.secret, hints: config.listed },
+      {
+        ...parts,
+        logger: this.#networkLogger,
+        secret: config.secret,
+        hints: config.listed,
+        connectFailed: (reason) => void this.#stopIfOutdated(reason),
+      },
     );
     this.network.answer(async (question, from) => {
       if (question.type === "who") return { ...this.#who() };
@@ -88,6 +94,15 @@ export class Place {
       if (this.#membership !== undefined) return this.#membership.answer(question, from);
       throw new KvorumError("LOADING", `${directory.identity.nodeId} is starting`);
     });
+  }
+
+  /** Stops the node if a member has refused it because it runs on an older copy of its data directory. */
+  async #stopIfOutdated(reason: string): Promise<void> {
+    const { directory, logger, removed } = this.#parts;
+    const { nodeId, isOutdatedCopy } = directory.identity;
+    if (isOutdatedCopy || !reason.endsWith(`: ${outdatedStartText(nodeId)}`)) return;
+    await directory.markOutdatedCopy().catch((error: unknown) => logger.error(String(error)));
+    removed(outdatedCopyText(directory.path));
   }
 
   #who(): Who {

@@ -11,9 +11,8 @@ export type Channel = (typeof channels)[number];
 export function channelOf(message: PeerMessage): Channel {
   switch (message.type) {
     case "consensus":
-      return message.message.type === "appendEntries" && message.message.entries.length > 0
-        ? "bulk"
-        : "urgent";
+      // An append without entries must not overtake those with entries: the follower would refuse it, and get them all again.
+      return message.message.type === "appendEntries" ? "bulk" : "urgent";
     case "forward":
       return "bulk";
     case "snapshotPiece":

@@ -220,6 +220,6 @@ function writeJoined(stream: Stream, parts: readonly Buffer[]): void {
 const unsentBytesMax: Readonly<Record<Channel, number>> = {
   urgent: limits.peerUrgentBytesMax,
   bulk: limits.peerBulkBytesMax,
-  snapshot: 4 * limits.snapshotPieceBytesMax,
+  snapshot: limits.snapshotWindowBytes + 4 * limits.snapshotPieceBytesMax,
   relay: limits.peerRelayBytesMax,
 };

@@ -13,6 +13,8 @@ export interface LinkParts
   readonly hello: (channel: Channel) => ReturnType<LaneParts["hello"]>;
   unreachable(id: NodeId): void;
   refused(id: NodeId): void;
+  /** Called with the reason whenever an attempt to connect fails. */
+  readonly connectFailed?: (reason: string) => void;
   /** The member takes relayed messages from now on. */
   relays(id: NodeId): void;
 }
@@ -113,6 +115,7 @@ export class Link {
         const wasThere = address === this.#place || this.#addresses.length === 1;
         if (isRefusal && channel === "urgent" && wasThere) refused(this.#id);
         this.#failed(channel, reason, address);
+        this.#parts.connectFailed?.(reason);
       },
     });
   }

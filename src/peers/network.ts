@@ -41,6 +41,8 @@ export interface NetworkParts {
   readonly hints?: ReadonlyMap<NodeId, Address>;
   /** Remembers the latest start of each member on disk. */
   readonly boots: Boots;
+  /** Called with the reason whenever an attempt to connect to a member fails. */
+  readonly connectFailed?: (reason: string) => void;
 }
 
 export interface Boots {

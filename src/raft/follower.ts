@@ -7,12 +7,20 @@ import type { LogIndex, NodeId } from "./types.ts";
 export class Follower implements RoleState {
   readonly name = "follower";
   readonly #raft: Raft;
+  /** The highest index that this member has acknowledged to the leader of this term, since the process started. */
+  #acknowledgedIndex: LogIndex = 0;
+  /** The highest index that the leader's heartbeats have reported as acknowledged by this member. */
+  #countedIndex: LogIndex = 0;
 
   constructor(raft: Raft) {
     this.#raft = raft;
   }
 
   step(message: Message): void {
+    if (this.#revealsLostEntries(message)) {
+      this.#raft.reportLostEntries(message.from);
+      return;
+    }
     switch (message.type) {
       case "appendEntries":
         this.#append(message);
@@ -49,6 +57,16 @@ export class Follower implements RoleState {
 
   leave(): void {}
 
+  /** Whether a message shows that the leader counts entries for this member that its log no longer has. */
+  #revealsLostEntries(message: Message): boolean {
+    const { log, term, lostEntries } = this.#raft;
+    if (message.type !== "heartbeat" && message.type !== "appendEntries") return false;
+    // The host has found the loss at startup, and the leader is still the same.
+    if (lostEntries?.term === term) return true;
+    if (message.type === "heartbeat") return message.commitIndex > log.lastIndex;
+    return message.previous.index <= this.#countedIndex && !log.canFollow(message.previous);
+  }
+
   #append(message: AppendEntries): void {
     const { log } = this.#raft;
     this.#raft.heardLeader(message.from);
@@ -70,7 +88,11 @@ export class Follower implements RoleState {
     raft.heardLeader(from);
     if (isConfirmed) raft.heardConfirmation();
     else reached("leader-unconfirmed");
-    raft.log.commitTo(commitIndex);
+    this.#countedIndex = Math.max(this.#countedIndex, commitIndex);
+    // A loss before the last restart may have brought back entries that the leader had replaced. Those must not be committed.
+    const isLeadersEntry =
+      commitIndex <= this.#acknowledgedIndex || raft.log.termOf(commitIndex) === raft.term;
+    if (isLeadersEntry) raft.log.commitTo(commitIndex);
     raft.send({ type: "heartbeatReply", from: raft.id, to: from, term: raft.term, round });
     const request = raft.forwardedReads.unanswered;
     if (request !== undefined) this.#ask(request);
@@ -108,6 +130,7 @@ export class Follower implements RoleState {
 
   #acknowledge(to: NodeId, index: LogIndex): void {
     const { id, term } = this.#raft;
+    this.#acknowledgedIndex = Math.max(this.#acknowledgedIndex, index);
     this.#raft.promise({ type: "appendReply", from: id, to, term, index, conflict: undefined });
   }
 

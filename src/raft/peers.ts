@@ -148,6 +148,10 @@ export class Peers {
       this.#sendSnapshot(peer);
       return;
     }
+    if (peer.probedIndex === index) {
+      this.#sendAppend(peer, { term, index }, none);
+      return;
+    }
     if (peer.inflights.isFull) reached("window-full");
     const entries = peer.inflights.isFull ? none : log.entries(peer.next, config.appendBytesMax);
     if (entries === undefined) this.#load(peer);

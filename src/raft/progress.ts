@@ -5,6 +5,9 @@ import type { LogIndex, NodeId } from "./types.ts";
 
 export type ProgressState = "probe" | "replicate" | "snapshot";
 
+/** A probe is repeated at each heartbeat until it is answered. Copies of a larger one would fill a slow link. */
+const repeatedProbeBytesMax = 4_096;
+
 export interface Window {
   readonly inflightMessagesMax: number;
   readonly inflightBytesMax: number;
@@ -30,6 +33,8 @@ export class Progress {
   readonly inflights: Inflights;
   /** Whether a message was sent in state `probe` and the follower has not answered since. */
   isProbeSent = false;
+  /** The previous index of the last large probe. Repetitions of that probe are sent without entries. */
+  probedIndex: LogIndex | undefined;
   /** Whether the host is loading the next entries from the disk. */
   isLoading = false;
   /** Whether sent entries may be lost. Then a message, if need be without entries, asks the follower what it has. */
@@ -95,8 +100,10 @@ export class Progress {
   sent(last: LogIndex, entries: number, bytes: number): void {
     assert(!this.isPaused, "nothing is sent to a member that has to be waited for");
     this.isCheckDue = false;
-    if (this.state === "probe") this.isProbeSent = true;
-    else if (entries > 0) {
+    if (this.state === "probe") {
+      this.isProbeSent = true;
+      if (bytes > repeatedProbeBytesMax) this.probedIndex = last - entries;
+    } else if (entries > 0) {
       this.inflights.add(last, bytes);
       this.next = last + 1;
     }
@@ -152,6 +159,7 @@ export class Progress {
     this.state = state;
     this.pendingSnapshot = 0;
     this.isProbeSent = false;
+    this.probedIndex = undefined;
     this.isLoading = false;
     this.isCheckDue = false;
     this.inflights.clear();

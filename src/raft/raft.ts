@@ -9,7 +9,17 @@ import { Log } from "./log.ts";
 import type { Message, PreVote, RequestVote } from "./message.ts";
 import { Outbox } from "./outbox.ts";
 import { ForwardedReads } from "./read-index.ts";
-import type { EntryId, LogIndex, NodeId, ReadState, ReadToken, Restored, Role, Term } from "./types.ts";
+import type {
+  EntryId,
+  LogIndex,
+  LostEntries,
+  NodeId,
+  ReadState,
+  ReadToken,
+  Restored,
+  Role,
+  Term,
+} from "./types.ts";
 
 /** The behaviour of a member in one role. */
 export interface RoleState {
@@ -55,6 +65,8 @@ export class Raft {
   divergedAt: LogIndex | undefined;
   /** The last term in which a member asked for votes because the leader had handed over to it. */
   handOverTerm: Term = 0;
+  /** The last loss of acknowledged entries; part of the hard state. It has no effect once `isMissingEntries` is false. */
+  lostEntries: LostEntries | undefined;
 
   #term: Term;
   #vote: NodeId | undefined;
@@ -73,6 +85,7 @@ export class Raft {
     this.timer = new ElectionTimer(config);
     const { term, vote } = restored.hardState;
     const lastTerm = this.log.lastTerm;
+    this.lostEntries = restored.hardState.lostEntries;
     // A crash may save the entries of a write without its term and vote. Then take the term of the last entry, without a vote.
     this.#term = Math.max(term, lastTerm);
     this.#vote = term < lastTerm ? undefined : vote;
@@ -166,7 +179,22 @@ export class Raft {
 
   /** Whether this member may ask for votes. With a hanging disk it could not lead, and would only disturb an election. */
   get mayCampaign(): boolean {
+    if (this.isMissingEntries) return false;
     return this.log.membership.mayCampaign(this.id) && !this.isDiskHanging;
+  }
+
+  /** Whether this member has lost acknowledged entries and has not received them again: see LostEntries. */
+  get isMissingEntries(): boolean {
+    return this.lostEntries !== undefined && this.log.lastTerm <= this.lostEntries.term;
+  }
+
+  /**
+   * Called when the leader counts entries for this member that its log no longer has. A leader never takes an acknowledgement
+   * back, so this member ends the term. The leader of the next term probes all logs and sends the entries again.
+   */
+  reportLostEntries(leaderId: NodeId): void {
+    this.lostEntries = { term: this.#term, leaderId };
+    this.becomeFollower(this.#term + 1);
   }
 
   /** Called when a connection to a member was refused. If it was the leader, asks for pre-votes soon. */
@@ -317,7 +345,8 @@ export class Raft {
 
   #answerPreVote(message: PreVote): void {
     const { from, last, term } = message;
-    const isGranted = term >= this.#term && !this.#isSticky && this.#mayTrust(last);
+    const isGranted =
+      term >= this.#term && !this.#isSticky && this.#mayTrust(last) && this.#coversLostEntries(message);
     if (!isGranted) reached("pre-vote-refused");
     const forTerm = term + 1;
     this.send({ type: "preVoteReply", from: this.id, to: from, term: this.#term, forTerm, isGranted });
@@ -338,7 +367,8 @@ export class Raft {
     const { from, last, isTransfer } = message;
     if (isTransfer) this.handOverTerm = this.#term;
     const isFree = this.#vote === undefined && this.#leaderId === undefined;
-    const isGranted = (isFree || this.#vote === from) && this.#mayTrust(last);
+    const isGranted =
+      (isFree || this.#vote === from) && this.#mayTrust(last) && this.#coversLostEntries(message);
     if (!isFree) reached(this.#vote === from ? "vote-told-again" : "one-vote-a-term");
     if (isGranted && isTransfer) reached("vote-for-successor");
     if (isGranted) this.#voteFor(from);
@@ -363,12 +393,21 @@ export class Raft {
     return !this.log.membership.isEmpty && this.log.isCoveredBy(last);
   }
 
+  /** Whether a candidate must have the committed entries that this member has lost, if there are any. */
+  #coversLostEntries({ from, last }: PreVote | RequestVote): boolean {
+    if (!this.isMissingEntries) return true;
+    const { term, leaderId } = this.lostEntries!;
+    return from === leaderId || last.term > term;
+  }
+
   #refuse({ from }: RequestVote): void {
     this.send({ type: "voteReply", from: this.id, to: from, term: this.#term, isGranted: false });
   }
 
   /** Refuses a message that was not accepted. A leader or candidate of an older term learns the present term by this. */
   #answerOutside(message: Message): void {
+    // The loss must be durable before the leader steps down, since no later leader can notice it.
+    if (this.isMissingEntries && (this.#isDirty || this.outbox.isWriting)) return;
     const envelope = { from: this.id, to: message.from, term: this.#term };
     switch (message.type) {
       case "requestVote":

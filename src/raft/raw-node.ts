@@ -137,6 +137,11 @@ export class RawNode {
     return this.#raft.leaderId;
   }
 
+  /** Whether this member has lost acknowledged entries and has not received them again. */
+  get isMissingEntries(): boolean {
+    return this.#raft.isMissingEntries;
+  }
+
   get commitIndex(): LogIndex {
     return this.#raft.log.commitIndex;
   }

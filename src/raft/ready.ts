@@ -76,7 +76,8 @@ export class Bundler {
     const given = raft.giveWrite();
     if (given === undefined) return undefined;
     const { number, isHardStateNew } = given;
-    const hardState = isHardStateNew ? { term: raft.term, vote: raft.vote } : undefined;
+    const { term, vote, lostEntries } = raft;
+    const hardState = isHardStateNew ? { term, vote, ...(lostEntries && { lostEntries }) } : undefined;
     const { snapshot, entries } = raft.log.give(number);
     return { number, hardState, snapshot, entries };
   }

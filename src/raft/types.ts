@@ -36,6 +36,19 @@ export interface HardState {
   readonly term: Term;
   /** The member that got this member's vote in the term. */
   readonly vote: NodeId | undefined;
+  /** Set after the member has lost entries that it may have acknowledged. */
+  readonly lostEntries?: LostEntries;
+}
+
+/**
+ * Records that a member has lost entries that it may have acknowledged. Until its log has an entry of a later term, its own log
+ * is no measure of what is committed, so it does not campaign and votes only for candidates that must have those entries.
+ */
+export interface LostEntries {
+  /** The last term in which the member may have acknowledged them. */
+  readonly term: Term;
+  /** The leader of that term, which has all of them; absent if it is not known. */
+  readonly leaderId?: NodeId;
 }
 
 /** Names a snapshot by the last entry that it contains, with the members at that entry. The host keeps its bytes. */

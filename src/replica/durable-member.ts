@@ -23,6 +23,7 @@ import type { HeldSnapshot, Persistence, StateCheckView } from "./contract.ts";
 import { Member } from "./member.ts";
 import { alone, begin, configurationAt, configurationsOf, isAloneIn, isVoterIn } from "./members/members.ts";
 import { DiskUpkeep } from "./snapshots/disk-upkeep.ts";
+import { repairLostLogEnd } from "./snapshots/lost-log-end.ts";
 import { type Base, loadNewest, progressLogger, replay } from "./snapshots/recovery.ts";
 import { Snapshotter } from "./snapshots/snapshotter.ts";
 import { StateGuard } from "./state-check/guard.ts";
@@ -172,7 +173,12 @@ export class DurableMember implements Persistence, ConsensusKeeper {
     const loading = this.#phase("loading the snapshot", 0, 0.5);
     const { snapshots } = this.#directory;
     const { base, damage } = await loadNewest(this.#engine, snapshots, clock, logger, loading);
-    const log = await this.#openLog(base, damage);
+    const log = await this.#openLog(base, damage).catch(async (error: unknown) => {
+      const isRepaired =
+        error instanceof KvorumError && (await repairLostLogEnd(this.#directory, base, first, logger));
+      if (!isRepaired) throw error;
+      return this.#openLog(base, damage);
+    });
     await snapshots.fallBackTo(base);
     this.#log = log;
     await begin(this.#directory, log, first);
@@ -229,7 +235,7 @@ export class DurableMember implements Persistence, ConsensusKeeper {
   ): Consensus {
     const { nodeId, boot } = this.#directory.identity;
     const { cluster } = this.#options;
-    const { term, vote } = hardState;
+    const { term, vote, lostEntries } = hardState;
     const { random } = this.#directory;
     const consensus = new Consensus({
       config: {
@@ -240,7 +246,7 @@ export class DurableMember implements Persistence, ConsensusKeeper {
         random: (below) => random.uint32() % below,
       },
       restored: {
-        hardState: { term, vote: vote === "" ? undefined : vote },
+        hardState: { ...(lostEntries && { lostEntries }), term, vote: vote === "" ? undefined : vote },
         configurations: configurationsOf(log),
         commitIndex: index,
         appliedIndex: index,

@@ -127,7 +127,16 @@ test("of two copies of a directory only the newer one speaks for the member", as
   cluster.loseDisk("n3");
   cluster.copyDisk("copy", "n3");
   cluster.start("n3");
-  await cluster.logs("n3", /it refuses: n3 has been started since from this data directory, or a copy of it/);
+  // Restarts by a supervisor must not raise the copy's boot number until the members accept it.
+  for (let starts = 0; starts < 3; starts++) {
+    if (starts > 0) cluster.start("n3");
+    const { code, stderr } = await cluster.ended("n3");
+    assert.equal(code, 1);
+    assert.match(
+      stderr,
+      /^kvorum: .*n3 is an outdated copy: .* or with an empty one and --cluster or --join\n$/m,
+    );
+  }
 });
 
 test("who speaks text is told who leads, and reads anywhere", async () => {

@@ -441,3 +441,17 @@ test("what the host's log shows before it reported it is not looked at", () => {
   const sent = cluster.hand(say("n3", "n1", 1).heartbeatReply());
   assert.deepEqual(texts(sent), ["n3: REPLICATE term=1 leader=n1 previous=0/0 entries=1/1 commit=1"]);
 });
+
+test("a large probe that is not answered yet is repeated without its entries", () => {
+  const cluster = led(3);
+  cluster.act("n1", (node) => node.reportUnreachable("n2"));
+  cluster.lose();
+  cluster.propose("n1", "x".repeat(100_000));
+  const probe = (): number[] =>
+    cluster
+      .hand(say("n2", "n1", 1).heartbeatReply())
+      .map((message) => (message.type === "appendEntries" ? message.entries.length : -1));
+  assert.deepEqual([probe(), probe(), probe()], [[1], [0], [0]]);
+  cluster.run(10);
+  assert.deepEqual(cluster.log("n2"), cluster.log("n1"));
+});

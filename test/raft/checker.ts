@@ -78,6 +78,11 @@ export class Checker implements Witness {
 
   written(member: Member, { hardState }: Write): void {
     if (hardState === undefined) return;
+    assert.equal(
+      hardState.lostEntries,
+      undefined,
+      `${member.id} reports lost entries, but its disk lost none`,
+    );
     const { term, vote } = hardState;
     assert.ok(term >= (this.#hardTerms.get(member.id) ?? 0), `the term of ${member.id} fell to ${term}`);
     this.#hardTerms.set(member.id, term);

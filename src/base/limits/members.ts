@@ -4,6 +4,10 @@ export const memberLimits = {
   snapshotPieceBytes: 262_144, // 256 KiB
   /** All snapshots together are sent to members no faster, so that entries have the larger part of a 1 Gbit/s network. */
   snapshotSendBytesPerSecond: 67_108_864, // 64 MiB
+  /** Unconfirmed bytes of all snapshot transfers together, which the sender holds in memory: the full rate at a 250 ms round trip. */
+  snapshotWindowBytes: 16_777_216, // 16 MiB
+  /** A transfer is abandoned when its receiver has not answered for this long: enough for a few attempts to reconnect. */
+  snapshotSilenceMsMax: 10_000,
 
   /** The time between two state checks is at least this multiple of the CPU time of one, so they use about 1 % of a core. */
   stateCheckIntervalPerCost: 100,

@@ -8,6 +8,7 @@ import type { Disk, DiskLock } from "../../platform/disk/disk.ts";
 import { PatientDisk } from "../../platform/disk/patient-disk.ts";
 import type { Logger } from "../../platform/logger.ts";
 import type { Random } from "../../platform/random.ts";
+import type { EntryId } from "../../raft/types.ts";
 import { isCode, isOutOfRoom } from "../calls.ts";
 import { SnapshotStore } from "../snapshots/snapshots.ts";
 import { releaseRoom } from "../wal/ballast.ts";
@@ -160,6 +161,17 @@ export class DataDirectory {
     );
   }
 
+  /** Creates an empty log that continues after this entry. The directory must have no segment. */
+  beginLog(base: EntryId): Promise<void> {
+    return beginLog(this.#parts, this.identity.clusterId, base);
+  }
+
+  /** Marks this directory as an outdated copy, from which no node starts again. Durable when this resolves. */
+  async markOutdatedCopy(): Promise<void> {
+    this.#identity = { ...this.#identity, isOutdatedCopy: true };
+    await saveIdentity(this.#parts.disk, this.#parts.directory, this.#identity);
+  }
+
   /** The term and the vote that were saved last. */
   async hardState(): Promise<StoredHardState> {
     return (await readHardState(this.#logDisk, this.#parts.directory)) ?? { term: 0, vote: "", commit: 0 };
@@ -178,6 +190,10 @@ export class DataDirectory {
   /** The disk, which retries calls that fail for a passing reason. */
   get disk(): Disk {
     return this.#parts.disk;
+  }
+
+  get path(): string {
+    return this.#parts.directory;
   }
 
   get random(): Random {
@@ -225,8 +241,12 @@ async function beginAnew(parts: DataDirectoryParts, { isVoid: _, ...own }: Ident
   const { disk, directory } = parts;
   await clearState(disk, directory);
   await beginLog(parts, own.clusterId, { term: 0, index: 0 });
-  const { term = 0, vote = "" } = (await readHardState(disk, directory)) ?? {};
-  await saveHardState(disk, directory, { term, vote, commit: 0 });
+  await saveHardState(disk, directory, {
+    term: 0,
+    vote: "",
+    ...(await readHardState(disk, directory)),
+    commit: 0,
+  });
   const identity = { ...own, founders: [] };
   await saveIdentity(disk, directory, identity);
   return identity;

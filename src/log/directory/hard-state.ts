@@ -2,6 +2,7 @@ import { assert } from "../../base/assert.ts";
 import { KvorumError } from "../../base/errors.ts";
 import { reached } from "../../base/reached.ts";
 import type { Disk } from "../../platform/disk/disk.ts";
+import type { LostEntries } from "../../raft/types.ts";
 import { corruptionHelp } from "../fault.ts";
 import { readSmallFile, replaceSmallFile } from "./small-file.ts";
 
@@ -12,6 +13,8 @@ export interface StoredHardState {
   readonly vote: string;
   /** An index that is known to be committed. It may lag behind. */
   readonly commit: number;
+  /** Set after the member has lost entries that it may have acknowledged. Releases before 0.2.0 ignore it. */
+  readonly lostEntries?: LostEntries;
 }
 
 const fileName = "hard-state";
@@ -21,10 +24,10 @@ const format = 1;
 export async function readHardState(disk: Disk, directory: string): Promise<StoredHardState | undefined> {
   const value = await readSmallFile(disk, directory, fileName, format);
   if (value === undefined) return undefined;
-  const { term, vote, commit } = value;
-  if (!isNumber(term) || typeof vote !== "string" || !isNumber(commit))
+  const { term, vote, commit, lostEntries } = value;
+  if (!isNumber(term) || typeof vote !== "string" || !isNumber(commit) || !isLoss(lostEntries))
     throw new KvorumError("ERR", `${directory}/${fileName} is not what kvorum writes; restore a backup`);
-  return { term, vote, commit };
+  return { term, vote, commit, ...(lostEntries && { lostEntries }) };
 }
 
 /**
@@ -58,6 +61,11 @@ export function refuseStaleHardState(
 export function saveHardState(disk: Disk, directory: string, state: StoredHardState): Promise<void> {
   assert(isNumber(state.term) && isNumber(state.commit), "whole numbers");
   return replaceSmallFile(disk, directory, fileName, { format, ...state });
+}
+
+function isLoss(value: unknown): value is LostEntries | undefined {
+  const { term, leaderId = "" } = Object(value) as Record<string, unknown>;
+  return value === undefined || (isNumber(term) && typeof leaderId === "string");
 }
 
 function isNumber(value: unknown): value is number {

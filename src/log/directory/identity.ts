@@ -32,6 +32,11 @@ export interface Identity {
    * the leader.
    */
   readonly isVoid?: true;
+  /**
+   * Another member has met a later start of this node, so the directory is an older copy. Without this mark, each restart would
+   * raise `boot` until the members accepted the copy.
+   */
+  readonly isOutdatedCopy?: true;
 }
 
 /** A founding member. `about` is its description in the configuration. */
@@ -55,6 +60,11 @@ export function unfinishedWork({ isRestoring, isRecovering }: Identity): string 
   return isRecovering ? "an unfinished recovery: run kvorum recover again" : undefined;
 }
 
+/** Why no node runs on an older copy of a data directory, and what to do. */
+export function outdatedCopyText(directory: string): string {
+  return `${directory} is an outdated copy: the other members have met a later start of this node. Start it with its current directory, or with an empty one and --cluster or --join`;
+}
+
 /**
  * Reads the identity; undefined if no node ever began in the directory. Throws KvorumError if the file is damaged or of a newer
  * release.
@@ -65,7 +75,7 @@ export async function readIdentity(disk: Disk, directory: string): Promise<Ident
   if (!isIdentity(value))
     throw new KvorumError("ERR", `${directory}/${fileName} is not what kvorum writes; restore a backup`);
   const { clusterId, nodeId, incarnation, boot, hashKey } = value;
-  const { isRestoring, isRecovering, isUnbound, founders, joinedAt, isVoid } = value;
+  const { isRestoring, isRecovering, isUnbound, founders, joinedAt, isVoid, isOutdatedCopy } = value;
   return {
     ...{ clusterId, nodeId, incarnation, boot, hashKey },
     ...(isRestoring && { isRestoring }),
@@ -74,6 +84,7 @@ export async function readIdentity(disk: Disk, directory: string): Promise<Ident
     ...(founders && { founders }),
     ...(joinedAt !== undefined && { joinedAt }),
     ...(isVoid && { isVoid }),
+    ...(isOutdatedCopy && { isOutdatedCopy }),
   };
 }
 
@@ -168,6 +179,7 @@ function isIdentity(value: SmallFile): value is SmallFile & Identity {
     (value.isRecovering === undefined || value.isRecovering === true) &&
     (value.isUnbound === undefined || value.isUnbound === true) &&
     (value.isVoid === undefined || value.isVoid === true) &&
+    (value.isOutdatedCopy === undefined || value.isOutdatedCopy === true) &&
     (value.joinedAt === undefined || Number.isSafeInteger(value.joinedAt)) &&
     (value.founders === undefined || (Array.isArray(value.founders) && value.founders.every(isFounder)))
   );

@@ -18,6 +18,11 @@ export type RememberedStart = Omit<Start, "run"> & Partial<Pick<Start, "run">>;
 /** Number of members that are remembered, far more than a cluster has. Beyond it, the one heard longest ago is forgotten. */
 const membersMax = 256;
 
+/** The refusal of an outdated start. The refused node recognizes this text, which older releases send too: do not change it. */
+export function outdatedStartText(id: string): string {
+  return `${id} has been started since from this data directory, or a copy of it: of copies only the newest may run`;
+}
+
 /**
  * Remembers on disk the latest start of each member that this node has heard. If a copy of a data directory is started, its
  * boot number is not higher than the original's, and this node refuses to talk to it.
@@ -46,8 +51,7 @@ export class PeerBoots {
     const { id, incarnation, boot, run } = start;
     const known = this.#starts.get(id);
     if (known?.incarnation === incarnation && boot <= known.boot) {
-      if (boot < known.boot || run !== (known.run ?? run))
-        return `${id} has been started since from this data directory, or a copy of it: of copies only the newest may run`;
+      if (boot < known.boot || run !== (known.run ?? run)) return outdatedStartText(id);
       // Two connections may bring one start at once. Neither is accepted before it is saved.
       if (run === known.run && this.#isSaved) return undefined;
     }

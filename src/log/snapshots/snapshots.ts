@@ -43,6 +43,8 @@ export class SnapshotStore {
   #kept: readonly Kept[];
   /** Files that must not be removed yet, with the number of their readers. */
   readonly #pins = new Map<string, number>();
+  /** Snapshots whose files were found damaged. They are dropped as soon as another one is written. */
+  readonly #damaged = new WeakSet<SnapshotMeta>();
   /** After a failed sync it is unknown which names are on the disk. */
   #hasFailed = false;
   /** Settles when the last change of names is done: they are made one after the other. */
@@ -105,6 +107,8 @@ export class SnapshotStore {
         `${this.directory} could not be synced, so no snapshot is safe: ${advice}`,
       );
     }
+    // The folder may have been deleted with its snapshots.
+    if (this.isDamaged(this.newest())) await this.#disk.makeDirectory(this.directory);
     const file = await this.#beginFile(partial);
     const ending = this.#endingOf(partial, (path, kept) => this.#keep(path, kept));
     const writer = new SnapshotWriter(file, ending, new SnapshotFileWriter(file, this.#clock));
@@ -139,6 +143,26 @@ export class SnapshotStore {
     await readSnapshotFile(this.#disk, this.pathOf(meta), onChunk, onProgress);
   }
 
+  /** Reads a snapshot to its end. Rejects if its file is damaged, unreadable, or holds another state. */
+  async verify(meta: SnapshotMeta): Promise<void> {
+    const unpin = this.pin(meta);
+    const path = this.pathOf(meta);
+    const { clusterId, index, term } = await verifySnapshot(this.#disk, path).finally(unpin);
+    if (clusterId !== meta.clusterId || index !== meta.index || term !== meta.term)
+      throw new KvorumError(
+        "ERR",
+        `${path} was replaced by a snapshot of cluster ${clusterId} up to entry ${index}`,
+      );
+  }
+
+  markDamaged(meta: SnapshotMeta): void {
+    this.#damaged.add(meta);
+  }
+
+  isDamaged(meta: SnapshotMeta | undefined): boolean {
+    return meta !== undefined && this.#damaged.has(meta);
+  }
+
   pathOf(meta: SnapshotMeta): string {
     return join(this.directory, fileOf(meta));
   }
@@ -158,7 +182,10 @@ export class SnapshotStore {
   async keepNewest(): Promise<number> {
     const newest = this.#kept[0];
     if (newest === undefined) return 0;
-    await verifySnapshot(this.#disk, this.pathOf(newest.meta));
+    await verifySnapshot(this.#disk, this.pathOf(newest.meta)).catch((error: unknown) => {
+      if (!(error instanceof DiskError && error.isPassing)) this.markDamaged(newest.meta);
+      throw error;
+    });
     await this.#inTurn(async () => {
       if (this.#kept[0] === newest && this.#kept.length > 1) await this.#write([newest]);
     });
@@ -210,7 +237,7 @@ export class SnapshotStore {
       return Promise.reject(new KvorumError("ERR", reason));
     }
     const file = fileOf(meta);
-    const others = this.#kept.filter((kept) => kept.file !== file);
+    const others = this.#kept.filter((kept) => kept.file !== file && !this.isDamaged(kept.meta));
     return this.#name(path, file, [{ file, meta }, ...others].slice(0, keptMax));
   }
 

@@ -81,9 +81,9 @@ export class ReceivedSnapshot extends UnfinishedSnapshot {
   }
 
   /** Appends bytes, which the caller may reuse when this resolves. */
-  async write(bytes: Buffer): Promise<void> {
-    await writeTo(this.file, [bytes], this.bytes);
-    this.bytes += bytes.length;
+  async write(...parts: readonly Buffer[]): Promise<void> {
+    await writeTo(this.file, parts, this.bytes);
+    for (const part of parts) this.bytes += part.length;
   }
 
   /** Checks the complete file. Resolves with its header; rejects with KvorumError if it is damaged. */

@@ -25,6 +25,8 @@ export class Segment {
   end: number = segmentHeaderBytes;
   /** Sequence of the last record; firstSequence - 1 while there is none. */
   lastSequence: number;
+  /** A read of its records has failed. Nothing more is written to it. */
+  isDamaged = false;
 
   readonly #markSequences: number[] = [];
   readonly #markOffsets: number[] = [];

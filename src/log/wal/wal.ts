@@ -76,6 +76,8 @@ export class Wal {
   appendedBytes = 0;
   #stableIndex: number;
   #isClosed = false;
+  /** A segment was found damaged at some time. Until then, `damagedIndex` need not search the segments. */
+  #hasDamage = false;
   #compacting: Promise<void> = Promise.resolve();
 
   /**
@@ -160,6 +162,12 @@ export class Wal {
   /** Too much waits for the disk: append no more until `onStable`. */
   get isFull(): boolean {
     return this.#writer.waitingBytes > limits.logUnstableBytesMax;
+  }
+
+  /** The last entry of the newest segment that could not be read; 0 if there is none, or it has been dropped. */
+  get damagedIndex(): number {
+    const segment = this.#hasDamage ? this.#writer.damagedSegment : undefined;
+    return segment === undefined ? 0 : this.#runs.indexAt(segment.lastSequence);
   }
 
   /** The term of an entry of the log, or of the one before the first if that is known. */
@@ -316,6 +324,12 @@ export class Wal {
     } catch (error) {
       // The segment was dropped meanwhile.
       if (isCode(error, "ENOENT") && from < this.firstIndex) return [];
+      if (!segment.isDamaged)
+        this.#options.logger.error(
+          `cannot read entry ${from}: ${(error as Error).message}. Check this node's disk`,
+        );
+      segment.isDamaged = true;
+      this.#hasDamage = true;
       throw error;
     }
   }

@@ -123,6 +123,11 @@ export class Writer {
     return this.#chain.segments.findLast(({ firstSequence }) => firstSequence <= sequence)!;
   }
 
+  /** The newest segment that is damaged. */
+  get damagedSegment(): Segment | undefined {
+    return this.#chain.segments.findLast(({ isDamaged }) => isDamaged);
+  }
+
   /** Prepares the last segment for writing, or creates the first one of a new log. Rejects with DiskError. */
   async open(): Promise<void> {
     const { disk, directory } = this.#options;
@@ -209,7 +214,8 @@ export class Writer {
     const first = this.#queue.peek();
     if (first === undefined) return;
     const segment = this.#chain.last;
-    if (segment.end + recordBytes(first.payload.length) > segment.header.fileBytes) void this.#roll();
+    const isFull = segment.end + recordBytes(first.payload.length) > segment.header.fileBytes;
+    if (isFull || segment.isDamaged) void this.#roll();
     else this.#write(segment);
   }
 

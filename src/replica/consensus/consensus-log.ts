@@ -9,6 +9,7 @@ export class ConsensusLog {
   readonly #logger: Logger;
   /** The leader that was logged last. */
   #toldLeader: NodeId | undefined;
+  #wasMissingEntries = false;
 
   constructor(logger: Logger) {
     this.#logger = logger;
@@ -18,6 +19,14 @@ export class ConsensusLog {
   message(arrow: "→" | "←", other: NodeId, message: Message): void {
     if (this.#logger.isDebugging !== true || withEveryCommand.has(message.type)) return;
     this.#logger.debug(`${arrow} ${other} ${messageText(message)}`);
+  }
+
+  /** Logs when this member finds that it has lost acknowledged entries, and when it has them again. */
+  missingEntries(isMissing: boolean): void {
+    if (isMissing === this.#wasMissingEntries) return;
+    this.#wasMissingEntries = isMissing;
+    if (isMissing) this.#logger.error(missingEntriesText);
+    else this.#logger.info("the lost log entries have been received from the leader");
   }
 
   /** Logs each new leader once. Elections without a result are logged on the debug level. */
@@ -30,6 +39,9 @@ export class ConsensusLog {
     this.#toldLeader = leaderId;
   }
 }
+
+const missingEntriesText =
+  'this member has lost log entries that it had acknowledged and cannot be elected until a leader has sent them again: check that its disk honors fsync; if no member with a complete log is left, see "kvorum recover"';
 
 const withEveryCommand: ReadonlySet<Message["type"]> = new Set([
   "appendEntries",

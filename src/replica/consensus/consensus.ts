@@ -34,6 +34,9 @@ import { Persister } from "./persister.ts";
 /** Time until a save of the hard state is tried again that found no room on the disk. */
 const roomRetryMs = 1000;
 
+/** Time until the core may ask again for entries that could not be read. */
+const loadRetryMs = 200;
+
 /** Length of a tick, in which raft/config.ts counts timeouts. */
 export const consensusTickMs = 10;
 
@@ -87,7 +90,7 @@ export interface ConsensusKeeper {
    * of the directory. Returns undefined if the snapshot is not wanted.
    */
   repair(snapshot: Snapshot, adopt: () => Promise<void>): Promise<void> | undefined;
-  /** A write, a sync or a read of the disk has failed: consensus has stopped for good. */
+  /** A write or a sync of the disk has failed: consensus has stopped for good. */
   failed(error: unknown): void;
   /** The only voter, another node, has lost entries that are committed here, from `index` on: consensus has stopped. */
   diverged(index: LogIndex): void;
@@ -131,8 +134,6 @@ export class Consensus {
   #isStopped = false;
   /** Why a received snapshot is being adopted and loaded; undefined if none is. */
   #loading: "install" | "repair" | undefined;
-  /** Members to which a snapshot is being sent. */
-  readonly #sendingTo = new Set<NodeId>();
 
   constructor(parts: ConsensusParts) {
     const { config, restored, directory, log, clock, peers, logger, snapshotPieceBytes: pieceBytes } = parts;
@@ -157,7 +158,6 @@ export class Consensus {
     this.#sender = new SnapshotSender(
       { store, pieceBytes, bytesPerSecond, clock, peers, logger },
       (id, isDone) => {
-        this.#sendingTo.delete(id);
         this.#input(() => this.#node.reportSnapshot(id, isDone));
       },
     );
@@ -262,7 +262,7 @@ export class Consensus {
   /** Sends the newest snapshot to a member that has asked for it, if this node leads and is not sending it one already. */
   sendSnapshot(to: NodeId): void {
     const { config } = this.#parts;
-    if (!this.leads || this.#sendingTo.has(to)) return;
+    if (!this.leads || this.#sender.isSendingTo(to)) return;
     this.#send({
       type: "installSnapshot",
       from: config.id,
@@ -434,6 +434,7 @@ export class Consensus {
     this.#hasGathered = false;
     this.#toldTerm = this.#node.term;
     this.#toldLeader = this.#node.leaderId;
+    this.#lines.missingEntries(this.#node.isMissingEntries);
     this.#tellMembers();
     this.#parts.host.turned();
   }
@@ -467,10 +468,7 @@ export class Consensus {
     this.#lines.message("→", message.to, message);
     if (message.type === "installSnapshot") {
       if (this.#parts.keeper.isCorrupt) this.#node.reportSnapshot(message.to, false);
-      else {
-        this.#sender.send(message);
-        this.#sendingTo.add(message.to);
-      }
+      else this.#sender.send(message);
       return;
     }
     const { peers, host, clock } = this.#parts;
@@ -503,15 +501,14 @@ export class Consensus {
   }
 
   #load(load: Ready["loads"][number]): void {
-    this.#view.load(load).then(
-      () =>
-        this.#input(() => {
-          this.#node.loaded(load.to);
-          this.#turn();
-          this.#view.forget(load.to);
-        }),
-      (error) => this.#failed(error),
-    );
+    const resume = (): void =>
+      this.#input(() => {
+        this.#node.loaded(load.to);
+        this.#turn();
+        this.#view.forget(load.to);
+      });
+    // The log has reported a failed read, and DiskUpkeep replaces the damaged segment by a snapshot.
+    this.#view.load(load).then(resume, () => this.#parts.clock.after(loadRetryMs, resume));
   }
 
   #statusChanged(status: Status): void {
@@ -532,11 +529,11 @@ export class Consensus {
   }
 
   /** Saves term and vote. On a full disk this waits for room: until then the member gives no vote and does not lead. */
-  async #saveHardState({ term, vote = "" }: HardState): Promise<void> {
+  async #saveHardState({ vote = "", ...state }: HardState): Promise<void> {
     const { directory, clock } = this.#parts;
     for (;;) {
       try {
-        await directory.saveHardState({ term, vote, commit: this.#node.status().applyIndex });
+        await directory.saveHardState({ ...state, vote, commit: this.#node.status().applyIndex });
         return;
       } catch (error) {
         if (!isOutOfRoom(error) || this.#isStopped) throw error;

@@ -32,11 +32,16 @@ export class StoredLog implements LogView {
   /**
    * An entry with a skipped command counts as compacted once a snapshot includes it. A member that lacks the entry then receives the
    * snapshot, so it does not need to know what to skip.
+   * The same holds for the entries of a damaged segment.
    */
   get firstIndex(): LogIndex {
-    const { firstIndex } = this.#log;
-    const skipped = this.#lastSkipped;
-    return skipped >= firstIndex && this.snapshot.index >= skipped ? skipped + 1 : firstIndex;
+    const { firstIndex, damagedIndex } = this.#log;
+    return Math.max(firstIndex, this.#firstAfter(this.#lastSkipped), this.#firstAfter(damagedIndex));
+  }
+
+  /** The index after an entry that must not be sent, if there is one (not 0) and the snapshot includes it; else 0. */
+  #firstAfter(index: LogIndex): LogIndex {
+    return index > 0 && this.snapshot.index >= index ? index + 1 : 0;
   }
 
   get lastIndex(): LogIndex {

@@ -2,7 +2,7 @@ import { limits } from "../../base/limits.ts";
 import { reached } from "../../base/reached.ts";
 import type { Engine } from "../../engine/engine.ts";
 import type { Wal } from "../../log/wal/wal.ts";
-import type { Clock } from "../../platform/clock.ts";
+import { type Clock, pause } from "../../platform/clock.ts";
 import type { Logger } from "../../platform/logger.ts";
 import type { Persistence } from "../contract.ts";
 import type { Member } from "../member.ts";
@@ -32,6 +32,7 @@ export class DiskUpkeep {
   readonly #parts: DiskUpkeepParts;
   #log: Wal | undefined;
   #snapshotter: Snapshotter | undefined;
+  #isRepairing = false;
   #triedRoomMs = Number.NEGATIVE_INFINITY;
   #handedOverMs = Number.NEGATIVE_INFINITY;
 
@@ -70,6 +71,7 @@ export class DiskUpkeep {
     if (log === undefined) return;
     const { clock, engine, member, persistence, snapshotLogBytes } = this.#parts;
     if (this.isShort) this.#lookForRoom(log);
+    if (!this.#isRepairing) void this.#repair(this.#snapshotter!);
     if (snapshotLogBytes === 0 || persistence.isSaving || persistence.entriesSinceSave === 0) return;
     if (clock.monotonicMs() < this.#snapshotter!.failedMs + limits.snapshotRetryMs) return;
     const { recordBytes, residentBytes } = engine;
@@ -78,6 +80,23 @@ export class DiskUpkeep {
       ? log.bytesFreedBy(member.appliedIndex) > recordBytes
       : this.#bytesSinceSave(log) > Math.max(snapshotLogBytes, residentBytes);
     if (isWorthIt) persistence.save(false).catch(() => {});
+  }
+
+  /** Replaces a damaged snapshot or log segment by a new snapshot. If that fails, another member should lead. */
+  async #repair(snapshotter: Snapshotter): Promise<void> {
+    const { clock, logger } = this.#parts;
+    this.#isRepairing = true;
+    try {
+      if (snapshotter.isRepairDue) await snapshotter.save(true);
+      else await snapshotter.dropDamagedLog();
+    } catch (error) {
+      logger.error(
+        `cannot replace damaged files: ${(error as Error).message}; trying again in ${limits.snapshotRetryMs / 1000} s`,
+      );
+      this.#handOver();
+      await pause(clock, limits.snapshotRetryMs);
+    }
+    this.#isRepairing = false;
   }
 
   /** Log bytes since the newest snapshot, estimated: the log also holds entries back to the older snapshot. */
@@ -97,6 +116,13 @@ export class DiskUpkeep {
       this.#triedRoomMs = nowMs;
       log.retrySpare();
     }
+    this.#handOver();
+  }
+
+  /** Transfers leadership, at most once in `fullLeaderRetryMs`. */
+  #handOver(): void {
+    const { clock, member } = this.#parts;
+    const nowMs = clock.monotonicMs();
     if (!member.leads || member.consensus!.isAlone || nowMs < this.#handedOverMs + limits.fullLeaderRetryMs)
       return;
     reached("full-leader-hands-over");

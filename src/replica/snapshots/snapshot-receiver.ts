@@ -1,5 +1,6 @@
 import { assert } from "../../base/assert.ts";
 import { KvorumError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
 import { reached } from "../../base/reached.ts";
 import type { DataDirectory } from "../../log/directory/data-directory.ts";
 import type { SnapshotMeta } from "../../log/snapshots/snapshot-file.ts";
@@ -18,23 +19,31 @@ export interface SnapshotReceiverParts {
 
 /** A snapshot that is being received. */
 interface Arrival {
-  readonly from: string;
-  readonly transfer: number;
+  /** The first piece that arrived, which identifies the transfer. */
+  readonly first: Pick<SnapshotPiece, "from" | "to" | "transfer" | "install" | "totalBytes">;
+  /** Bytes that are written or queued, from the beginning of the file. */
+  accepted: number;
+  /** Bytes that the sender was told of. The last ones are confirmed only after the file is verified. */
+  confirmed: number;
+  /** Accepted pieces that wait for the disk. */
+  queue: Buffer[];
   file: ReceivedSnapshot | undefined;
   meta: SnapshotMeta | undefined;
+  /** The file was dropped. Pieces that are still in flight are answered with the failure. */
+  hasFailed: boolean;
 }
 
 /**
  * Receives snapshots from a leader, one at a time, and verifies them. When one is complete, the Raft core is told and may ask
  * to install it: `adopt` then makes it the newest snapshot of this node.
  *
- *     pieces ──► received.partial ──verify──► onComplete ──► adopt
+ *     pieces ──► queue ──► received.partial ──verify──► onComplete ──► adopt
  */
 export class SnapshotReceiver {
   readonly #parts: SnapshotReceiverParts;
   readonly #onComplete: (install: InstallSnapshot) => void;
   #arrival: Arrival | undefined;
-  /** A piece is being written. Pieces that come meanwhile are dropped; the sender repeats them. */
+  /** The disk is in use for the current arrival. Pieces of other transfers are dropped meanwhile; their sender repeats them. */
   #isBusy = false;
   #isHeld = false;
   #isClosed = false;
@@ -46,16 +55,29 @@ export class SnapshotReceiver {
 
   /** Takes a piece. `term` is this node's: a piece of a lower term is dropped, since its sender no longer leads. */
   received(piece: SnapshotPiece, term: number): void {
-    if (this.#isBusy || this.#isHeld || this.#isClosed || piece.install.term < term) {
+    const isCurrent = this.#arrival !== undefined && isSameTransfer(this.#arrival.first, piece);
+    const mayBegin = !this.#isBusy && !(this.#arrival !== undefined && isEarlier(piece, this.#arrival.first));
+    if (this.#isHeld || this.#isClosed || piece.install.term < term || !(isCurrent || mayBegin)) {
       reached("snapshot-piece-left-out");
       return;
     }
-    this.#isBusy = true;
-    this.#take(piece)
-      .catch((error) => this.#failed(piece, error))
-      .finally(() => {
-        this.#isBusy = false;
-      });
+    const previous = isCurrent ? undefined : this.#arrival;
+    if (!isCurrent) this.#arrival = arrivalOf(piece);
+    const arrival = this.#arrival!;
+    if (arrival.hasFailed) {
+      this.#tell(arrival);
+      return;
+    }
+    const isFull = arrival.accepted - arrival.confirmed > limits.snapshotWindowBytes;
+    if (piece.offset === arrival.accepted && arrival.meta === undefined && !isFull) {
+      arrival.queue.push(piece.bytes);
+      arrival.accepted += piece.bytes.length;
+    } else {
+      reached("snapshot-piece-out-of-order");
+      // The answer also keeps the sender waiting while a large file is verified.
+      this.#tell(arrival);
+    }
+    if (!this.#isBusy) void this.#store(arrival, previous);
   }
 
   /** The core installs the complete snapshot: other pieces are dropped until that is done. */
@@ -76,30 +98,31 @@ export class SnapshotReceiver {
     this.#isClosed = true;
   }
 
-  async #take(piece: SnapshotPiece): Promise<void> {
-    const { from, transfer, offset, totalBytes } = piece;
-    if (this.#arrival?.from !== from || this.#arrival.transfer !== transfer) await this.#begin(piece);
-    const arrival = this.#arrival!;
-    const file = arrival.file!;
-    if (offset !== file.bytes) reached("snapshot-piece-out-of-order");
-    if (arrival.meta === undefined && offset === file.bytes) {
-      await file.write(piece.bytes);
-      if (file.bytes >= totalBytes) {
-        arrival.meta = await file.finish();
-        this.#check(arrival.meta, piece.install);
-        this.#tell(piece, file.bytes, false);
-        if (!this.#isClosed) this.#onComplete(piece.install);
-        return;
-      }
+  /** Writes the queue until it is empty. `previous` is an unfinished transfer that this one replaces. */
+  async #store(arrival: Arrival, previous: Arrival | undefined): Promise<void> {
+    this.#isBusy = true;
+    try {
+      if (previous !== undefined) reached("snapshot-of-another-transfer");
+      await previous?.file?.drop();
+      arrival.file ??= await this.#parts.directory.snapshots.receive();
+      while (arrival.queue.length > 0 && !this.#isClosed) await this.#writeQueue(arrival, arrival.file);
+    } catch (error) {
+      await this.#failed(arrival, error);
     }
-    this.#tell(piece, file.bytes, false);
+    this.#isBusy = false;
   }
 
-  async #begin({ from, transfer }: SnapshotPiece): Promise<void> {
-    if (this.#arrival !== undefined) reached("snapshot-of-another-transfer");
-    await this.#arrival?.file?.drop();
-    this.#arrival = { from, transfer, file: undefined, meta: undefined };
-    this.#arrival.file = await this.#parts.directory.snapshots.receive();
+  async #writeQueue(arrival: Arrival, file: ReceivedSnapshot): Promise<void> {
+    const { install, totalBytes } = arrival.first;
+    await file.write(...arrival.queue.splice(0, limits.logGroupPartsMax));
+    if (file.bytes >= totalBytes) {
+      const meta = await file.finish();
+      this.#check(meta, install);
+      arrival.meta = meta;
+    }
+    arrival.confirmed = file.bytes;
+    this.#tell(arrival);
+    if (arrival.meta !== undefined && !this.#isClosed) this.#onComplete(install);
   }
 
   /** Throws if the file is not the snapshot that the leader announced. */
@@ -110,17 +133,32 @@ export class SnapshotReceiver {
       throw new KvorumError("ERR", `it ends at entry ${meta.index} instead of ${snapshot.index}`);
   }
 
-  #tell({ from, to, transfer }: SnapshotPiece, received: number, hasFailed: boolean): void {
+  #tell({ first: { from, to, transfer }, confirmed: received, hasFailed }: Arrival): void {
     if (this.#isClosed) return;
     this.#parts.peers.send({ type: "snapshotProgress", from: to, to: from, transfer, received, hasFailed });
   }
 
-  async #failed(piece: SnapshotPiece, error: unknown): Promise<void> {
+  async #failed(arrival: Arrival, error: unknown): Promise<void> {
     reached("snapshot-not-taken");
     const why = error instanceof Error ? error.message : String(error);
-    this.#parts.logger.error(`receiving a snapshot from ${piece.from} failed: ${why}`);
-    await this.#arrival?.file?.drop();
-    this.#arrival = undefined;
-    this.#tell(piece, 0, true);
+    this.#parts.logger.error(`receiving a snapshot from ${arrival.first.from} failed: ${why}`);
+    await arrival.file?.drop();
+    arrival.file = undefined;
+    arrival.queue = [];
+    arrival.hasFailed = true;
+    this.#tell(arrival);
   }
+}
+
+function arrivalOf({ bytes: _, ...first }: SnapshotPiece): Arrival {
+  return { first, accepted: 0, confirmed: 0, queue: [], file: undefined, meta: undefined, hasFailed: false };
+}
+
+/** A term has one leader, which numbers its transfers. */
+function isSameTransfer(a: Arrival["first"], b: Arrival["first"]): boolean {
+  return a.install.term === b.install.term && a.transfer === b.transfer;
+}
+
+function isEarlier(a: Arrival["first"], b: Arrival["first"]): boolean {
+  return a.install.term === b.install.term ? a.transfer < b.transfer : a.install.term < b.install.term;
 }

@@ -1,13 +1,18 @@
 import { assert } from "../../base/assert.ts";
+import { limits } from "../../base/limits.ts";
 import { reached } from "../../base/reached.ts";
+import { broughtBy } from "../../engine/version.ts";
 import type { HeldSnapshot } from "../../log/snapshots/held-snapshot.ts";
+import type { SnapshotMeta } from "../../log/snapshots/snapshot-file.ts";
 import type { SnapshotStore } from "../../log/snapshots/snapshots.ts";
 import type { Peers } from "../../peers/contract.ts";
 import type { SnapshotProgress } from "../../peers/message.ts";
-import type { Clock, Timer } from "../../platform/clock.ts";
+import type { Clock } from "../../platform/clock.ts";
+import { DiskError } from "../../platform/disk/disk.ts";
 import type { Logger } from "../../platform/logger.ts";
 import type { InstallSnapshot } from "../../raft/message.ts";
 import type { NodeId } from "../../raft/types.ts";
+import { OutgoingTransfer, type TransferResult } from "./outgoing-transfer.ts";
 
 export interface SnapshotSenderParts {
   readonly store: SnapshotStore;
@@ -20,38 +25,56 @@ export interface SnapshotSenderParts {
   readonly logger: Logger;
 }
 
-/** A piece is sent again when its arrival was not confirmed after so long … */
-const repeatMs = 500;
-/** … and so often at most. Then the transfer has failed, and the core decides when to begin again. */
-const repeatsMax = 20;
+/** Unused bandwidth is kept for this long, so that late timers do not lower the rate. */
+const burstMs = 10;
 
 /**
- * Sends snapshots to members that lag, piece by piece. The next piece follows when the member has confirmed the one before. A
- * common rate keeps bandwidth and disk free for writes. `onEnd` is called once for each `send`, with its result.
+ * Sends snapshots to members that lag. All transfers share one rate, which keeps bandwidth and disk free for writes, and one
+ * budget of memory. A snapshot that cannot be read or verified is marked as damaged in the store, so that it is replaced.
+ * `onEnd` is called once for each `send`, with its result.
  */
 export class SnapshotSender {
   readonly #parts: SnapshotSenderParts;
   readonly #onEnd: (to: NodeId, isDone: boolean) => void;
-  readonly #transfers = new Map<NodeId, Transfer>();
-  readonly #pace: SendingRate;
+  readonly #transfers = new Map<NodeId, OutgoingTransfer>();
+  /** Snapshots that are being verified because a receiver rejected them. */
+  readonly #suspects = new Set<SnapshotMeta>();
   /** The number of the last transfer. */
   #number = 0;
+  /** When the rate allows the next piece, in monotonic ms. */
+  #nextPieceMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: SnapshotSenderParts, onEnd: (to: NodeId, isDone: boolean) => void) {
     this.#parts = parts;
-    this.#pace = new SendingRate(parts);
     this.#onEnd = onEnd;
   }
 
   send(install: InstallSnapshot): void {
+    const { store } = this.#parts;
     const { to } = install;
-    this.#transfers.get(to)?.end(false);
-    const transfer = new Transfer({ ...this.#parts, pace: this.#pace }, install, ++this.#number, (isDone) => {
-      if (this.#transfers.get(to) === transfer) this.#transfers.delete(to);
-      this.#onEnd(to, isDone);
+    const meta = store.all.find(({ index }) => index === install.snapshot.index);
+    assert(meta !== undefined, "the core speaks of the newest snapshot, which is there");
+    this.#transfers.get(to)?.end("abandoned");
+    if (this.#suspects.has(meta) || store.isDamaged(meta)) {
+      // The core asks again after the member's next heartbeat reply.
+      this.#onEnd(to, false);
+      return;
+    }
+    const transfer = new OutgoingTransfer({
+      ...this.#parts,
+      install,
+      number: ++this.#number,
+      hold: () => this.#hold(meta),
+      windowBytesMax: () => this.#windowBytesFor(to),
+      reserve: (bytes) => this.#reserve(bytes),
+      onEnd: (result) => this.#ended(to, meta, result),
     });
     this.#transfers.set(to, transfer);
     void transfer.begin();
+  }
+
+  isSendingTo(id: NodeId): boolean {
+    return this.#transfers.has(id);
   }
 
   progressed(progress: SnapshotProgress): void {
@@ -60,134 +83,57 @@ export class SnapshotSender {
 
   /** Ends all transfers, since the node no longer leads. */
   stopAll(): void {
-    for (const transfer of [...this.#transfers.values()]) transfer.end(false);
+    for (const transfer of [...this.#transfers.values()]) transfer.end("abandoned");
   }
 
   close(): void {
     this.stopAll();
   }
-}
 
-/** Spaces pieces so that all transfers together keep to the rate. */
-class SendingRate {
-  readonly #clock: Clock;
-  readonly #bytesPerSecond: number;
-  #freeMs = 0;
-
-  constructor({ clock, bytesPerSecond }: SnapshotSenderParts) {
-    this.#clock = clock;
-    this.#bytesPerSecond = bytesPerSecond;
+  async #hold(meta: SnapshotMeta): Promise<HeldSnapshot> {
+    const snapshot = await this.#parts.store.hold(meta);
+    if (snapshot.bytes > 0) return snapshot;
+    await snapshot.release();
+    throw new Error("the file is empty");
   }
 
-  /** Time until the next piece may be sent. */
-  get waitMs(): number {
-    return Math.max(0, this.#freeMs - this.#clock.monotonicMs());
+  /** Releases before 0.2.0 drop a piece that arrives while they write the previous one, so they get one at a time. */
+  #windowBytesFor(to: NodeId): number {
+    const version = this.#parts.peers.engineVersionOf?.(to) ?? 1;
+    return version < broughtBy.containment ? 0 : limits.snapshotWindowBytes / this.#transfers.size;
   }
 
-  sent(bytes: number): void {
-    const startMs = Math.max(this.#freeMs, this.#clock.monotonicMs());
-    this.#freeMs = startMs + (bytes / this.#bytesPerSecond) * 1000;
-  }
-}
-
-class Transfer {
-  readonly #parts: SnapshotSenderParts & { readonly pace: SendingRate };
-  readonly #install: InstallSnapshot;
-  readonly #number: number;
-  readonly #onEnd: (isDone: boolean) => void;
-  #snapshot: HeldSnapshot | undefined;
-  #offset = 0;
-  #isReading = false;
-  #isOver = false;
-  #repeats = 0;
-  #timer: Timer | undefined;
-
-  constructor(
-    parts: SnapshotSenderParts & { readonly pace: SendingRate },
-    install: InstallSnapshot,
-    number: number,
-    onEnd: (isDone: boolean) => void,
-  ) {
-    this.#parts = parts;
-    this.#install = install;
-    this.#number = number;
-    this.#onEnd = onEnd;
+  #reserve(bytes: number): number {
+    const { clock, bytesPerSecond } = this.#parts;
+    const nowMs = clock.monotonicMs();
+    const startMs = Math.max(this.#nextPieceMs, nowMs - burstMs);
+    this.#nextPieceMs = startMs + (bytes / bytesPerSecond) * 1000;
+    return startMs - nowMs;
   }
 
-  async begin(): Promise<void> {
-    const { store } = this.#parts;
-    const meta = store.all.find(({ index }) => index === this.#install.snapshot.index);
-    assert(meta !== undefined, "the core speaks of the newest snapshot, which is there");
-    try {
-      const snapshot = await store.hold(meta);
-      this.#snapshot = snapshot;
-      if (this.#isOver) await snapshot.release();
-      else await this.#sendPiece();
-    } catch (error) {
-      this.#failed(error);
-    }
+  #ended(to: NodeId, meta: SnapshotMeta, result: TransferResult): void {
+    this.#transfers.delete(to);
+    if (result === "rejected") void this.#verify(to, meta);
+    else if (typeof result === "object") this.#unreadable(to, meta, result.readError);
+    this.#onEnd(to, result === "done");
   }
 
-  progressed({ transfer, received, hasFailed }: SnapshotProgress): void {
-    if (transfer !== this.#number || this.#snapshot === undefined || this.#isOver) return;
-    if (hasFailed || received >= this.#snapshot.bytes) this.end(!hasFailed);
-    // A repeated confirmation changes nothing. A lost piece is sent again by the timer.
-    else if (received !== this.#offset) this.#goOnFrom(received);
+  /** Finds out whether the fault is in this node's file: the receiver does not say why it failed. */
+  async #verify(to: NodeId, meta: SnapshotMeta): Promise<void> {
+    if (this.#suspects.has(meta)) return;
+    this.#suspects.add(meta);
+    await this.#parts.store.verify(meta).catch((error: unknown) => this.#unreadable(to, meta, error));
+    this.#suspects.delete(meta);
   }
 
-  #goOnFrom(offset: number): void {
-    this.#repeats = 0;
-    this.#offset = offset;
-    this.#timer?.cancel();
-    const { waitMs } = this.#parts.pace;
-    if (waitMs < 1) this.#sendPiece().catch((error) => this.#failed(error));
-    else
-      this.#timer = this.#parts.clock.after(
-        waitMs,
-        () => void this.#sendPiece().catch((error) => this.#failed(error)),
-      );
-  }
-
-  end(isDone: boolean): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
-    this.#timer?.cancel();
-    this.#snapshot?.release().catch(() => {});
-    this.#onEnd(isDone);
-  }
-
-  async #sendPiece(): Promise<void> {
-    if (this.#isReading) return;
-    this.#isReading = true;
-    const snapshot = this.#snapshot!;
-    const offset = this.#offset;
-    const bytes = await snapshot.read(offset, this.#parts.pieceBytes);
-    this.#isReading = false;
-    if (this.#isOver) return;
-    this.#parts.pace.sent(bytes.length);
-    const { from, to } = this.#install;
-    this.#parts.peers.send({
-      ...{ type: "snapshotPiece", from, to, install: this.#install, transfer: this.#number },
-      ...{ offset, totalBytes: snapshot.bytes, bytes },
-    });
-    this.#timer?.cancel();
-    this.#timer = this.#parts.clock.after(repeatMs, () => this.#repeat());
-  }
-
-  #repeat(): void {
-    reached("snapshot-piece-sent-again");
-    this.#timer = undefined;
-    if (++this.#repeats > repeatsMax) this.end(false);
-    else this.#sendPiece().catch((error) => this.#failed(error));
-  }
-
-  #failed(error: unknown): void {
+  #unreadable(to: NodeId, meta: SnapshotMeta, error: unknown): void {
     reached("snapshot-unreadable");
-    this.#isReading = false;
-    const why = error instanceof Error ? error.message : String(error);
-    this.#parts.logger.error(
-      `sending a snapshot to ${this.#install.to} failed, since it could not be read: ${why}`,
-    );
-    this.end(false);
+    const { store, logger } = this.#parts;
+    const failure = `cannot send the snapshot up to entry ${meta.index} to ${to}: ${(error as Error).message}`;
+    if (error instanceof DiskError && error.isPassing) logger.error(`${failure}; trying again`);
+    else {
+      store.markDamaged(meta);
+      logger.error(`${failure}; replacing the damaged snapshot. Check this node's disk`);
+    }
   }
 }

@@ -5,6 +5,7 @@ import { EngineClient } from "../../../test/engine-harness.ts";
 import { directory, fixedRandom, HandClock } from "../../../test/log-harness.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { Image } from "../../engine/snapshot/image.ts";
+import { broughtBy, engineVersionMax } from "../../engine/version.ts";
 import { DataDirectory } from "../../log/directory/data-directory.ts";
 import { type SnapshotMeta, snapshotFormat } from "../../log/snapshots/snapshot-file.ts";
 import type { PeerMessage, SnapshotPiece } from "../../peers/message.ts";
@@ -25,11 +26,14 @@ class Pair {
   readonly leaderDisk: SimDisk;
   readonly memberDisk: SimDisk;
   readonly sender: SnapshotSender;
-  readonly receiver: SnapshotReceiver;
+  receiver: SnapshotReceiver;
+  readonly newReceiver: () => SnapshotReceiver;
   readonly ends: [to: string, isDone: boolean][] = [];
   readonly complete: InstallSnapshot[] = [];
   /** On their way. */
   readonly messages: PeerMessage[] = [];
+  /** The engine version that the member's release knows. */
+  memberVersion: number = engineVersionMax;
 
   private constructor(
     leader: DataDirectory,
@@ -44,6 +48,7 @@ class Pair {
       send: (message: PeerMessage) => void this.messages.push(message),
       listen() {},
       setMembers() {},
+      engineVersionOf: () => this.memberVersion,
     };
     const { clock } = this;
     const logger = silentLogger;
@@ -51,9 +56,9 @@ class Pair {
       { store: leader.snapshots, pieceBytes: 100, bytesPerSecond, clock, peers, logger },
       (to, isDone) => this.ends.push([to, isDone]),
     );
-    this.receiver = new SnapshotReceiver({ directory: member, peers, logger }, (install) => {
-      this.complete.push(install);
-    });
+    this.newReceiver = () =>
+      new SnapshotReceiver({ directory: member, peers, logger }, (install) => this.complete.push(install));
+    this.receiver = this.newReceiver();
   }
 
   static async open(otherCluster = clusterId, bytesPerSecond = 1e9): Promise<Pair> {
@@ -88,6 +93,17 @@ class Pair {
     while (this.ends.length < ends) await this.deliver(await this.next());
   }
 
+  /** Delivers the pending pieces, then their answers, with `ms` in between. Resolves with the number of pieces. */
+  async roundTrip(ms: number): Promise<number> {
+    await quiet();
+    const pieces = this.messages.splice(0);
+    for (const piece of pieces) this.receiver.received(piece as SnapshotPiece, term);
+    await quiet();
+    this.clock.move(ms);
+    for (const answer of this.messages.splice(0)) await this.deliver(answer);
+    return pieces.length;
+  }
+
   fileOn(disk: SimDisk): Buffer | undefined {
     return [...disk.snapshotFiles()].find(([path]) => path.endsWith(".snapshot"))?.[1];
   }
@@ -112,7 +128,7 @@ function opened(disk: SimDisk, nodeId: string, ofCluster: string): Promise<DataD
 /** The state of an engine with a few keys, as of this entry. */
 async function save({ snapshots }: DataDirectory, index: number): Promise<void> {
   const client = new EngineClient();
-  for (let i = 0; i < 20; i++) client.run("SET", `key:${i}`, `value ${i} ${"x".repeat(30)}`);
+  for (let i = 0; i < 200; i++) client.run("SET", `key:${i}`, `value ${i} ${"x".repeat(30)}`);
   const image = new Image(client.engine);
   const writer = await snapshots.create(metaOf(client.engine, index));
   writer.hurries = true;
@@ -132,8 +148,9 @@ function metaOf({ keyspaces, revision, now, version }: Engine, index: number): S
   };
 }
 
-test("a state goes over in pieces, each when the one before has arrived, and is verified and adopted", async () => {
+test("a member of an older release gets one piece at a time, and the snapshot is verified and adopted", async () => {
   const pair = await Pair.open();
+  pair.memberVersion = broughtBy.containment - 1;
   const install = pair.install(7);
   pair.sender.send(install);
   for (let pieces = 0; pair.ends.length === 0; ) {
@@ -155,17 +172,53 @@ test("a state goes over in pieces, each when the one before has arrived, and is 
   assert.deepEqual(pair.fileOn(pair.memberDisk), pair.fileOn(pair.leaderDisk));
 });
 
+test("the window grows on a long link, and shrinks when pieces begin to queue", async () => {
+  const pair = await Pair.open();
+  pair.sender.send(pair.install(7));
+  const counts: number[] = [];
+  for (const ms of [80, 80, 80, 80, 80, 80, 80, 300, 300, 300]) counts.push(await pair.roundTrip(ms));
+  assert.deepEqual(counts, [1, 1, 2, 3, 4, 6, 9, 14, 7, 3]);
+  await pair.run();
+  await pair.receiver.adopt(pair.install(7).snapshot);
+  assert.deepEqual(pair.fileOn(pair.memberDisk), pair.fileOn(pair.leaderDisk));
+});
+
 test("pieces leave no faster than the rate allows", async () => {
   const pair = await Pair.open(clusterId, 100_000);
   pair.sender.send(pair.install(7));
-  for (let pieces = 0; pair.ends.length === 0; pieces++) {
-    await until(() => pair.messages.length > 0);
-    await pair.deliver(await pair.next());
-    await pair.deliver(await pair.next());
-    assert.equal(pair.messages.length, 0, "the next one waits");
-    pair.clock.move(1);
-    assert.ok(pieces < 100);
+  let elapsedMs = 0;
+  for (; pair.ends.length === 0; elapsedMs++) await pair.roundTrip(1);
+  assert.deepEqual(pair.ends, [["n2", true]]);
+  // One piece per ms, after a burst of 10 ms.
+  const pieces = pair.fileOn(pair.leaderDisk)!.length / 100;
+  assert.ok(elapsedMs >= pieces - 12 && elapsedMs <= pieces + 2, `${pieces} pieces in ${elapsedMs} ms`);
+});
+
+test("a transfer continues from the beginning when the receiver has restarted", async () => {
+  const pair = await Pair.open();
+  pair.sender.send(pair.install(7));
+  for (let i = 0; i < 6; i++) await pair.roundTrip(1);
+  pair.receiver = pair.newReceiver();
+  await pair.run();
+  assert.deepEqual([pair.ends, pair.complete.length], [[["n2", true]], 1]);
+});
+
+test("a sender waits as long as the receiver answers that it is still verifying", async () => {
+  const pair = await Pair.open();
+  pair.sender.send(pair.install(7));
+  for (let repeats = 0; repeats < 10; repeats++) {
+    const { from, to, transfer } = (await pair.next()) as SnapshotPiece;
+    await pair.deliver({
+      type: "snapshotProgress",
+      from: to,
+      to: from,
+      transfer,
+      received: 0,
+      hasFailed: false,
+    });
+    pair.clock.move(4_000);
   }
+  await pair.run();
   assert.deepEqual(pair.ends, [["n2", true]]);
 });
 
@@ -173,9 +226,9 @@ test("what is lost is sent again in its time; what comes twice, or too early, ch
   const pair = await Pair.open();
   pair.sender.send(pair.install(7));
   for (let i = 0; pair.ends.length === 0; i++) {
-    if (pair.messages.length === 0) pair.clock.move(500);
+    if (pair.messages.length === 0) pair.clock.move(4_000);
     const message = await pair.next();
-    if (i % 3 === 0) continue;
+    if (i % 7 === 0) continue;
     await pair.deliver(message);
     if (i % 3 === 1) await pair.deliver(message);
     if (message.type === "snapshotPiece") await pair.deliver({ ...message, offset: message.offset + 300 });
@@ -187,13 +240,14 @@ test("what is lost is sent again in its time; what comes twice, or too early, ch
 test("a state that was damaged on its way is thrown away, and both say so", async () => {
   const pair = await Pair.open();
   pair.sender.send(pair.install(7));
-  for (let i = 0; pair.ends.length === 0; i++) {
+  while (pair.ends.length === 0) {
     const message = await pair.next();
-    if (message.type === "snapshotPiece" && i === 4) message.bytes[10]! ^= 1;
+    if (message.type === "snapshotPiece" && message.offset === 200) message.bytes[10]! ^= 1;
     await pair.deliver(message);
   }
   assert.deepEqual(pair.ends, [["n2", false]]);
   assert.deepEqual(pair.complete, []);
+  assert.equal(pair.leader.snapshots.isDamaged(pair.leader.snapshots.newest()), false);
   // Another transfer goes well.
   pair.sender.send(pair.install(7));
   await pair.run(2);
@@ -215,17 +269,17 @@ test("what is not what the core spoke of is not taken: another entry, or another
   assert.deepEqual([foreign.ends, foreign.complete], [[["n2", false]], []]);
 });
 
-test("a member that never answers is given up after twenty repeats, and the file is released", async () => {
+test("a member that never answers is given up after ten seconds, and the file is released", async () => {
   const pair = await Pair.open();
   pair.sender.send(pair.install(7));
   await pair.next();
-  for (let repeat = 1; repeat <= 20; repeat++) {
-    assert.deepEqual(pair.ends, []);
-    pair.clock.move(500);
+  for (const timeoutMs of [500, 1_000, 2_000, 4_000]) {
+    pair.clock.move(timeoutMs);
     await pair.next();
   }
   await quiet();
-  pair.clock.move(500);
+  assert.deepEqual(pair.ends, []);
+  pair.clock.move(4_000);
   assert.deepEqual(pair.ends, [["n2", false]]);
   for (const index of [8, 9]) await save(pair.leader, index);
   await quiet();
@@ -236,7 +290,7 @@ test("a member that never answers is given up after twenty repeats, and the file
 test("a member that is sent another state ends the transfer before, and takes the newer one", async () => {
   const pair = await Pair.open();
   pair.sender.send(pair.install(7));
-  for (let i = 0; i < 6; i++) await pair.deliver(await pair.next());
+  for (let i = 0; i < 4; i++) await pair.deliver(await pair.next());
   const late = await pair.next();
   await save(pair.leader, 9);
   pair.sender.send(pair.install(9));
@@ -256,6 +310,8 @@ test("a file that cannot be read ends the transfer; so does the end of leadershi
   pair.sender.send(pair.install(7));
   await pair.run();
   assert.deepEqual(pair.ends, [["n2", false]]);
+  assert.ok(pair.leader.snapshots.isDamaged(pair.leader.snapshots.newest()));
+  await save(pair.leader, 7);
   pair.sender.send(pair.install(7));
   await pair.deliver(await pair.next());
   pair.sender.stopAll();

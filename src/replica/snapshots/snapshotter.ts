@@ -131,6 +131,30 @@ export class Snapshotter {
     await log.compact(this.isShort ? await store.keepNewest() : store.oldestIndex);
   }
 
+  /** Whether the newest snapshot is damaged, or lacks applied entries of a damaged log segment. */
+  get isRepairDue(): boolean {
+    const { store, log, member } = this.#parts;
+    const newest = store.newest();
+    const { damagedIndex } = log;
+    return (
+      store.isDamaged(newest) || (damagedIndex > (newest?.index ?? 0) && damagedIndex <= member.appliedIndex)
+    );
+  }
+
+  /**
+   * Drops a damaged log segment, which would fail the next start, with the older snapshot that needs it. Does nothing until the
+   * newest snapshot has its entries and the log has continued in another segment.
+   */
+  async dropDamagedLog(): Promise<void> {
+    const { store, log, logger } = this.#parts;
+    const { damagedIndex } = log;
+    if (damagedIndex === 0 || damagedIndex > (store.newest()?.index ?? 0) || log.durableIndex <= damagedIndex)
+      return;
+    await log.compact(await store.keepNewest());
+    if (log.damagedIndex === 0)
+      logger.info(`a snapshot has replaced the damaged log up to entry ${damagedIndex}`);
+  }
+
   async #write(): Promise<void> {
     const { engine, member, store, clock, logger } = this.#parts;
     const released = this.#parts.awaitImage();

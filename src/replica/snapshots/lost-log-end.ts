@@ -1,0 +1,38 @@
+import type { DataDirectory } from "../../log/directory/data-directory.ts";
+import { scanLog } from "../../log/wal/scan.ts";
+import { findTruncatedEnd } from "../../log/wal/truncated-end.ts";
+import type { Logger } from "../../platform/logger.ts";
+import { type Configuration, decodeConfiguration } from "../../raft/configuration.ts";
+import { isAloneIn } from "../members/members.ts";
+import type { Base } from "./recovery.ts";
+
+/**
+ * Repairs a log whose last segments are truncated or missing, so that the leader can send their entries again. Resolves with
+ * false, and changes nothing, if that is not the damage or if this node is the only voter. `first`: the founding members.
+ */
+export async function repairLostLogEnd(
+  directory: DataDirectory,
+  base: Base,
+  first: Configuration,
+  logger: Logger,
+): Promise<boolean> {
+  const { disk, path, identity } = directory;
+  const hardState = await directory.hardState();
+  let end = await findTruncatedEnd(disk, path);
+  if (end === undefined || hardState.term === 0) return false;
+  const { configurations, fault } = await scanLog({ disk, directory: path });
+  const newest = configurations.findLast(({ index }) => index > base.index);
+  const members = newest === undefined ? (base.configuration ?? first) : decodeConfiguration(newest.payload);
+  if (fault?.isForeign || isAloneIn(members, identity.nodeId)) return false;
+  // The loss is saved first: once the log is valid again, nothing else shows it.
+  await directory.saveHardState({ ...hardState, lostEntries: { term: hardState.term } });
+  for (; end !== undefined; end = await findTruncatedEnd(disk, path)) {
+    logger.error(`the end of the log is lost (${end.description}): continuing with the entries before it`);
+    if (end.repair === undefined) {
+      await directory.beginLog(base);
+      break;
+    }
+    await end.repair();
+  }
+  return true;
+}

@@ -1,0 +1,184 @@
+import { Fifo } from "../../base/fifo.ts";
+import { limits } from "../../base/limits.ts";
+import { reached } from "../../base/reached.ts";
+import type { HeldSnapshot } from "../../log/snapshots/held-snapshot.ts";
+import type { Peers } from "../../peers/contract.ts";
+import type { SnapshotProgress } from "../../peers/message.ts";
+import { type Clock, pause, type Timer } from "../../platform/clock.ts";
+import type { InstallSnapshot } from "../../raft/message.ts";
+import { SendWindow } from "./send-window.ts";
+
+/** How a transfer ended. "rejected": the receiver failed after all bytes were sent, so the file may be damaged. */
+export type TransferResult = "done" | "abandoned" | "rejected" | { readonly readError: unknown };
+
+export interface OutgoingTransferParts {
+  readonly install: InstallSnapshot;
+  /** Identifies the transfer among those of this process. */
+  readonly number: number;
+  readonly pieceBytes: number;
+  readonly clock: Clock;
+  readonly peers: Peers;
+  /** Opens the file. */
+  hold(): Promise<HeldSnapshot>;
+  /** The most bytes that may be unconfirmed at the moment. One piece is always allowed. */
+  windowBytesMax(): number;
+  /** Reserves bandwidth for a piece. Returns the time in ms to wait before sending it. */
+  reserve(bytes: number): number;
+  /** Called once. */
+  onEnd(result: TransferResult): void;
+}
+
+/** A piece that was sent for the first time and is not confirmed yet. */
+interface SentPiece {
+  readonly end: number;
+  readonly sentMs: number;
+  readonly buffer: Buffer;
+}
+
+/**
+ * Sends one snapshot to one member, with a window of unconfirmed pieces. After a timeout it continues from the last confirmed
+ * byte.
+ *
+ *     0 ……… confirmed ……… next ……… highest ……… end of the file
+ *                  in flight   sent before a timeout
+ */
+export class OutgoingTransfer {
+  readonly #parts: OutgoingTransferParts;
+  readonly #window: SendWindow;
+  #snapshot: HeldSnapshot | undefined;
+  #confirmed = 0;
+  #next = 0;
+  #highest = 0;
+  #sent = new Fifo<SentPiece>();
+  /** Buffers of confirmed pieces. Reusing them keeps memory independent of when the garbage collector runs. */
+  readonly #freeBuffers: Buffer[] = [];
+  /** Sum of the timeouts since the receiver last answered. */
+  #silentMs = 0;
+  #timer: Timer | undefined;
+  #isSending = false;
+  #isOver = false;
+
+  constructor(parts: OutgoingTransferParts) {
+    this.#parts = parts;
+    this.#window = new SendWindow(parts.pieceBytes);
+  }
+
+  async begin(): Promise<void> {
+    try {
+      this.#snapshot = await this.#parts.hold();
+      if (this.#isOver) await this.#snapshot.release();
+      else await this.#fillWindow();
+    } catch (readError) {
+      this.end({ readError });
+    }
+  }
+
+  progressed({ transfer, received, hasFailed }: SnapshotProgress): void {
+    if (transfer !== this.#parts.number || this.#snapshot === undefined || this.#isOver) return;
+    const { bytes } = this.#snapshot;
+    this.#silentMs = 0;
+    if (hasFailed) this.end(this.#highest >= bytes ? "rejected" : "abandoned");
+    else if (received >= bytes) this.end("done");
+    else if (received > this.#confirmed) this.#advanceTo(received);
+    // The receiver has restarted, or this answer was overtaken. In that case its next one moves the transfer forward again.
+    else if (received < this.#confirmed) this.#rewindTo(received);
+  }
+
+  end(result: TransferResult): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.#timer?.cancel();
+    this.#snapshot?.release().catch(() => {});
+    this.#parts.onEnd(result);
+  }
+
+  #advanceTo(received: number): void {
+    const nowMs = this.#parts.clock.monotonicMs();
+    const bytesMax = this.#parts.windowBytesMax();
+    this.#confirmed = received;
+    this.#next = Math.max(this.#next, received);
+    for (
+      let piece = this.#sent.peek();
+      piece !== undefined && piece.end <= received;
+      piece = this.#sent.peek()
+    ) {
+      this.#sent.shift();
+      this.#window.confirmed(nowMs - piece.sentMs, bytesMax);
+      // Beyond a full window no buffer is kept, so memory shrinks with this transfer's share.
+      const heldBytes = this.#next - piece.end + this.#freeBuffers.length * piece.buffer.length;
+      if (heldBytes < this.#window.bytes) this.#freeBuffers.push(piece.buffer);
+    }
+    this.#stopTimer();
+    if (this.#next > received) this.#startTimer();
+    void this.#fillWindow();
+  }
+
+  #rewindTo(offset: number): void {
+    this.#confirmed = offset;
+    this.#next = offset;
+    // These pieces are sent twice: their round trip cannot be measured, and a connection may still hold their buffers.
+    this.#sent = new Fifo();
+    this.#stopTimer();
+    void this.#fillWindow();
+  }
+
+  async #fillWindow(): Promise<void> {
+    if (this.#isSending) return;
+    this.#isSending = true;
+    try {
+      while (this.#hasRoom) await this.#sendPiece();
+    } catch (readError) {
+      this.end({ readError });
+    }
+    this.#isSending = false;
+  }
+
+  get #hasRoom(): boolean {
+    if (this.#isOver || this.#next >= this.#snapshot!.bytes) return false;
+    return this.#next - this.#confirmed + this.#parts.pieceBytes <= this.#window.bytes;
+  }
+
+  async #sendPiece(): Promise<void> {
+    const { install, number, pieceBytes, clock, peers } = this.#parts;
+    const snapshot = this.#snapshot!;
+    const waitMs = this.#parts.reserve(pieceBytes);
+    if (waitMs >= 1) await pause(clock, waitMs);
+    if (!this.#hasRoom) return;
+    const offset = this.#next;
+    const buffer = this.#freeBuffers.pop() ?? Buffer.allocUnsafeSlow(pieceBytes);
+    const bytes = await snapshot.read(offset, pieceBytes, buffer);
+    if (bytes.length === 0) throw new Error(`it ends at byte ${offset} of ${snapshot.bytes}`);
+    if (this.#isOver || offset !== this.#next) return;
+    this.#next += bytes.length;
+    if (offset >= this.#highest) this.#sent.push({ end: this.#next, sentMs: clock.monotonicMs(), buffer });
+    this.#highest = Math.max(this.#highest, this.#next);
+    if (this.#timer === undefined) this.#startTimer();
+    const { from, to } = install;
+    peers.send({
+      type: "snapshotPiece",
+      from,
+      to,
+      install,
+      transfer: number,
+      offset,
+      totalBytes: snapshot.bytes,
+      bytes,
+    });
+  }
+
+  #startTimer(): void {
+    const { timeoutMs } = this.#window;
+    this.#timer = this.#parts.clock.after(timeoutMs, () => {
+      reached("snapshot-piece-sent-again");
+      this.#silentMs += timeoutMs;
+      this.#window.timedOut();
+      if (this.#silentMs >= limits.snapshotSilenceMsMax) this.end("abandoned");
+      else this.#rewindTo(this.#confirmed);
+    });
+  }
+
+  #stopTimer(): void {
+    this.#timer?.cancel();
+    this.#timer = undefined;
+  }
+}

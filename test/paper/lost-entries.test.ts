@@ -1,0 +1,32 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Cluster } from "../raft/cluster.ts";
+import { say } from "../raft/say.ts";
+
+/** A disk that loses acknowledged entries. The papers exclude that; src/raft/README.md has the rules. */
+
+test("entries that a leader had replaced, and that a lost write brought back, are never committed", () => {
+  const cluster = new Cluster({ voters: 3, logs: { n2: [1, 1, 1] } });
+  cluster.hand(say("n1", "n2", 2).heartbeat({ commitIndex: 3 }));
+  assert.equal(cluster.node("n2").commitIndex, 0);
+  cluster.hand(say("n1", "n2", 2).append("3/2"));
+  assert.deepEqual(cluster.member("n2").disk.hardState.lostEntries, { term: 2, leaderId: "n1" });
+  assert.equal(cluster.node("n2").term, 3);
+});
+
+const candidates = [
+  ["the former leader", "n1", "3/2", true],
+  ["another member whose log ends in the same term", "n3", "9/2", false],
+  ["a member whose log ends in a later term", "n3", "4/3", true],
+] as const;
+
+for (const [who, id, last, isGranted] of candidates)
+  test(`a member that has lost entries ${isGranted ? "votes" : "does not vote"} for ${who}`, () => {
+    const cluster = new Cluster({ voters: 3, logs: { n2: [1, 2] } });
+    cluster.hand(say("n1", "n2", 2).heartbeat({ commitIndex: 3 }));
+    cluster.act("n2", (node) => node.campaign());
+    assert.equal(cluster.node("n2").role, "follower");
+    assert.deepEqual(cluster.hand(say(id, "n2", 4).requestVote(last)), [
+      say("n2", id, 4).voteReply(isGranted),
+    ]);
+  });
