@@ -32,6 +32,12 @@ export function stepsOfChanges(elements: number): number {
   return elements > 1 ? (elements - 1) * stepsPerChange : 0;
 }
 
+/** Takes the steps that a long operation is about to do. It may throw to stop the operation. */
+export type Spend = (steps: number) => void;
+
+/** For work that nobody counts. */
+export const uncounted: Spend = () => {};
+
 export const stepsPerCommand = 600;
 const stepsPerKey = 500;
 export const stepsPerArgument = 100;

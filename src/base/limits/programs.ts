@@ -26,6 +26,11 @@ export const programLimits = {
   /** A request of etcd's API that writes, as etcd's own --max-request-bytes; and any message, as etcd's gRPC. */
   etcdRequestBytesMax: 1_572_864, // 1.5 MiB
   etcdMessageBytesMax: 2_097_152, // 2 MiB
+  /** Operations in each list of an etcd transaction, as etcd's --max-txn-ops. Nested transactions share them with their parents. */
+  etcdOperationsMax: 128,
+  /** Steps of one etcd transaction or delete: about two million keys read, and under a second. Members check this while they apply
+   * entries: change it only with a later engine version. */
+  etcdWorkMax: 1_000_000_000,
   /** Bytes of a message to etcd's gateway: the largest one as JSON, whose base64 is a third longer, with room for names and spaces. */
   etcdJsonBytesMax: 4_194_304, // 4 MiB
   /** Bytes of requests whose rest has not come, on one connection: dozens of the largest ones that are sent side by side. */

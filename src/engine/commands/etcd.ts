@@ -1,11 +1,14 @@
+import { limits } from "../../base/limits.ts";
 import { writeU48 } from "../../base/numbers.ts";
 import { ProtobufError, ProtobufReader, ProtobufWriter } from "../../base/protobuf.ts";
 import { viewOf } from "../../base/words.ts";
 import { refuseDuplicates } from "../etcd/duplicate-keys.ts";
 import { compacted, EtcdFault, futureRevision, noLease } from "../etcd/fault.ts";
-import { answerRange, countingOf } from "../etcd/range.ts";
+import { answerRange, checkLength, countingOf } from "../etcd/range.ts";
+import { checkKey, checkTransaction } from "../etcd/request-limits.ts";
 import { putsKeys, readDelete, readLease, readPut, readRange, readTransaction } from "../etcd/requests.ts";
-import { EtcdWrites } from "../etcd/transaction.ts";
+import { EtcdTransaction } from "../etcd/transaction.ts";
+import { EtcdWrites } from "../etcd/writes.ts";
 import type { EngineCommands, Execution, Slice } from "../execution.ts";
 import { inOrder } from "./long-work.ts";
 
@@ -49,15 +52,14 @@ function answering(serve: Service): (x: Execution) => void {
     writer.raw(noRevision);
     try {
       serve(x, reader.open(args.bytes, args.start[2]!, args.end[2]!), writer);
+      writeU48(writer.buffer, 0, engine.revision + (x.changed ? 1 : 0));
+      out.bulk(writer.buffer, 0, writer.length);
     } catch (error) {
-      if (error instanceof EtcdFault) out.error(`ETCD ${error.code} ${error.message}`);
+      if (error instanceof EtcdFault) out.error(error.reply);
       else if (error instanceof ProtobufError)
         out.error(`ETCD 3 kvorum: the request is damaged: ${error.message}`);
       else throw error;
-      return;
     }
-    writeU48(writer.buffer, 0, engine.revision + (x.changed ? 1 : 0));
-    out.bulk(writer.buffer, 0, writer.length);
     if (writer.buffer.length > writerBytesKept) writer.buffer = Buffer.allocUnsafeSlow(1024);
   };
 }
@@ -66,7 +68,7 @@ const noRevision: Buffer = Buffer.alloc(6);
 
 function range(x: Execution, request: ProtobufReader, response: ProtobufWriter): void {
   // Within a transaction there may be writes before it, which may still be undone.
-  answerRange(x.engine, readRange(request), x.engine.revision, response, x.maySlice);
+  answerRange(x.engine, readRange(request), x.engine.revision, response, { isCommitted: x.maySlice });
   x.work += response.length;
 }
 
@@ -84,6 +86,7 @@ function countedBefore({ engine, args }: Execution): Slice {
 function put(x: Execution, request: ProtobufReader, response: ProtobufWriter): void {
   const writes = new EtcdWrites(x.engine, response);
   const wanted = readPut(request);
+  if (writes.meter.isLimited) checkKey(wanted);
   writes.checkPut(wanted);
   writes.put(wanted);
   finish(x, writes);
@@ -99,9 +102,14 @@ function deleteRange(x: Execution, request: ProtobufReader, response: ProtobufWr
 
 function transaction(x: Execution, request: ProtobufReader, response: ProtobufWriter): void {
   const writes = new EtcdWrites(x.engine, response);
-  const wanted = readTransaction(request);
-  refuseDuplicates(wanted);
-  x.engine.atomically(() => writes.transaction(wanted));
+  const { isLimited } = writes.meter;
+  // Only a Redis client can send more than this, as an ETCD command.
+  if (isLimited && x.args.lengthOf(2) > limits.etcdJsonBytesMax)
+    throw new EtcdFault("invalidArgument", "request is too large");
+  const wanted = readTransaction(request, isLimited ? limits.etcdOperationsMax : oldDepthMax);
+  if (isLimited) checkTransaction(wanted);
+  refuseDuplicates(wanted, writes.meter);
+  new EtcdTransaction(x.engine, response, writes, wanted).execute(x.out.muted);
   finish(x, writes);
 }
 
@@ -113,9 +121,9 @@ function deletingTransaction(x: Execution, request: ProtobufReader, response: Pr
   transaction(x, request, response);
 }
 
-function finish(x: Execution, { changed, work }: EtcdWrites): void {
+function finish(x: Execution, { changed, meter }: EtcdWrites): void {
   if (changed) x.changed = true;
-  x.work += work;
+  x.work += meter.steps;
 }
 
 /** Forgets the history before a revision. */
@@ -212,7 +220,10 @@ function timeToLive(x: Execution, request: ProtobufReader, response: ProtobufWri
   }
   response.number(3, Math.ceil((times.deadline - x.now) / 1000));
   response.number(4, times.ttlMs / 1000);
-  if (wantsKeys) for (const { key } of leases.keysOf(id, leasedKeysShown)) response.bytes(5, key);
+  for (const { key } of wantsKeys ? leases.keysOf(id, leasedKeysShown) : []) {
+    response.bytes(5, key);
+    checkLength(response);
+  }
 }
 
 function listLeases(x: Execution, _request: ProtobufReader, response: ProtobufWriter): void {
@@ -238,6 +249,8 @@ function writeLease(response: ProtobufWriter, id: Buffer): void {
   response.int64(2, view.getInt32(0), view.getInt32(4));
 }
 
+/** Levels of nested transactions that engine versions without a work limit accept. */
+const oldDepthMax = 16;
 const leaseSecondsMin = 1;
 /** etcd's own bound. */
 const leaseSecondsMax = 9_000_000_000;

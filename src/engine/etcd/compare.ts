@@ -1,15 +1,18 @@
-import type { Span } from "../collections/item.ts";
 import type { Engine } from "../engine.ts";
 import { forEachKey } from "../tables/key-range.ts";
 import { KeyVersion } from "../tables/key-version.ts";
+import type { Spend } from "../work.ts";
 import { etcdDatabase, keyRangeOf } from "./range.ts";
 import type { Compare } from "./requests.ts";
+
+/** One side of a comparison: a version or a revision, or the bytes of a value or a lease ID. */
+export type Operand = number | Buffer;
 
 /**
  * Whether a condition of a transaction holds. One for a range must hold for each key there. An absent key has version 0 and
  * revisions 0, but no value: a condition on its value never holds.
  */
-export function holds(engine: Engine, compare: Compare): boolean {
+export function holds(engine: Engine, compare: Compare, spend: Spend): boolean {
   const { key, rangeEnd } = compare;
   const keyspace = engine.keyspaces[etcdDatabase]!;
   if (rangeEnd === undefined) {
@@ -18,38 +21,55 @@ export function holds(engine: Engine, compare: Compare): boolean {
   }
   let isAny = false;
   let areAll = true;
-  forEachKey(keyspace, keyRangeOf(key, rangeEnd), false, (_key, version) => {
+  const visit = (_key: unknown, version: KeyVersion): boolean => {
+    spend(compare.bytes.length);
     isAny = true;
     areAll = isTrue(compare, version);
     return areAll;
-  });
+  };
+  forEachKey(keyspace, keyRangeOf(key, rangeEnd), false, visit, spend);
   return isAny ? areAll : isTrue(compare, absent);
 }
 
-function isTrue({ result, target, number, bytes }: Compare, version: KeyVersion): boolean {
-  if (target === 3) return version.exists && isOrder(result, compareBytes(version.value, bytes));
-  if (target === 4) return isOrder(result, compareLeases(version.exists ? version.lease : undefined, bytes));
-  const { created, modified } = version;
-  const actual = !version.exists ? 0 : target === 0 ? version.version : target === 1 ? created : modified;
-  return isOrder(result, actual - number);
-}
-
-/** Whether the order of two things (below 0: the first one is less) is what a condition asks for. */
-function isOrder(result: number, order: number): boolean {
+export function isTrue(compare: Compare, version: KeyVersion): boolean {
+  const { result, target } = compare;
+  if (target === targets.value && !version.exists) return false;
+  const order = orderOf(actualOf(target, version), wantedOf(compare));
   if (result === 0) return order === 0;
   if (result === 1) return order > 0;
   if (result === 2) return order < 0;
   return order !== 0;
 }
 
-function compareBytes({ bytes, from, to }: Span, other: Buffer): number {
-  return bytes.compare(other, 0, other.length, from, to);
+/** The field that a comparison reads. An unknown one counts as the modified revision. */
+export function targetOf({ target }: Compare): number {
+  return target >= targets.version && target <= targets.lease ? target : targets.modified;
 }
 
-function compareLeases(lease: Buffer | undefined, other: Buffer): number {
-  return (lease ?? noLease).compare(other.length === 0 ? noLease : other);
+/** A field of a key. A value is not copied, and is valid until the next write. */
+export function actualOf(target: number, version: KeyVersion): Operand {
+  const { exists, value, lease } = version;
+  if (target === targets.value) return value.bytes.subarray(value.from, value.to);
+  if (target === targets.lease) return (exists ? lease : undefined) ?? noLease;
+  if (!exists) return 0;
+  if (target === targets.version) return version.version;
+  return target === targets.created ? version.created : version.modified;
 }
 
+/** What the field is compared with. */
+export function wantedOf({ target, number, bytes }: Compare): Operand {
+  if (target === targets.value) return bytes;
+  if (target === targets.lease) return bytes.length === 0 ? noLease : bytes;
+  return number;
+}
+
+/** Orders two operands of the same type: below 0 if the first one is less. */
+export function orderOf(a: Operand, b: Operand): number {
+  return typeof a === "number" ? a - (b as number) : a.compare(b as Buffer);
+}
+
+const targets = { version: 0, created: 1, modified: 2, value: 3, lease: 4 } as const;
 const noLease: Buffer = Buffer.alloc(8);
 const present: KeyVersion = new KeyVersion();
-const absent: KeyVersion = new KeyVersion();
+/** A key that does not exist. */
+export const absent: KeyVersion = new KeyVersion();

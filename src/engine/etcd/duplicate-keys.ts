@@ -1,52 +1,88 @@
-import { EtcdFault } from "./fault.ts";
+import { firstIndexWhere } from "../../base/binary-search.ts";
+import { EtcdFault, tooManyOperations } from "./fault.ts";
 import { keyRangeOf } from "./range.ts";
 import type { Operation, TransactionRequest } from "./requests.ts";
+import type { WorkMeter } from "./work-meter.ts";
 
+/** A range of keys as latin1; no `to`: up to the last key. */
+interface Interval {
+  readonly from: string;
+  readonly to: string | undefined;
+}
+
+/** What a list of operations may write. */
 interface Written {
   /** Keys that are put, as latin1. */
   readonly puts: Set<string>;
-  readonly deletes: { readonly from: string; readonly to: string | undefined }[];
+  /** Groups of deleted ranges. Within a group they are sorted and do not overlap. */
+  readonly deleted: Interval[][];
+  /** The number of delete operations. */
+  deletes: number;
 }
 
 /**
  * Refuses a transaction that may put a key twice, or put and delete it, since all of it has one revision. Also in a branch that is
  * not taken, as etcd does. Of two branches only one is taken, so the same key may stand in both.
  */
-export function refuseDuplicates({ success, failure }: TransactionRequest): void {
-  written(success);
-  written(failure);
+export function refuseDuplicates({ success, failure }: TransactionRequest, meter: WorkMeter): void {
+  written(success, meter);
+  written(failure, meter);
 }
 
-function written(operations: readonly Operation[]): Written {
-  const all: Written = { puts: new Set(), deletes: [] };
+function written(operations: readonly Operation[], meter: WorkMeter): Written {
+  const all: Written = { puts: new Set(), deleted: [], deletes: 0 };
+  const own: Interval[] = [];
   for (const operation of operations) {
     if (operation.kind !== "delete") continue;
     const { from, to } = keyRangeOf(operation.request.key, operation.request.rangeEnd);
-    all.deletes.push({ from: from.toString("latin1"), to: to?.toString("latin1") });
+    own.push({ from: from.toString("latin1"), to: to?.toString("latin1") });
   }
+  addDeletes(all, own, own.length, meter);
   for (const operation of operations) {
     if (operation.kind !== "transaction") continue;
-    const success = written(operation.request.success);
-    const failure = written(operation.request.failure);
-    addPuts(all, new Set([...success.puts, ...failure.puts]));
-    all.deletes.push(...success.deletes, ...failure.deletes);
+    const success = written(operation.request.success, meter);
+    const failure = written(operation.request.failure, meter);
+    for (const key of failure.puts) success.puts.add(key);
+    for (const key of success.puts) addPut(all, key, meter);
+    addDeletes(all, [success.deleted, failure.deleted].flat(2), success.deletes + failure.deletes, meter);
   }
   for (const operation of operations)
-    if (operation.kind === "put") addPuts(all, [operation.request.key.toString("latin1")]);
+    if (operation.kind === "put") addPut(all, operation.request.key.toString("latin1"), meter);
   return all;
 }
 
-function addPuts({ puts, deletes }: Written, keys: Iterable<string>): void {
-  for (const key of keys) {
-    // Transactions within transactions may have very many operations.
-    if (puts.size * deletes.length > comparedMax)
-      throw new EtcdFault("invalidArgument", "too many operations in txn request");
-    const isDeleted = deletes.some(({ from, to }) => key >= from && (to === undefined || key < to));
-    if (puts.has(key) || isDeleted)
-      throw new EtcdFault("invalidArgument", "duplicate key given in txn request");
-    puts.add(key);
+function addDeletes(all: Written, intervals: Interval[], deletes: number, meter: WorkMeter): void {
+  if (deletes === 0) return;
+  meter.spend(intervals.length * stepsPerEntry);
+  const merged: Interval[] = [];
+  for (const next of intervals.sort((a, b) => (a.from < b.from ? -1 : Number(a.from > b.from)))) {
+    const last = merged.at(-1);
+    if (last === undefined || !endsAfter(last, next.from)) merged.push(next);
+    else if (last.to !== undefined && endsAfter(next, last.to))
+      merged[merged.length - 1] = { from: last.from, to: next.to };
   }
+  all.deleted.push(merged);
+  all.deletes += deletes;
 }
 
-/** Puts that are compared with deletes: some 20 ms. */
-const comparedMax = 1_000_000;
+function addPut({ puts, deleted, deletes }: Written, key: string, meter: WorkMeter): void {
+  if (!meter.isLimited && puts.size * deletes > oldPairsMax) throw tooManyOperations();
+  meter.spend((1 + deleted.length) * stepsPerEntry);
+  if (puts.has(key) || deleted.some((group) => contains(group, key)))
+    throw new EtcdFault("invalidArgument", "duplicate key given in txn request");
+  puts.add(key);
+}
+
+function contains(group: readonly Interval[], key: string): boolean {
+  const candidate = group[firstIndexWhere(group, ({ from }) => from > key) - 1];
+  return candidate !== undefined && endsAfter(candidate, key);
+}
+
+function endsAfter({ to }: Interval, key: string): boolean {
+  return to === undefined || key < to;
+}
+
+/** Engine versions without a work limit refused a transaction with more pairs of a put and a delete. */
+const oldPairsMax = 1_000_000;
+/** Steps to sort one range, or to look one key up in one group. */
+const stepsPerEntry = 300;

@@ -7,6 +7,11 @@ export class EtcdFault extends Error {
     super(`etcdserver: ${text}`);
     this.code = codes[code];
   }
+
+  /** The error reply of an ETCD command. */
+  get reply(): string {
+    return `ETCD ${this.code} ${this.message}`;
+  }
 }
 
 /** The codes of gRPC that the engine answers. */
@@ -23,4 +28,6 @@ export const compacted = (): EtcdFault =>
 export const futureRevision = (): EtcdFault =>
   new EtcdFault("outOfRange", "mvcc: required revision is a future revision");
 export const noKey = (): EtcdFault => new EtcdFault("invalidArgument", "key is not provided");
+export const tooManyOperations = (): EtcdFault =>
+  new EtcdFault("invalidArgument", "too many operations in txn request");
 export const noLease = (): EtcdFault => new EtcdFault("notFound", "requested lease not found");

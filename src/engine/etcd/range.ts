@@ -13,6 +13,7 @@ import {
   type VisitKey,
 } from "../tables/key-range.ts";
 import { KeyVersion } from "../tables/key-version.ts";
+import { type Spend, stepsPerElement, uncounted } from "../work.ts";
 import { compacted, EtcdFault, futureRevision } from "./fault.ts";
 import { writeKeyValue } from "./key-value.ts";
 import type { RangeRequest } from "./requests.ts";
@@ -26,17 +27,22 @@ export function keyRangeOf(key: Buffer, rangeEnd: Buffer | undefined): KeyRange 
   return { from: key, to: rangeEnd.equals(zero) ? undefined : rangeEnd };
 }
 
+interface RangeOptions {
+  /** The range is a read outside any transaction, so it may use this member's cache of counts. */
+  readonly isCommitted?: boolean;
+  readonly spend?: Spend;
+}
+
 /**
  * Answers a range: fields 2 to 4 of etcd's RangeResponse. `revision` is the store's now, which inside a transaction includes the
- * writes before. Throws EtcdFault if the revision that the request names is forgotten or has not come yet. `isCommitted`: all writes before it are,
- * so this revision will always look like this.
+ * writes before. Throws EtcdFault if the revision that the request names is forgotten or has not come yet.
  */
 export function answerRange(
   engine: Engine,
   request: RangeRequest,
   revision: number,
   writer: ProtobufWriter,
-  isCommitted: boolean = false,
+  { isCommitted = false, spend = uncounted }: RangeOptions,
 ): void {
   const { key, rangeEnd, keysOnly, limit } = request;
   const keyspace = engine.keyspaces[etcdDatabase]!;
@@ -49,9 +55,9 @@ export function answerRange(
   }
   const range = keyRangeOf(key, rangeEnd);
   const count = isPast
-    ? (engine.listings.find(request.revision, range.from, range.to) ??
-      countKeysAt(keyspace, history, range, request.revision))
-    : countKeys(keyspace, range);
+    ? ((isCommitted ? engine.listings.find(request.revision, range.from, range.to) : undefined) ??
+      countKeysAt(keyspace, history, range, request.revision, spend))
+    : countKeys(keyspace, range, spend);
   if (!request.countOnly && count > 0) {
     const taken = isInOrder(request) ? takeInOrder() : takeSorted();
     writer.boolean(3, taken);
@@ -67,6 +73,7 @@ export function answerRange(
       if (!isWanted(request, version)) return true;
       hasMore = limit > 0 && written === limit;
       if (hasMore) return false;
+      spend(stepsPerKeyValue);
       writeKeyValue(writer, 2, each, version, keysOnly);
       checkLength(writer);
       if (++written === limit) last = each.copy();
@@ -74,11 +81,10 @@ export function answerRange(
       return written < count;
     });
     // Keys that have expired and wait to be removed are still there for who reads this revision later.
-    const isWhole = isPast || keyspace.forEachExpired(() => {}) === 0;
+    const isWhole = isCommitted && (isPast || keyspace.forEachExpired(() => {}) === 0);
     if (
       hasMore &&
       last !== undefined &&
-      isCommitted &&
       isWhole &&
       request.sortOrder !== 2 &&
       !isFiltered(request)
@@ -95,12 +101,17 @@ export function answerRange(
     let bytes = 0;
     visitAll((each, version) => {
       if (!isWanted(request, version)) return true;
+      spend(stepsPerCopy + version.value.length);
       const one = copyOf(each, version);
       bytes += one.key.length + one.version.value.length + foundBytes;
       if (bytes > limits.listingBytesMax) throw tooLong();
       found.push(one);
       return found.length <= sortedMax;
     });
+    // Counted by formula, since the comparisons that a sort makes differ between Node.js versions.
+    const isByBytes = request.sortTarget < 1 || request.sortTarget > 3;
+    const stepsPerLevel = found.length * stepsPerElement + (isByBytes ? bytes >>> 3 : 0);
+    spend((32 - Math.clz32(found.length)) * stepsPerLevel);
     found.sort(orderOf(request));
     for (const one of limit === 0 ? found : found.slice(0, limit))
       writeKeyValue(writer, 2, one.key, one.version, keysOnly);
@@ -108,8 +119,8 @@ export function answerRange(
   }
 
   function visitAll(visit: VisitKey): void {
-    if (isPast) forEachKeyAt(keyspace, history, range, request.revision, visit);
-    else forEachKey(keyspace, range, request.sortTarget === 0 && request.sortOrder === 2, visit);
+    if (isPast) forEachKeyAt(keyspace, history, range, request.revision, visit, spend);
+    else forEachKey(keyspace, range, request.sortTarget === 0 && request.sortOrder === 2, visit, spend);
   }
 
   /** Whether the keys are wanted in the order in which they are visited. */
@@ -223,6 +234,10 @@ function tooLong(): EtcdFault {
 /** Changed keys that are looked at in one slice: some 4 ms. */
 const changedKeysPerSlice = 1_000;
 const zero: Buffer = Buffer.alloc(1);
-const foundBytes = 200;
+/** Bytes that a key takes besides its name and value while it is sorted. More than it takes in a reply. */
+export const foundBytes = 200;
+/** Steps to write one key into a reply, and to copy one for sorting, besides their bytes. */
+const stepsPerKeyValue = 200;
+const stepsPerCopy = 700;
 const named: Span = new Span();
 const present: KeyVersion = new KeyVersion();

@@ -1,7 +1,8 @@
-import { ProtobufError, ProtobufReader } from "../../base/protobuf.ts";
+import { limits } from "../../base/limits.ts";
+import { ProtobufReader } from "../../base/protobuf.ts";
 import { viewOf } from "../../base/words.ts";
 import type { LeaseId } from "../tables/leases.ts";
-import { EtcdFault, noKey } from "./fault.ts";
+import { EtcdFault, noKey, tooManyOperations } from "./fault.ts";
 
 /**
  * The requests of etcd's KV service, as Protocol Buffers give them (etcdserverpb). Fields that a request leaves out have the
@@ -140,24 +141,27 @@ export function readDelete(reader: ProtobufReader): DeleteRequest {
   return request;
 }
 
-export function readTransaction(reader: ProtobufReader, depth: number = 0): TransactionRequest {
-  if (depth > depthMax) throw new ProtobufError("transactions within more than 16 others");
+/** Reads a TxnRequest. `depthLeft`: the levels of nested transactions that it may have; etcd's limit allows one per operation. */
+export function readTransaction(
+  reader: ProtobufReader,
+  depthLeft: number = limits.etcdOperationsMax,
+): TransactionRequest {
+  if (depthLeft < 0) throw tooManyOperations();
   const request: TransactionRequest = { compares: [], success: [], failure: [] };
   while (reader.next()) {
     if (reader.field === 1) request.compares.push(readCompare(inner(reader)));
-    else if (reader.field === 2) request.success.push(readOperation(inner(reader), depth));
-    else if (reader.field === 3) request.failure.push(readOperation(inner(reader), depth));
+    else if (reader.field === 2) request.success.push(readOperation(inner(reader), depthLeft));
+    else if (reader.field === 3) request.failure.push(readOperation(inner(reader), depthLeft));
     else reader.skip();
+    if (Math.max(request.compares.length, request.success.length, request.failure.length) > limits.etcdOperationsMax)
+      throw tooManyOperations();
   }
-  for (const list of [request.compares, request.success, request.failure])
-    if (list.length > operationsMax)
-      throw new EtcdFault("invalidArgument", "too many operations in txn request");
   return request;
 }
 
 /** Whether a TxnRequest has a put in one of its branches. Throws ProtobufError if it is damaged. */
 export function putsKeys(reader: ProtobufReader, depth: number = 0): boolean {
-  if (depth > depthMax) return true;
+  if (depth > limits.etcdOperationsMax) return true;
   while (reader.next()) {
     if (reader.field !== 2 && reader.field !== 3) reader.skip();
     else if (isOrHasPut(inner(reader), depth)) return true;
@@ -174,13 +178,13 @@ function isOrHasPut(operation: ProtobufReader, depth: number): boolean {
   return false;
 }
 
-function readOperation(reader: ProtobufReader, depth: number): Operation {
+function readOperation(reader: ProtobufReader, depthLeft: number): Operation {
   while (reader.next()) {
     if (reader.field === 1) return { kind: "range", request: readRange(inner(reader)) };
     if (reader.field === 2) return { kind: "put", request: readPut(inner(reader)) };
     if (reader.field === 3) return { kind: "delete", request: readDelete(inner(reader)) };
     if (reader.field === 4)
-      return { kind: "transaction", request: readTransaction(inner(reader), depth + 1) };
+      return { kind: "transaction", request: readTransaction(inner(reader), depthLeft - 1) };
     reader.skip();
   }
   throw noKey();
@@ -224,6 +228,3 @@ function inner(reader: ProtobufReader): ProtobufReader {
 }
 
 const none: Buffer = Buffer.alloc(0);
-/** Operations in each list of a transaction, as in etcd. */
-const operationsMax = 128;
-const depthMax = 16;

@@ -5,6 +5,8 @@ import type { Keyspace } from "../keys/keyspace.ts";
 import type { Moment } from "../keys/shared.ts";
 import { bytesOf, isCollection, keyLength, keyStart, modifiedOf, valueLength } from "../memory/record.ts";
 import { broughtBy } from "../version.ts";
+import type { Spend } from "../work.ts";
+import type { KeyRange } from "./key-range.ts";
 import { KeyVersion } from "./key-version.ts";
 import { RowKey, readNumber, readText, textEnd } from "./row-key.ts";
 import { skipped } from "./skipped-rows.ts";
@@ -187,9 +189,9 @@ export class History {
     }
   }
 
-  /** Goes through the keys that have changed after a revision, in the order of their bytes, from one key on. */
-  changedAfter(db: number, revision: number, from: Buffer): ChangedKeys {
-    return new ChangedKeys(new Rows(this.#tables), db, revision, from);
+  /** Goes through the keys of a range that have changed after a revision, in the order of their bytes. */
+  changedAfter(db: number, revision: number, range: KeyRange, spend: Spend): ChangedKeys {
+    return new ChangedKeys(new Rows(this.#tables), db, revision, range, spend);
   }
 
   /** The revision of the change before which a share of a database's changes lies, 0 to 1; 0: there are no changes. */
@@ -248,8 +250,13 @@ export class ChangedKeys {
   readonly #db: number;
   readonly #revision: number;
   readonly #seek: RowKey = new RowKey();
+  /** Rows from this key on are outside the range. */
+  readonly #end: RowKey;
+  readonly #spend: Spend;
 
-  constructor(rows: Rows, db: number, revision: number, from: Buffer) {
+  constructor(rows: Rows, db: number, revision: number, { from, to }: KeyRange, spend: Spend) {
+    this.#end = to === undefined ? new RowKey().byte(db + 1) : new RowKey().byte(db).text(to, 0, to.length);
+    this.#spend = spend;
     this.#rows = rows;
     this.#db = db;
     this.#revision = revision;
@@ -273,7 +280,8 @@ export class ChangedKeys {
     while (rows.isAt(tables.replaced)) {
       skipped.rows++;
       rows.readKey(found);
-      if (found.bytes[found.from] !== this.#db) return;
+      if (found.bytes.compare(this.#end.bytes, 0, this.#end.to, found.from, found.to) >= 0) return;
+      this.#spend(stepsPerChangedKey + 8 * found.length);
       const end = textEnd(found, 1);
       if (readNumber(found, end) > this.#revision) {
         this.key = readText(found, 1);
@@ -299,6 +307,8 @@ function clearedBytes(keyspace: Keyspace, version: number): number {
 
 /** Values that are kept when a database is emptied: copied in some 20 ms. */
 const clearedBytesMax = 16_777_216;
+/** Steps to find one changed key in the history and in its database, besides the bytes of the key. */
+const stepsPerChangedKey = 2_000;
 const allDatabases: number = (1 << limits.databases) - 1;
 const rowKey: RowKey = new RowKey();
 const rowValue: RowKey = new RowKey();

@@ -2,7 +2,9 @@ import { limits } from "../../base/limits.ts";
 import { Span } from "../collections/item.ts";
 import type { KeyOrder } from "../keys/key-order.ts";
 import type { Keyspace } from "../keys/keyspace.ts";
+import { keyLength } from "../memory/record.ts";
 import { readKeyOf } from "../memory/record-key.ts";
+import { type Spend, stepsPerHashedByte, stepsPerLookup, uncounted } from "../work.ts";
 import type { History } from "./history.ts";
 import { KeyVersion } from "./key-version.ts";
 import { skipped } from "./skipped-rows.ts";
@@ -32,26 +34,24 @@ export function countRecords(keyspace: Keyspace, { from, to }: KeyRange): number
 }
 
 /** The number of keys in a range that a reader can see. */
-export function countKeys(keyspace: Keyspace, range: KeyRange): number {
+export function countKeys(keyspace: Keyspace, range: KeyRange, spend: Spend = uncounted): number {
   let count = countRecords(keyspace, range);
   const expired = keyspace.forEachExpired((handle) => {
     if (isWithin(keyOf(keyspace, handle), range.from, range.to)) count--;
   });
   skipped.rows += expired;
+  spend(expired * stepsPerLookup);
   if (expired < limits.expiredPerTick) return count;
   // More keys have expired than were looked at, and members differ in which ones: count the others one by one.
   count = 0;
-  forEachKey(keyspace, range, false, () => {
-    count++;
-    return true;
-  });
+  forEachKey(keyspace, range, false, () => ++count > 0, spend);
   skipped.rows += count;
   return count;
 }
 
 /** The number of keys that a range had at a revision: today's, without the changes since then. */
-export function countKeysAt(keyspace: Keyspace, history: History, range: KeyRange, revision: number): number {
-  return countPartAt(keyspace, history, range, revision, Number.POSITIVE_INFINITY).count;
+export function countKeysAt(keyspace: Keyspace, history: History, range: KeyRange, revision: number, spend: Spend = uncounted): number {
+  return countPartAt(keyspace, history, range, revision, Number.POSITIVE_INFINITY, spend).count;
 }
 
 /** The number of keys in the part of a range before `next`; undefined: in the whole range. */
@@ -70,14 +70,14 @@ export function countPartAt(
   { from, to }: KeyRange,
   revision: number,
   changedKeysMax: number,
+  spend: Spend = uncounted,
 ): PartCount {
   let difference = 0;
   let looked = 0;
   let next: Buffer | undefined;
-  const changed = history.changedAfter(keyspace.db, revision, from);
+  const changed = history.changedAfter(keyspace.db, revision, { from, to }, spend);
   for (; changed.key !== undefined; changed.next()) {
     const { key, version } = changed;
-    if (to !== undefined && key.compare(to) >= 0) break;
     if (looked++ === changedKeysMax) {
       next = key;
       break;
@@ -88,17 +88,18 @@ export function countPartAt(
 }
 
 /** Visits the keys of a range as they are, in order, or from the last one on. */
-export function forEachKey(keyspace: Keyspace, range: KeyRange, isReversed: boolean, visit: VisitKey): void {
-  forEachRecord(keyspace, range, isReversed, false, visit);
+export function forEachKey(keyspace: Keyspace, range: KeyRange, isReversed: boolean, visit: VisitKey, spend: Spend = uncounted): void {
+  forEachRecord(keyspace, range, isReversed, false, visit, spend);
 }
 
 /** Visits keys as `forEachKey` does, with `withExpired` also those that wait to be removed. */
-function forEachRecord(
+export function forEachRecord(
   keyspace: Keyspace,
   { from, to }: KeyRange,
   isReversed: boolean,
   withExpired: boolean,
   visit: VisitKey,
+  spend: Spend = uncounted,
 ): void {
   const order = orderOf(keyspace);
   const first = order.rankOf(from, 0, from.length);
@@ -107,6 +108,7 @@ function forEachRecord(
   if (left <= 0) return;
   order.forEach(isReversed ? end - 1 : first, isReversed, (handle) => {
     left--;
+    spend(stepsPerLookup + stepsPerHashedByte * keyLength(keyspace.arena, handle));
     if (!withExpired && !keyspace.isLive(handle)) {
       skipped.rows++;
       return left > 0;
@@ -123,24 +125,25 @@ export function forEachKeyAt(
   range: KeyRange,
   revision: number,
   visit: VisitKey,
+  spend: Spend = uncounted,
 ): void {
-  const { to } = range;
-  const changed = history.changedAfter(keyspace.db, revision, range.from);
+  const changed = history.changedAfter(keyspace.db, revision, range, spend);
   let goesOn = true;
   // What has expired since then was still there.
-  forEachRecord(keyspace, range, false, true, (key, version) => {
+  forEachRecord(keyspace, range, false, true, visitCurrent, spend);
+  if (goesOn) visitChangedBefore(undefined);
+
+  function visitCurrent(key: Span, version: KeyVersion): boolean {
     if (!visitChangedBefore(key)) return false;
     if (changed.key === undefined || !isEqual(key, changed.key)) goesOn = visit(key, version);
     else goesOn = visitChanged(changed.key);
     return goesOn;
-  });
-  if (goesOn) visitChangedBefore(undefined);
+  }
 
   /** Visits keys that have changed and stand before one that is there today. */
   function visitChangedBefore(next: Span | undefined): boolean {
     while (goesOn && changed.key !== undefined) {
       const { key } = changed;
-      if (to !== undefined && key.compare(to) >= 0) return true;
       if (next !== undefined && key.compare(next.bytes, next.from, next.to) >= 0) return true;
       goesOn = visitChanged(key);
     }

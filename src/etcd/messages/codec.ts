@@ -1,3 +1,4 @@
+import { limits } from "../../base/limits.ts";
 import { ProtobufError, ProtobufReader, type ProtobufWriter } from "../../base/protobuf.ts";
 import { type Draft, type Field, fieldsOf, type Message, type MessageName } from "./schema.ts";
 
@@ -111,5 +112,5 @@ function write({ number, scalar, message }: Field, value: unknown, writer: Proto
   } else writer.number(number, value as number);
 }
 
-/** Transactions may stand in transactions. Deeper ones than this only a broken client sends. */
-const depthMax = 100;
+/** Each nested transaction adds two levels, and the operations of the innermost one a few more. */
+export const depthMax: number = 2 * limits.etcdOperationsMax + 8;

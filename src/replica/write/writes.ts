@@ -1,6 +1,7 @@
 import { limits } from "../../base/limits.ts";
 import { reached } from "../../base/reached.ts";
 import type { Engine } from "../../engine/engine.ts";
+import { etcdRefusalWhileUpgrading } from "../../engine/etcd/upgrade-check.ts";
 import { tooMuchWork } from "../../engine/transaction.ts";
 import { broughtBy, engineVersionMax } from "../../engine/version.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
@@ -122,6 +123,7 @@ export class Writes {
     if (refusal !== "") return refusal;
     const refusalOfLong = this.#refusalOfLong(command, args);
     if (refusalOfLong !== "") return refusalOfLong;
-    return this.#engine.staysInBounds(command, args) ? "" : tooMuchWork;
+    if (!this.#engine.staysInBounds(command, args)) return tooMuchWork;
+    return etcdRefusalWhileUpgrading(this.#engine, command, args);
   }
 }

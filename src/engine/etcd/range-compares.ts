@@ -1,0 +1,141 @@
+import { firstIndexWhere } from "../../base/binary-search.ts";
+import type { Engine } from "../engine.ts";
+import { forEachKey } from "../tables/key-range.ts";
+import type { Spend } from "../work.ts";
+import { absent, actualOf, isTrue, type Operand, orderOf, targetOf, wantedOf } from "./compare.ts";
+import { etcdDatabase, keyRangeOf } from "./range.ts";
+import type { Compare, TransactionRequest } from "./requests.ts";
+
+/**
+ * Evaluates all range comparisons of a transaction and its nested transactions in one pass over the keys. They all see the state
+ * before the first write. The bounds of the ranges cut the keys into segments, and each segment is read once:
+ *
+ *     segment     0    1    2    3
+ *     compare A   ├─────────┤
+ *     compare B        ├──────────────┤
+ */
+export function evaluateRanges(engine: Engine, request: TransactionRequest, spend: Spend): Map<Compare, boolean> {
+  const results = new Map<Compare, boolean>();
+  const columns = new Map<number, Column>();
+  const bounds: Bound[] = [];
+  for (const compare of rangeCompares(request, [])) {
+    const { from, to } = keyRangeOf(compare.key, compare.rangeEnd);
+    results.set(compare, isTrue(compare, absent));
+    if (to !== undefined && from.compare(to) >= 0) continue;
+    const target = targetOf(compare);
+    if (!columns.has(target)) columns.set(target, new Column());
+    if (!isOrdering(compare)) columns.get(target)!.lookFor(wantedOf(compare));
+    bounds.push({ key: from, compare }, { key: to, compare });
+  }
+  spend(bounds.length * stepsPerBound);
+  bounds.sort((a, b) => (a.key && b.key ? a.key.compare(b.key) : Number(!a.key) - Number(!b.key)));
+
+  /** The first segment of each range that has begun and not ended. */
+  const open = new Map<Compare, number>();
+  for (const [segment, { key, compare }] of bounds.entries()) {
+    const first = open.get(compare);
+    if (first === undefined) open.set(compare, segment);
+    else {
+      open.delete(compare);
+      const result = columns.get(targetOf(compare))!.evaluate(compare, first);
+      if (result !== undefined) results.set(compare, result);
+    }
+    if (open.size === 0 || key === undefined) continue;
+    const range = { from: key, to: bounds[segment + 1]!.key };
+    forEachKey(engine.keyspaces[etcdDatabase]!, range, false, (_, version) => {
+      for (const [target, column] of columns) {
+        const actual = actualOf(target, version);
+        spend(typeof actual === "number" ? stepsPerNumber : stepsPerBytes + actual.length);
+        column.add(segment, actual);
+      }
+      return true;
+    }, spend);
+  }
+  return results;
+}
+
+/** Where the range of a comparison begins or ends; no key: after the last one. */
+interface Bound {
+  readonly key: Buffer | undefined;
+  readonly compare: Compare;
+}
+
+function rangeCompares(request: TransactionRequest, found: Compare[]): Compare[] {
+  for (const compare of request.compares) if (compare.rangeEnd !== undefined) found.push(compare);
+  for (const operations of [request.success, request.failure])
+    for (const operation of operations)
+      if (operation.kind === "transaction") rangeCompares(operation.request, found);
+  return found;
+}
+
+/** Whether the minimum and the maximum of a range decide the comparison: all but "not equal". */
+function isOrdering({ result }: Compare): boolean {
+  return result >= 0 && result <= 2;
+}
+
+/** Summarizes one field of the keys that were read so far. */
+class Column {
+  readonly #minimum = new Extreme(1);
+  readonly #maximum = new Extreme(-1);
+  /** The last segment that contains each operand of a "not equal"; -1: none. */
+  readonly #lastSeen = new Map<number | string, number>();
+  readonly #lengths = new Set<number>();
+
+  lookFor(operand: Operand): void {
+    this.#lastSeen.set(nameOf(operand), -1);
+    if (typeof operand !== "number") this.#lengths.add(operand.length);
+  }
+
+  add(segment: number, actual: Operand): void {
+    this.#minimum.add(segment, actual);
+    this.#maximum.add(segment, actual);
+    if (typeof actual !== "number" && !this.#lengths.has(actual.length)) return;
+    const name = nameOf(actual);
+    if (this.#lastSeen.has(name)) this.#lastSeen.set(name, segment);
+  }
+
+  /** Whether a comparison holds for all keys from a segment on; undefined if there are none. */
+  evaluate(compare: Compare, first: number): boolean | undefined {
+    const minimum = this.#minimum.since(first);
+    if (minimum === undefined) return undefined;
+    const wanted = wantedOf(compare);
+    if (!isOrdering(compare)) return this.#lastSeen.get(nameOf(wanted))! < first;
+    const [low, high] = [orderOf(minimum, wanted), orderOf(this.#maximum.since(first)!, wanted)];
+    return compare.result === 1 ? low > 0 : compare.result === 2 ? high < 0 : low === 0 && high === 0;
+  }
+}
+
+/** Finds the minimum (sign 1) or maximum (sign -1) from any segment up to the current one: a monotonic stack. */
+class Extreme {
+  readonly #sign: number;
+  readonly #segments: number[] = [];
+  readonly #operands: Operand[] = [];
+
+  constructor(sign: 1 | -1) {
+    this.#sign = sign;
+  }
+
+  add(segment: number, operand: Operand): void {
+    while (this.#operands.length > 0 && this.#sign * orderOf(operand, this.#operands.at(-1)!) < 0) {
+      this.#segments.pop();
+      this.#operands.pop();
+    }
+    if (this.#segments.at(-1) === segment) return;
+    this.#segments.push(segment);
+    this.#operands.push(operand);
+  }
+
+  since(first: number): Operand | undefined {
+    return this.#operands[firstIndexWhere(this.#segments, (segment) => segment >= first)];
+  }
+}
+
+function nameOf(operand: Operand): number | string {
+  return typeof operand === "number" ? operand : operand.toString("latin1");
+}
+
+/** Steps to sort one bound and to find its place among the keys. */
+const stepsPerBound = 3_000;
+/** Steps to add one field of one key to its column. */
+const stepsPerNumber = 50;
+const stepsPerBytes = 300;

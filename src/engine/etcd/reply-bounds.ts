@@ -1,0 +1,87 @@
+import { firstIndexWhere } from "../../base/binary-search.ts";
+import { Span } from "../collections/item.ts";
+import type { Engine } from "../engine.ts";
+import { countRecords, forEachRecord } from "../tables/key-range.ts";
+import { KeyVersion } from "../tables/key-version.ts";
+import { RowKey } from "../tables/row-key.ts";
+import { Rows, tables } from "../tables/tables.ts";
+import { etcdDatabase, foundBytes, keyRangeOf } from "./range.ts";
+import type { RangeRequest } from "./requests.ts";
+
+/**
+ * Gives upper bounds for the bytes of range replies, without reading the ranges. A range affects the state only by being too large,
+ * which undoes its transaction. So a member that sends no reply can skip the ranges of a transaction whose bounds fit.
+ */
+export class ReplyBounds {
+  readonly #engine: Engine;
+  readonly #byModified: Sums;
+  readonly #byCreated: Sums;
+  #largest = 0;
+  /** Bytes of the keys that the running transaction has put since the constructor. */
+  #putBytes = 0;
+
+  /** Reads the sizes of all current and earlier versions of keys. */
+  constructor(engine: Engine) {
+    this.#engine = engine;
+    const sizes: Size[] = [];
+    const add = (key: Span, { created, modified, value }: KeyVersion): boolean => {
+      const bytes = key.length + value.length + foundBytes;
+      this.#largest = Math.max(this.#largest, bytes);
+      sizes.push({ created, modified, bytes });
+      return true;
+    };
+    forEachRecord(engine.keyspaces[etcdDatabase]!, { from: Buffer.alloc(0), to: undefined }, false, true, add);
+    const [rows, span, version] = [new Rows(engine.tables), new Span(), new KeyVersion()];
+    for (rows.seek(tables.replaced, new RowKey()); rows.isAt(tables.replaced); rows.next()) {
+      version.readRow(rows.readValue(span));
+      if (version.exists) add(rows.readKey(span), version);
+    }
+    this.#byModified = new Sums(sizes, "modified");
+    this.#byCreated = new Sums(sizes, "created");
+  }
+
+  /** Accounts for a put, whose key and value have so many bytes. */
+  put(bytes: number): void {
+    this.#largest = Math.max(this.#largest, bytes + foundBytes);
+    this.#putBytes += bytes + foundBytes;
+  }
+
+  /** Bounds for the keys that match a request, which sorting holds in memory, and for those in its reply. */
+  of(request: RangeRequest): { readonly matching: number; readonly reply: number } {
+    const { key, rangeEnd, revision, limit, countOnly } = request;
+    if (countOnly) return { matching: 0, reply: foundBytes };
+    const keyspace = this.#engine.keyspaces[etcdDatabase]!;
+    const matching = Math.min(
+      this.#putBytes + this.#byModified.between(request.modifiedMin, request.modifiedMax),
+      this.#putBytes + this.#byCreated.between(request.createdMin, request.createdMax),
+      revision === 0 ? countRecords(keyspace, keyRangeOf(key, rangeEnd)) * this.#largest : Infinity,
+    );
+    return { matching, reply: foundBytes + Math.min(matching, limit > 0 ? limit * this.#largest : Infinity) };
+  }
+}
+
+interface Size {
+  readonly created: number;
+  readonly modified: number;
+  readonly bytes: number;
+}
+
+/** Prefix sums of sizes, ordered by one of their revisions. */
+class Sums {
+  readonly #revisions: number[] = [];
+  readonly #bytesBefore: number[] = [0];
+
+  constructor(sizes: Size[], by: "created" | "modified") {
+    for (const size of sizes.sort((a, b) => a[by] - b[by])) {
+      this.#revisions.push(size[by]);
+      this.#bytesBefore.push(this.#bytesBefore.at(-1)! + size.bytes);
+    }
+  }
+
+  /** Bytes of the versions from one revision to another, both included; a `max` of 0: no upper bound. */
+  between(min: number, max: number): number {
+    const first = firstIndexWhere(this.#revisions, (revision) => revision >= min);
+    const end = firstIndexWhere(this.#revisions, (revision) => max !== 0 && revision > max);
+    return Math.max(0, this.#bytesBefore[end]! - this.#bytesBefore[first]!);
+  }
+}

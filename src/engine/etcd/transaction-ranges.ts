@@ -1,0 +1,82 @@
+import { limits } from "../../base/limits.ts";
+import type { ProtobufWriter } from "../../base/protobuf.ts";
+import type { Engine } from "../engine.ts";
+import { stepsPerWalkedKey } from "../work.ts";
+import { answerRange, checkRevision, etcdDatabase } from "./range.ts";
+import { ReplyBounds } from "./reply-bounds.ts";
+import type { RangeRequest } from "./requests.ts";
+import type { WorkMeter } from "./work-meter.ts";
+
+/** Ranges were skipped, and their bounds do not prove that the reply fits. The transaction must be repeated without skipping. */
+export class InexactReply extends Error {}
+
+/** Answers the ranges of one transaction. A range that is repeated with no write in between is read once. */
+export class TransactionRanges {
+  readonly #engine: Engine;
+  readonly #writer: ProtobufWriter;
+  readonly #meter: WorkMeter;
+  readonly #maySkip: boolean;
+  #replies: Map<string, Buffer> | undefined;
+  #bounds: ReplyBounds | undefined;
+  /** An upper bound for the replies that were skipped. */
+  #skippedBytes = 0;
+
+  /** `maySkip`: nobody reads the reply and no work limit applies, as when a log entry of release 0.1.0 is replayed. */
+  constructor(engine: Engine, writer: ProtobufWriter, meter: WorkMeter, maySkip: boolean) {
+    this.#engine = engine;
+    this.#writer = writer;
+    this.#meter = meter;
+    this.#maySkip = maySkip;
+  }
+
+  /** Writes the fields of a RangeResponse. `revision` includes the transaction's writes so far. */
+  answer(request: RangeRequest, revision: number): void {
+    const writer = this.#writer;
+    const { spend } = this.#meter;
+    const { key, rangeEnd, ...options } = request;
+    if (rangeEnd === undefined) {
+      answerRange(this.#engine, request, revision, writer, { spend });
+      return;
+    }
+    const name = `${Object.values(options)} ${key.length} ${key.toString("latin1")}${rangeEnd.toString("latin1")}`;
+    this.#replies ??= new Map();
+    const known = this.#replies.get(name);
+    if (known !== undefined) {
+      spend(known.length);
+      writer.raw(known);
+    } else if (!this.#skip(request, revision)) {
+      const start = writer.length;
+      answerRange(this.#engine, request, revision, writer, { spend });
+      if (writer.length - start <= rememberedBytesMax)
+        this.#replies.set(name, Buffer.from(writer.buffer.subarray(start, writer.length)));
+    }
+  }
+
+  /** Call this after each write. `putBytes`: the key and the value of a put. */
+  changed(putBytes: number = 0): void {
+    this.#replies = undefined;
+    if (putBytes > 0) this.#bounds?.put(putBytes);
+  }
+
+  /** Throws InexactReply if the skipped ranges may have made the reply too long. */
+  checkSkipped(): void {
+    if (this.#skippedBytes > 0 && this.#writer.length + this.#skippedBytes > limits.listingBytesMax)
+      throw new InexactReply();
+  }
+
+  #skip(request: RangeRequest, revision: number): boolean {
+    const engine = this.#engine;
+    // Computing the bounds reads all keys, which pays only after the transaction has done as much work.
+    const worthwhile = (engine.keyspaces[etcdDatabase]!.records + engine.tables.count) * stepsPerWalkedKey;
+    if (!this.#maySkip || this.#meter.steps < worthwhile) return false;
+    this.#bounds ??= new ReplyBounds(engine);
+    const { matching, reply } = this.#bounds.of(request);
+    if (matching > limits.listingBytesMax) return false;
+    checkRevision(engine, request.revision, revision);
+    this.#skippedBytes += reply;
+    return true;
+  }
+}
+
+/** Longer replies are not remembered: `limits.listingBytesMax` leaves room for few of them. */
+const rememberedBytesMax = 1_048_576;

@@ -1,0 +1,60 @@
+import { ProtobufError, ProtobufReader, ProtobufWriter } from "../../base/protobuf.ts";
+import type { Arguments } from "../../protocol/arguments.ts";
+import type { Command } from "../../protocol/spec/row.ts";
+import type { Engine } from "../engine.ts";
+import { broughtBy } from "../version.ts";
+import { forEachWithin } from "../within.ts";
+import type { Spend } from "../work.ts";
+import { holds } from "./compare.ts";
+import { EtcdFault } from "./fault.ts";
+import { answerRange } from "./range.ts";
+import { checkKey, checkTransaction } from "./request-limits.ts";
+import { readPut, readTransaction, type TransactionRequest } from "./requests.ts";
+import { WorkFault, WorkMeter } from "./work-meter.ts";
+
+/**
+ * The error for an etcd write that must not be proposed while members of release 0.1.0 may be in the cluster; "": none. Those apply
+ * a request without limits, so the proposer checks the limits, and measures the reads of a transaction on its own data.
+ */
+export function etcdRefusalWhileUpgrading(engine: Engine, command: Command, args: Arguments): string {
+  if (engine.version >= broughtBy.containment) return "";
+  try {
+    forEachWithin(command, args, ({ fullName }, { bytes, start, end }) => {
+      if (fullName !== "etcd|put" && fullName !== "etcd|txn" && fullName !== "etcd|txndelete") return;
+      const reader = new ProtobufReader().open(bytes, start[2]!, end[2]!);
+      if (fullName === "etcd|put") checkKey(readPut(reader));
+      else {
+        const request = readTransaction(reader);
+        checkTransaction(request);
+        measure(engine, request, true, new WorkMeter(true).spend);
+      }
+    });
+    return "";
+  } catch (error) {
+    if (error instanceof EtcdFault) return error.reply;
+    if (error instanceof ProtobufError) return "";
+    throw error;
+  }
+}
+
+/** Executes the comparisons and ranges one by one, as release 0.1.0 does. `isTaken`: the transaction is in a branch that runs. */
+function measure(engine: Engine, request: TransactionRequest, isTaken: boolean, spend: Spend): void {
+  const succeeds = isTaken && request.compares.every((compare) => holds(engine, compare, spend));
+  for (const operations of [request.success, request.failure]) {
+    const runs = isTaken && succeeds === (operations === request.success);
+    for (const operation of operations) {
+      spend(stepsPerOperation);
+      if (operation.kind === "transaction") measure(engine, operation.request, runs, spend);
+      if (!runs || operation.kind !== "range" || operation.request.rangeEnd === undefined) continue;
+      try {
+        answerRange(engine, operation.request, engine.revision, new ProtobufWriter(), { spend });
+      } catch (error) {
+        // Other faults depend on the data when the entry is applied.
+        if (error instanceof WorkFault || !(error instanceof EtcdFault)) throw error;
+      }
+    }
+  }
+}
+
+/** Allows about 50,000 operations. Release 0.1.0 overflows its stack at about 120,000 nested deletes. */
+const stepsPerOperation = 20_000;

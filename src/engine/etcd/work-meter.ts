@@ -1,0 +1,30 @@
+import { limits } from "../../base/limits.ts";
+import type { Spend } from "../work.ts";
+import { EtcdFault } from "./fault.ts";
+
+/** A request has exceeded `limits.etcdWorkMax`. */
+export class WorkFault extends EtcdFault {
+  constructor() {
+    super(
+      "resourceExhausted",
+      "the request reads or changes too much data and was not applied: use smaller ranges or split it into several requests",
+    );
+  }
+}
+
+/** Counts the steps of one etcd request (../work.ts). */
+export class WorkMeter {
+  steps = 0;
+  /** False for log entries of engine versions that had no limit: they must keep their results. */
+  readonly isLimited: boolean;
+
+  constructor(isLimited: boolean) {
+    this.isLimited = isLimited;
+  }
+
+  /** Adds steps. Throws WorkFault when the request exceeds its limit. */
+  readonly spend: Spend = (steps) => {
+    this.steps += steps;
+    if (this.steps > limits.etcdWorkMax && this.isLimited) throw new WorkFault();
+  };
+}

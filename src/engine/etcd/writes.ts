@@ -1,0 +1,132 @@
+import { limits } from "../../base/limits.ts";
+import type { ProtobufWriter } from "../../base/protobuf.ts";
+import { Span } from "../collections/item.ts";
+import type { Engine } from "../engine.ts";
+import { markEtcdKey } from "../memory/record.ts";
+import { countRecords, forEachKey } from "../tables/key-range.ts";
+import { KeyVersion } from "../tables/key-version.ts";
+import { broughtBy } from "../version.ts";
+import { stepsPerChange } from "../work.ts";
+import { EtcdFault, noLease } from "./fault.ts";
+import { writeKeyValue } from "./key-value.ts";
+import { checkLength, etcdDatabase, keyRangeOf } from "./range.ts";
+import type { DeleteRequest, PutRequest } from "./requests.ts";
+import { WorkMeter } from "./work-meter.ts";
+
+/** Executes the puts and deletes of one request, which all take the same revision. Check each one before executing any. */
+export class EtcdWrites {
+  /** Whether a key has changed so far: then the store's revision is the one that this request takes. */
+  changed = false;
+  readonly meter: WorkMeter;
+  /** Keys in the ranges that are to be deleted. */
+  #toDelete = 0;
+  /** Keys that ranges have deleted. */
+  #deleted = 0;
+  readonly #engine: Engine;
+  readonly #writer: ProtobufWriter;
+
+  constructor(engine: Engine, writer: ProtobufWriter) {
+    this.#engine = engine;
+    this.#writer = writer;
+    this.meter = new WorkMeter(engine.version >= broughtBy.containment);
+  }
+
+  /** The store's revision as a reader inside the request sees it. */
+  get revision(): number {
+    return this.#engine.revision + (this.changed ? 1 : 0);
+  }
+
+  /** Throws EtcdFault if a put cannot be done. Of two reasons, etcd names the lease first, but not in a transaction. */
+  checkPut({ key, lease, ignoresValue, ignoresLease }: PutRequest, isInTransaction: boolean = false): void {
+    const { leases } = this.#engine;
+    const keyspace = this.#engine.keyspaces[etcdDatabase]!;
+    const lacksLease = lease !== undefined && leases.read(lease) === undefined;
+    if (lacksLease && !isInTransaction) throw noLease();
+    before.readRecord(keyspace, keyspace.find(key, 0, key.length));
+    if ((ignoresValue || ignoresLease) && !before.exists)
+      throw new EtcdFault("invalidArgument", "key not found");
+    if (lacksLease) throw noLease();
+    if (before.exists && before.kind !== 0)
+      throw new EtcdFault(
+        "failedPrecondition",
+        "the key holds a collection of Redis, which a put does not replace: delete it first",
+      );
+  }
+
+  /** Sets a key, and writes fields of PutResponse. Returns the bytes of the key and its value. */
+  put({ key, value, lease, wantsPrevious, ignoresValue, ignoresLease }: PutRequest): number {
+    if (key.length > limits.keyBytesMax) {
+      // Only old log entries get here. They took a revision and wrote a corrupt record, which nobody could read.
+      this.changed = true;
+      return key.length;
+    }
+    const keyspace = this.#engine.keyspaces[etcdDatabase]!;
+    const { leases } = this.#engine;
+    const handle = keyspace.find(key, 0, key.length);
+    before.readRecord(keyspace, handle);
+    this.#spendOnChange(key, ignoresValue ? before.value.length : value.length);
+    named.set(key, 0, key.length);
+    if (wantsPrevious && before.exists) writeKeyValue(this.#writer, 2, named, before);
+    const owner = ignoresLease ? before.lease : lease;
+    const bytes = ignoresValue ? before.value.copy() : value;
+    const record = keyspace.put(key, 0, key.length, bytes, 0, bytes.length, 0);
+    if (this.#engine.version >= broughtBy.containment) markEtcdKey(keyspace.arena, record);
+    if (owner !== undefined) leases.attach(etcdDatabase, named, owner);
+    this.changed = true;
+    return key.length + bytes.length;
+  }
+
+  /** Throws EtcdFault if a range has more keys than a request may delete. */
+  checkDelete({ key, rangeEnd }: DeleteRequest): void {
+    if (rangeEnd === undefined) return;
+    const count = countRecords(this.#engine.keyspaces[etcdDatabase]!, keyRangeOf(key, rangeEnd));
+    // Earlier engine versions count a key once for each range that contains it.
+    this.#toDelete = this.meter.isLimited ? count : this.#toDelete + count;
+    if (this.#toDelete > deletedMax) throw tooManyDeletes(count);
+  }
+
+  /** Deletes keys, and writes fields of DeleteRangeResponse. Returns the number of keys. May throw after deleting some. */
+  delete({ key, rangeEnd, wantsPrevious }: DeleteRequest): number {
+    const keyspace = this.#engine.keyspaces[etcdDatabase]!;
+    const { spend, isLimited } = this.meter;
+    const keys: Buffer[] = [];
+    if (rangeEnd === undefined) {
+      if (keyspace.find(key, 0, key.length) !== 0) keys.push(key);
+    } else {
+      forEachKey(keyspace, keyRangeOf(key, rangeEnd), false, (each) => keys.push(each.copy()) > 0, spend);
+      this.#deleted += keys.length;
+      if (isLimited && this.#deleted > deletedMax) throw tooManyDeletes(this.#deleted);
+    }
+    this.#writer.number(2, keys.length);
+    for (const each of keys) {
+      const handle = keyspace.find(each, 0, each.length);
+      before.readRecord(keyspace, handle);
+      this.#spendOnChange(each, 0);
+      if (wantsPrevious) {
+        writeKeyValue(this.#writer, 3, named.set(each, 0, each.length), before);
+        checkLength(this.#writer);
+      }
+      keyspace.remove(handle);
+    }
+    if (keys.length > 0) this.changed = true;
+    return keys.length;
+  }
+
+  /** Counts the change of the key in `before`: the index, the order of keys, and the history with its copy of the old value. */
+  #spendOnChange(key: Buffer, valueBytes: number): void {
+    const oldBytes = before.exists ? Math.min(before.value.length, limits.historyValueBytesMax) : 0;
+    this.meter.spend(4 * (stepsPerChange + key.length) + valueBytes + (oldBytes >>> 1));
+  }
+}
+
+function tooManyDeletes(count: number): EtcdFault {
+  return new EtcdFault(
+    "resourceExhausted",
+    `the range has ${count} keys, and one request deletes ${deletedMax} at most: delete it in parts`,
+  );
+}
+
+/** Keys that one request may delete: some 0.2 s, half of the shortest time after which followers elect another leader. */
+const deletedMax = 100_000;
+const named: Span = new Span();
+const before: KeyVersion = new KeyVersion();
