@@ -28,7 +28,7 @@ export const programLimits = {
   etcdMessageBytesMax: 2_097_152, // 2 MiB
   /** Operations in each list of an etcd transaction, as etcd's --max-txn-ops. Nested transactions share them with their parents. */
   etcdOperationsMax: 128,
-  /** Steps of one etcd transaction or delete: about two million keys read, and under a second. Members check this while they apply
+  /** Steps of one etcd transaction or delete: about two million keys read, in about a second. Members check this while they apply
    * entries: change it only with a later engine version. */
   etcdWorkMax: 1_000_000_000,
   /** Bytes of a message to etcd's gateway: the largest one as JSON, whose base64 is a third longer, with room for names and spaces. */

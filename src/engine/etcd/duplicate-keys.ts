@@ -25,8 +25,8 @@ interface Written {
  * not taken, as etcd does. Of two branches only one is taken, so the same key may stand in both.
  */
 export function refuseDuplicates({ success, failure }: TransactionRequest, meter: WorkMeter): void {
-  written(success, meter);
-  written(failure, meter);
+  for (const operations of [success, failure])
+    if (operations.length > 1 || operations[0]?.kind === "transaction") written(operations, meter);
 }
 
 function written(operations: readonly Operation[], meter: WorkMeter): Written {

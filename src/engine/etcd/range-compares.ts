@@ -14,7 +14,11 @@ import type { Compare, TransactionRequest } from "./requests.ts";
  *     compare A   ├─────────┤
  *     compare B        ├──────────────┤
  */
-export function evaluateRanges(engine: Engine, request: TransactionRequest, spend: Spend): Map<Compare, boolean> {
+export function evaluateRanges(
+  engine: Engine,
+  request: TransactionRequest,
+  spend: Spend,
+): Map<Compare, boolean> {
   const results = new Map<Compare, boolean>();
   const columns = new Map<number, Column>();
   const bounds: Bound[] = [];
@@ -42,14 +46,20 @@ export function evaluateRanges(engine: Engine, request: TransactionRequest, spen
     }
     if (open.size === 0 || key === undefined) continue;
     const range = { from: key, to: bounds[segment + 1]!.key };
-    forEachKey(engine.keyspaces[etcdDatabase]!, range, false, (_, version) => {
-      for (const [target, column] of columns) {
-        const actual = actualOf(target, version);
-        spend(typeof actual === "number" ? stepsPerNumber : stepsPerBytes + actual.length);
-        column.add(segment, actual);
-      }
-      return true;
-    }, spend);
+    forEachKey(
+      engine.keyspaces[etcdDatabase]!,
+      range,
+      false,
+      (_, version) => {
+        for (const [target, column] of columns) {
+          const actual = actualOf(target, version);
+          spend(typeof actual === "number" ? stepsPerNumber : stepsPerBytes + actual.length);
+          column.add(segment, actual);
+        }
+        return true;
+      },
+      spend,
+    );
   }
   return results;
 }

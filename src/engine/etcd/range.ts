@@ -82,13 +82,7 @@ export function answerRange(
     });
     // Keys that have expired and wait to be removed are still there for who reads this revision later.
     const isWhole = isCommitted && (isPast || keyspace.forEachExpired(() => {}) === 0);
-    if (
-      hasMore &&
-      last !== undefined &&
-      isWhole &&
-      request.sortOrder !== 2 &&
-      !isFiltered(request)
-    )
+    if (hasMore && last !== undefined && isWhole && request.sortOrder !== 2 && !isFiltered(request))
       engine.listings.noteBehind(isPast ? request.revision : revision, last, range.to, count - written);
     return hasMore;
   }
@@ -110,7 +104,7 @@ export function answerRange(
     });
     // Counted by formula, since the comparisons that a sort makes differ between Node.js versions.
     const isByBytes = request.sortTarget < 1 || request.sortTarget > 3;
-    const stepsPerLevel = found.length * stepsPerElement + (isByBytes ? bytes >>> 3 : 0);
+    const stepsPerLevel = found.length * stepsPerElement + (isByBytes ? bytes >>> 1 : 0);
     spend((32 - Math.clz32(found.length)) * stepsPerLevel);
     found.sort(orderOf(request));
     for (const one of limit === 0 ? found : found.slice(0, limit))
@@ -237,7 +231,7 @@ const zero: Buffer = Buffer.alloc(1);
 /** Bytes that a key takes besides its name and value while it is sorted. More than it takes in a reply. */
 export const foundBytes = 200;
 /** Steps to write one key into a reply, and to copy one for sorting, besides their bytes. */
-const stepsPerKeyValue = 200;
-const stepsPerCopy = 700;
+const stepsPerKeyValue = 400;
+const stepsPerCopy = 1_200;
 const named: Span = new Span();
 const present: KeyVersion = new KeyVersion();

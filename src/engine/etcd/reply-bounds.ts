@@ -30,7 +30,13 @@ export class ReplyBounds {
       sizes.push({ created, modified, bytes });
       return true;
     };
-    forEachRecord(engine.keyspaces[etcdDatabase]!, { from: Buffer.alloc(0), to: undefined }, false, true, add);
+    forEachRecord(
+      engine.keyspaces[etcdDatabase]!,
+      { from: Buffer.alloc(0), to: undefined },
+      false,
+      true,
+      add,
+    );
     const [rows, span, version] = [new Rows(engine.tables), new Span(), new KeyVersion()];
     for (rows.seek(tables.replaced, new RowKey()); rows.isAt(tables.replaced); rows.next()) {
       version.readRow(rows.readValue(span));
@@ -51,9 +57,12 @@ export class ReplyBounds {
     const { key, rangeEnd, revision, limit, countOnly } = request;
     if (countOnly) return { matching: 0, reply: foundBytes };
     const keyspace = this.#engine.keyspaces[etcdDatabase]!;
+    // The puts of the transaction take the next revision.
+    const mayMatchPuts = Math.max(request.modifiedMin, request.createdMin) <= this.#engine.revision + 1;
+    const putBytes = mayMatchPuts ? this.#putBytes : 0;
     const matching = Math.min(
-      this.#putBytes + this.#byModified.between(request.modifiedMin, request.modifiedMax),
-      this.#putBytes + this.#byCreated.between(request.createdMin, request.createdMax),
+      putBytes + this.#byModified.between(request.modifiedMin, request.modifiedMax),
+      putBytes + this.#byCreated.between(request.createdMin, request.createdMax),
       revision === 0 ? countRecords(keyspace, keyRangeOf(key, rangeEnd)) * this.#largest : Infinity,
     );
     return { matching, reply: foundBytes + Math.min(matching, limit > 0 ? limit * this.#largest : Infinity) };

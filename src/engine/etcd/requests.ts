@@ -153,7 +153,10 @@ export function readTransaction(
     else if (reader.field === 2) request.success.push(readOperation(inner(reader), depthLeft));
     else if (reader.field === 3) request.failure.push(readOperation(inner(reader), depthLeft));
     else reader.skip();
-    if (Math.max(request.compares.length, request.success.length, request.failure.length) > limits.etcdOperationsMax)
+    if (
+      Math.max(request.compares.length, request.success.length, request.failure.length) >
+      limits.etcdOperationsMax
+    )
       throw tooManyOperations();
   }
   return request;

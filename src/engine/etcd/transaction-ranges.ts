@@ -33,11 +33,11 @@ export class TransactionRanges {
   answer(request: RangeRequest, revision: number): void {
     const writer = this.#writer;
     const { spend } = this.#meter;
-    const { key, rangeEnd, ...options } = request;
-    if (rangeEnd === undefined) {
+    if (request.rangeEnd === undefined) {
       answerRange(this.#engine, request, revision, writer, { spend });
       return;
     }
+    const { key, rangeEnd, ...options } = request;
     const name = `${Object.values(options)} ${key.length} ${key.toString("latin1")}${rangeEnd.toString("latin1")}`;
     this.#replies ??= new Map();
     const known = this.#replies.get(name);

@@ -308,7 +308,7 @@ function clearedBytes(keyspace: Keyspace, version: number): number {
 /** Values that are kept when a database is emptied: copied in some 20 ms. */
 const clearedBytesMax = 16_777_216;
 /** Steps to find one changed key in the history and in its database, besides the bytes of the key. */
-const stepsPerChangedKey = 2_000;
+const stepsPerChangedKey = 4_000;
 const allDatabases: number = (1 << limits.databases) - 1;
 const rowKey: RowKey = new RowKey();
 const rowValue: RowKey = new RowKey();

@@ -50,7 +50,13 @@ export function countKeys(keyspace: Keyspace, range: KeyRange, spend: Spend = un
 }
 
 /** The number of keys that a range had at a revision: today's, without the changes since then. */
-export function countKeysAt(keyspace: Keyspace, history: History, range: KeyRange, revision: number, spend: Spend = uncounted): number {
+export function countKeysAt(
+  keyspace: Keyspace,
+  history: History,
+  range: KeyRange,
+  revision: number,
+  spend: Spend = uncounted,
+): number {
   return countPartAt(keyspace, history, range, revision, Number.POSITIVE_INFINITY, spend).count;
 }
 
@@ -88,7 +94,13 @@ export function countPartAt(
 }
 
 /** Visits the keys of a range as they are, in order, or from the last one on. */
-export function forEachKey(keyspace: Keyspace, range: KeyRange, isReversed: boolean, visit: VisitKey, spend: Spend = uncounted): void {
+export function forEachKey(
+  keyspace: Keyspace,
+  range: KeyRange,
+  isReversed: boolean,
+  visit: VisitKey,
+  spend: Spend = uncounted,
+): void {
   forEachRecord(keyspace, range, isReversed, false, visit, spend);
 }
 

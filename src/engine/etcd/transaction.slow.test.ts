@@ -20,7 +20,8 @@ type Op = Draft<"RequestOp">;
 
 const [old, current] = [broughtBy.applications, broughtBy.containment];
 const bytes = (text: string): Buffer => Buffer.from(text);
-const times = <T>(count: number, make: (i: number) => T): T[] => Array.from({ length: count }, (_, i) => make(i));
+const times = <T>(count: number, make: (i: number) => T): T[] =>
+  Array.from({ length: count }, (_, i) => make(i));
 const allKeys = { key: bytes("app/"), range_end: bytes("app0") };
 const putOp = (key: string): Op => ({ request_put: { key: bytes(key) } });
 
@@ -92,7 +93,11 @@ test("range comparisons give the same results together as one by one", () => {
   const lease = BigInt(c.run("LEASE", "GRANT", 100_000));
   const results = new Set<string>();
   for (let round = 0; round < 40; round++) {
-    const put = { key: anyKey(), value: bytes("ab".slice(chance.below(3))), lease: chance.below(3) ? 0n : lease };
+    const put = {
+      key: anyKey(),
+      value: bytes("ab".slice(chance.below(3))),
+      lease: chance.below(3) ? 0n : lease,
+    };
     c.run("ETCD", "PUT", encoded("PutRequest", put));
     const compare = times(128, () => {
       const target = chance.below(5);
@@ -114,7 +119,13 @@ test("range comparisons give the same results together as one by one", () => {
 });
 
 const expensiveRanges: Readonly<Record<string, (i: number) => Draft<"RangeRequest">>> = {
-  sorted: (i) => ({ ...allKeys, limit: 1n, sort_target: 4, sort_order: 2, max_mod_revision: BigInt(100 + i) }),
+  sorted: (i) => ({
+    ...allKeys,
+    limit: 1n,
+    sort_target: 4,
+    sort_order: 2,
+    max_mod_revision: BigInt(100 + i),
+  }),
   filtered: (i) => ({ ...allKeys, min_create_revision: BigInt(100 + i) }),
   earlier: (i) => ({ ...allKeys, revision: 1n, limit: BigInt(1 + i), count_only: true }),
 };
@@ -133,7 +144,9 @@ test("an old log entry whose reply was too long stays without effect when it is 
     times(count, (i) => ({ request_range: { ...allKeys, limit: BigInt(100 + i) } }));
   replay(c, { success: [putOp("undone"), ...ranges(14)] });
   // The bound for these does not fit, but their replies do.
-  const keysOnly = times(20, (i) => ({ request_range: { ...allKeys, keys_only: true, limit: BigInt(100 + i) } }));
+  const keysOnly = times(20, (i) => ({
+    request_range: { ...allKeys, keys_only: true, limit: BigInt(100 + i) },
+  }));
   replay(c, { success: [putOp("done"), ...keysOnly] });
   assert.equal(c.run("EXISTS", "undone"), "0");
   assert.equal(c.run("EXISTS", "done"), "1");
@@ -153,7 +166,8 @@ test("a transaction that exceeds the work limit is undone, and is not proposed d
   assert.equal(c.run("EXISTS", "undone"), "0");
 
   const { engine } = fill(old);
-  const refusal = (txn: Txn) => etcdRefusalWhileUpgrading(engine, commandOf(["ETCD", "TXN", ""]), argumentsOf(txn));
+  const refusal = (txn: Txn) =>
+    etcdRefusalWhileUpgrading(engine, commandOf(["ETCD", "TXN", ""]), argumentsOf(txn));
   assert.match(refusal(request), /too much data/);
   assert.match(refusal({ success: nested(100, 100, (i) => putOp(`k${i}`)) }), /too many operations/);
   assert.match(refusal({ success: [putOp("k".repeat(70_000))] }), /key is too long/);
@@ -172,7 +186,9 @@ test("a repeated range is read once, and again after a write", () => {
 
 test("many puts and deletes are checked for duplicates, and overlapping deletes count each key once", () => {
   const c = filled(current, 2_000);
-  const deleteOp = (i: number): Op => ({ request_delete_range: { key: bytes(`d${i}`), range_end: bytes(`d${i}5`) } });
+  const deleteOp = (i: number): Op => ({
+    request_delete_range: { key: bytes(`d${i}`), range_end: bytes(`d${i}5`) },
+  });
   const success = [...nested(30, 60, deleteOp), ...nested(30, 60, (i) => putOp(`p${i}`))];
   assert.throws(() => etcdTxn(etcdEngine(old), { success }), /too many operations/);
   assert.throws(() => etcdTxn(c, { success: [...success, putOp("d17994")] }), /duplicate key/);
