@@ -1,4 +1,5 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { ByteCollector } from "../base/byte-collector.ts";
 import { limits } from "../base/limits.ts";
 import type { Stream } from "../platform/net/net.ts";
 import { type Reply, ReplyError } from "../protocol/reply.ts";
@@ -95,16 +96,14 @@ async function wishIn(
   if (!/^application\/json\b/i.test(request.headers["content-type"] ?? "")) throw noJson;
   const isShort = Number(request.headers["content-length"]) <= limits.strangerRequestBytesMax;
   if (!isShort && (await senderOf(server, request, stream)) === undefined) throw unknown;
-  const parts: Buffer[] = [];
-  let length = 0;
+  const body = new ByteCollector();
   for await (const part of request as AsyncIterable<Buffer>) {
-    length += part.length;
-    if (length > limits.httpBodyBytesMax) throw tooLong;
-    parts.push(part);
+    if (body.length + part.length > limits.httpBodyBytesMax) throw tooLong;
+    body.add(part);
   }
   let wish: unknown;
   try {
-    wish = JSON.parse(Buffer.concat(parts).toString());
+    wish = JSON.parse(body.take().toString());
   } catch {
     throw noJson;
   }

@@ -31,6 +31,11 @@ export interface Watcher {
   begun(revision: number): void;
   /** Takes changes. Returns false if the client is behind: then `resume` must be called before more come. */
   changed(batch: ChangeBatch): boolean;
+  /**
+   * Called before `changed`. Returns true if the client has too much unread: the changes then stay in the history, and `resume` must
+   * be called to get them.
+   */
+  postpones?(): boolean;
   ended(end: WatchEnd): void;
 }
 

@@ -211,3 +211,29 @@ test("ten thousand watchers of a prefix share one reading of each change", (t) =
   assert.deepEqual(counts, ["flags/a 10000", "flags/b 10000"]);
   assert.equal(readings.callCount(), 3);
 });
+
+test("many overlapping ranges get many changes over several turns, each change once", () => {
+  const setting = new Setting();
+  setting.client.run("ETCD", "KEEP", "");
+  const [watches, keys] = [300, 2_000];
+  const told = Array.from({ length: watches }, () => 0);
+  for (const i of told.keys())
+    setting.hub.watch({ db: 0, from: Buffer.from(`a${i}`), to: Buffer.from("z") }, 0, {
+      begun() {},
+      changed({ changes }) {
+        told[i]! += changes.length;
+        return true;
+      },
+      ended: () => assert.fail(),
+    });
+  setting.run();
+  setting.client.run("MSET", ...Array.from({ length: keys }, (_, i) => [`k${i}`, "v"]).flat());
+  let isWritten = false;
+  setting.clock.run(() => {
+    if (isWritten || !told.includes(keys) || !told.includes(0)) return false;
+    setting.client.run("SET", "later", "v");
+    isWritten = true;
+    return true;
+  });
+  assert.deepEqual(new Set(told), new Set([keys + 1]));
+});

@@ -158,9 +158,9 @@ class Feed {
   }
 
   /** Puts a watch among those that have come equally far. */
-  join(watching: Watching): void {
+  join(watching: Watching, mayBeLive: boolean = true): void {
     const { range, next } = watching;
-    const isLive = next === this.#next;
+    const isLive = mayBeLive && next === this.#next;
     const name = isLive ? "" : `${next} ${nameOf(range)}`;
     let group = isLive ? this.#live.get(range) : this.#behind.get(name);
     if (group === undefined) {
@@ -174,23 +174,37 @@ class Feed {
 
   #readLive(): void {
     const touched = new Set<WatchGroup>();
-    const { changes, next } = this.#parts.reader.read(this.#db, this.#next, changesPerTurn, (key) => {
-      let isWanted = false;
-      this.#live.forEachWith(key, () => {
-        isWanted = true;
-      });
-      return isWanted;
-    });
-    for (const change of changes)
-      this.#live.forEachWith(change.key, (group) => {
+    const isWanted = (key: Buffer): boolean => this.#live.some(key, () => true);
+    const { changes, next } = this.#parts.reader.read(this.#db, this.#next, changesPerTurn, isWanted);
+    let matches = 0;
+    for (const change of changes) {
+      this.#live.some(change.key, (group) => {
         group.pending.push(change);
         touched.add(group);
+        matches++;
+        return false;
       });
+      if (matches < matchesPerTurn) continue;
+      this.#postponeBusiest(touched, matches);
+      matches = 0;
+    }
     this.#next = next;
     for (const group of this.#live.all()) {
       if (touched.has(group)) group.deliver(group.pending.splice(0), next);
       else group.next = next;
       if (group.watches.size === 0) this.#live.delete(group);
+    }
+  }
+
+  /** Moves the groups with the most pending changes among those that are behind, which are served a little in each turn. */
+  #postponeBusiest(touched: Set<WatchGroup>, matches: number): void {
+    const average = matches / touched.size;
+    for (const group of touched) {
+      if (group.pending.length < average) continue;
+      touched.delete(group);
+      this.#live.delete(group);
+      group.pending = [];
+      for (const watching of group.watches) this.join(watching, false);
     }
   }
 
@@ -265,9 +279,10 @@ class Watching implements Watch {
 
   /** Gives changes to the watcher. Returns false if the watch leaves its group, since the client is behind. */
   take(batch: ChangeBatch, next: number): boolean {
-    if (this.#watcher.changed(batch)) return true;
+    const isPostponed = this.#watcher.postpones?.() === true;
+    if (!isPostponed && this.#watcher.changed(batch)) return true;
     this.group = undefined;
-    this.#next = next;
+    this.#next = isPostponed ? batch.changes[0]!.revision : next;
     return false;
   }
 
@@ -300,3 +315,5 @@ function batchOf(changes: readonly KeyChange[]): ChangeBatch {
 
 /** Changes that one turn of the event loop looks at: some 5 ms. */
 const changesPerTurn = 1_000;
+/** Pairs of a change and a group that contains it, after which overlapping groups are postponed: some 20 ms. */
+const matchesPerTurn = 500_000;

@@ -1,15 +1,17 @@
+import { createHash } from "node:crypto";
 import { prefixEnd } from "../base/prefix-end.ts";
 import type { KeyRange } from "./contract.ts";
+import { IntervalSet } from "./interval-set.ts";
 
 /**
  * Finds which ranges a key lies in. Single keys and prefixes, which nearly all watches name, are found by a look into a map for
- * each length of a prefix, however many there are. Other ranges are compared one by one.
+ * each length of a prefix, however many there are. Other ranges, and very long keys, are in an interval tree.
  */
 export class RangeIndex<T extends { readonly range: KeyRange }> {
   readonly #all = new Map<string, T>();
   readonly #keys = new Map<string, T>();
   readonly #prefixes = new Map<number, Map<string, T>>();
-  readonly #others = new Set<T>();
+  readonly #others = new IntervalSet<T>();
 
   get size(): number {
     return this.#all.size;
@@ -49,16 +51,16 @@ export class RangeIndex<T extends { readonly range: KeyRange }> {
     return this.#all.values();
   }
 
-  /** Visits each range that has a key. */
-  forEachWith(key: Buffer, visit: (entry: T) => void): void {
+  /** Visits the ranges that contain a key until `visit` returns true. Returns whether it did. */
+  some(key: Buffer, visit: (entry: T) => boolean): boolean {
     const text = key.toString("latin1");
     const ofKey = this.#keys.get(text);
-    if (ofKey !== undefined) visit(ofKey);
+    if (ofKey !== undefined && visit(ofKey)) return true;
     for (const [length, ofLength] of this.#prefixes) {
       const entry = length <= text.length ? ofLength.get(text.slice(0, length)) : undefined;
-      if (entry !== undefined) visit(entry);
+      if (entry !== undefined && visit(entry)) return true;
     }
-    for (const entry of this.#others) if (isWithin(key, entry.range)) visit(entry);
+    return this.#others.some(text, visit);
   }
 }
 
@@ -69,11 +71,17 @@ export function isWithin(key: Buffer, { from, to }: KeyRange): boolean {
 /** A text that no other range has. */
 export function nameOf({ from, to }: KeyRange): string {
   const end = to === undefined ? "" : `!${to.toString("latin1")}`;
-  return `${from.length} ${from.toString("latin1")}${end}`;
+  const name = `${from.length} ${from.toString("latin1")}${end}`;
+  // V8 hashes very long strings by their length alone, which would make a Map of them quadratic.
+  return name.length > 4 * mappedBytesMax ? `#${createHash("sha256").update(name).digest("base64")}` : name;
 }
+
+/** The longest key or prefix in a map. A changed key is looked up once for each length of a prefix. */
+const mappedBytesMax = 256;
 
 function isOneKey({ from, to }: KeyRange): boolean {
   return (
+    from.length <= mappedBytesMax &&
     to?.length === from.length + 1 &&
     to[from.length] === 0 &&
     to.compare(from, 0, from.length, 0, from.length) === 0
@@ -81,6 +89,7 @@ function isOneKey({ from, to }: KeyRange): boolean {
 }
 
 function isPrefix({ from, to }: KeyRange): boolean {
+  if (from.length > mappedBytesMax) return false;
   const end = prefixEnd(from);
   return end === undefined ? to === undefined : to?.equals(end) === true;
 }

@@ -1,4 +1,5 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
+import { ByteCollector } from "../../base/byte-collector.ts";
 import { limits } from "../../base/limits.ts";
 import { Bridge } from "../../platform/net/bridge.ts";
 import type { Stream, StreamHandler } from "../../platform/net/net.ts";
@@ -53,7 +54,7 @@ export class Gateway {
 
   #serve(request: IncomingMessage, response: ServerResponse): void {
     const path = (request.url ?? "").split("?", 1)[0]!;
-    const page = this.#pages[path];
+    const page = Object.hasOwn(this.#pages, path) ? this.#pages[path] : undefined;
     const method = methodPaths.get(path.replace(/^\/v3(?:alpha|beta)?\//, ""));
     // A page of a stranger, open in the browser of this machine, could otherwise write here without being asked.
     if (request.headers["sec-fetch-site"] === "cross-site") plain(response, 403, "Forbidden");
@@ -81,11 +82,11 @@ export class Gateway {
       return;
     }
     const bytesMax = client.isStranger ? limits.strangerRequestBytesMax : limits.etcdJsonBytesMax;
-    const parts: Buffer[] = [];
+    const body = new ByteCollector();
     let bytes = 0;
     request.on("data", (part: Buffer) => {
       bytes += part.length;
-      if (bytes <= bytesMax) parts.push(part);
+      if (bytes <= bytesMax) body.add(part);
       else if (!response.headersSent) {
         response.setHeader("connection", "close");
         plain(response, 413, "Request Entity Too Large");
@@ -95,7 +96,7 @@ export class Gateway {
       if (response.headersSent) return;
       const call = new JsonCall(client, pass, response, method, this.#host);
       this.#host.review(call);
-      if (!call.isOver) call.take(Buffer.concat(parts).toString());
+      if (!call.isOver) call.take(body.take().toString());
     });
   }
 }

@@ -42,14 +42,14 @@ export class JsonCall implements Call {
   take(text: string): void {
     const { request, answer, open } = this.#method;
     try {
+      const writer = new ProtobufWriter();
       const messages = (open === undefined ? [text] : valuesIn(text)).map((value) => {
-        const writer = new ProtobufWriter();
         encode(request, fromJson(request, value), writer);
         return writer.take();
       });
       answer?.(this, messages[0]!, 0, messages[0]!.length);
       const inbox = open?.(this);
-      for (const message of messages) inbox?.message(message, 0, message.length);
+      for (const message of messages) if (!this.isOver) inbox?.message(message, 0, message.length);
       inbox?.ended();
     } catch (error) {
       this.refused(
@@ -61,24 +61,37 @@ export class JsonCall implements Call {
   replied(revision: number, bytes: Buffer, from: number, to: number): void {
     const { buffer, length } = this.#host.answers.frame(revision, bytes, from, to);
     this.send(buffer, 0, length);
-    this.end();
+    if (!this.isOver) this.end();
   }
 
   send(frames: Buffer, from: number, to: number): boolean {
     if (this.#method.isMany) this.#host.review(this);
     if (this.isOver) return true;
-    const { response } = this.#method;
-    let text = "";
-    for (let at = from; at < to; ) {
-      const end = at + headBytes + frames.readUInt32BE(at + 1);
-      const json = toJson(response, decode(response, frames, at + headBytes, end));
-      text += this.#method.isMany ? `{"result":${json}}\n` : json;
-      at = end;
+    let text: string;
+    try {
+      text = this.#textOf(frames, from, to);
+    } catch (error) {
+      // The text is longer than a string can be. The caller may be applying a log entry, which must not throw.
+      if (!(error instanceof RangeError)) throw error;
+      this.refused(tooLong);
+      return true;
     }
     if (!this.#response.headersSent) this.#response.setHeader("content-type", "application/json");
     if (this.#method.isMany) return this.#response.write(text);
     this.#only = text;
     return true;
+  }
+
+  #textOf(frames: Buffer, from: number, to: number): string {
+    const { response, isMany } = this.#method;
+    let text = "";
+    for (let at = from; at < to; ) {
+      const end = at + headBytes + frames.readUInt32BE(at + 1);
+      const json = toJson(response, decode(response, frames, at + headBytes, end));
+      text += isMany ? `{"result":${json}}\n` : json;
+      at = end;
+    }
+    return text;
   }
 
   end(): void {
@@ -129,5 +142,9 @@ const httpStatuses: Readonly<Record<number, number>> = {
   [codes.unauthenticated]: 401,
 };
 
+const tooLong = new EtcdError(
+  codes.resourceExhausted,
+  "etcdserver: the response is too long for JSON: read the range in pages, or use gRPC",
+);
 const headBytes = 5;
 const ignore = (): void => {};

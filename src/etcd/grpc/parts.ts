@@ -1,3 +1,4 @@
+import { ByteCollector } from "../../base/byte-collector.ts";
 import { limits } from "../../base/limits.ts";
 import type { Client } from "../calls/client.ts";
 
@@ -5,7 +6,7 @@ import type { Client } from "../calls/client.ts";
 export class Parts {
   bytes = 0;
   readonly #client: Client;
-  #list: Buffer[] | undefined;
+  #collected: ByteCollector | undefined;
 
   constructor(client: Client) {
     this.#client = client;
@@ -14,8 +15,8 @@ export class Parts {
   /** Adds a copy of bytes[from, to). Returns false if the client sends too much at once. */
   add(bytes: Buffer, from: number, to: number): boolean {
     if (from === to) return true;
-    this.#list ??= [];
-    this.#list.push(Buffer.from(bytes.subarray(from, to)));
+    this.#collected ??= new ByteCollector();
+    this.#collected.add(bytes, from, to);
     this.bytes += to - from;
     this.#client.partBytes += to - from;
     const { partBytes, isStranger } = this.#client;
@@ -24,7 +25,7 @@ export class Parts {
 
   /** Returns all parts as one, and begins anew. */
   take(): Buffer {
-    const whole = Buffer.concat(this.#list ?? []);
+    const whole = this.#collected?.take() ?? Buffer.alloc(0);
     this.drop();
     return whole;
   }
@@ -32,6 +33,6 @@ export class Parts {
   drop(): void {
     this.#client.partBytes -= this.bytes;
     this.bytes = 0;
-    this.#list = undefined;
+    this.#collected = undefined;
   }
 }

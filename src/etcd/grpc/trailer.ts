@@ -19,6 +19,8 @@ function text(value: string): Buffer {
   return Buffer.concat([Buffer.from([...length, rest]), bytes]);
 }
 
+/** An error may repeat what the client sent. Escaped, it must fit into one frame of 16 KiB. */
+const messageBytesMax = 1_024;
 const none: Buffer = Buffer.alloc(0);
 const notKept: Buffer = Buffer.alloc(1);
 
@@ -33,7 +35,7 @@ export const okTrailer: Header = { start: none, field: field("grpc-status", "0")
 
 /** The header that ends a call with an error. `isOnly`: nothing was sent before. */
 export function errorTrailer(code: number, message: string, isOnly: boolean): Header {
-  const escaped = encodeURI(message).replaceAll("%20", " ");
+  const escaped = encodeURI(Buffer.from(message).toString("utf8", 0, messageBytesMax)).replaceAll("%20", " ");
   // A zero in front of each field: the client need not keep it.
   const parts = [notKept, field("grpc-status", String(code)), notKept, field("grpc-message", escaped)];
   const first = isOnly ? [firstHeader.start, notKept, firstHeader.field] : [];

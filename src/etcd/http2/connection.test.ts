@@ -1,4 +1,4 @@
-import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { deepEqual, equal, match, ok, throws } from "node:assert/strict";
 import { once } from "node:events";
 import http2 from "node:http2";
 import net from "node:net";
@@ -7,7 +7,8 @@ import { systemNet } from "../../platform/net/net-system.ts";
 import { OutputPool } from "../../protocol/reply-writer.ts";
 import { Http2Connection, type Http2Host } from "./connection.ts";
 import { preface } from "./frames.ts";
-import type { Http2Stream, StreamHandler } from "./stream.ts";
+import { HeaderBlock } from "./header-block.ts";
+import { Http2Stream, type StreamHandler } from "./stream.ts";
 
 const statusOk = { start: Buffer.from([0x88]), field: Buffer.from("\x01a\x01b") };
 const trailer = { start: Buffer.alloc(0), field: Buffer.from("\x01x\x01y") };
@@ -197,6 +198,22 @@ test("a header may come in many frames, but not in too many", async () => {
   const first = [0, 0, 1, 1, 1, 0, 0, 0, 1, 0x82];
   const more = [0, 0, 0, 9, 0, 0, 0, 0, 1];
   match(await raw(first, ...Array<number[]>(2000).fill(more)), /a header that is too long$/);
+});
+
+test("a padded header without a payload is refused, also at the end of a buffer", () => {
+  const frame = Buffer.from([0, 0, 0, 1, 8, 0, 0, 0, 1]);
+  throws(
+    () => new HeaderBlock().begin(8, 1, frame, frame.length, frame.length),
+    /a padding that is too long/,
+  );
+});
+
+test("thousands of window settings do not each visit every stream", async (t) => {
+  const { mock } = t.mock.method(Http2Stream.prototype, "allow");
+  const headers = Array.from({ length: 100 }, (_, i) => [0, 0, 1, 1, 4, 0, 0, 0, 2 * i + 1, 0x82]);
+  const settings = Array<number[]>(2_000).fill([0, 0, 6, 4, 0, 0, 0, 0, 0, 0, 4, 0, 0, 1, 0]);
+  match(await raw(...headers, ...settings, [0, 0, 0, 5, 0, 0, 0, 0, 1]), /a push from a client$/);
+  ok(mock.callCount() < 2_000);
 });
 
 test("every connection is over in the end", async () => {

@@ -39,8 +39,8 @@ export class Http2Connection implements SocketHandler, FrameTaker {
   readonly #header = new HeaderBlock();
   /** The newest stream of the client. */
   #lastId = 0;
-  /** Bytes that the client allows for a new stream. */
-  #streamWindow = initialWindow;
+  /** A setting in the present read has changed the windows of all streams. */
+  #hasNewWindow = false;
   /** Bytes of bodies since the client was last allowed more. */
   #receivedBytes = 0;
   #isClosing = false;
@@ -51,7 +51,12 @@ export class Http2Connection implements SocketHandler, FrameTaker {
   constructor(socket: Stream, host: Http2Host) {
     this.#socket = socket;
     this.#host = host;
-    this.#outlet = new Outlet(socket, host.outputPool, () => host.flushSoon(this));
+    this.#outlet = new Outlet(
+      socket,
+      host.outputPool,
+      () => host.flushSoon(this),
+      () => this.#fail(new FrameError(errorCodes.calm, "answers are not read")),
+    );
     this.#greet();
   }
 
@@ -62,6 +67,9 @@ export class Http2Connection implements SocketHandler, FrameTaker {
     } catch (error) {
       this.#fail(error);
     }
+    // Once for each read, which may contain thousands of settings.
+    if (this.#hasNewWindow) for (const stream of this.#streams.values()) stream.allow(0);
+    this.#hasNewWindow = false;
     return true;
   }
 
@@ -98,12 +106,10 @@ export class Http2Connection implements SocketHandler, FrameTaker {
   flush(): void {
     if (this.#isGone) return;
     this.#outlet.flush();
-    const { unsentBytes, waitingBytes } = this.#outlet;
+    const { unsentBytes } = this.#outlet;
     const unsentMax = this.#host.isStranger?.() ? limits.outputHighWaterBytes : limits.http2UnsentBytesMax;
     // Bodies wait for room. So what is unsent beyond it answers pings, settings and refused streams, and the client reads none.
     if (unsentBytes > unsentMax) this.destroy();
-    else if (waitingBytes > limits.outputBytesMax)
-      this.#fail(new FrameError(errorCodes.calm, "answers are not read"));
     else if (this.#isClosing && this.#streams.size === 0 && unsentBytes === 0) {
       this.#isGone = true;
       this.#socket.end();
@@ -112,6 +118,7 @@ export class Http2Connection implements SocketHandler, FrameTaker {
   }
 
   frame(type: number, flagBits: number, id: number, bytes: Buffer, from: number, to: number): void {
+    if (this.#isBroken) return;
     const header = this.#header;
     if (!header.isWhole && (type !== frameTypes.continuation || id !== header.stream))
       throw new FrameError(errorCodes.protocol, "a frame within a header");
@@ -149,7 +156,7 @@ export class Http2Connection implements SocketHandler, FrameTaker {
       this.#outlet.number(frameTypes.reset, id, errorCodes.refused);
       return;
     }
-    const stream = new Http2Stream(id, this.#streamWindow, this.#outlet, this.#over);
+    const stream = new Http2Stream(id, this.#outlet, this.#over);
     stream.handler = this.#host.accept(stream);
     this.#streams.set(id, stream);
     this.#fields.decode(bytes, from, to, stream.handler);
@@ -165,7 +172,7 @@ export class Http2Connection implements SocketHandler, FrameTaker {
     // If the stream has ended, the client did not know yet.
     if (stream === undefined || stream.hasClientEnded) return;
     if (!isLast) stream.receivedBytes = this.#allowMore(id, stream.receivedBytes + to - from);
-    const padding = flagBits & flags.padded ? bytes[from]! + 1 : 0;
+    const padding = flagBits & flags.padded ? (bytes[from] ?? 0) + 1 : 0;
     if (padding > to - from) throw new FrameError(errorCodes.protocol, "a padding that is too long");
     const start = padding > 0 ? from + 1 : from;
     const end = padding > 0 ? to - padding + 1 : to;
@@ -212,8 +219,8 @@ export class Http2Connection implements SocketHandler, FrameTaker {
       if (setting === settingIds.table && window < tableBytesMax) this.#outlet.known.forbid();
       if (setting !== settingIds.window) continue;
       if (window > windowMax) throw new FrameError(errorCodes.flowControl, "a window that is too large");
-      for (const stream of this.#streams.values()) stream.allow(window - this.#streamWindow);
-      this.#streamWindow = window;
+      this.#outlet.streamWindow = window;
+      this.#hasNewWindow = true;
     }
     this.#outlet.frame(frameTypes.settings, flags.ack, 0, 0);
   }

@@ -22,7 +22,7 @@ export class HeaderBlock {
     this.bytes = bytes;
     this.from = from;
     this.to = to;
-    if (flagBits & flags.padded) this.to -= bytes[this.from++]!;
+    if (flagBits & flags.padded) this.to -= bytes[this.from++] ?? 0;
     // The weight of the stream and the one on which it depends: ignored, as RFC 9113 wants.
     if (flagBits & flags.priority) this.from += 5;
     if (this.to < this.from) throw new FrameError(errorCodes.protocol, "a padding that is too long");

@@ -16,14 +16,18 @@ export class Outlet {
   readonly #waiting = new Set<Http2Stream>();
   readonly #write: (bytes: Buffer) => boolean;
   readonly known: KnownFields = new KnownFields();
-  /** Bytes of bodies that wait, of all streams. */
-  waitingBytes = 0;
+  /** Bytes that the client allows for a new stream. */
+  streamWindow: number = initialWindow;
+  /** Memory of the bodies that wait, of all streams. */
+  #waitingBytes = 0;
+  readonly #overflowed: () => void;
   /** Bytes of bodies that the client allows for all streams together. */
   #window = initialWindow;
   #isFlushing = false;
 
-  /** `flushSoon` has `flush` called at the end of this turn. */
-  constructor(socket: Stream, pool: OutputPool, flushSoon: () => void) {
+  /** `flushSoon` has `flush` called at the end of this turn. `overflowed` is called when too much waits for the client. */
+  constructor(socket: Stream, pool: OutputPool, flushSoon: () => void, overflowed: () => void) {
+    this.#overflowed = overflowed;
     this.#socket = socket;
     this.#out = new FrameWriter(pool);
     this.#flushSoon = flushSoon;
@@ -81,6 +85,12 @@ export class Outlet {
   waits(stream: Http2Stream): void {
     this.#waiting.add(stream);
     this.#wantsFlush();
+  }
+
+  /** Counts memory that a stream holds for the client; negative: that it has released. */
+  hold(bytes: number): void {
+    this.#waitingBytes += bytes;
+    if (bytes > 0 && this.#waitingBytes > limits.outputBytesMax) this.#overflowed();
   }
 
   forget(stream: Http2Stream): void {

@@ -35,8 +35,8 @@ export class Http2Stream {
 
   readonly #outlet: Outlet;
   readonly #over: (stream: Http2Stream) => void;
-  /** Bytes that the client allows. Negative after it has lowered its setting. */
-  #window: number;
+  /** Bytes that the client has allowed by window updates, less those sent. Its window is this plus `Outlet.streamWindow`. */
+  #credit = 0;
   /** Parts of the body that wait. Of the first one, `#sent` bytes are sent. */
   #waiting: Fifo<Buffer> | undefined;
   #sent = 0;
@@ -45,9 +45,8 @@ export class Http2Stream {
   #hasEnded = false;
 
   /** `over` is called when the answer is complete, or the stream was reset. */
-  constructor(id: number, window: number, outlet: Outlet, over: (stream: Http2Stream) => void) {
+  constructor(id: number, outlet: Outlet, over: (stream: Http2Stream) => void) {
     this.id = id;
-    this.#window = window;
     this.#outlet = outlet;
     this.#over = over;
   }
@@ -68,8 +67,8 @@ export class Http2Stream {
     const rest = bytes.subarray(at, to);
     this.#waiting ??= new Fifo();
     this.#waiting.push(isLasting ? rest : Buffer.from(rest));
-    this.#wait(to - at);
     this.#outlet.waits(this);
+    this.#wait(to - at, 1);
     return false;
   }
 
@@ -91,15 +90,15 @@ export class Http2Stream {
   /** Sends nothing any more. */
   drop(): void {
     this.#hasEnded = true;
+    this.#wait(-this.waitingBytes, -(this.#waiting?.size ?? 0));
     this.#waiting = undefined;
-    this.#wait(-this.waitingBytes);
     this.#last = undefined;
     this.#outlet.forget(this);
   }
 
   /** The client allows more bytes. Returns false if that is more than a window may have. */
   allow(bytes: number): boolean {
-    this.#window += bytes;
+    this.#credit += bytes;
     if (this.waitingBytes > 0) this.#outlet.waits(this);
     return this.#window <= windowMax;
   }
@@ -110,7 +109,7 @@ export class Http2Stream {
     if (part === undefined) return false;
     const at = this.#send(part, this.#sent, Math.min(part.length, this.#sent + framePayloadMax));
     if (at === this.#sent) return false;
-    this.#wait(this.#sent - at);
+    this.#wait(this.#sent - at, at === part.length ? -1 : 0);
     this.#sent = at;
     if (at === part.length) {
       this.#waiting!.shift();
@@ -129,15 +128,20 @@ export class Http2Stream {
       const size = Math.min(to - at, framePayloadMax, this.#window, this.#outlet.roomBytes);
       if (size <= 0) break;
       this.#outlet.body(this.id, bytes, at, at + size);
-      this.#window -= size;
+      this.#credit -= size;
       at += size;
     }
     return at;
   }
 
-  #wait(bytes: number): void {
+  /** Bytes that the client allows. Negative after it has lowered its setting. */
+  get #window(): number {
+    return this.#outlet.streamWindow + this.#credit;
+  }
+
+  #wait(bytes: number, parts: number): void {
     this.waitingBytes += bytes;
-    this.#outlet.waitingBytes += bytes;
+    this.#outlet.hold(bytes + parts * partOverheadBytes);
   }
 
   #finish(header: Header): void {
@@ -147,6 +151,9 @@ export class Http2Stream {
     this.#over(this);
   }
 }
+
+/** Memory of a waiting buffer besides its bytes. */
+const partOverheadBytes = 128;
 
 /** Ignores everything. */
 export const nobody: StreamHandler = {

@@ -1,4 +1,5 @@
-import { isDefault } from "./codec.ts";
+import { depthMax, isDefault } from "./codec.ts";
+import { forEachToken } from "./json-tokens.ts";
 import { type Draft, type Field, fieldsOf, type Message, type MessageName } from "./schema.ts";
 
 /** JSON that does not describe the message that was expected. */
@@ -12,16 +13,22 @@ export class JsonError extends Error {
  */
 export function toJson<Name extends MessageName>(name: Name, message: Message<Name> | Draft<Name>): string {
   const values = message as Readonly<Record<string, unknown>>;
-  const parts: string[] = [];
+  // Concatenation does not copy, where `join` would copy the whole text once for each level of nesting.
+  let members = "";
   for (const field of fieldsOf[name]) {
     const value = values[field.name];
     if (value === undefined || (field.message === "" || field.isList ? isDefault(value) : false)) continue;
-    const text = field.isList
-      ? `[${(value as readonly unknown[]).map((item) => textOf(field, item)).join(",")}]`
-      : textOf(field, value);
-    parts.push(`"${field.name}":${text}`);
+    const text = field.isList ? listOf(field, value as readonly unknown[]) : textOf(field, value);
+    members += `${members === "" ? "" : ","}"${field.name}":${text}`;
   }
-  return `{${parts.join(",")}}`;
+  return `{${members}}`;
+}
+
+function listOf(field: Field, items: readonly unknown[]): string {
+  const texts = items.map((item) => textOf(field, item));
+  // Only the operations of a transaction nest. Other lists may be long, and a flat string takes less memory.
+  const nests = field.message === "ResponseOp" || field.message === "RequestOp";
+  return `[${nests ? texts.reduce((all, text) => `${all},${text}`) : texts.join(",")}]`;
 }
 
 function textOf({ message, scalar, words }: Field, value: unknown): string {
@@ -36,25 +43,28 @@ function textOf({ message, scalar, words }: Field, value: unknown): string {
  * enums by name or number. Throws JsonError.
  */
 export function fromJson<Name extends MessageName>(name: Name, text: string): Draft<Name> {
-  return readObject(name, parse(text)) as Draft<Name>;
+  return readObject(name, parse(text), 0) as Draft<Name>;
 }
 
 function parse(text: string): unknown {
   if (text.trim() === "") return {};
   // JSON.parse rounds numbers of more than 53 bits, such as the id of a lease. As text they stay whole.
-  const whole = text.replace(stringsAndNumbers, (part) =>
-    part.length > 15 && part[0] !== '"' ? `"${part}"` : part,
-  );
+  let quoted = "";
+  let copied = 0;
+  forEachToken(text, (token, index) => {
+    if (token.length <= 15 || !/^-?\d+$/.test(token)) return;
+    quoted += `${text.slice(copied, index)}"${token}"`;
+    copied = index + token.length;
+  });
   try {
-    return JSON.parse(whole);
+    return JSON.parse(quoted + text.slice(copied));
   } catch (error) {
     throw new JsonError((error as Error).message);
   }
 }
 
-const stringsAndNumbers = /"(?:[^"\\]|\\.)*"|-?\d+(?![\d.eE])/g;
-
-function readObject(name: MessageName, value: unknown): Record<string, unknown> {
+function readObject(name: MessageName, value: unknown, depth: number): Record<string, unknown> {
+  if (depth > depthMax) throw new JsonError("etcdserver: too many operations in txn request");
   if (typeof value !== "object" || value === null || Array.isArray(value))
     throw new JsonError(`expected an object for ${name}`);
   const values: Record<string, unknown> = {};
@@ -62,15 +72,18 @@ function readObject(name: MessageName, value: unknown): Record<string, unknown> 
     const field = fieldsOf[name].find((one) => one.name === key || one.camelName === key);
     // As in etcd, fields that are not known are passed over: newer clients may send some.
     if (field === undefined || given === null) continue;
-    if (!field.isList) values[field.name] = readValue(field, given);
-    else if (Array.isArray(given)) values[field.name] = given.map((item) => readValue(field, item));
+    if (!field.isList) values[field.name] = readValue(field, given, depth);
+    else if (Array.isArray(given)) values[field.name] = given.map((item) => readValue(field, item, depth));
     else throw new JsonError(`expected a list for ${key}`);
   }
   return values;
 }
 
-function readValue({ name, message, scalar, words }: Field, given: unknown): unknown {
-  if (message !== "") return readObject(message, given);
+function readValue({ name, message, scalar, words }: Field, given: unknown, depth: number): unknown {
+  if (message !== "") return readObject(message, given, depth + 1);
+  const expected = scalar ?? "name of a value";
+  if (typeof given === "object" && given !== null)
+    throw new JsonError(`${name}: an object or array is no ${expected}`);
   if (words !== undefined) {
     const value = typeof given === "number" ? given : words.indexOf(String(given));
     if (words[value] !== undefined) return value;
@@ -90,8 +103,11 @@ function readValue({ name, message, scalar, words }: Field, given: unknown): unk
     const fits = scalar === "int64" ? BigInt.asIntN(64, value) : BigInt.asUintN(64, value);
     if (fits === value) return value;
   }
-  throw new JsonError(`${name}: ${JSON.stringify(given)} is no ${scalar ?? "name of a value"}`);
+  throw new JsonError(`${name}: ${JSON.stringify(given).slice(0, shownMax)} is no ${expected}`);
 }
+
+/** Characters of a wrong value that an error repeats. */
+const shownMax = 100;
 
 /** A character that does not belong into base64, in the alphabet of files and URLs, too. */
 const notBase64 = /[^\w+/=-]|=(?=[^=])/;

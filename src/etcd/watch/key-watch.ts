@@ -51,6 +51,11 @@ export class KeyWatch implements Watcher {
     return !this.#isBehind;
   }
 
+  postpones(): boolean {
+    this.#isBehind = this.#stream.postpones(this);
+    return this.#isBehind;
+  }
+
   ended(end: WatchEnd): void {
     this.#watch = undefined;
     this.#stream.watchEnded(this, end);
@@ -63,6 +68,7 @@ export class KeyWatch implements Watcher {
   }
 
   close(): void {
+    this.#stream.forget(this);
     this.#watch?.close();
     this.#watch = undefined;
   }

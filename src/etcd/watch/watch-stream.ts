@@ -34,13 +34,24 @@ export class WatchStream implements Inbox {
   #nextId = 0n;
   /** The client wants to know when everything up to this revision was sent. */
   #owedFrom: number | undefined;
+  /** A timer is about to check again whether that is so. */
+  #isWaitingForProgress = false;
+  /** All watches have sent the changes up to this revision. */
+  #sentUpTo = -1;
+  /** Watches that wait until the client has read what was sent. */
+  #paused = new Set<KeyWatch>();
+  /** Bytes of events that were sent since the client fell behind. */
+  #unreadBytes = 0;
 
   constructor(call: Call, host: WatchHost) {
     this.#call = call;
     this.#host = host;
     host.streams.add(this);
     call.onDrained = () => {
-      for (const watch of this.#watches.values()) watch.resume();
+      const paused = this.#paused;
+      this.#paused = new Set();
+      this.#unreadBytes = 0;
+      for (const watch of paused) watch.resume();
     };
     call.onOver = () => this.close();
   }
@@ -66,11 +77,26 @@ export class WatchStream implements Inbox {
   }
 
   /** Sends the changes that a watch wants. Returns false if the client is behind. */
-  send(batch: ChangeBatch, { id, wishes }: KeyWatch): boolean {
+  send(batch: ChangeBatch, watch: KeyWatch): boolean {
     let isTaken = true;
-    for (const frame of this.#host.events.framesOf(batch, id, wishes))
+    for (const frame of this.#host.events.framesOf(batch, watch.id, watch.wishes)) {
       isTaken = this.#call.send(frame, 0, frame.length, true);
+      this.#unreadBytes = isTaken ? 0 : this.#unreadBytes + frame.length;
+    }
+    if (!isTaken) this.#paused.add(watch);
     return isTaken;
+  }
+
+  /** Pauses a watch if the client has too much unread. Each watch of a call gets its own copy of an event. */
+  postpones(watch: KeyWatch): boolean {
+    if (this.#unreadBytes <= unreadBytesMax) return false;
+    this.#paused.add(watch);
+    return true;
+  }
+
+  /** A watch is closed. */
+  forget(watch: KeyWatch): void {
+    this.#paused.delete(watch);
   }
 
   /**
@@ -95,13 +121,19 @@ export class WatchStream implements Inbox {
 
   /** Sends the note that the client asked for, as soon as no watch has older changes to come. */
   tellProgress(): void {
-    if (this.#owedFrom === undefined) return;
+    if (this.#owedFrom === undefined || this.#isWaitingForProgress) return;
     let revision = this.#host.revision;
-    for (const { upTo } of this.#watches.values()) revision = Math.min(revision, upTo);
+    if (revision !== this.#sentUpTo)
+      for (const { upTo } of this.#watches.values()) revision = Math.min(revision, upTo);
     if (revision < this.#owedFrom) {
-      this.#host.clock.after(lookMs, () => this.tellProgress());
+      this.#isWaitingForProgress = true;
+      this.#host.clock.after(lookMs, () => {
+        this.#isWaitingForProgress = false;
+        this.tellProgress();
+      });
       return;
     }
+    this.#sentUpTo = revision;
     this.#owedFrom = undefined;
     this.tell(revision, { watch_id: noWatch });
   }
@@ -131,6 +163,7 @@ export class WatchStream implements Inbox {
     this.#watches.set(watch.id, watch);
     this.#newest = watch;
     watch.begin(this.#host.watches, range, Number(request.start_revision));
+    this.#sentUpTo = Math.min(this.#sentUpTo, watch.upTo);
   }
 
   #cancel(id: bigint): void {
@@ -159,3 +192,5 @@ export class WatchStream implements Inbox {
 const noWatch = -1n;
 /** How soon to look again whether all changes were sent: they come within ms. */
 const lookMs = 10;
+/** Bytes of unread events beyond which the other watches of a call leave their changes in the history. */
+const unreadBytesMax = 8_388_608;

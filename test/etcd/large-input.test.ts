@@ -1,0 +1,64 @@
+import { equal, match, ok, rejects } from "node:assert/strict";
+import { after, test } from "node:test";
+import type { Draft } from "../../src/etcd/messages/schema.ts";
+import { Front } from "./front.ts";
+import { GrpcClient } from "./grpc.ts";
+
+const front = await Front.start();
+const client = await GrpcClient.connect(front.port);
+after(async () => {
+  await client[Symbol.asyncDispose]();
+  await front[Symbol.asyncDispose]();
+});
+
+const bytes = (text: string): Buffer => Buffer.from(text);
+
+async function post(path: string, body: string): Promise<string> {
+  const response = await fetch(`http://127.0.0.1:${front.port}/v3/${path}`, { method: "POST", body });
+  return `${response.status} ${await response.text()}`;
+}
+
+const nested = (depth: number): string =>
+  `${'{"success":[{"request_txn":'.repeat(depth - 1)}{"success":[{"request_put":{"key":"YQ=="}}]}${"}]}".repeat(depth - 1)}`;
+
+test("the gateway refuses large wrong requests in linear time, with a short error", async () => {
+  const start = process.cpuUsage();
+  for (const [path, body] of [
+    ["kv/range", `{"key":"YQ==","limit":${"1".repeat(200_000)}.0}`],
+    ["kv/range", `{"key":"YQ==","limit":"${"1".repeat(200_000)}"}`],
+    ["kv/range", `{"key":"${'\\"'.repeat(100_000)}`],
+    ["watch", `{"create_request":{"key":"${'\\"'.repeat(100_000)}`],
+    ["kv/range", `{"limit":${"[".repeat(50_000)}${"]".repeat(50_000)}}`],
+    ["kv/range", '{"sort_order":{"toString":1}}'],
+    ["kv/txn", nested(10_000)],
+  ] as const)
+    match(await post(path, body), /^400 .{1,400}$/s);
+  ok(process.cpuUsage(start).user < 5_000_000);
+});
+
+test("the gateway executes transactions that are nested as deep as etcd allows", async () => {
+  match(await post("kv/txn", nested(128)), /^200 .*response_put/);
+  match(await post("kv/txn", nested(129)), /^400 .*too many operations/);
+});
+
+test("an error that repeats a long path fits into a frame", async () => {
+  await rejects(client.call(`KV/${"x".repeat(20_000)}`, ["Nothing", {}], "HeaderOnly"), { code: 12 });
+});
+
+test("watches whose copies of an event exceed the output limit are served one after the other", async () => {
+  const [count, value] = [200, Buffer.alloc(1_500_000)];
+  const call = client.open("Watch/Watch", "WatchRequest", "WatchResponse");
+  const request: Draft<"WatchRequest"> = { create_request: { key: bytes("large") } };
+  for (let i = 0; i < count; i++) call.send(request);
+  for (let i = 0; i < count; i++) await call.next();
+  await client.call("KV/Put", ["PutRequest", { key: bytes("large"), value }], "PutResponse");
+  // Reading all copies would take long. The first ones include watches that had to wait.
+  const served = new Set<bigint>();
+  while (served.size < 12) {
+    const { watch_id, events } = (await call.next()).value!;
+    equal(events[0]!.kv!.value.length, value.length);
+    ok(!served.has(watch_id));
+    served.add(watch_id);
+  }
+  call.cancel();
+});
