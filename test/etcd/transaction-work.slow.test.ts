@@ -1,19 +1,19 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Chance } from "../../../test/differential/chance.ts";
-import { commandOf, type EngineClient } from "../../../test/engine-harness.ts";
-import { encoded, etcdEngine, etcdPut, etcdTxn } from "../../../test/etcd/engine-calls.ts";
-import { limits } from "../../base/limits.ts";
-import { ProtobufReader } from "../../base/protobuf.ts";
-import type { Draft } from "../../etcd/messages/schema.ts";
-import { ReplyWriter } from "../../protocol/reply-writer.ts";
-import { encodeArguments } from "../transaction.ts";
-import { broughtBy } from "../version.ts";
-import { uncounted } from "../work.ts";
-import { holds } from "./compare.ts";
-import { evaluateRanges } from "./range-compares.ts";
-import { readTransaction } from "./requests.ts";
-import { etcdRefusalWhileUpgrading } from "./upgrade-check.ts";
+import { Chance } from "../differential/chance.ts";
+import { commandOf, type EngineClient } from "../engine-harness.ts";
+import { encoded, etcdEngine, etcdPut, etcdTxn } from "./engine-calls.ts";
+import { limits } from "../../src/base/limits.ts";
+import { ProtobufReader } from "../../src/base/protobuf.ts";
+import type { Draft } from "../../src/etcd/messages/schema.ts";
+import { ReplyWriter } from "../../src/protocol/reply-writer.ts";
+import { encodeArguments } from "../../src/engine/transaction.ts";
+import { broughtBy } from "../../src/engine/version.ts";
+import { uncounted } from "../../src/engine/work.ts";
+import { holds } from "../../src/engine/etcd/compare.ts";
+import { evaluateRanges } from "../../src/engine/etcd/range-compares.ts";
+import { readTransaction } from "../../src/engine/etcd/requests.ts";
+import { etcdRefusalWhileUpgrading } from "../../src/engine/etcd/upgrade-check.ts";
 
 type Txn = Draft<"TxnRequest">;
 type Op = Draft<"RequestOp">;
@@ -153,13 +153,9 @@ test("an old log entry whose reply was too long stays without effect when it is 
 });
 
 test("a transaction that exceeds the work limit is undone, and is not proposed during an upgrade", () => {
-  // Long keys reach the limit in little time.
-  const fill = (version: number): EngineClient => {
-    const c = etcdEngine(version);
-    c.run("MSET", ...times(200, (i) => [`app/${i}`.padEnd(1_000), "v"]).flat());
-    return c;
-  };
-  const ranges = nested(60, 60, (i) => ({ request_range: expensiveRanges.filtered!(i) }));
+  // Sorting long values reaches the limit in little time.
+  const fill = (version: number): EngineClient => filled(version, 200, "v".repeat(5_000));
+  const ranges = nested(60, 60, (i) => ({ request_range: expensiveRanges.sorted!(i) }));
   const request = { success: [putOp("undone"), ...ranges] };
   const c = fill(current);
   assert.throws(() => etcdTxn(c, request), /ETCD 8 .* too much data/);
