@@ -279,10 +279,14 @@ class Watching implements Watch {
 
   /** Gives changes to the watcher. Returns false if the watch leaves its group, since the client is behind. */
   take(batch: ChangeBatch, next: number): boolean {
-    const isPostponed = this.#watcher.postpones?.() === true;
-    if (!isPostponed && this.#watcher.changed(batch)) return true;
+    if (this.#watcher.postpones?.()) {
+      this.group = undefined;
+      this.#next = batch.changes[0]!.revision;
+      return false;
+    }
+    if (this.#watcher.changed(batch)) return true;
     this.group = undefined;
-    this.#next = isPostponed ? batch.changes[0]!.revision : next;
+    this.#next = next;
     return false;
   }
 

@@ -1,19 +1,19 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Chance } from "../differential/chance.ts";
-import { commandOf, type EngineClient } from "../engine-harness.ts";
-import { encoded, etcdEngine, etcdPut, etcdTxn } from "./engine-calls.ts";
 import { limits } from "../../src/base/limits.ts";
 import { ProtobufReader } from "../../src/base/protobuf.ts";
-import type { Draft } from "../../src/etcd/messages/schema.ts";
-import { ReplyWriter } from "../../src/protocol/reply-writer.ts";
-import { encodeArguments } from "../../src/engine/transaction.ts";
-import { broughtBy } from "../../src/engine/version.ts";
-import { uncounted } from "../../src/engine/work.ts";
 import { holds } from "../../src/engine/etcd/compare.ts";
 import { evaluateRanges } from "../../src/engine/etcd/range-compares.ts";
 import { readTransaction } from "../../src/engine/etcd/requests.ts";
 import { etcdRefusalWhileUpgrading } from "../../src/engine/etcd/upgrade-check.ts";
+import { encodeArguments } from "../../src/engine/transaction.ts";
+import { broughtBy } from "../../src/engine/version.ts";
+import { uncounted } from "../../src/engine/work.ts";
+import type { Draft } from "../../src/etcd/messages/schema.ts";
+import { ReplyWriter } from "../../src/protocol/reply-writer.ts";
+import { Chance } from "../differential/chance.ts";
+import { commandOf, type EngineClient } from "../engine-harness.ts";
+import { encoded, etcdEngine, etcdPut, etcdTxn } from "./engine-calls.ts";
 
 type Txn = Draft<"TxnRequest">;
 type Op = Draft<"RequestOp">;
