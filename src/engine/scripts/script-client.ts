@@ -84,7 +84,9 @@ export class ScriptClient {
     if (refusal !== "") return refusal;
     const command = this.#find();
     if (command === undefined) return "ERR Invalid command passed to redis.acl_check_cmd()";
-    return this.user === undefined || denialOf(this.user, command, this.args) === undefined;
+    return (
+      this.user === undefined || denialOf(this.user, command, this.args, this.engine.version) === undefined
+    );
   }
 
   /** The command or subcommand that stands in `args`. */
@@ -152,7 +154,7 @@ export class ScriptClient {
     const isForbidden = command.flags.includes("noscript") && !command.flags.includes("blocking");
     if (isForbidden || !(isOwn(command) || engine.has(command)))
       return "ERR This Redis command is not allowed from script";
-    const denial = this.user && denialOf(this.user, command, args);
+    const denial = this.user && denialOf(this.user, command, args, engine.version);
     if (denial !== undefined) {
       const { reason, at } = denial;
       const object = at === 0 ? command.fullName : args.text(at);

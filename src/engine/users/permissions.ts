@@ -4,6 +4,7 @@ import { categories, categoriesOf } from "../../protocol/spec/categories.ts";
 import { keyPositions, keySpecsOf } from "../../protocol/spec/keys.ts";
 import type { Command, KeyUse } from "../../protocol/spec/row.ts";
 import { commandNamed, commands } from "../../protocol/spec/table.ts";
+import { broughtBy } from "../version.ts";
 import { KeyPatterns } from "./key-patterns.ts";
 import type { LeasedKeys } from "./leased-keys.ts";
 import { reachedKeyChecks } from "./reached-keys.ts";
@@ -72,11 +73,11 @@ export class Permissions {
     }
   }
 
-  /** Returns why a command is denied; undefined: it is allowed. */
-  check(command: Command, args: Arguments): Denial | undefined {
+  /** Returns why a command is denied by the rules of an engine version; undefined: it is allowed. */
+  check(command: Command, args: Arguments, version: number): Denial | undefined {
     if (this.isAll || command.flags.includes("no_auth")) return undefined;
     if (!this.#allowsCommand(command, args)) return { reason: "command", at: 0 };
-    return this.#deniedKey(command, args) ?? this.#deniedChannel(command, args);
+    return this.#deniedKey(command, args, version) ?? this.#deniedChannel(command, args);
   }
 
   #allowsCommand({ id }: Command, args: Arguments): boolean {
@@ -85,10 +86,11 @@ export class Permissions {
     return words !== undefined && args.count > 1 && words.some((word) => args.is(1, word));
   }
 
-  #deniedKey(command: Command, args: Arguments): Denial | undefined {
+  #deniedKey(command: Command, args: Arguments, version: number): Denial | undefined {
     if (this.#rules.allowsKeys) return undefined;
+    const useByOptions = version >= broughtBy.containment ? command.keyUseByOptions?.(args, 0) : undefined;
     for (const spec of keySpecsOf(command)) {
-      const rights = rightsFor(spec.use);
+      const rights = rightsFor(useByOptions ?? spec.use);
       if (spec.use === "not_key") continue;
       for (const at of keyPositions(spec, args, 0) ?? [])
         if (!this.#keys.allowsKey(args.bytes, args.start[at]!, args.end[at]!, rights))

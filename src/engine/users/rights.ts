@@ -1,5 +1,6 @@
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/spec/row.ts";
+import { engineVersionMax } from "../version.ts";
 import type { LeasedKeys } from "./leased-keys.ts";
 import { type Denial, Permissions } from "./permissions.ts";
 import { UserRules } from "./user-rules.ts";
@@ -19,11 +20,19 @@ export function userOf(name: string, text: string, leased: LeasedKeys): User {
   return { name, rules, permissions, isAll: permissions.some(({ isAll }) => isAll) };
 }
 
-/** Why a user may not carry out a command. Of several selectors, the one counts that is nearest to allowing it. */
-export function denialOf(user: User, command: Command, args: Arguments): Denial | undefined {
+/**
+ * Why a user may not execute a command. Of several selectors, the one that comes nearest to allowing it counts. Code that runs
+ * while a log entry is applied must pass the engine's `version`, so that old entries keep their results.
+ */
+export function denialOf(
+  user: User,
+  command: Command,
+  args: Arguments,
+  version: number = engineVersionMax,
+): Denial | undefined {
   let nearest: Denial = noUser;
   for (const permissions of user.permissions) {
-    const denial = permissions.check(command, args);
+    const denial = permissions.check(command, args, version);
     if (denial === undefined) return undefined;
     const nearer = reasons.indexOf(denial.reason) - reasons.indexOf(nearest.reason);
     if (nearer > 0 || (nearer === 0 && denial.at > nearest.at)) nearest = denial;

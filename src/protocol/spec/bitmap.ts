@@ -1,3 +1,4 @@
+import { keyUseOfBitfield } from "./key-use.ts";
 import type { CommandRow } from "./row.ts";
 
 /** Commands on single bits of strings. */
@@ -71,7 +72,7 @@ export const bitmapRows: readonly CommandRow[] = [
     flags: ["write", "denyoom"],
     keys: [1, 1, 1],
     keyUse: ["RW access update variable_flags"],
-    useByWords: { words: ["set", "incrby"], uses: ["RW access update", "RO access"] },
+    keyUseByOptions: keyUseOfBitfield,
     group: "bitmap",
     since: "3.2.0",
     summary: "Reads, sets and increments whole numbers of any width at any bit of a value",

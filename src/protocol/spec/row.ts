@@ -1,3 +1,5 @@
+import type { KeyUseByOptions } from "./key-use.ts";
+
 /**
  * Describes a command as data. Dispatch, COMMAND, ACL categories, the command line's help and docs/commands.md all read it.
  * Sources for commands of Redis: their pages at redis.io, and COMMAND INFO of Redis 7.0.
@@ -30,14 +32,8 @@ export interface CommandRow {
    * each, the last of which is also for all further keys. Absent means "RW update" for a write and "RO access" for others.
    */
   readonly keyUse?: readonly KeyUse[];
-  /**
-   * What the command does with its key where `keyUse` says variable_flags: the first of the two if one of these words is among the
-   * options, else the second one.
-   */
-  readonly useByWords?: {
-    readonly words: readonly string[];
-    readonly uses: readonly [withWord: KeyUse, without: KeyUse];
-  };
+  /** What the command does with its key if that depends on its options. `keyUse` is then the most that it may do. */
+  readonly keyUseByOptions?: KeyUseByOptions;
   readonly group: CommandGroup;
   /** The release of Redis that brought the command; "kvorum" for commands that Redis does not have. */
   readonly since: string;
@@ -132,6 +128,7 @@ export type KeyUse =
   | "RW access update variable_flags"
   | "RW access delete"
   | "RW delete"
+  | "RW update delete"
   | "RW access insert"
   | "RW insert"
   | "RW update"

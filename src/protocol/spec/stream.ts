@@ -82,7 +82,7 @@ export const streamRows: readonly CommandRow[] = [
     arity: -6,
     flags: ["write", "fast"],
     keys: [1, 1, 1],
-    keyUse: ["RW delete"],
+    keyUse: ["RW update delete"],
     group: "stream",
     since: "8.2.0",
     summary: "Tells that a group is done with entries, and deletes them",

@@ -1,3 +1,4 @@
+import { keyUseOfDelex, keyUseOfSet } from "./key-use.ts";
 import type { CommandRow } from "./row.ts";
 
 export const stringRows: readonly CommandRow[] = [
@@ -19,7 +20,7 @@ export const stringRows: readonly CommandRow[] = [
     flags: ["write", "denyoom"],
     keys: [1, 1, 1],
     keyUse: ["RW access update variable_flags"],
-    useByWords: { words: ["get", "ifeq", "ifrev"], uses: ["RW access update", "OW update"] },
+    keyUseByOptions: keyUseOfSet,
     group: "string",
     since: "1.0.0",
     summary: "Sets the value of a key, whatever it held before",
@@ -99,6 +100,7 @@ export const stringRows: readonly CommandRow[] = [
     flags: ["write", "fast"],
     keys: [1, 1, 1],
     keyUse: ["RW access delete"],
+    keyUseByOptions: keyUseOfDelex,
     group: "string",
     since: "8.4.0",
     summary: "Deletes a key if its value, or its revision, is what it is compared with",

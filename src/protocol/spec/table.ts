@@ -159,7 +159,7 @@ function toCommand(row: CommandRow, id: number, fullName: string, children: Comm
     storeWords: row.storeWords,
     unknownKeys: row.unknownKeys,
     keyUse: row.keyUse,
-    useByWords: row.useByWords,
+    keyUseByOptions: row.keyUseByOptions,
     since: row.since,
     summary: row.summary,
     complexity: row.complexity,

@@ -65,10 +65,10 @@ test("COMMAND HELP lists the subcommands of the rows", () => {
   );
 });
 
-test("IFEQ and IFREV, which Redis 7.0 has not, make SET a reader of its key", () => {
+test("IFEQ and IFREV, which Redis 7.0 has not, have the flags of IFEQ in Redis 8", () => {
   for (const condition of ["ifeq w", "ifrev 7"]) {
     assert.deepEqual(decode(ours(2, `command getkeysandflags set k v ${condition}`)), [
-      [Buffer.from("k"), ["RW", "access", "update"]],
+      [Buffer.from("k"), ["RW", "update"]],
     ]);
   }
 });

@@ -4,7 +4,7 @@ import type { Arguments } from "../../protocol/arguments.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { categoriesOf } from "../../protocol/spec/categories.ts";
 import { type KeySpec, keyPositions, keySpecsOf } from "../../protocol/spec/keys.ts";
-import type { Command, KeyUse } from "../../protocol/spec/row.ts";
+import type { Command } from "../../protocol/spec/row.ts";
 import { arityFits, commandNamed, commands, topCommands } from "../../protocol/spec/table.ts";
 import { writeDocs, writeInfo, writeWords } from "./command-reply.ts";
 
@@ -134,7 +134,7 @@ function writeKeys(out: ReplyWriter, args: Arguments, withUse: boolean): void {
   }
   out.array(found.reduce((sum, positions) => sum + positions.length, 0));
   found.forEach((positions, i) => {
-    const words = useIn(args, first, specs[i]!).split(" ");
+    const words = (innerCommand(args, first)!.keyUseByOptions?.(args, first) ?? specs[i]!.use).split(" ");
     const use = draftReply(out.protocol, (draft) => writeWords(draft, words));
     for (const position of positions) {
       const at = first + position;
@@ -159,13 +159,4 @@ function innerCommand(args: Arguments, first: number): Command | undefined {
   const top = commandNamed(args.text(first).toLowerCase());
   if (top === undefined || top.children.length === 0 || args.count === first + 1) return top;
   return top.children.find((child) => args.is(first + 1, child.name));
-}
-
-/** How a command uses its key: SET reads the old value only with GET, IFEQ or IFREV. */
-function useIn(args: Arguments, first: number, { use }: KeySpec): KeyUse {
-  const { useByWords, arity } = innerCommand(args, first)!;
-  if (useByWords === undefined) return use;
-  const { words, uses } = useByWords;
-  for (let i = first - arity; i < args.count; i++) if (words.some((word) => args.is(i, word))) return uses[0];
-  return uses[1];
 }

@@ -1,0 +1,34 @@
+import type { Arguments } from "../arguments.ts";
+import type { KeyUse } from "./row.ts";
+
+/**
+ * Tells how a command uses its key from its options, by the same rules as Redis. The command's name is argument `from`. Scripts'
+ * permissions depend on these functions, so a change needs a new engine version.
+ */
+export type KeyUseByOptions = (args: Arguments, from: number) => KeyUse;
+
+/** SET returns the old value only with GET. A comparison needs no read permission, as in Redis 8. */
+export function keyUseOfSet(args: Arguments, from: number): KeyUse {
+  let use: KeyUse = "OW update";
+  for (let i = from + 3; i < args.count; i++) {
+    if (args.is(i, "get")) return "RW access update";
+    if (args.is(i, "ifeq") || args.is(i, "ifrev")) use = "RW update";
+  }
+  return use;
+}
+
+/** DELEX never returns the value. Its only options are comparisons. */
+export function keyUseOfDelex(args: Arguments, from: number): KeyUse {
+  return args.count > from + 2 ? "RW delete" : "RM delete";
+}
+
+/** BITFIELD is a read if it consists of complete GET and OVERFLOW subcommands only. */
+export function keyUseOfBitfield(args: Arguments, from: number): KeyUse {
+  let i = from + 2;
+  while (i < args.count) {
+    if (args.is(i, "get")) i += 3;
+    else if (args.is(i, "overflow")) i += 2;
+    else break;
+  }
+  return i === args.count ? "RO access" : "RW access update";
+}
