@@ -1,4 +1,5 @@
-import { isAlias, isMap, isScalar, LineCounter, type Pair, parseDocument } from "yaml";
+import { isAlias, isMap, isScalar, LineCounter, type Pair, parseDocument, type YAMLError } from "yaml";
+import { isSecretName, isWithinSecret, secretDoubt } from "./config-secrets.ts";
 
 export interface ConfigFile {
   readonly path: string;
@@ -24,8 +25,15 @@ export function readConfigFile({ path, text }: ConfigFile): FileReading {
   const lineCounter = new LineCounter();
   const document = parseDocument(text, { lineCounter, prettyErrors: false });
   const at = (offset: number): string => `${path}:${lineCounter.linePos(offset).line}`;
-  const problems = document.errors.map((error) => `${at(error.pos[0])}: ${inWords(error)}`);
-  const warnings = document.warnings.map((warning) => `${at(warning.pos[0])}: ${inWords(warning)}`);
+  // The library's messages quote the input, so they are not used for secrets.
+  const isSecret = ({ pos }: YAMLError): boolean => isWithinSecret(text, pos[0]);
+  const problems = document.errors.map((error) => {
+    const isHidden = isSecret(error) && !ownMessages.has(error.code);
+    return `${at(error.pos[0])}: ${isHidden ? "this is not valid YAML; put the secret in single quotes" : inWords(error)}`;
+  });
+  const warnings = document.warnings
+    .filter((warning) => !isSecret(warning))
+    .map((warning) => `${at(warning.pos[0])}: ${inWords(warning)}`);
   if (problems.length > 0) return { entries: [], problems, warnings };
   const { contents } = document;
   if (contents === null || (isScalar(contents) && contents.value === null))
@@ -39,7 +47,19 @@ export function readConfigFile({ path, text }: ConfigFile): FileReading {
   }
   const entries = contents.items.map((pair): FileEntry => {
     const key = pair.key as { value?: unknown; range?: readonly number[] };
-    return { name: String(key.value), value: plainValue(pair, document), source: at(key.range?.[0] ?? 0) };
+    const entry = {
+      name: String(key.value),
+      value: plainValue(pair, document),
+      source: at(key.range?.[0] ?? 0),
+    };
+    const doubt = isSecretName(entry.name) ? secretDoubt(pair.value, document) : undefined;
+    if (doubt === undefined) return entry;
+    // An empty secret would turn the protection off. Null is an error for every setting.
+    if (entry.value === "" || entry.value === null) return { ...entry, value: null };
+    warnings.push(
+      `${entry.name} (${entry.source}): ${doubt}; if that is not intended, put the value in single quotes`,
+    );
+    return entry;
   });
   return { entries, problems, warnings };
 }
@@ -82,6 +102,10 @@ export class Nested {
 function inWords({ code, message }: { code: string; message: string }): string {
   // The library takes the text behind an unknown tag for the value: of "!secret name" that is "name".
   if (code === "TAG_RESOLVE_FAILED") return `${message}: the text behind it is taken as it is`;
-  if (code === "MULTIPLE_DOCS") return "only one document is allowed: remove the line ---";
-  return code === "DUPLICATE_KEY" ? "this setting is given twice: remove one of them" : message;
+  return ownMessages.get(code) ?? message;
 }
+
+const ownMessages: ReadonlyMap<string, string> = new Map([
+  ["MULTIPLE_DOCS", "only one document is allowed: remove the line ---"],
+  ["DUPLICATE_KEY", "this setting is given twice: remove one of them"],
+]);

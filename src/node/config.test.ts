@@ -187,7 +187,7 @@ test("text in a file is taken as written, even if YAML reads it as a number", ()
   });
   assert.deepEqual([config.id, config.server.requirepass, config.place.secret], ["1", "0123", "1e3"]);
   assert.deepEqual(problems({ file: { path: "f", text: "requirepass:\n" } }), [
-    "requirepass (f:1): expected text of at most 512 characters",
+    "requirepass (f:1): YAML does not read this value as text; put it in single quotes, or write '' for none",
   ]);
 });
 
@@ -269,7 +269,9 @@ test("a file that is no map of settings is refused with the line", () => {
 test("a tag that means nothing here is told, since its text becomes the value", () => {
   const { config, warnings } = read({ file: { path: "f", text: "id: n1\nrequirepass: !secret name\n" } });
   assert.equal(config.server.requirepass, "name");
-  assert.deepEqual(warnings, ["f:2: Unresolved tag: !secret: the text behind it is taken as it is"]);
+  assert.deepEqual(warnings, [
+    "requirepass (f:2): YAML reads the first word as a tag, which is not part of the value; if that is not intended, put the value in single quotes",
+  ]);
 });
 
 test("an empty file and one of comments are fine", () => {

@@ -71,6 +71,8 @@ export interface NodeConfig {
   /** Length of the log at which a snapshot is taken; 0: only when a client asks for one. */
   readonly snapshotLogBytes: number;
   readonly insecure: boolean;
+  /** --reset-default-user. It is not a setting, so that it cannot linger in a file or in the environment. */
+  readonly resetsDefaultUser?: boolean;
   readonly loglevel: LogLevel;
   readonly server: Readonly<ServerSettings>;
   /** The source of each value: "--listen", "KVORUM_LISTEN", "kvorum.yaml:3" or "default". */
@@ -118,6 +120,7 @@ interface Given {
 export function readConfig(input: ConfigInput): ConfigReading {
   const { entries, problems, warnings } = readConfigFile(input.file ?? { path: "", text: "" });
   const given = gather(input, entries);
+  warnings.push(...clearedSecrets(input, entries));
   const values = readSettings(Object.fromEntries([...given].map(([name, { value }]) => [name, value])));
   if (isIssues(values)) problems.push(...values.map((issue) => problemOf(issue, given)));
   if (isIssues(values) || problems.length > 0) throw new ConfigError(problems);
@@ -157,6 +160,17 @@ function gather({ flags, environment }: ConfigInput, entries: readonly FileEntry
   return given;
 }
 
+/** Warns of an empty flag that overrides a secret, as `--requirepass "$PASSWORD"` does if the variable is not set. */
+function clearedSecrets({ flags, environment }: ConfigInput, entries: readonly FileEntry[]): string[] {
+  return settings.flatMap(({ name, flag, variable, isSecret }) => {
+    if (!isSecret || flags[name] !== "") return [];
+    const source = environment[variable]
+      ? variable
+      : entries.find((entry) => entry.name === name && entry.value)?.source;
+    return source === undefined ? [] : [`${name} (${source}) has no effect: the empty ${flag} overrides it`];
+  });
+}
+
 function problemOf({ name, expected }: Issue, given: ReadonlyMap<string, Given>): string {
   const { value, source } = given.get(name)!;
   if (expected === undefined) {
@@ -168,6 +182,8 @@ function problemOf({ name, expected }: Issue, given: ReadonlyMap<string, Given>)
     return `${name} (${source}): there is no such setting; ${hint}`;
   }
   const isSecret = settings.some((setting) => setting.name === name && setting.isSecret);
+  if (isSecret && (value === null || value instanceof Nested))
+    return `${name} (${source}): YAML does not read this value as text; put it in single quotes, or write '' for none`;
   return `${name} (${source}): expected ${expected}${isSecret ? "" : `, got ${shown(value)}`}`;
 }
 
