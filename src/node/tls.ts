@@ -2,12 +2,14 @@ import { formatAddress } from "../base/address.ts";
 import { limits } from "../base/limits.ts";
 import type { Timer } from "../platform/clock.ts";
 import type { Logger } from "../platform/logger.ts";
+import { verificationFailure } from "../platform/net/certificate-checks.ts";
 import { type CertificateFiles, Certificates } from "../platform/net/certificates.ts";
-import { MemberNames } from "../platform/net/member-names.ts";
+import { MemberNames, NotAMemberError } from "../platform/net/member-names.ts";
 import type { Net } from "../platform/net/net.ts";
 import type { ConnectHandler, ConnectOptions, Dialer, DialledStream } from "../platform/net/net-connect.ts";
-import type { TlsFacts, TlsTerms } from "../platform/net/tls-port.ts";
+import type { MemberTerms, TlsFacts, TlsTerms } from "../platform/net/tls-port.ts";
 import type { Platform } from "../platform/platform.ts";
+import { SummedLogger } from "../platform/summed-logger.ts";
 import type { ServerSettings } from "../server/settings.ts";
 
 /** The settings for TLS of a node that has a certificate. */
@@ -26,6 +28,23 @@ export interface TlsConfig {
 /** Renewed certificates are in force after this long at most. */
 const refreshMs = 10_000;
 
+/** Checks the certificate files as the start of a node does. Returns warnings; throws KvorumError if the node could not start. */
+export function checkCertificates(config: TlsConfig): string[] {
+  const certificates = new Certificates(config.files);
+  if (config.cluster !== "no") new MemberNames(certificates, config.memberNames);
+  return warningsOf(config, certificates);
+}
+
+function warningsOf(
+  { cluster, files }: Pick<TlsConfig, "cluster" | "files">,
+  certificates: Certificates,
+): string[] {
+  if (cluster === "no" || certificates.isTrustedByOwnCa) return [];
+  return [
+    `tls-cert-file: ${files.cert} is not signed by a CA in ${files.ca}, so members that use this CA file will reject this node`,
+  ];
+}
+
 /** Encrypts the connections of a node, by a certificate whose files it follows. */
 export class NodeTls {
   /** For the ports of clients. */
@@ -34,6 +53,8 @@ export class NodeTls {
   readonly members: Pick<Platform, "net" | "dialer">;
   readonly facts: TlsFacts;
   readonly #timer: Timer;
+  /** Members reconnect every second, so repeated rejections are summarised. */
+  readonly #rejections: SummedLogger;
 
   /** Throws KvorumError if the certificate cannot be used. */
   constructor(
@@ -43,6 +64,8 @@ export class NodeTls {
     logger: Logger,
   ) {
     const certificates = new Certificates(files);
+    for (const warning of warningsOf({ cluster, files }, certificates)) logger.error(warning);
+    this.#rejections = new SummedLogger(logger, clock);
     const handshakeMsMax = limits.tlsHandshakeMsMax;
     this.facts = { certificates, refusals: { handshake: 0, plain: 0, address: 0 } };
     this.net = withTls(net, {
@@ -55,11 +78,7 @@ export class NodeTls {
     if (cluster === "no") this.members = { net, dialer };
     else {
       const names = new MemberNames(certificates, memberNames);
-      const check: MemberCheck = (certificate) => {
-        const refusal = names.refusalOf(certificate);
-        if (refusal !== undefined) logger.error(refusal.message);
-        return refusal;
-      };
+      const terms = memberTerms(names, this.#rejections);
       this.members = {
         net: withTls(net, {
           certificates,
@@ -67,9 +86,9 @@ export class NodeTls {
           plain: cluster === "yes" ? "no" : "yes",
           handshakeMsMax,
           openingPerHostMax: 0,
-          admits: (certificate) => check(certificate) === undefined,
+          members: terms,
         }),
-        dialer: new MemberDialer(dialer, certificates, check, cluster === "optional"),
+        dialer: new MemberDialer(dialer, certificates, terms, cluster === "optional"),
       };
     }
     this.#timer = clock.every(refreshMs, () => {
@@ -85,6 +104,7 @@ export class NodeTls {
 
   close(): void {
     this.#timer.cancel();
+    this.#rejections.close();
   }
 }
 
@@ -98,19 +118,35 @@ function withTls(net: Net, tls: TlsTerms): Net {
   };
 }
 
-type MemberCheck = MemberNames["refusalOf"];
+function memberTerms(names: MemberNames, logger: Logger): MemberTerms {
+  return {
+    refusalOf: (certificate) => names.refusalOf(certificate),
+    rejected(address, reason) {
+      logger.error(`rejected the TLS certificate of ${address}: ${reason}`);
+      // The peer logs this line of the members' handshake, in older releases too.
+      return `REFUSED this node's TLS certificate was rejected: ${reason}\n`;
+    },
+    handshakeFailed(address, { code, message }) {
+      const reason =
+        code === "ECONNRESET"
+          ? "it closed the connection, probably because it rejected this node's certificate; see its log"
+          : (code ?? message);
+      logger.info(`the TLS handshake with ${address} failed: ${reason}`);
+    },
+  };
+}
 
 /** Connects to other members with TLS. Their certificates need not name their addresses, since members may move. */
 class MemberDialer implements Dialer {
   readonly #dialer: Dialer;
   readonly #certificates: Certificates;
-  readonly #check: MemberCheck;
+  readonly #terms: MemberTerms;
   readonly #isOptional: boolean;
   /** Members that did not take TLS the last time, and are tried without it once. */
   readonly #withoutTls: Set<string> = new Set();
 
-  constructor(dialer: Dialer, certificates: Certificates, check: MemberCheck, isOptional: boolean) {
-    this.#check = check;
+  constructor(dialer: Dialer, certificates: Certificates, terms: MemberTerms, isOptional: boolean) {
+    this.#terms = terms;
     this.#dialer = dialer;
     this.#certificates = certificates;
     this.#isOptional = isOptional;
@@ -121,10 +157,14 @@ class MemberDialer implements Dialer {
     if (this.#withoutTls.delete(place)) return this.#dialer.connect(options);
     const tls: ConnectOptions["tls"] = {
       ...this.#certificates.options,
-      checkServerIdentity: (_host, certificate) => this.#check(certificate),
+      checkServerIdentity: (_host, certificate) => this.#terms.refusalOf(certificate),
     };
-    if (!this.#isOptional) return this.#dialer.connect({ ...options, tls });
-    const handler = new Attempt(options.handler, () => this.#withoutTls.add(place));
+    const handler = new Attempt(options.handler, (error) => {
+      const reason =
+        error instanceof NotAMemberError ? error.message : verificationFailure(error?.code ?? "");
+      if (reason !== undefined) this.#terms.rejected(place, reason);
+      if (this.#isOptional) this.#withoutTls.add(place);
+    });
     return this.#dialer.connect({ ...options, tls, handler });
   }
 }
@@ -132,10 +172,10 @@ class MemberDialer implements Dialer {
 /** Passes on the events of a connection, and notes if it closes before the handshake is done. */
 class Attempt implements ConnectHandler {
   readonly #handler: ConnectHandler;
-  readonly #failed: () => void;
+  readonly #failed: (error: NodeJS.ErrnoException | undefined) => void;
   #isConnected = false;
 
-  constructor(handler: ConnectHandler, failed: () => void) {
+  constructor(handler: ConnectHandler, failed: (error: NodeJS.ErrnoException | undefined) => void) {
     this.#handler = handler;
     this.#failed = failed;
   }
@@ -158,7 +198,7 @@ class Attempt implements ConnectHandler {
   }
 
   closed(error: Error | undefined): void {
-    if (!this.#isConnected) this.#failed();
+    if (!this.#isConnected) this.#failed(error);
     this.#handler.closed(error);
   }
 }

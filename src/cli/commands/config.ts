@@ -1,5 +1,6 @@
 import type { Command } from "commander";
 import { formatAddress } from "../../base/address.ts";
+import { KvorumError } from "../../base/errors.ts";
 import type { ConfigReading } from "../../node/config.ts";
 import { ConfigError } from "../../node/config-error.ts";
 import { colorsFor, write } from "../print/output.ts";
@@ -17,9 +18,19 @@ export function addConfigCommand(program: Command, addOptions: (command: Command
     .action((_options: unknown, command: Command) => check(command));
 }
 
+/** Reads the configuration, and checks the certificate files that it names. */
 async function read(command: Command): Promise<ConfigReading> {
   const { readConfigOf } = await import("../setting-options.ts");
-  return readConfigOf(command);
+  const reading = readConfigOf(command);
+  const { config, refusals, warnings } = reading;
+  if (config.tls === undefined || config.tls.files.key === "") return reading;
+  const { checkCertificates } = await import("../../node/tls.ts");
+  try {
+    return { ...reading, warnings: [...warnings, ...checkCertificates(config.tls)] };
+  } catch (error) {
+    if (!(error instanceof KvorumError)) throw error;
+    return { ...reading, refusals: [...refusals, error.message] };
+  }
 }
 
 async function print(command: Command, asJson: boolean): Promise<void> {

@@ -1,7 +1,8 @@
-import { X509Certificate } from "node:crypto";
+import type { X509Certificate } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";
 import { createSecureContext, type SecureContextOptions } from "node:tls";
 import { KvorumError } from "../../base/errors.ts";
+import { chainExpiryMs, isKeyOf, isSignedBy, lastExpiryMs, parseCertificates } from "./certificate-checks.ts";
 
 /** The files of a node's certificate, in PEM. */
 export interface CertificateFiles {
@@ -15,17 +16,27 @@ export interface CertificateFiles {
 export class Certificates {
   /** For tls.createServer and tls.connect. */
   options: Required<Pick<SecureContextOptions, "cert" | "key">> & Pick<SecureContextOptions, "ca">;
-  /** When each file expires, in ms since 1970: the node's own with the first certificate of its chain, the authorities' with the last. */
+  /** When each file expires, in ms since 1970: the node's own with its certificate or that one's issuer, the CA file with its last certificate. */
   expiryMs: Readonly<Record<string, number>> = {};
+  /** Whether the CA file can verify this node's own certificate. */
+  isTrustedByOwnCa = false;
+  #chain: readonly X509Certificate[] = [];
   readonly #files: CertificateFiles;
   readonly #listeners: Set<() => void> = new Set();
   #version: string;
 
-  /** Throws KvorumError if a file cannot be read, or if the key does not belong to the certificate. */
+  /** Throws KvorumError if a file cannot be read, a certificate is not valid now, or the key does not belong to it. */
   constructor(files: CertificateFiles) {
     this.#files = files;
     this.#version = this.#versionNow();
     this.options = this.#read();
+    // Only at startup: a renewed file is not read again, so it must not be rejected for a small clock difference.
+    const { validFrom } = this.#chain[0]!;
+    if (Date.parse(validFrom) > Date.now())
+      throw new KvorumError(
+        "ERR",
+        `tls-cert-file: ${files.cert} is not valid before ${validFrom}; check this machine's clock`,
+      );
   }
 
   /** Calls `changed` whenever other certificates are in force. Returns a function that ends this. */
@@ -51,12 +62,13 @@ export class Certificates {
     const { cert, key, ca } = this.#files;
     return [cert, key, ...(ca === "" ? [] : [ca])]
       .map((path) => {
-        const { mtimeMs, size, ino } = statSync(path, { throwIfNoEntry: false }) ?? {
-          mtimeMs: 0,
-          size: 0,
-          ino: 0,
-        };
-        return `${mtimeMs} ${size} ${ino}`;
+        try {
+          const { mtimeMs, size, ino } = statSync(path);
+          return `${mtimeMs} ${size} ${ino}`;
+        } catch {
+          // Reading the file reports the error.
+          return "";
+        }
       })
       .join(", ");
   }
@@ -68,31 +80,32 @@ export class Certificates {
       key: readPem(key, "tls-key-file"),
       ...(ca !== "" && { ca: readPem(ca, "tls-ca-cert-file") }),
     };
+    const chain = parseCertificates(options.cert, `tls-cert-file: ${cert}`);
+    const authorities = options.ca ? parseCertificates(options.ca, `tls-ca-cert-file: ${ca}`) : [];
     try {
       createSecureContext(options);
+      if (!isKeyOf(chain[0]!, options.key)) throw new Error("the key belongs to another certificate");
     } catch (error) {
       const why = error instanceof Error ? error.message : String(error);
       throw new KvorumError("ERR", `the certificate ${cert} cannot be used with the key ${key}: ${why}`);
     }
-    const [own, authorities] = [expiriesIn(options.cert), expiriesIn(options.ca)];
-    this.expiryMs = {
-      ...(own.length > 0 && { "tls-cert-file": Math.min(...own) }),
-      ...(authorities.length > 0 && { "tls-ca-cert-file": Math.max(...authorities) }),
+    const expiryMs = {
+      "tls-cert-file": chainExpiryMs(chain),
+      ...(authorities.length > 0 && { "tls-ca-cert-file": lastExpiryMs(authorities) }),
     };
+    for (const [setting, atMs] of Object.entries(expiryMs)) {
+      if (atMs >= Date.now()) continue;
+      const path = setting === "tls-cert-file" ? cert : ca;
+      throw new KvorumError(
+        "ERR",
+        `${setting}: ${path} expired on ${new Date(atMs).toISOString()}; renew it`,
+      );
+    }
+    this.expiryMs = expiryMs;
+    this.#chain = chain;
+    this.isTrustedByOwnCa = chain.some((own) => authorities.some((issuer) => isSignedBy(own, issuer)));
     return options;
   }
-}
-
-/** When each certificate in a text of PEM expires. TLS passes over a damaged authority, and so does this. */
-function expiriesIn(pem: Buffer | undefined): number[] {
-  const blocks = String(pem).match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
-  return blocks.flatMap((block) => {
-    try {
-      return [Date.parse(new X509Certificate(block).validTo)];
-    } catch {
-      return [];
-    }
-  });
 }
 
 function readPem(path: string, setting: string): Buffer {

@@ -4,6 +4,9 @@ import { KvorumError } from "../../base/errors.ts";
 import { Glob } from "../../base/glob.ts";
 import type { Certificates } from "./certificates.ts";
 
+/** A correctly signed certificate does not have the name of a member. */
+export class NotAMemberError extends Error {}
+
 /** Tells the certificates of members from those of clients, which the same authority may have signed. */
 export class MemberNames {
   readonly #certificates: Certificates;
@@ -24,7 +27,7 @@ export class MemberNames {
   refusalOf(certificate: PeerCertificate): Error | undefined {
     if (this.#isMember(certificate)) return undefined;
     const name = JSON.stringify(nameOf(certificate));
-    return new Error(
+    return new NotAMemberError(
       `the certificate named ${name} is not a member's; if it is, list the names of all members in tls-member-names`,
     );
   }

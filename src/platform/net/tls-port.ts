@@ -2,6 +2,7 @@ import type { Socket } from "node:net";
 import { createServer, type PeerCertificate, type Server, type TLSSocket } from "node:tls";
 import { formatSocketEnd, isLoopback } from "../../base/address.ts";
 import { systemClock } from "../clock.ts";
+import { verificationFailure } from "./certificate-checks.ts";
 import type { Certificates } from "./certificates.ts";
 
 /** How a port takes connections with TLS. */
@@ -17,12 +18,22 @@ export interface TlsTerms {
   readonly openingPerHostMax: number;
   /** Names for ALPN, the preferred one first. */
   readonly protocols?: readonly string[] | undefined;
-  /** Whether the owner of a rightly signed certificate may connect; absent: all may. */
-  readonly admits?: (certificate: PeerCertificate) => boolean;
+  /** Present on the port for members, where a rejected peer is told the reason. */
+  readonly members?: MemberTerms;
   /** The answer to the first bytes of a connection that lacks TLS and needs it, if they ask for nothing secret. It is closed then. */
   readonly answerProbe?: ((first: Buffer) => string | undefined) | undefined;
   /** Where the port counts whom it turns away. */
   readonly refusals?: TlsRefusals;
+}
+
+/** The additional checks and reports of the port for members. */
+export interface MemberTerms {
+  /** Why a correctly signed certificate is not accepted; undefined if it is. */
+  refusalOf(certificate: PeerCertificate): Error | undefined;
+  /** Reports a rejected certificate. Returns the text to send to the peer before the connection is closed. */
+  rejected(address: string, reason: string): string;
+  /** Reports a handshake that failed before the peer's certificate could be checked. */
+  handshakeFailed(address: string, error: NodeJS.ErrnoException): void;
 }
 
 /** Connections that were turned away: their handshake failed, they had no TLS, or their host was opening too many. */
@@ -56,18 +67,22 @@ export class TlsPort {
     this.#terms = terms;
     this.#secured = secured;
     this.#plain = plain;
-    const { certificates, clients, protocols } = terms;
+    const { certificates, clients, protocols, members } = terms;
     this.#server = createServer({
       ...certificates.options,
       requestCert: clients !== "no",
-      rejectUnauthorized: clients === "yes",
+      // Node.js would close the connection without a reason, so the port for members verifies in memberRefusal.
+      rejectUnauthorized: clients === "yes" && members === undefined,
       ...(protocols && { ALPNProtocols: [...protocols] }),
       handshakeTimeout: terms.handshakeMsMax,
     });
     this.#stop = certificates.onChange(() => this.#server.setSecureContext(certificates.options));
     this.#server.on("secureConnection", (socket) => this.#handshakeDone(socket));
     // Node.js leaves a connection open whose handshake has taken too long.
-    this.#server.on("tlsClientError", (_error, socket) => this.#refuse(socket, "handshake"));
+    this.#server.on("tlsClientError", (error, socket) => {
+      members?.handshakeFailed(addressOf(socket), error);
+      this.#refuse(socket, "handshake");
+    });
   }
 
   /** Waits for the first byte of a new connection, which must be paused. */
@@ -143,9 +158,18 @@ export class TlsPort {
   }
 
   #handshakeDone(socket: TLSSocket): void {
+    const { members } = this.#terms;
+    const reason = members && memberRefusal(socket, members);
+    if (reason !== undefined) {
+      // Read and discard what the peer sends: closing with unread data would reset the connection before it has the reason.
+      const timer = systemClock.after(this.#terms.handshakeMsMax, () => socket.destroy());
+      socket.on("error", () => {}).once("close", () => timer.cancel());
+      socket.resume().end(members!.rejected(addressOf(socket), reason));
+      return;
+    }
     const hasShown =
       this.#terms.clients === "optional" && Object.keys(socket.getPeerCertificate()).length > 0;
-    if ((hasShown && !socket.authorized) || this.#terms.admits?.(socket.getPeerCertificate()) === false) {
+    if (hasShown && !socket.authorized) {
       this.#refuse(socket, "handshake");
       return;
     }
@@ -156,6 +180,20 @@ export class TlsPort {
     socket.once("close", () => encrypted.delete(ends));
     this.#secured(socket);
   }
+}
+
+function memberRefusal(socket: TLSSocket, members: MemberTerms): string | undefined {
+  const certificate = socket.getPeerCertificate();
+  // Checked first: Node.js calls a resumed session authorized even if it never had a certificate.
+  if (Object.keys(certificate).length === 0) return "none was presented";
+  if (socket.authorized) return members.refusalOf(certificate)?.message;
+  const code = String(socket.authorizationError);
+  return verificationFailure(code) ?? code;
+}
+
+/** The remote address of a connection. A socket that is already closed no longer knows it. */
+function addressOf({ remoteAddress, remotePort }: Socket): string {
+  return remoteAddress === undefined ? "a peer" : formatSocketEnd(remoteAddress, remotePort);
 }
 
 /** A whole answer of HTTP, behind which the connection closes. */
