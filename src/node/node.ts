@@ -17,6 +17,7 @@ import { MemoryReplica } from "../replica/memory.ts";
 import { SentinelServer } from "../sentinel/server.ts";
 import { Server } from "../server/server.ts";
 import type { NodeConfig } from "./config.ts";
+import { DefaultUser } from "./default-user.ts";
 import { HealthMonitor } from "./health-monitor.ts";
 import { type OpenPorts, Place } from "./place.ts";
 import { ScheduledBackups } from "./scheduled-backups.ts";
@@ -58,14 +59,19 @@ export async function startNode(
   const logger = unfailing(givenLogger);
   const stopped = withResolvers<Ending | undefined>();
   const emptyProcessBytes = platform.process.residentBytes();
+  const tls = config.tls && new NodeTls(config.tls, config.server, platform, logger);
   // A failed disk call is tried again after a timer. No socket is open yet that would keep the process alive until then.
   const opening = stayAwake();
-  const tls = config.tls && new NodeTls(config.tls, config.server, platform, logger);
   const health = new HealthMonitor(config.id, platform.clock);
   const opened = config.memory
     ? inMemory(platform, logger)
     : durable(config, logger, { ...platform, ...tls?.members }, health, (ending) => void stop(false, ending));
-  const store = await Promise.resolve(opened).finally(() => opening.cancel());
+  const store = await Promise.resolve(opened)
+    .catch((error: unknown) => {
+      tls?.close();
+      throw error;
+    })
+    .finally(() => opening.cancel());
   const backups =
     config.backups &&
     new ScheduledBackups(config.backups, { ...platform, logger, replica: store.member, nodeId: config.id });
@@ -151,7 +157,12 @@ export async function startNode(
     stopped.resolve(ending);
   }
   const ready = store.start().then(
-    () => !isStopping,
+    async () => {
+      const defaultUser = new DefaultUser(server, () => isStopping);
+      if (config.resetsDefaultUser) await defaultUser.reset();
+      else void defaultUser.checkRequirepass(config.sources.requirepass);
+      return !isStopping;
+    },
     async (error: unknown) => {
       if (isStopping) return false;
       await stop(false);

@@ -61,6 +61,10 @@ export function addClusterCommand(program: Command): void {
         "port for monitoring at the first node, the others are behind it; 0: none (default: 8379 where clients have 6379)",
       ),
     )
+    .option(
+      "--reset-default-user",
+      "give the user default all permissions and the password of KVORUM_REQUIREPASS again",
+    )
     .addHelpText("after", help)
     .action(runCluster);
 }
@@ -80,6 +84,7 @@ interface ClusterOptions {
   readonly etcdPort?: string;
   readonly sentinelPort?: string;
   readonly httpPort?: string;
+  readonly resetDefaultUser?: true;
 }
 
 /** A node that takes longer to stop is killed. No acknowledged write is lost by that. */
@@ -112,7 +117,12 @@ async function runCluster(options: ClusterOptions): Promise<void> {
   };
   await systemDisk.makeDirectory(dir);
   outlivePrinting();
-  const running = new RunningCluster(dir, plan, ports);
+  const running = new RunningCluster(
+    dir,
+    plan,
+    ports,
+    options.resetDefaultUser ? ["--reset-default-user"] : [],
+  );
   await running.untilEnd();
 }
 
@@ -164,6 +174,8 @@ async function portsFor(
 class RunningCluster {
   readonly #plan: ClusterPlan;
   readonly #ports: ServicePorts;
+  /** Additional flags for every node. */
+  readonly #flags: readonly string[];
   readonly #directory: string;
   readonly #children: readonly ChildNode[];
   readonly #password: string | undefined = process.env.KVORUM_REQUIREPASS || undefined;
@@ -174,7 +186,8 @@ class RunningCluster {
   #isStopping = false;
   #hasFailed = false;
 
-  constructor(directory: string, plan: ClusterPlan, ports: ServicePorts) {
+  constructor(directory: string, plan: ClusterPlan, ports: ServicePorts, flags: readonly string[]) {
+    this.#flags = flags;
     this.#directory = directory;
     this.#ports = ports;
     this.#plan = plan;
@@ -210,7 +223,7 @@ class RunningCluster {
       args: [
         ...["start", "--supervised", "--id", id, "--data", data],
         ...["--listen", formatAddress(client), "--peer-listen", formatAddress(peer)],
-        ...["--cluster", listOf(this.#plan)],
+        ...["--cluster", listOf(this.#plan), ...this.#flags],
         ...(["etcd", "sentinel", "http"] as const).flatMap((service) => {
           const port = this.#ports[service][at];
           return port === undefined ? [] : [services[service].setting, `127.0.0.1:${port}`];
@@ -268,7 +281,7 @@ class RunningCluster {
     let isLet = true;
     while (leader === "" && isLet && !this.#isStopping) {
       const status = await clusterStatus(this.#target).catch((error: Error) => error);
-      if (status instanceof Error) isLet = !status.message.includes("NOAUTH");
+      if (status instanceof Error) isLet = !/NOAUTH|WRONGPASS|NOPERM|password/.test(status.message);
       else leader = status.leader;
       if (leader === "") await new Promise((resolve) => setTimeout(resolve, lookEveryMs));
     }

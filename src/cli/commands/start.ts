@@ -6,7 +6,7 @@ import { ConfigError } from "../../node/config-error.ts";
 import type { Node } from "../../node/node.ts";
 import type { Logger } from "../../platform/logger.ts";
 import { LossyOutput } from "../../platform/lossy-output.ts";
-import { exitCodes } from "../failure.ts";
+import { exitCodeOf, exitCodes } from "../failure.ts";
 import { banner, ownCommand } from "../print/banner.ts";
 import { colorsFor, outlivePrinting } from "../print/output.ts";
 
@@ -14,12 +14,25 @@ import { colorsFor, outlivePrinting } from "../print/output.ts";
 export function addStartCommand(program: Command, addOptions: (command: Command) => Command): void {
   addOptions(program.command("start"))
     .addOption(new Option("--supervised", "says by IPC when it serves, and stops with its parent").hideHelp())
+    .option(
+      "--reset-default-user",
+      "give the user default all permissions and the password of requirepass again, on all members",
+    )
     .description("Run one node")
     .addHelpText(
       "after",
       "\nExamples:\n  kvorum start --data ./data/n1\n  kvorum start --memory --listen 127.0.0.1:7000",
     )
-    .action((_options: unknown, command: Command) => start(command));
+    .action((_options: unknown, command: Command) => start(command).catch(exitSoon));
+}
+
+/** Time for the error message to be written before a failed process is ended. */
+const exitDelayMs = 1_000;
+
+/** Ends the process after a failure even if a socket or timer was left open, so that a supervisor sees the exit code. */
+function exitSoon(error: unknown): never {
+  setTimeout(() => process.exit(exitCodeOf(error)), exitDelayMs).unref();
+  throw error;
 }
 
 async function start(command: Command): Promise<void> {
@@ -34,7 +47,8 @@ async function start(command: Command): Promise<void> {
   // Log this as an error: the operator believes that the setting is in force.
   for (const warning of warnings) logger.error(warning);
   const isSupervised = command.opts().supervised === true && process.send !== undefined;
-  const current = new Current(await startNode(config, logger));
+  const resetsDefaultUser = command.opts().resetDefaultUser === true;
+  const current = new Current(await startNode({ ...config, resetsDefaultUser }, logger));
   stopOnSignals(current, logger);
   if (isSupervised) stopWithParent(current);
   if (await current.node.ready) {

@@ -4,7 +4,7 @@ import type { Arguments } from "../../protocol/arguments.ts";
 import type { ClientContext, LocalHandler, ServerContext } from "../context.ts";
 import { shareCacheSettings } from "./config-cache.ts";
 import { type Parameter, parameterNamed, parameters } from "./config-parameters.ts";
-import { setThroughLog } from "./config-scripts.ts";
+import { setThroughLog } from "./config-replicated.ts";
 import { syntaxError } from "./reading.ts";
 
 /** CONFIG: shows settings, and changes those that can change while the node runs. */

@@ -1,0 +1,91 @@
+import { defaultUser } from "../engine/users/users.ts";
+import { pause } from "../platform/clock.ts";
+import { commandNamed } from "../protocol/spec/table.ts";
+import { carryOut } from "../server/carry-out.ts";
+import type { ServerContext } from "../server/context.ts";
+
+const retryMs = 500;
+
+/** Startup tasks for the user "default". Both need a leader, so they are retried until they succeed or the node stops. */
+export class DefaultUser {
+  readonly #server: ServerContext;
+  readonly #isStopping: () => boolean;
+
+  constructor(server: ServerContext, isStopping: () => boolean) {
+    this.#server = server;
+    this.#isStopping = isStopping;
+  }
+
+  /**
+   * Implements --reset-default-user: gives the user all permissions, and this node's `requirepass` as its only password, on all
+   * members. Resolves after the first attempt, so that a member without a quorum still finishes its start; retries continue.
+   */
+  async reset(): Promise<void> {
+    const { access, settings, parts } = this.#server;
+    const hasPassword = settings.requirepass !== "";
+    const hash = hasPassword ? await access.passwords.hash(Buffer.from(settings.requirepass)) : "";
+    // Without a password the stored rules are removed, so that the requirepass of each other member still protects it.
+    const words = hasPassword
+      ? ["user", defaultUser, "reset", "on", `#${hash}`, "~*", "&*", "+@all"]
+      : ["dropuser", defaultUser];
+    const outcome = hasPassword
+      ? "this node's requirepass as its password"
+      : "no password at members without requirepass, such as this one";
+    await new Promise<void>((attempted) => {
+      const done = this.#untilDone("kvorum", words, (error) => {
+        parts.logger.error(`--reset-default-user has not taken effect yet and will be retried: ${error}`);
+        attempted();
+      });
+      void done.then((error) => {
+        if (error === "")
+          parts.logger.error(
+            `the user default was reset: it has all permissions and ${outcome}; remove --reset-default-user before the next start`,
+          );
+        else if (error !== undefined) parts.logger.error(`--reset-default-user failed: ${error}`);
+        attempted();
+      });
+    });
+  }
+
+  /** Logs an error if `requirepass` is set but does not log a client in, because ACL rules have replaced it. */
+  async checkRequirepass(source: string): Promise<void> {
+    const { access, settings, parts } = this.#server;
+    if (settings.requirepass === "") return;
+    // After a linearizable read, this member has applied every change of users that was committed before its start.
+    if ((await this.#untilDone("dbsize", [], () => {})) !== "" || !access.isDefaultChanged) return;
+    const { isOn, needsNoPassword, passwords } = access.users.get(defaultUser)!.rules;
+    const matches = (await access.passwords.find(Buffer.from(settings.requirepass), passwords)) !== undefined;
+    if (isOn && matches) return;
+    let reason = "has another password";
+    if (!isOn) reason = "is disabled";
+    else if (needsNoPassword) reason = "needs NO password";
+    parts.logger.error(
+      `requirepass (${source}) has no effect: the user default was changed with ACL and ${reason}; change it with ACL SETUSER, or restart one member with --reset-default-user`,
+    );
+  }
+
+  /**
+   * Executes a command until it succeeds (""), fails permanently (the error) or the node stops (undefined). `delayed` is called
+   * with the first temporary error.
+   */
+  async #untilDone(
+    name: string,
+    args: readonly string[],
+    delayed: (error: string) => void,
+  ): Promise<string | undefined> {
+    const { replica, clock } = this.#server;
+    const command = commandNamed(args.length === 0 ? name : `${name}|${args[0]}`)!;
+    const words = [name, ...args].map((word) => Buffer.from(word));
+    for (let attempt = 0; !this.#isStopping(); attempt++) {
+      const { trouble } = replica;
+      const refusal = trouble?.everything ?? (command.route === "read" ? undefined : trouble?.everyWrite);
+      const reply = refusal === undefined ? await carryOut(replica, command, words) : `-${refusal}`;
+      if (this.#isStopping()) break;
+      if (!reply.startsWith("-")) return "";
+      if (/^-(?:ERR|TOO_LARGE) /.test(reply)) return reply.slice(1);
+      if (attempt === 0) delayed(reply.slice(1));
+      await pause(clock, retryMs);
+    }
+    return undefined;
+  }
+}
