@@ -98,6 +98,8 @@ export class TlsPort {
       socket.off("readable", look).off("error", drop).off("end", drop);
       if (first[0] === handshakeByte) {
         socket.unshift(first);
+        // A member that rejects our certificate just closes its side, which would go unnoticed until the handshake times out.
+        if (this.#terms.members !== undefined) socket.allowHalfOpen = false;
         this.#server.emit("connection", socket);
       } else {
         this.#forget(socket);
@@ -167,6 +169,7 @@ export class TlsPort {
       socket.resume().end(members!.rejected(addressOf(socket), reason));
       return;
     }
+    socket.allowHalfOpen = true;
     const hasShown =
       this.#terms.clients === "optional" && Object.keys(socket.getPeerCertificate()).length > 0;
     if (hasShown && !socket.authorized) {
@@ -191,8 +194,10 @@ function memberRefusal(socket: TLSSocket, members: MemberTerms): string | undefi
   return verificationFailure(code) ?? code;
 }
 
-/** The remote address of a connection. A socket that is already closed no longer knows it. */
-function addressOf({ remoteAddress, remotePort }: Socket): string {
+/** The remote address of a connection, also after it has closed. */
+function addressOf(socket: TLSSocket): string {
+  // An internal field: the TCP socket remembers the address that `take` has read, while a closed TLS socket does not know it.
+  const { remoteAddress, remotePort } = (socket as { _parent?: Socket })._parent ?? socket;
   return remoteAddress === undefined ? "a peer" : formatSocketEnd(remoteAddress, remotePort);
 }
 
