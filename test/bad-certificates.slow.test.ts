@@ -93,7 +93,10 @@ test("both ends log why a member's certificate was rejected", async () => {
 
   cluster.start("n3", ...joining, ...tls({ ca: otherAuthority.certificate }));
   await cluster.logs("n3", new RegExp(`rejected the TLS certificate of ${cluster.peersOf("n1")}: ${reason}`));
-  await cluster.logs("n1", /handshake with 127\S+ failed: .* probably because it rejected this node's certificate/);
+  await cluster.logs(
+    "n1",
+    /handshake with 127\S+ failed: .* probably because it rejected this node's certificate/,
+  );
   await cluster.kill("n3");
 
   // A peer without a certificate is refused as well, also when it resumes its session.

@@ -55,7 +55,7 @@ test("--reset-default-user at one member restores access at all members", async 
   }
 });
 
-test("--reset-default-user without requirepass restores the initial rules", async () => {
+test("--reset-default-user at a single node restores the initial rules, and requirepass takes effect again", async () => {
   using folder = new TemporaryFolder();
   {
     await using node = await SpawnedNode.startIn(folder.path);
@@ -66,4 +66,23 @@ test("--reset-default-user without requirepass restores the initial rules", asyn
   await using client = await RawClient.connect(node.port);
   assert.deepEqual(await client.call("ACL", "LIST"), ["user default on nopass ~* &* +@all"]);
   assert.match(String(await client.call("KVORUM", "DROPUSER", "default")), /^-ERR unknown/);
+  assert.equal(await client.call("ACL", "SETUSER", "default", "off"), "OK");
+  await node.kill();
+  {
+    await using reset = await SpawnedNode.startIn(
+      folder.path,
+      "--reset-default-user",
+      "--requirepass",
+      "first",
+    );
+    await using admin = await RawClient.connect(reset.port);
+    await admin.call("AUTH", "first");
+    // Rules that change nothing do not replace requirepass.
+    assert.equal(await admin.call("ACL", "SETUSER", "default", "on", "+@all"), "OK");
+  }
+  await using later = await SpawnedNode.startIn(folder.path, "--requirepass", "second");
+  assert.deepEqual(
+    [await login(later.port, "first"), await login(later.port, "second")],
+    ["-WRONGPASS", "OK"],
+  );
 });

@@ -125,6 +125,7 @@ function progressText({ id, facts, overview }: Known, { leader }: ClusterFacts):
   if (id === leader) return entry ?? "the whole log";
   const { lagEntries, lagBytes = 0, lagMs = 0 } = facts ?? {};
   if (lagEntries === undefined) return entry ?? "not known";
+  if (facts?.link === "lost" && lagEntries === 0) return "not known";
   // With writes under way, somebody always lacks the last ones.
   if (lagEntries === 0 || lagMs < noticedMs) return `${entry ?? "the whole log"}, up to date`;
   return `${count(lagEntries, "entry", "entries")} behind (${bytes(lagBytes)}, ${duration(lagMs)})`;

@@ -21,13 +21,23 @@ export class DefaultUser {
    * members. Resolves after the first attempt, so that a member without a quorum still finishes its start; retries continue.
    */
   async reset(): Promise<void> {
-    const { access, settings, parts } = this.#server;
+    const { access, settings, parts, replica } = this.#server;
     const hasPassword = settings.requirepass !== "";
-    const hash = hasPassword ? await access.passwords.hash(Buffer.from(settings.requirepass)) : "";
-    // Without a password the stored rules are removed, so that the requirepass of each other member still protects it.
-    const words = hasPassword
-      ? ["user", defaultUser, "reset", "on", `#${hash}`, "~*", "&*", "+@all"]
-      : ["dropuser", defaultUser];
+    const isAlone = replica.leads && (replica.status?.configuration.members.length ?? 1) === 1;
+    // Removing the stored rules makes each member use its own requirepass again. Only a stored password reaches the others.
+    const words =
+      hasPassword && !isAlone
+        ? [
+            "user",
+            defaultUser,
+            "reset",
+            "on",
+            `#${await access.passwords.hash(Buffer.from(settings.requirepass))}`,
+            "~*",
+            "&*",
+            "+@all",
+          ]
+        : ["dropuser", defaultUser];
     const outcome = hasPassword
       ? "this node's requirepass as its password"
       : "no password at members without requirepass, such as this one";

@@ -4,7 +4,7 @@ import { unknownIn } from "../../engine/users/permissions.ts";
 import { denialOf } from "../../engine/users/rights.ts";
 import { hasSpace, type SelectorRules } from "../../engine/users/selector-rules.ts";
 import { noSuchPassword, UserRules } from "../../engine/users/user-rules.ts";
-import { defaultUser } from "../../engine/users/users.ts";
+import { defaultRules, defaultUser } from "../../engine/users/users.ts";
 import { Arguments } from "../../protocol/arguments.ts";
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { categories, categoriesOf } from "../../protocol/spec/categories.ts";
@@ -12,6 +12,7 @@ import { arityFits, commandNamed, commands, findCommand, findSubcommand } from "
 import { carryOut } from "../carry-out.ts";
 import type { ClientContext, LocalHandler, ServerContext } from "../context.ts";
 import { errorOf, integerAt, notAnInteger } from "./reading.ts";
+import { catchUp } from "./write-for-client.ts";
 
 /** ACL: the users of the cluster, and what they may do. */
 export const aclHandlers: Readonly<Record<string, LocalHandler>> = {
@@ -50,13 +51,34 @@ function setUser(client: ClientContext, args: Arguments): void {
   }
   const rules = joinSelectors(textsFrom(args, 3));
   if (typeof rules === "string") client.out.error(rules);
-  else changeUsers(client, () => wordsFor(client.server, name, rules));
+  else
+    changeUsers(client, async () =>
+      name === defaultUser && (await leavesDefaultUnchanged(client, rules))
+        ? undefined
+        : wordsFor(client.server, name, rules),
+    );
 }
 
-/** Writes a command to the log, and answers when it is applied here. `words` gives the command, or rejects with the error. */
+/**
+ * Whether the user "default" still follows `requirepass` and these rules would not change it. Storing them would only disable
+ * that setting.
+ */
+async function leavesDefaultUnchanged(client: ClientContext, rules: readonly string[]): Promise<boolean> {
+  const { access, settings } = client.server;
+  if (access.isDefaultChanged) return false;
+  const trial = UserRules.from(defaultRules);
+  // Any hash can stand for the password here.
+  if (settings.requirepass !== "") trial.apply(`#${"0".repeat(64)}`);
+  const { text } = trial;
+  if (!rules.every((rule) => trial.apply(rule) === "" && trial.text === text)) return false;
+  // Another member may have changed the user a moment ago.
+  return (await catchUp(client)) === "" && !access.isDefaultChanged;
+}
+
+/** Writes a command to the log, and answers when it is applied here. `words` gives the command, or undefined if there is nothing to write, or rejects with the error. */
 function changeUsers(
   { late, out, mayAnswerLater, server }: ClientContext,
-  words: () => Promise<Buffer[]>,
+  words: () => Promise<Buffer[] | undefined>,
 ): void {
   if (!mayAnswerLater) {
     out.error("ERR users cannot be changed inside of a transaction");
@@ -64,6 +86,7 @@ function changeUsers(
   }
   let reply = "";
   const work = words().then(async (all) => {
+    if (all === undefined) return;
     reply = await carryOut(server.replica, commandNamed(`kvorum|${all[1]!.toString().toLowerCase()}`)!, all);
   });
   late.when(work, (failure) => {
