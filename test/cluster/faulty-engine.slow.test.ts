@@ -95,7 +95,7 @@ test("a replica that computes a different result raises an alarm and is repaired
   await cluster.logs("n3", /this member's data differs from the majority's at entry \d+/);
   await cluster.logs("n1", /the data of n3 differs/);
   await cluster.logs("n3", /repaired from the leader's snapshot/);
-  const { stdout } = await runKvorum(["status", "-c", cluster.clientsOf("n1")]);
+  const { stdout } = await runKvorum(["status", "-c", cluster.clientsOf("n3")]);
   assert.match(stdout, /n3: corrupt data was repaired/);
   assert.equal(String(await cluster.call("n3", "GET", "differ:n3")), "right");
   assert.match(

@@ -94,9 +94,9 @@ export class Applier {
    */
   applyEntry(entry: Entry): void {
     const { kind, payload } = entry;
-    if (kind === entryKinds.session) this.#openSession(payload);
+    if (kind === entryKinds.session) outsideCommands(() => this.#openSession(payload));
     if (kind === entryKinds.engineVersion) this.#engine.raiseVersion(decodeEngineVersion(payload));
-    if (kind === entryKinds.wallTime) this.#correctWallTime(payload);
+    if (kind === entryKinds.wallTime) outsideCommands(() => this.#correctWallTime(payload));
     if (kind === entryKinds.commands || kind === entryKinds.time) this.applyBatchEntry(entry);
   }
 
@@ -115,7 +115,7 @@ export class Applier {
   goOn(): boolean {
     const reader = this.#reader;
     if (!this.#goOnWithRest()) return false;
-    for (let item = 1; reader.next(); item++) {
+    for (let item = 1; this.#readNext(); item++) {
       this.#writeAlone(reader.command, reader.args, reader.db);
       if (!this.#goOnWithRest() || this.#isTurnOverAfter(item, reader.command)) return false;
     }
@@ -126,7 +126,7 @@ export class Applier {
   applyBatchEntry(entry: Entry): Admission {
     const admission = this.admit(entry);
     const reader = this.#reader;
-    while (admission === "apply" && reader.next()) {
+    while (admission === "apply" && this.#readNext()) {
       this.#writeAlone(reader.command, reader.args, reader.db);
       while (this.#rest !== undefined && !this.#runSlice(this.#rest));
       this.#rest = undefined;
@@ -237,6 +237,15 @@ export class Applier {
     return true;
   }
 
+  /** Reads the next command of the entry. Returns false after the last one. */
+  #readNext(): boolean {
+    try {
+      return this.#reader.next();
+    } catch (error) {
+      throw new ApplyError(error);
+    }
+  }
+
   /** Executes the next slice of a long command. Returns whether the command is done. */
   #runSlice(rest: Slice): boolean {
     try {
@@ -307,6 +316,15 @@ export class Applier {
     this.#rest = rest;
     this.#isRestRead = true;
     this.#restOut = out;
+  }
+}
+
+/** Runs a step of an entry that has no commands, and converts what it throws to ApplyError. */
+function outsideCommands(step: () => void): void {
+  try {
+    step();
+  } catch (error) {
+    throw error instanceof ApplyError ? error : new ApplyError(error);
   }
 }
 
