@@ -12,7 +12,7 @@ export const memberLimits = {
   /** The time between two state checks is at least this multiple of the CPU time of one, so they use about 1 % of a core. */
   stateCheckIntervalPerCost: 100,
   /** Pause after each millisecond of hashing while there are few writes: even the check itself stays below 2 % of a core. */
-  stateHashQuietPauseMs: 60,
+  stateHashQuietPauseMs: 80,
   /** The same under many writes. They are slower and keep old data alive until the hash is done, so it has to end sooner. */
   stateHashBusyPauseMs: 10,
   /** Old data that only the hash still needs. Above this it runs without pauses, to free that memory. */
