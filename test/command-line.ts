@@ -28,6 +28,8 @@ export interface RunOptions {
   readonly runMsMax?: number;
   /** Another release's program. */
   readonly program?: string;
+  /** Options of Node.js itself. */
+  readonly nodeOptions?: readonly string[];
   /** Who runs it, where that is not who runs the tests. */
   readonly uid?: number;
   readonly gid?: number;
@@ -102,7 +104,11 @@ export class Running {
 
 /** Starts `kvorum` with these arguments. */
 export function startKvorum(args: readonly string[], options: RunOptions = {}): Running {
-  return new Running(process.execPath, [options.program ?? program, ...args], options);
+  return new Running(
+    process.execPath,
+    [...(options.nodeOptions ?? []), options.program ?? program, ...args],
+    options,
+  );
 }
 
 /** Runs `kvorum` with these arguments to its end. */

@@ -5,6 +5,7 @@ import { dataLimits } from "./limits/data.ts";
 import { lockLimits } from "./limits/locks.ts";
 import { memberLimits } from "./limits/members.ts";
 import { programLimits } from "./limits/programs.ts";
+import { scriptLimits } from "./limits/scripts.ts";
 import { storageLimits } from "./limits/storage.ts";
 import { writeLimits } from "./limits/writes.ts";
 
@@ -16,6 +17,7 @@ export const limits: typeof commandLimits &
   typeof clientLimits &
   typeof lockLimits &
   typeof memberLimits &
+  typeof scriptLimits &
   typeof programLimits = {
   ...commandLimits,
   ...dataLimits,
@@ -24,6 +26,7 @@ export const limits: typeof commandLimits &
   ...clientLimits,
   ...lockLimits,
   ...memberLimits,
+  ...scriptLimits,
   ...programLimits,
 };
 

@@ -499,7 +499,7 @@ export class Engine {
     const { scriptTime } = this;
     let workLeft = workMax;
     let scriptWorkLeft = scriptTime.steps;
-    scriptTime.reason = "";
+    scriptTime.begin();
     run((command, args, db) => {
       const isScript = isTransactionById[command.id];
       x.workLeft = isScript ? scriptWorkLeft : workLeft;

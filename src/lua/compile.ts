@@ -1,56 +1,78 @@
-import { costs } from "./code/costs.ts";
-import { FunctionWriter, type ScriptWriter } from "./code/function-writer.ts";
-import { writeBlock } from "./code/statements.ts";
+import { outsideBudget } from "./budget.ts";
+import type { Globals } from "./code/function-writer.ts";
+import { HeapWriter, NativeWriter, writeStub } from "./code/script-writer.ts";
+import type { Rules } from "./rules.ts";
+import type { HeapCode, HeapFunction } from "./run/heap-frames.ts";
 import * as runtime from "./run/index.ts";
 import { parse } from "./syntax/parser.ts";
-import type { FunctionTree } from "./syntax/tree.ts";
-import type { Table } from "./table.ts";
 import type { LuaFunction, Value } from "./value.ts";
 
-/** The globals that a script sees, and those that its functions see. Both are the same but for libraries of functions. */
-export type Globals = readonly [script: Table, functions: Table];
-
-/**
- * Compiles Lua 5.1 to one JavaScript function. A local variable becomes one of JavaScript's, and `L` is the line that runs now, for
- * errors. Every function and every round of a loop first takes from the budget what it may do before the next.
- *
- * No text of a script gets into the code but names (letters, digits and _, with a number behind them) and texts in the form of
- * JSON. Throws a LuaError with what is wrong.
- */
-export function compile(text: string, source: string, globals: Globals): LuaFunction {
-  const constants: Value[] = [];
-  let ids = 0;
-  const writer: ScriptWriter = {
-    globals,
-    hasCoroutines: /\bcoroutine\b/.test(text),
-    nextId: () => ++ids,
-    nameOf(constant) {
-      const known = constants.indexOf(constant);
-      return `k${known < 0 ? constants.push(constant) - 1 : known}`;
-    },
-    writeFunction: (tree) => writeFunction(writer, tree),
-  };
-  const main = writeFunction(writer, parse(text, source));
-  const names = constants.map((_, i) => `,k${i}=K[${i}]`).join("");
-  const code = `"use strict";const {${Object.keys(runtime)}}=R${names};return ${main}`;
-  return new Function("R", "K", "S", code)(runtime, constants, source);
+/** The text of a script, and all else that decides what it is compiled to. */
+export interface Chunk {
+  readonly text: string;
+  /** The name of the script in error messages. */
+  readonly source: string;
+  readonly globals: Globals;
+  readonly rules: Rules;
 }
 
-/** Words of the stack that a call takes besides its registers, in scripts without and with coroutines. */
-const frameWords = [24, 200] as const;
+/**
+ * V8 compiles a function when it is called, and its parser takes up to `wordsPerLevel` of the native stack for each level of nesting in
+ * the script. limits.stackBytesMin has room for `freeLevels`; the stack for further levels is taken from the script's own.
+ */
+const wordsPerLevel = 400;
+const freeLevels = 64;
 
-function writeFunction(script: ScriptWriter, tree: FunctionTree): string {
-  const writer = new FunctionWriter(script, tree);
-  writer.steps = costs.function;
-  const parameters = tree.parameters.map((variable) => `${writer.declare(variable)},`).join("");
-  const block = writeBlock(writer, tree.block);
-  const { steps, variables, temporaries } = writer;
-  const words = frameWords[script.hasCoroutines ? 1 : 0] + variables + temporaries + writer.arguments;
-  const registers = Array.from({ length: temporaries }, (_, i) => `,t${i + 1}`).join("");
-  const rest = tree.isVariadic ? "...va" : "";
-  const text =
-    `(${parameters}${rest}){let L=${tree.line}${registers};const w=${words}${tree.isVariadic ? "+va.length" : ""};` +
-    `if((budget.steps-=${steps})<0||(budget.depth-=w)<0)exhausted();` +
-    `try{${block}budget.depth+=w;return none}catch(e){throw passed(e,L,S)}}`;
-  return script.hasCoroutines ? `pausable(function*${text})` : `function${text}`;
+/**
+ * Compiles Lua 5.1 to one JavaScript function. Throws a LuaError for a syntax error. `pay` gets the length of the generated code
+ * before V8 compiles it.
+ *
+ * No text of a script gets into the code except as strings in JSON form.
+ */
+export function compile(chunk: Chunk, pay: (codeLength: number) => void = () => {}): LuaFunction {
+  const { text, source, globals, rules } = chunk;
+  const writer = new NativeWriter(globals, rules, /\bcoroutine\b/.test(text));
+  const { main, levels } = parse(text, source, rules);
+  const code = writer.writeFunction(main);
+  pay(code.length);
+  const heapCode = new LazyHeapCode(chunk, writer, Math.max(levels - freeLevels, 0) * wordsPerLevel);
+  // Only heap versions can be suspended by a coroutine, and only they check that the stack has room to compile them.
+  const isAlwaysOnHeap = heapCode.hasCoroutines || heapCode.compileWords > 0;
+  return evaluate(isAlwaysOnHeap ? writeStub(main) : code, writer.constants, heapCode);
+}
+
+/** Compiles the heap versions of a script's functions when the first one is needed. Most scripts never need them. */
+class LazyHeapCode implements HeapCode {
+  readonly source: string;
+  readonly hasCoroutines: boolean;
+  readonly compileWords: number;
+  readonly #chunk: Chunk;
+  readonly #depthWords: readonly number[];
+  #functions: readonly HeapFunction[] | undefined;
+
+  constructor(chunk: Chunk, { hasCoroutines, depthWords }: NativeWriter, compileWords: number) {
+    this.compileWords = compileWords;
+    this.source = chunk.source;
+    this.hasCoroutines = hasCoroutines;
+    this.#chunk = chunk;
+    this.#depthWords = depthWords;
+  }
+
+  functionAt(index: number): HeapFunction {
+    this.#functions ??= outsideBudget(() => this.#compile());
+    return this.#functions[index]!;
+  }
+
+  #compile(): readonly HeapFunction[] {
+    const { text, source, globals, rules } = this.#chunk;
+    const writer = new HeapWriter(globals, rules, this.hasCoroutines, this.#depthWords);
+    return evaluate(writer.writeScript(parse(text, source, rules).main), writer.constants, this);
+  }
+}
+
+/** Evaluates a generated expression. It sees the runtime, the constants `k0`, `k1` …, the source name `S` and the heap code `H`. */
+function evaluate<T>(expression: string, constants: readonly Value[], heapCode: HeapCode): T {
+  const names = constants.map((_, i) => `,k${i}=K[${i}]`).join("");
+  const code = `"use strict";const {${Object.keys(runtime)}}=R${names};return ${expression}`;
+  return new Function("R", "K", "S", "H", code)(runtime, constants, heapCode.source, heapCode);
 }

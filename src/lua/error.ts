@@ -1,4 +1,5 @@
-import { budget, Exhausted, spendBytes } from "./budget.ts";
+import { limits } from "../base/limits.ts";
+import { allocateString, budget, Exhausted, spendBytes } from "./budget.ts";
 import type { Value } from "./value.ts";
 
 /** What a script raises, with `error` or by a mistake. */
@@ -44,9 +45,9 @@ export function badArgument(place: number, name: string, reason: string): never 
  * Called by each Lua function that an error passes through, with the line that it was at. A negative line means that it was
  * calling a method, whose first argument does not count.
  */
-export function passed(error: unknown, line: number, source: string): unknown {
+export function passed(error: unknown, line: number, source: string, steps: number = stepsToPass): unknown {
   if (!(error instanceof LuaError)) return error;
-  budget.steps -= stepsToPass;
+  budget.steps -= steps;
   const at = Math.abs(line);
   if (error.line === 0) {
     error.line = at;
@@ -75,7 +76,7 @@ export function chunkName(source: string): string {
     const name = source.slice(1);
     return name.length > nameLengthMax - 8 ? `...${name.slice(-(nameLengthMax - 8))}` : name;
   }
-  const [line = ""] = source.split(/[\r\n]/, 1);
+  const [line = ""] = source.slice(0, nameLengthMax).split(/[\r\n]/, 1);
   const room = nameLengthMax - '[string "..."] '.length;
   const isCut = line.length < source.length || line.length > room;
   return `[string "${isCut ? `${line.slice(0, room)}...` : line}"]`;
@@ -84,14 +85,16 @@ export function chunkName(source: string): string {
 /** Steps or depth are below zero. */
 export function exhausted(): never {
   if (budget.steps < 0) throw new Exhausted();
+  stackOverflow();
+}
+
+export function stackOverflow(): never {
   fail("stack overflow");
 }
 
-/** The longest string: that of an element in the store. */
-const stringBytesMax = 8_388_608;
-
-/** Call this before a string of so many bytes is made. */
+/** Takes steps and memory for a string of this length. Call it before the string is created. */
 export function makeRoom(bytes: number): void {
-  if (bytes > stringBytesMax) fail("not enough memory", 0);
+  if (bytes > limits.scriptStringLengthMax) fail("not enough memory", 0);
   spendBytes(bytes);
+  allocateString(bytes);
 }

@@ -1,4 +1,4 @@
-import { budget } from "./budget.ts";
+import { allocate, budget } from "./budget.ts";
 import type { Value } from "./value.ts";
 
 /** The numbers of the tables and functions that were asked for in the present run. */
@@ -12,12 +12,13 @@ export function identityOf(value: Value): number {
   const known = numbers.get(value);
   if (known !== undefined) return known;
   budget.steps -= 100;
+  allocate(48);
   const number = numbers.size + 1;
   numbers.set(value, number);
   return number;
 }
 
-/** Call this before a script begins. */
+/** Call this when a script has ended. */
 export function forgetIdentities(): void {
   if (numbers.size > 0) numbers.clear();
 }

@@ -1,4 +1,5 @@
-import type { Globals } from "./compile.ts";
+import type { Globals } from "./code/function-writer.ts";
+import { fail } from "./error.ts";
 import { baseLibrary, osLibrary } from "./library/base.ts";
 import { bitLibrary } from "./library/bit.ts";
 import { coroutineLibrary } from "./library/coroutine.ts";
@@ -41,8 +42,13 @@ export function makeGlobals(more: Readonly<Record<string, Value>>): Table {
 /** Makes globals that have nothing but these. Reading another one is an error, as in Redis. */
 export function makeOnlyGlobals(entries: Readonly<Record<string, Value>>): Table {
   const globals = library(entries);
-  globals.meta = library({ __index: (...args) => unknownGlobal(String(args[1])) });
+  globals.meta = library({ __index: (...args) => unknownGlobal(nameOfGlobal(args[1])) });
   return globals;
+}
+
+function nameOfGlobal(key: Value): string {
+  if (typeof key === "string" || typeof key === "number") return String(key);
+  return fail("Second argument to luaProtectedTableError must be a string or number", 0);
 }
 
 /** A table that no script can change. */

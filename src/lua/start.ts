@@ -1,31 +1,43 @@
-import { budget } from "./budget.ts";
+import { resetBudget } from "./budget.ts";
 import { forgetIdentities } from "./identity.ts";
 import { forgetJsonSettings } from "./library/json.ts";
 import { chanceFrom } from "./library/math.ts";
+import type { Rules } from "./rules.ts";
 import { forgetCoroutine } from "./run/coroutines.ts";
 import { run } from "./run/current.ts";
+import { forgetFrames } from "./run/heap-frames.ts";
+import { forgetTailCalls } from "./run/tail-calls.ts";
 import { Table } from "./table.ts";
 
-/** Words of the stack for one script: half of what Node.js gives a program. */
-const stackWords = 60_000;
-
 export interface Start {
+  readonly rules: Rules;
   readonly keys: string[];
   readonly argv: string[];
-  /** What the script may do: budget.ts. */
+  /** The steps that the script may take: budget.ts. */
   readonly steps: number;
-  /** From which chance is drawn: the same on every member. */
+  /** The seed of math.random, which is the same on every member. */
   readonly seed: number;
 }
 
-/** Call this before a script begins. Nothing is left of the one before it. */
-export function start({ keys, argv, steps, seed }: Start): void {
-  budget.steps = steps;
-  budget.depth = stackWords;
+/** Prepares the run of a script. Call `finish` after the run, however it ends. */
+export function start({ rules, keys, argv, steps, seed }: Start): void {
+  resetBudget();
   run.KEYS = new Table(keys);
   run.ARGV = new Table(argv);
   run.chance = chanceFrom(seed);
+  resetBudget(rules, steps);
+}
+
+const noArguments = new Table();
+
+/** Releases all that the script has left, so that it can neither affect the next script nor keep memory in use. */
+export function finish(): void {
+  resetBudget();
+  run.KEYS = noArguments;
+  run.ARGV = noArguments;
   forgetIdentities();
   forgetJsonSettings();
   forgetCoroutine();
+  forgetFrames();
+  forgetTailCalls();
 }

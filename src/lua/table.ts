@@ -1,4 +1,4 @@
-import { budget, spend } from "./budget.ts";
+import { allocate, budget, checkSteps, spend } from "./budget.ts";
 import { hashText, mainPlace } from "./hash.ts";
 import type { Value } from "./value.ts";
 
@@ -30,6 +30,7 @@ export class Table {
 
   /** The array becomes the table's own. There is room for so many other keys. */
   constructor(list: Value[] = [], room = 0) {
+    allocate(bytesPerTable + bytesPerItem * list.length);
     this.list = list;
     this.#nodes = room === 0 ? noNodes : emptyNodes(room);
     this.#free = this.#nodes.length;
@@ -76,8 +77,16 @@ export class Table {
     while (this.get(to) !== undefined) {
       from = to;
       to *= 2;
+      // A binary search among doubles above 2^53 would never end. Lua falls back to a linear search, too.
+      if (to > 2 ** 53) return this.#firstEnd();
     }
     return this.#endBetween(from, to);
+  }
+
+  #firstEnd(): number {
+    let end = 0;
+    for (; this.get(end + 1) !== undefined; end++) spend(stepsPerPlace);
+    return end;
   }
 
   #endBetween(from: number, to: number): number {
@@ -140,11 +149,13 @@ export class Table {
     const compared = typeof key === "string" ? key.length >>> 3 : 0;
     for (; node !== undefined && node.key !== key; node = node.next) budget.steps -= stepsPerPlace + compared;
     budget.steps -= compared;
+    checkSteps();
     return node;
   }
 
   #add(key: Value, value: Value): void {
     budget.steps -= stepsPerNode;
+    allocate(bytesPerNode);
     const nodes = this.#nodes;
     const size = nodes.length;
     const main = size === 0 ? 0 : mainPlace(key, size);
@@ -205,6 +216,7 @@ export class Table {
     const nodes = this.#nodes;
     this.#nodes = room === 0 ? noNodes : emptyNodes(room);
     this.#free = this.#nodes.length;
+    if (listSize > list.length) allocate(bytesPerItem * (listSize - list.length));
     while (list.length < listSize) list.push(undefined);
     const cut = list.length > listSize ? list.splice(listSize) : [];
     for (const [i, value] of cut.entries()) if (value !== undefined) this.set(listSize + i + 1, value);
@@ -216,11 +228,16 @@ export class Table {
 }
 
 const noNodes: undefined[] = [];
+const bytesPerTable = 112;
+/** Bytes for an item of the list: a pointer, and a share of the boxed numbers and string headers that items point to. */
+const bytesPerItem = 16;
+const bytesPerNode = 56;
 const stepsPerNode = 120;
 /** Steps for each place when a table is laid out anew, and for each node that a search passes. */
 const stepsPerPlace = 16;
 
 function emptyNodes(room: number): undefined[] {
+  allocate(16 * room);
   const nodes: undefined[] = [undefined];
   while (nodes.length < room) for (let i = nodes.length; i > 0; i--) nodes.push(undefined);
   return nodes;

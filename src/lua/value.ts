@@ -1,3 +1,4 @@
+import type { Frame } from "./run/heap-frames.ts";
 import type { Table } from "./table.ts";
 
 /**
@@ -19,22 +20,15 @@ export class Userdata {
   }
 }
 
-/** A function of a script that uses coroutines. Its body can stop at a coroutine.yield and go on later. */
-export interface PausableFunction extends LuaFunction {
-  readonly body?: (...args: Value[]) => PausableBody;
-}
-
-/** Gives the arguments of each coroutine.yield, and takes what the next coroutine.resume hands over. */
-export type PausableBody = Generator<Value[], Values, Value[]>;
-
 /** A coroutine: run/coroutines.ts. */
 export class Coroutine {
   status: "suspended" | "running" | "normal" | "dead" = "suspended";
   readonly start: LuaFunction;
-  /** Undefined until it is resumed for the first time. */
-  body: PausableBody | undefined = undefined;
-  /** Words of the stack that its functions take when they go on. */
+  /** The frame that has called coroutine.yield. Undefined unless the coroutine has started and is suspended. */
+  top: Frame | undefined = undefined;
+  /** Words of `budget.depth` that its frames take when it is resumed, and the most that they have taken. */
   words = 0;
+  mostWords = 0;
 
   constructor(start: LuaFunction) {
     this.start = start;

@@ -22,6 +22,7 @@ import { HealthMonitor } from "./health-monitor.ts";
 import { type OpenPorts, Place } from "./place.ts";
 import { ScheduledBackups } from "./scheduled-backups.ts";
 import { logScripts } from "./script-log.ts";
+import { checkStack } from "./stack-check.ts";
 import { NodeTls } from "./tls.ts";
 import { WriteTraces } from "./write-traces.ts";
 
@@ -57,6 +58,7 @@ export async function startNode(
   platform: Platform = systemPlatform,
 ): Promise<Node> {
   const logger = unfailing(givenLogger);
+  checkStack(logger);
   const stopped = withResolvers<Ending | undefined>();
   const emptyProcessBytes = platform.process.residentBytes();
   const tls = config.tls && new NodeTls(config.tls, config.server, platform, logger);

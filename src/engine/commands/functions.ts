@@ -1,19 +1,21 @@
 import { KvorumError } from "../../base/errors.ts";
 import type { Glob } from "../../base/glob.ts";
 import { limits } from "../../base/limits.ts";
-import { Exhausted } from "../../lua/budget.ts";
+import { budget, Exhausted, OutOfMemory } from "../../lua/budget.ts";
 import { LuaError } from "../../lua/error.ts";
-import { start } from "../../lua/start.ts";
+import { finish, start } from "../../lua/start.ts";
 import { decodeFunctions, encodeFunctions } from "../../rdb/functions.ts";
 import type { EngineCommands, Execution } from "../execution.ts";
 import type { FunctionFacts, Library } from "../scripts/functions.ts";
 import { readLibraryName } from "../scripts/library-head.ts";
 import { LibraryProgram } from "../scripts/library-program.ts";
 import { client } from "../scripts/redis-library.ts";
+import { rulesOf } from "../scripts/rules.ts";
 import { messageOf, runScript } from "../scripts/run-script.ts";
 import { stepsPerCompiledByte } from "../work.ts";
 import { readKeyCount } from "./key-count.ts";
 import { readPattern } from "./key-walk.ts";
+import { payToCompile } from "./scripts.ts";
 
 /** Functions that clients have loaded, and that they call by name: scripts/README.md. */
 export const functionCommands: EngineCommands = {
@@ -51,7 +53,8 @@ function call(x: Execution, mayWrite: boolean): void {
   const argv: string[] = [];
   for (let i = 3; i < args.count; i++) (i < 3 + count ? keys : argv).push(args.text(i));
   const name = known.facts.name;
-  const program = engine.functions.programOf(known.library);
+  const program = engine.functions.programOf(known.library, rulesOf(engine));
+  payToCompile(x, `#${known.library.name}`, known.library.bytes);
   // Also in a read, Lua needs the reply of each command at once.
   x.maySlice = false;
   const allowsFullMemory = known.facts.flags.includes("allow-oom");
@@ -111,27 +114,42 @@ function prepare(x: Execution, code: string): Loaded | string {
   const head = readLibraryName(code);
   if ("error" in head) return `ERR ${head.error}`;
   x.work += stepsPerCompiledByte * code.length;
+  const rules = rulesOf(x.engine);
   let program: LibraryProgram;
   try {
-    program = new LibraryProgram(code);
+    program = new LibraryProgram(code, rules);
   } catch (error) {
     if (error instanceof LuaError) return `ERR Error compiling function: ${String(error.value)}`;
     throw error;
   }
-  start({ keys: [], argv: [], steps: x.workLeft, seed: 0 });
+  start({ rules, keys: [], argv: [], steps: x.workLeft, seed: 0 });
   client.beginLoading(x.engine);
   try {
     const functions = [...program.load().values()].map(({ name, description, flags }) => {
       return { name, ...(description !== undefined && { description }), flags };
     });
+    if (metadataBytesOf(functions) > limits.functionMetadataBytesMax)
+      return `TOO_LARGE the names and descriptions of a library's functions may have ${limits.functionMetadataBytesMax} bytes`;
     return functions.length === 0
       ? "ERR No functions registered"
       : { name: head.name, functions, code, program };
   } catch (error) {
+    if (error instanceof OutOfMemory)
+      return `TOO_LARGE the library allocates more than ${error.message} while it is loaded`;
     if (error instanceof Exhausted) return "ERR Error registering functions: FUNCTION LOAD timeout";
     if (error instanceof LuaError) return `ERR Error registering functions: ${messageOf(error)}`;
     throw error;
+  } finally {
+    if (!rules.isLegacy) x.work += x.workLeft - Math.max(budget.steps || 0, 0);
+    finish();
   }
+}
+
+function metadataBytesOf(functions: readonly FunctionFacts[]): number {
+  return functions.reduce(
+    (sum, { name, description = "", flags }) => sum + name.length + description.length + 16 * flags.length,
+    0,
+  );
 }
 
 function remove({ args, engine, out }: Execution): void {
@@ -174,9 +192,7 @@ function list(x: Execution): void {
       return;
     }
   }
-  const wanted = [...engine.functions.libraries.values()].filter(
-    ({ name }) => glob === undefined || matches(glob, name),
-  );
+  const wanted = engine.functions.sorted.filter(({ name }) => glob === undefined || matches(glob, name));
   out.array(wanted.length);
   for (const library of wanted) writeLibrary(x, library, hasCode);
 }
@@ -222,7 +238,7 @@ function stats({ engine, out }: Execution): void {
 function dump({ engine, out }: Execution): void {
   const { functions } = engine;
   const payload = encodeFunctions(
-    [...functions.libraries.values()].map((library) => Buffer.from(functions.codeOf(library), "latin1")),
+    functions.sorted.map((library) => Buffer.from(functions.codeOf(library), "latin1")),
   );
   out.bulk(payload, 0, payload.length);
 }
@@ -267,7 +283,7 @@ function add(x: Execution, codes: readonly string[], policy: string): string {
     if (typeof loaded === "string") return loaded;
     added.push(loaded);
   }
-  const kept = policy === "flush" ? [] : [...functions.libraries.values()];
+  const kept = policy === "flush" ? [] : functions.sorted;
   const replaced = new Set(added.map(({ name }) => name));
   const clash = policy === "append" && kept.find(({ name }) => replaced.has(name));
   if (clash) return `ERR Library ${clash.name} already exists`;

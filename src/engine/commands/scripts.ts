@@ -2,6 +2,7 @@ import { limits } from "../../base/limits.ts";
 import { LuaError } from "../../lua/error.ts";
 import type { EngineCommands, Execution } from "../execution.ts";
 import { nameOfScript, type Program, scriptPrograms } from "../scripts/programs.ts";
+import { rulesOf } from "../scripts/rules.ts";
 import { runScript } from "../scripts/run-script.ts";
 import { stepsPerCompiledByte } from "../work.ts";
 import { readKeyCount } from "./key-count.ts";
@@ -24,7 +25,7 @@ function evaluate(x: Execution, mayWrite: boolean): void {
   const text = x.args.text(1);
   const name = nameOfScript(text);
   const { scripts, isInTransaction } = x.engine;
-  const program = scriptPrograms.find(name) ?? compile(x, name, text);
+  const program = compile(x, name, text);
   if (program === undefined) return;
   // A read cannot change the state. It runs scripts that are known already, but for a script that was just flushed.
   if (isInTransaction) {
@@ -43,7 +44,9 @@ function evaluateKnown(x: Execution, mayWrite: boolean): void {
     x.out.error("NOSCRIPT No matching script. Please use EVAL.");
     return;
   }
-  const program = scriptPrograms.find(name) ?? scriptPrograms.make(name, scripts.textOf(name)!);
+  const rules = rulesOf(x.engine);
+  const program = scriptPrograms.find(name, rules) ?? scriptPrograms.make(name, scripts.textOf(name)!, rules);
+  payToCompile(x, name, program.bytes);
   if (isInTransaction) scripts.use(name);
   run(x, name, program, keys, mayWrite);
 }
@@ -64,16 +67,28 @@ function run(x: Execution, name: string, program: Program, keyCount: number, may
   runScript(x, { name, keys, argv, mayWrite: !isReadOnly, allowsFullMemory, body: program.run });
 }
 
-/** Compiles a script. Undefined: it is wrong, and the client has got the error. */
+/** Counts the work of compiling a script or a library, so that a transaction cannot compile any number of them. */
+export function payToCompile(x: Execution, name: string, bytes: number): void {
+  const { engine } = x;
+  if (engine.isInTransaction && !rulesOf(engine).isLegacy)
+    x.work += engine.scriptTime.stepsToCompile(name, bytes);
+}
+
+/** Compiles a script, or finds it in the cache. Undefined: it is wrong, and the client has got the error. */
 function compile(x: Execution, name: string, text: string): Program | undefined {
   if (text.length > limits.scriptBytesMax) {
     x.out.error(`TOO_LARGE a script may have ${limits.scriptBytesMax} bytes`);
     return undefined;
   }
+  const rules = rulesOf(x.engine);
   try {
-    return scriptPrograms.make(name, text);
+    const program = scriptPrograms.find(name, rules) ?? scriptPrograms.make(name, text, rules);
+    payToCompile(x, name, text.length);
+    return program;
   } catch (error) {
     if (!(error instanceof LuaError)) throw error;
+    // A script with an error is not cached, so each attempt is work.
+    if (!rules.isLegacy) x.work += (stepsPerCompiledByte / 2) * text.length;
     const isShebang = !String(error.value).startsWith("user_script:");
     x.out.error(`ERR ${isShebang ? "" : "Error compiling script (new function): "}${error.value}`);
     return undefined;
@@ -84,7 +99,7 @@ function load(x: Execution): void {
   const text = x.args.text(2);
   const name = nameOfScript(text);
   const { scripts } = x.engine;
-  if (!scriptPrograms.find(name) && compile(x, name, text) === undefined) return;
+  if (compile(x, name, text) === undefined) return;
   if (!scripts.hasRoomFor(text.length)) {
     x.out.error(
       `TOO_LARGE the loaded scripts have ${limits.scriptsBytesMax} bytes: use SCRIPT FLUSH, and pass what changes as arguments`,

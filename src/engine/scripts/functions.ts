@@ -1,4 +1,5 @@
 import { limits } from "../../base/limits.ts";
+import type { Rules } from "../../lua/rules.ts";
 import { Span } from "../collections/item.ts";
 import { RowKey } from "../tables/row-key.ts";
 import { Rows, type Tables, tables } from "../tables/tables.ts";
@@ -48,6 +49,11 @@ export class Functions {
     return this.#libraries;
   }
 
+  /** The libraries by name. The order of `libraries` depends on whether this member has loaded them from a snapshot. */
+  get sorted(): Library[] {
+    return [...this.#libraries.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+  }
+
   get functionCount(): number {
     return this.#functions.size;
   }
@@ -68,8 +74,8 @@ export class Functions {
     return text.slice(text.indexOf("\n") + 1);
   }
 
-  programOf(library: Library): LibraryProgram {
-    library.program ??= new LibraryProgram(this.codeOf(library));
+  programOf(library: Library, rules: Rules): LibraryProgram {
+    if (library.program?.rules !== rules) library.program = new LibraryProgram(this.codeOf(library), rules);
     return library.program;
   }
 

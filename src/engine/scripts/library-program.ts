@@ -1,8 +1,9 @@
-import { limits } from "../../base/limits.ts";
-import { budget } from "../../lua/budget.ts";
-import { compile, type Globals } from "../../lua/compile.ts";
+import { outsideBudget } from "../../lua/budget.ts";
+import type { Globals } from "../../lua/code/function-writer.ts";
+import { compile } from "../../lua/compile.ts";
 import { fail } from "../../lua/error.ts";
 import { library, makeGlobals, makeOnlyGlobals } from "../../lua/libraries.ts";
+import type { Rules } from "../../lua/rules.ts";
 import { run } from "../../lua/run/current.ts";
 import { keepsNothing } from "../../lua/syntax/keeps-nothing.ts";
 import type { LuaFunction, Values } from "../../lua/value.ts";
@@ -18,16 +19,18 @@ const source = "@user_function";
 
 /** A library of functions that is ready to run. */
 export class LibraryProgram {
+  readonly rules: Rules;
   readonly #load: LuaFunction;
   readonly #keepsNothing: boolean;
   #functions: ReadonlyMap<string, RegisteredFunction> | undefined;
 
   /** Throws a LuaError with what is wrong with the code. */
-  constructor(code: string) {
+  constructor(code: string, rules: Rules) {
+    this.rules = rules;
     // The first line names the library. The lines of the rest keep their numbers.
     const text = code.slice(code.indexOf("\n"));
-    this.#load = compile(text, source, globals);
-    this.#keepsNothing = keepsNothing(text, source);
+    this.#load = outsideBudget(() => compile({ text, source, globals, rules }));
+    this.#keepsNothing = outsideBudget(() => keepsNothing(text, source, rules));
   }
 
   /** Runs the code, and gives its functions by their names in lower case. Throws a LuaError. */
@@ -48,12 +51,6 @@ export class LibraryProgram {
 
   /** Functions that are made once cost the call no steps, since other members have made them before. */
   #loadForCall(): ReadonlyMap<string, RegisteredFunction> {
-    if (!this.#keepsNothing) return this.load();
-    const { steps } = budget;
-    // FUNCTION LOAD has run the same code within its bound.
-    budget.steps = limits.transactionWorkMax;
-    const functions = this.load();
-    budget.steps = steps;
-    return functions;
+    return this.#keepsNothing ? outsideBudget(() => this.load()) : this.load();
   }
 }

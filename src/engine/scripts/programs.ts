@@ -1,20 +1,28 @@
-import { compile, type Globals } from "../../lua/compile.ts";
+import { outsideBudget } from "../../lua/budget.ts";
+import type { Globals } from "../../lua/code/function-writer.ts";
+import { compile } from "../../lua/compile.ts";
 import { library, makeGlobals } from "../../lua/libraries.ts";
+import type { Rules } from "../../lua/rules.ts";
 import { Table } from "../../lua/table.ts";
 import type { LuaFunction } from "../../lua/value.ts";
 import { flagsOf, noFlags, type ScriptFlags } from "./flags.ts";
 import { scriptApi, sha1Of } from "./redis-library.ts";
+import { TextCache } from "./text-cache.ts";
 
 /** A script that is ready to run. */
 export interface Program {
   readonly run: LuaFunction;
+  readonly rules: Rules;
+  /** The length of the script's text. */
+  readonly bytes: number;
   readonly flags: ScriptFlags;
   /** The script says by flags what it needs, and so is refused beforehand where a script without flags is only stopped. */
   readonly hasFlags: boolean;
 }
 
-/** Programs that are kept: more than an application has scripts. */
+/** Programs in the cache, and bytes of their generated code: more than an application has. */
 const keptMax = 2_000;
+const keptBytesMax = 67_108_864;
 
 /**
  * Compiled scripts by the hash of their text. They are no state: a member that does not have one compiles it again from the text,
@@ -23,25 +31,37 @@ const keptMax = 2_000;
 export class Programs {
   readonly #globals: Globals;
   readonly #source: string;
-  readonly #kept = new Map<string, Program>();
+  readonly #kept = new TextCache<Program>(keptMax, keptBytesMax);
 
   constructor(globals: Globals, source: string) {
     this.#globals = globals;
     this.#source = source;
   }
 
-  find(name: string): Program | undefined {
-    return this.#kept.get(name);
+  /** The compiled script, if it is in the cache. The caller must get the same result from `make` where it is not. */
+  find(name: string, rules: Rules): Program | undefined {
+    const program = this.#kept.get(name);
+    return program?.rules === rules ? program : undefined;
   }
 
-  /** Compiles a script and keeps it. Throws a LuaError with what is wrong with it. */
-  make(name: string, text: string): Program {
-    const flags = flagsOf(text);
-    const code = flags === undefined ? text : text.slice(text.indexOf("\n"));
-    const run = compile(code, this.#source, this.#globals);
-    const program = { run, flags: flags ?? noFlags, hasFlags: flags !== undefined };
-    if (this.#kept.size >= keptMax) this.#kept.delete(this.#kept.keys().next().value!);
-    this.#kept.set(name, program);
+  /** Compiles a script and puts it into the cache. Throws a LuaError with what is wrong with it. */
+  make(name: string, script: string, rules: Rules): Program {
+    const flags = flagsOf(script);
+    const text = flags === undefined ? script : script.slice(script.indexOf("\n"));
+    let keptBytes = script.length;
+    const run = outsideBudget(() =>
+      compile({ text, source: this.#source, globals: this.#globals, rules }, (codeLength) => {
+        keptBytes += codeLength;
+      }),
+    );
+    const program = {
+      run,
+      rules,
+      bytes: script.length,
+      flags: flags ?? noFlags,
+      hasFlags: flags !== undefined,
+    };
+    this.#kept.set(name, program, keptBytes);
     return program;
   }
 }
@@ -52,15 +72,13 @@ const globals = makeGlobals({ KEYS: new Table(), ARGV: new Table(), redis: libra
 export const scriptPrograms: Programs = new Programs([globals, globals], "@user_script");
 
 /** Names of the scripts that EVAL has run lately, by their text. */
-const names = new Map<string, string>();
-const namesMax = 1_000;
+const names = new TextCache<string>(1_000, 8_388_608);
 
 /** The name of a script: the SHA-1 of its text in hexadecimal digits. */
 export function nameOfScript(text: string): string {
   const known = names.get(text);
   if (known !== undefined) return known;
   const name = sha1Of(text);
-  if (names.size >= namesMax) names.clear();
-  names.set(text, name);
+  names.set(text, name, text.length);
   return name;
 }

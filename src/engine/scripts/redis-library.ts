@@ -1,6 +1,6 @@
 import { limits } from "../../base/limits.ts";
 import { Sha1, sha1Bytes } from "../../base/sha1.ts";
-import { spend } from "../../lua/budget.ts";
+import { allocateString, spend } from "../../lua/budget.ts";
 import { fail, LuaError } from "../../lua/error.ts";
 import { none } from "../../lua/kinds.ts";
 import { textAt } from "../../lua/library/arguments.ts";
@@ -35,6 +35,7 @@ function reply(name: "ok" | "err"): LuaFunction {
     if (args.length !== 1 || typeof text !== "string")
       return Table.of({ err: "ERR wrong number or type of arguments", ignore_error_stats_update: true });
     if (name === "ok") return Table.of({ ok: text });
+    allocateString(text.length);
     // An error begins with a code. One word alone is none.
     const message = text.startsWith("-") ? text.slice(1) : text;
     return Table.of({

@@ -1,3 +1,4 @@
+import { spendExtra } from "../../lua/budget.ts";
 import { fail } from "../../lua/error.ts";
 import { textOfNumber } from "../../lua/numbers/format.ts";
 import { Table } from "../../lua/table.ts";
@@ -36,6 +37,7 @@ export function registerFunction(...args: Value[]): Value[] {
     fail("redis.register_function can only be called on FUNCTION LOAD command", 0);
   if (args.length < 1 || args.length > 2) fail("wrong number of arguments to redis.register_function", 0);
   const found = args.length === 1 ? readNamed(args[0]) : readPair(args);
+  spendExtra(200 + 4 * found.name.length + 20 * found.flags.length);
   if (!namesAllowed.test(found.name)) fail(`Library names ${namesRule}`, 0);
   const key = found.name.toLowerCase();
   if (registered.has(key)) fail("Function already exists in the library", 0);

@@ -3,6 +3,7 @@ import type { Command } from "../../protocol/spec/row.ts";
 import { commands, findCommand, routed } from "../../protocol/spec/table.ts";
 import type { Engine } from "../engine.ts";
 import { nameOfScript, scriptPrograms } from "./programs.ts";
+import { rulesOf } from "./rules.ts";
 
 /** A command that runs a script, as a read and as a write. */
 interface Routes {
@@ -55,5 +56,7 @@ function isReading(engine: Engine, { script: namedBy, flags }: Command, script: 
     );
   const name = namedBy === "text" ? nameOfScript(script) : script.toLowerCase();
   if (namedBy === "text" && !engine.scripts.has(name)) return false;
-  return flags.includes("readonly") || scriptPrograms.find(name)?.flags.has("no-writes") === true;
+  return (
+    flags.includes("readonly") || scriptPrograms.find(name, rulesOf(engine))?.flags.has("no-writes") === true
+  );
 }

@@ -1,15 +1,16 @@
-import { budget, Exhausted } from "../../lua/budget.ts";
+import { budget, Exhausted, OutOfMemory, outsideBudget } from "../../lua/budget.ts";
 import { LuaError } from "../../lua/error.ts";
 import { one } from "../../lua/kinds.ts";
 import { textOf } from "../../lua/library/base.ts";
 import { fieldOf } from "../../lua/run/access.ts";
 import { run as luaRun } from "../../lua/run/current.ts";
-import { start } from "../../lua/start.ts";
+import { finish, start } from "../../lua/start.ts";
 import { Table } from "../../lua/table.ts";
 import type { Values } from "../../lua/value.ts";
 import type { Execution } from "../execution.ts";
 import { client } from "./redis-library.ts";
 import { writeValue } from "./reply.ts";
+import { rulesOf } from "./rules.ts";
 import { overMaxmemory } from "./script-client.ts";
 
 /** What a script is run with. */
@@ -25,7 +26,7 @@ export interface Run {
 }
 
 /**
- * Runs a script and writes its reply. A script that takes too long is stopped; then the transaction in which it runs is undone, since its
+ * Runs a script and writes its reply. A script that takes too long or too much memory is stopped; then the transaction in which it runs is undone, since its
  * work is too much for any.
  */
 export function runScript(x: Execution, { name, keys, argv, mayWrite, allowsFullMemory, body }: Run): void {
@@ -39,7 +40,7 @@ export function runScript(x: Execution, { name, keys, argv, mayWrite, allowsFull
   const isRead = !engine.isInTransaction;
   const allowed = engine.scriptTime.stepsOf(name, now, isRead);
   const steps = isRead ? allowed : Math.min(allowed, x.workLeft);
-  start({ keys, argv, steps, seed: engine.drawSeed() });
+  start({ rules: rulesOf(engine), keys, argv, steps, seed: engine.drawSeed() });
   const { chance } = luaRun;
   client.begin(engine, x.db, mayWrite);
   client.callerOut = out;
@@ -50,7 +51,13 @@ export function runScript(x: Execution, { name, keys, argv, mayWrite, allowsFull
     out.truncate(before);
     if (error instanceof Exhausted) {
       x.work = Number.POSITIVE_INFINITY;
-      engine.scriptTime.stop(name, steps, now, isRead);
+      engine.scriptTime.stop(
+        name,
+        steps,
+        now,
+        isRead,
+        error instanceof OutOfMemory ? error.message : undefined,
+      );
       out.error(engine.scriptTime.reason);
     } else if (error instanceof LuaError) {
       x.work += steps - budget.steps;
@@ -60,6 +67,7 @@ export function runScript(x: Execution, { name, keys, argv, mayWrite, allowsFull
     // The revision decides what the next script draws.
     if (luaRun.chance !== chance && engine.isInTransaction) x.changed = true;
     client.end();
+    finish();
   }
 }
 
@@ -67,5 +75,5 @@ export function runScript(x: Execution, { name, keys, argv, mayWrite, allowsFull
 export function messageOf({ value }: LuaError): string {
   const message = value instanceof Table ? fieldOf(value, "err") : undefined;
   if (typeof message === "string") return message;
-  return `ERR ${value instanceof Table ? "unknown error" : textOf(value)}`;
+  return `ERR ${value instanceof Table ? "unknown error" : outsideBudget(() => textOf(value))}`;
 }

@@ -1,5 +1,5 @@
 import { limits } from "../../base/limits.ts";
-import { budget, Exhausted, spend } from "../../lua/budget.ts";
+import { allocateString, budget, Exhausted, spend } from "../../lua/budget.ts";
 import { exactTextOfNumber } from "../../lua/numbers/format.ts";
 import { Table } from "../../lua/table.ts";
 import type { Value } from "../../lua/value.ts";
@@ -66,6 +66,7 @@ export class ScriptClient {
     if (out.overflowed) throw new Exhausted();
     this.callerOut.ranInScript(command!, this.args, this.db, out.errors !== errors);
     spend(out.length);
+    allocateString(out.length);
     const value = this.#reader.read(out);
     if (out.buffer.length > bytesKept) out.flush(() => true);
     else out.truncate(0);
@@ -129,6 +130,8 @@ export class ScriptClient {
   }
 
   #grow(used: number, more: number): void {
+    // The command costs a step for each byte, whether it is executed or refused.
+    if (used + more > budget.steps) throw new Exhausted();
     spend(more);
     const grown = Buffer.allocUnsafeSlow(2 * (used + more));
     this.#bytes.copy(grown, 0, 0, used);

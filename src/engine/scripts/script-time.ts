@@ -2,6 +2,7 @@ import { limits } from "../../base/limits.ts";
 import { Span } from "../collections/item.ts";
 import { RowKey } from "../tables/row-key.ts";
 import { Rows, type Tables, tables } from "../tables/tables.ts";
+import { stepsPerCompiledByte } from "../work.ts";
 
 /**
  * Scripts that were stopped, by name: the cluster time until which each gets little time, and for how long that is. The oldest
@@ -26,6 +27,9 @@ export class ScriptTime {
   readonly #stoppedReads: Stopped = new Map();
   /** The script that the running transaction has stopped. */
   #culprit: string | undefined;
+  /** The scripts and libraries that the running transaction has used, and their bytes. */
+  readonly #used = new Set<string>();
+  #usedBytes = 0;
 
   constructor(tablesOfEngine: Tables) {
     this.#tables = tablesOfEngine;
@@ -41,6 +45,25 @@ export class ScriptTime {
     return this.#limitMs * stepsPerMs;
   }
 
+  /** Call this when a transaction begins. */
+  begin(): void {
+    this.reason = "";
+    if (this.#usedBytes === 0) return;
+    this.#used.clear();
+    this.#usedBytes = 0;
+  }
+
+  /**
+   * Steps for compiling a script or library that the running transaction uses. They count whether or not this member has it in its cache,
+   * once for each transaction, and only for text beyond what any application uses in one transaction.
+   */
+  stepsToCompile(name: string, bytes: number): number {
+    if (this.#used.has(name)) return 0;
+    this.#used.add(name);
+    this.#usedBytes += bytes + 1;
+    return this.#usedBytes > freeCompiledBytes ? stepsPerCompiledByte * bytes : 0;
+  }
+
   /** Sets the limit, and gives it to all scripts. As in Redis, 0 asks for as much as there is. */
   setLimit(ms: number): void {
     this.#limitMs = Math.min(ms || limits.scriptMsMax, limits.scriptMsMax);
@@ -54,9 +77,11 @@ export class ScriptTime {
     return this.#isStopped(name, now, isRead) ? Math.min(this.steps, stoppedSteps) : this.steps;
   }
 
-  /** Notes that a script has used up `steps`. */
-  stop(name: string, steps: number, now: number, isRead: boolean): void {
-    if (steps === stoppedSteps && this.#isStopped(name, now, isRead)) this.reason = stoppedBefore;
+  /** Notes that a script with a budget of `steps` was stopped. `memory` names the limit if it was a memory limit. */
+  stop(name: string, steps: number, now: number, isRead: boolean, memory?: string): void {
+    if (memory !== undefined)
+      this.reason = `TOO_LARGE the script allocates more than ${memory}: ${undone}. Split its work`;
+    else if (steps === stoppedSteps && this.#isStopped(name, now, isRead)) this.reason = stoppedBefore;
     else this.reason = this.#usualReason;
     // Scripts in front of this one may have used up the time of the transaction.
     if (steps <= Math.max(stoppedSteps, this.steps / 2)) return;
@@ -118,6 +143,7 @@ function remember(stopped: Stopped, name: string, now: number): void {
 
 /** So much of a name is remembered: that of a function may be as long as its library. */
 const nameBytes = 128;
+const freeCompiledBytes = 1_048_576;
 const stepsPerMs = 1_000_000;
 const stoppedSteps: number = limits.stoppedScriptMs * stepsPerMs;
 const undone = "it was stopped and has changed nothing";

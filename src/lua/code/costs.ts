@@ -11,3 +11,14 @@ export const costs = {
   table: 150,
   closure: 60,
 } as const;
+
+/** Bytes of memory for a closure, and for a variable that a closure keeps. */
+export const sizes = { closure: 64, capturedVariable: 32 } as const;
+
+/** What one pass through a function, or through one iteration of a loop, costs. Inner loops and functions pay for themselves. */
+export class Cost {
+  steps = 0;
+  /** Operands, operators and variables. Long lists of them take more time than `steps` covers. */
+  items = 0;
+  bytes = 0;
+}

@@ -1,21 +1,72 @@
 import { hashText } from "../hash.ts";
-import type { Call, Expression, TableTree, Variable } from "../syntax/tree.ts";
+import type { Binary, Call, Expression, TableTree, Variable } from "../syntax/tree.ts";
 import { Table } from "../table.ts";
 import type { Value } from "../value.ts";
-import { costs } from "./costs.ts";
-import {
-  boolean,
-  type Code,
-  type FunctionWriter,
-  isOpen,
-  nameArgument,
-  nameOfVariable,
-  quoted,
-} from "./function-writer.ts";
+import { costs, sizes } from "./costs.ts";
+import { boolean, type Code, type FunctionWriter, isOpen, nameArgument, quoted } from "./function-writer.ts";
 import { writeBinary, writeUnary } from "./operators.ts";
 
+/** An operation that first evaluates the expression on its left. */
+type Link = Binary | Call | Extract<Expression, { kind: "index" }>;
+
+/** Characters of nested code after which a chain continues from the variable `c`. V8's parser recurses for each level of nesting. */
+const nestedLengthMax = 1_000;
+/** Words of the native frame for the call of a runtime function, such as `index` or `concat`. */
+const wordsPerOperation = 6;
+
+/** Writes an expression. A chain such as `a or b or c` or `a.b.c` is written in a loop, so it may have any length. */
 export function writeExpression(writer: FunctionWriter, expression: Expression): Code {
-  const write = (part: Expression) => writeExpression(writer, part);
+  const links: Link[] = [];
+  let first = expression;
+  while (first.kind === "binary" || first.kind === "call" || first.kind === "index") {
+    links.push(first);
+    first = first.kind === "binary" ? first.left : first.kind === "call" ? first.callee : first.table;
+  }
+  writer.cost.items += 1 + links.length;
+  const { held } = writer;
+  let mostHeld = held;
+  let mostWords = writer.expressionWords;
+  writer.expressionWords = 0;
+  let code = writeOperand(writer, first);
+  let before = "";
+  for (const link of links.reverse()) {
+    if (code.text.length > nestedLengthMax && !code.isPlain) {
+      before += `c=${code.text},`;
+      code = mapTexts(code, () => "c", "(c!==undefined&&c!==false)");
+      mostWords = Math.max(mostWords, writer.expressionWords);
+      writer.expressionWords = 0;
+      // The number of temporaries is part of a call's depth, which old log entries must see unchanged.
+      mostHeld = Math.max(mostHeld, writer.held);
+      if (!writer.script.rules.isLegacy) writer.held = held;
+    }
+    code = writeLink(writer, link, code);
+  }
+  writer.expressionWords = Math.max(mostWords, writer.expressionWords);
+  writer.held = Math.max(mostHeld, writer.held);
+  return before === "" ? code : mapTexts(code, (text) => `(${before}${text})`, `(${before}${code.test})`);
+}
+
+/** The same expression with other code for its values and, if it has one, for its test. */
+function mapTexts(code: Code, map: (text: string) => string, test: string): Code {
+  return {
+    ...code,
+    text: map(code.text),
+    ...(code.all !== undefined && { all: map(code.all) }),
+    ...(code.test !== undefined && { test }),
+  };
+}
+
+function writeLink(writer: FunctionWriter, link: Link, left: Code): Code {
+  if (link.kind === "call") return writeCall(writer, link, left);
+  const code =
+    link.kind === "index"
+      ? writeIndex(writer, left, link.key, link.line)
+      : writeBinary(writer, link, left, (right) => writeExpression(writer, right));
+  if (!code.isPlain) writer.expressionWords += wordsPerOperation;
+  return code;
+}
+
+function writeOperand(writer: FunctionWriter, expression: Exclude<Expression, Link>): Code {
   switch (expression.kind) {
     case "nil":
       return { text: "undefined", isPlain: true };
@@ -27,33 +78,34 @@ export function writeExpression(writer: FunctionWriter, expression: Expression):
     case "varargs":
       return { text: "va[0]", all: "copied(va)" };
     case "function":
-      writer.steps += costs.closure;
+      writer.cost.steps += costs.closure;
+      writer.cost.bytes += sizes.closure;
       return { text: writer.script.writeFunction(expression.tree) };
     case "local":
-      return writeVariable(expression.variable, expression.isUpvalue);
+      return writeVariable(writer, expression.variable, expression.isUpvalue);
     case "global":
       return writeGlobal(writer, expression.name, expression.line);
-    case "index":
-      return writeIndex(writer, write(expression.table), expression.key, expression.line);
-    case "call":
-      return writeCall(writer, expression);
     case "single":
-      return withoutName(write(expression.value));
-    case "unary":
-      return writeUnary(writer, expression.operator, write(expression.operand), expression.line);
-    case "binary":
-      return writeBinary(writer, expression, write);
-    case "table":
-      return writeTable(writer, expression);
+      return withoutName(writeExpression(writer, expression.value));
+    case "unary": {
+      const operand = writeExpression(writer, expression.operand);
+      writer.expressionWords += wordsPerOperation;
+      return writeUnary(writer, expression.operator, operand, expression.line);
+    }
+    case "table": {
+      const code = writeTable(writer, expression);
+      writer.expressionWords += 2 * wordsPerOperation;
+      return code;
+    }
   }
 }
 
-/** All values of a list of expressions, as they stand between the parentheses of a call. */
+/** All values of a list of expressions, as they stand in an array literal. */
 export function writeList(writer: FunctionWriter, expressions: readonly Expression[]): string {
   return expressions
     .map((expression, i) => {
       const { text, all } = writeExpression(writer, expression);
-      return all === undefined || i + 1 < expressions.length ? text : `...many(${all})`;
+      return all === undefined || i + 1 < expressions.length ? text : `...spread(${all})`;
     })
     .join();
 }
@@ -67,9 +119,9 @@ function literal(value: number | string): Code {
   return { text: String(value), test: "true", kind: "number", isPlain: true };
 }
 
-function writeVariable(variable: Variable, isUpvalue: boolean): Code {
+function writeVariable(writer: FunctionWriter, variable: Variable, isUpvalue: boolean): Code {
   const code = {
-    text: nameOfVariable(variable),
+    text: writer.read(variable),
     name: `${isUpvalue ? "upvalue" : "local"} '${variable.name}'`,
     // Lua copies an upvalue before it computes what stands right of it, which may change it.
     isPlain: !(isUpvalue && variable.isReassigned),
@@ -98,14 +150,17 @@ function writeConstant(writer: FunctionWriter, value: Value, name: string): Code
   return { text: writer.script.nameOf(value), isPlain: true, name, constant: value };
 }
 
+const fieldLengthMax = 256;
+
 function writeIndex(writer: FunctionWriter, table: Code, key: Expression, line: number): Code {
   const field = key.kind === "string" ? key.value : undefined;
   const name = `field '${field ?? "?"}'`;
   const known =
     table.constant instanceof Table && field !== undefined ? table.constant.get(field) : undefined;
   if (known !== undefined) return writeConstant(writer, known, name);
-  writer.steps += costs.index;
-  if (field === undefined) {
+  writer.cost.steps += costs.index;
+  // Unlike `field`, `index` pays for the bytes of the keys that it compares.
+  if (field === undefined || (field.length > fieldLengthMax && !writer.script.rules.isLegacy)) {
     const { text } = writeExpression(writer, key);
     return { text: writer.slowly(`index(${table.text},${text}${nameArgument(table)})`, line), name };
   }
@@ -116,8 +171,8 @@ function writeField(text: string, field: string, table: Code): string {
   return `field(${text},${quoted(field)},${hashText(field)}${nameArgument(table)})`;
 }
 
-function writeCall(writer: FunctionWriter, call: Call): Code {
-  const all = writeCalled(writer, call, writeCallee(writer, call));
+function writeCall(writer: FunctionWriter, call: Call, object: Code): Code {
+  const all = writeCalled(writer, call, writeCallee(writer, call, object));
   return { text: `one(${all})`, all };
 }
 
@@ -129,16 +184,17 @@ export interface Callee {
   readonly isKnown: boolean;
 }
 
-export function writeCallee(writer: FunctionWriter, call: Call): Callee {
-  writer.steps += costs.call;
-  const object = writeExpression(writer, call.callee);
+/** `object` is the code of `call.callee`. */
+export function writeCallee(writer: FunctionWriter, call: Call, object: Code): Callee {
+  writer.cost.steps += costs.call;
   if (call.method === undefined) {
     if (typeof object.constant === "function") return { text: object.text, self: undefined, isKnown: true };
     const [name, before] = writer.hold(object);
     const text = `(${before}typeof ${name}==="function"?${name}:callable(${name}${nameArgument(object)}))`;
     return { text, self: undefined, isKnown: false };
   }
-  writer.steps += costs.index;
+  writer.cost.steps += costs.index;
+  writer.cost.items += call.method.length >>> 3;
   const [self, before] = writer.hold(object);
   const name = writer.temporary();
   const found = `${before}${name}=${writer.slowly(writeField(self, call.method, object), call.line)}`;
@@ -152,17 +208,60 @@ export function lineOf({ method, line }: Call): number {
   return method === undefined ? line : -line;
 }
 
+/** The arguments of a call: the code of each value, and of a last expression that may have any number of values. */
+export interface Arguments {
+  readonly fixed: readonly string[];
+  readonly open: string | undefined;
+}
+
+/** Arguments that a call passes one by one. Each takes a register, so a longer list is built as an array. */
+const fixedArgumentsMax = 24;
+
+/** The arguments as an array literal. */
+export function writeArgumentArray({ fixed, open }: Arguments): string {
+  return `[${open === undefined ? fixed : [...fixed, `...spread(${open})`]}]`;
+}
+
+/** The arguments of a native call. Counts the words that they take in the frame and on the stack. */
+export function writeNativeArguments(writer: FunctionWriter, args: Arguments): string[] {
+  const { fixed, open } = args;
+  const isLong = fixed.length > fixedArgumentsMax;
+  writer.expressionWords += wordsPerOperation + (isLong ? 2 : 2 * fixed.length);
+  if (isLong) return [`...pushed(${writeArgumentArray(args)},b)`];
+  return open === undefined ? [...fixed] : [...fixed, `...pushed(${open},b)`];
+}
+
+/** A call from a heap version: run/heap-frames.ts. `mark` sets the line. */
+export function writeHeapCall(writer: FunctionWriter, callee: string, args: Arguments, mark: string): string {
+  writer.expressionWords += 2 * wordsPerOperation;
+  const enter = writer.script.hasCoroutines ? "invoke" : "enter";
+  // Long arguments are computed first, with all that comes before them, so that nested calls add few levels to the code.
+  const parts = [callee, ...args.fixed, ...(args.open === undefined ? [] : [args.open])];
+  const lastLong = writer.script.isOnHeap
+    ? parts.findLastIndex(({ length }) => length > nestedLengthMax)
+    : -1;
+  let before = "";
+  for (let i = 0; i <= lastLong; i++) {
+    const name = writer.temporary();
+    before += `${name}=${parts[i]},`;
+    parts[i] = name;
+  }
+  const open = args.open === undefined ? undefined : parts.pop();
+  const list = writeArgumentArray({ fixed: parts.slice(1), open });
+  return `(${before}(r=${enter}(${parts[0]},${list},${mark}))===pending?yield L:r)`;
+}
+
 function writeCalled(writer: FunctionWriter, call: Call, { text: callee, self }: Callee): string {
   writer.arguments = Math.max(writer.arguments, 2 * call.args.length + 2);
   const codes = call.args.map((argument) => writeExpression(writer, argument));
-  const args = codes.map(({ text, all }, i) =>
-    all === undefined || i + 1 < codes.length ? text : `...many(${all})`,
-  );
-  if (self !== undefined) args.unshift(self);
+  const open = codes.at(-1)?.all;
+  const fixed = codes.slice(0, open === undefined ? undefined : -1).map(({ text }) => text);
+  if (self !== undefined) fixed.unshift(self);
   // The line of the call holds when all arguments are computed.
   const mark = writer.mark(lineOf(call), "");
-  if (writer.script.hasCoroutines)
-    return `(yield*invoke(${callee},[${args}]${mark === "" ? "" : `,${mark}`}))`;
+  if (writer.script.isOnHeap || writer.script.hasCoroutines)
+    return writeHeapCall(writer, callee, { fixed, open }, mark);
+  const args = writeNativeArguments(writer, { fixed, open });
   if (mark === "") return `${callee}(${args})`;
   const last = args.pop();
   if (last === undefined) return `(${mark},${callee})()`;
@@ -176,7 +275,7 @@ function writeCalled(writer: FunctionWriter, call: Call, { text: callee, self }:
 }
 
 function writeTable(writer: FunctionWriter, { list, entries, line }: TableTree): Code {
-  writer.steps += costs.table + costs.operation * list.length + costs.table * entries.length;
+  writer.cost.steps += costs.table + costs.operation * list.length + costs.table * entries.length;
   const isCounted = list.length === 0 || !isOpen(list.at(-1)!);
   const size = roundedSize(isCounted ? list.length : list.length - 1);
   const items = `[${writeList(writer, list)}]`;
@@ -185,7 +284,7 @@ function writeTable(writer: FunctionWriter, { list, entries, line }: TableTree):
   const table = `new Table(${sized}${entries.length === 0 ? "" : `,${roundedSize(entries.length)}`})`;
   if (entries.length === 0) return { text: table };
   const parts = entries.flatMap((pair) => pair.map((part) => writeExpression(writer, part).text));
-  return { text: writer.slowly(`filled(${[table, ...parts]})`, line) };
+  return { text: writer.slowly(`filled(${table},[${parts}])`, line) };
 }
 
 /** Lua keeps the sizes of a new table in three bits and an exponent. */

@@ -2,14 +2,14 @@ import type { Binary, Expression } from "../syntax/tree.ts";
 import { costs } from "./costs.ts";
 import { boolean, type Code, type FunctionWriter, nameArgument, quoted } from "./function-writer.ts";
 
-/** Writes an operator with its operands: at once for two numbers, by way of a function for all else. */
+/** Writes an operator whose left operand is already written: at once for two numbers, by way of a function for all else. */
 export function writeBinary(
   writer: FunctionWriter,
-  { operator, left, right, line }: Binary,
+  { operator, right, line }: Binary,
+  first: Code,
   write: (expression: Expression) => Code,
 ): Code {
-  writer.steps += costs.operation;
-  const first = write(left);
+  writer.cost.steps += costs.operation;
   if (operator === "and" || operator === "or")
     return writeLogical(writer, operator, first, () => write(right));
   const names = (a: Code, b: Code) => {
@@ -17,11 +17,12 @@ export function writeBinary(
   };
   if (operator === "..") {
     const second = write(right);
-    writer.steps += costs.index;
+    writer.cost.steps += costs.index;
     const text = `concat(${first.text},${second.text}${names(first, second)})`;
     return { text: writer.slowly(text, line), kind: "string" };
   }
-  if (operator === "==" || operator === "~=") return writeEqual(operator === "~=", first, write(right));
+  if (operator === "==" || operator === "~=")
+    return writeEqual(writer, operator === "~=", first, write(right));
   // The left operand may be a variable of this function: then a call on the right changes it in time, as in Lua.
   const [a, beforeA] = writer.hold(first);
   const second = write(right);
@@ -60,7 +61,10 @@ function writeLogical(writer: FunctionWriter, operator: "and" | "or", left: Code
   return { text, test: `(${writer.test(left)}${sign}${writer.test(right)})` };
 }
 
-function writeEqual(isNot: boolean, left: Code, right: Code): Code {
+function writeEqual(writer: FunctionWriter, isNot: boolean, left: Code, right: Code): Code {
+  // A comparison with a string literal may have to read all its bytes.
+  for (const { kind, isPlain, text } of [left, right])
+    if (kind === "string" && isPlain) writer.cost.items += text.length >>> 3;
   // Only tables may have a metamethod for this.
   const isSimple = [left, right].some(({ kind, text }) => kind !== undefined || text === "undefined");
   if (isSimple) return boolean(`(${left.text}${isNot ? "!==" : "==="}${right.text})`);
@@ -68,10 +72,10 @@ function writeEqual(isNot: boolean, left: Code, right: Code): Code {
 }
 
 export function writeUnary(writer: FunctionWriter, operator: string, operand: Code, line: number): Code {
-  writer.steps += costs.operation;
+  writer.cost.steps += costs.operation;
   if (operator === "not") return boolean(`!${writer.test(operand)}`);
   if (operator === "#") {
-    writer.steps += costs.index;
+    writer.cost.steps += costs.index;
     return { text: writer.slowly(`length(${operand.text}${nameArgument(operand)})`, line), kind: "number" };
   }
   if (operand.kind === "number") return { text: `(-${operand.text})`, kind: "number" };

@@ -1,6 +1,15 @@
 import type { Block, Call, Expression, Statement, Variable } from "../syntax/tree.ts";
-import { costs } from "./costs.ts";
-import { type Callee, lineOf, writeCallee, writeExpression, writeList } from "./expressions.ts";
+import { Cost, costs, sizes } from "./costs.ts";
+import {
+  type Callee,
+  lineOf,
+  writeArgumentArray,
+  writeCallee,
+  writeExpression,
+  writeHeapCall,
+  writeList,
+  writeNativeArguments,
+} from "./expressions.ts";
 import { type Code, type FunctionWriter, isOpen, nameArgument } from "./function-writer.ts";
 
 /** Writes the statements of a block. `begin` and `end` stand before them and behind them. */
@@ -14,7 +23,7 @@ export function writeBlock(
   let text = begin;
   for (const statement of block) {
     writer.held = 0;
-    writer.steps += costs.operation;
+    writer.cost.steps += costs.operation;
     text += writer.mark(statement.line, ";") + writeStatement(writer, statement);
   }
   text += end();
@@ -22,14 +31,22 @@ export function writeBlock(
   return text;
 }
 
-/** The block of a loop. Each round takes its steps first. */
-function writeRound(writer: FunctionWriter, block: Block, begin = "", end?: () => string): string {
-  const { steps } = writer;
-  writer.steps = costs.round;
-  const text = writeBlock(writer, block, begin, end);
-  const taken = writer.steps;
-  writer.steps = steps;
-  return `{if((budget.steps-=${taken})<0)exhausted();${text}}`;
+/** The block of a loop. Each iteration first pays its cost, and `items` for work outside of the block. */
+function writeRound(
+  writer: FunctionWriter,
+  block: Block,
+  items: number,
+  begin?: () => string,
+  end?: () => string,
+): string {
+  const outer = writer.cost;
+  writer.cost = new Cost();
+  writer.cost.steps = costs.round;
+  writer.cost.items = items;
+  const text = writeBlock(writer, block, begin?.(), end);
+  const payment = `if((budget.steps-=${writer.cost.steps})<0)exhausted();${writer.writeExtraCost()}`;
+  writer.cost = outer;
+  return `{${payment}${text}}`;
 }
 
 function writeStatement(writer: FunctionWriter, statement: Statement): string {
@@ -37,9 +54,10 @@ function writeStatement(writer: FunctionWriter, statement: Statement): string {
     case "local":
       return writeLocal(writer, statement.variables, statement.values);
     case "local function": {
-      const name = writer.declare(statement.variable);
-      writer.steps += costs.closure;
-      return `let ${name};${name}=${writer.script.writeFunction(statement.tree)};`;
+      const target = writer.declare(statement.variable);
+      writer.cost.steps += costs.closure;
+      writer.cost.bytes += sizes.closure;
+      return `${target}=${writer.script.writeFunction(statement.tree)};`;
     }
     case "assignment":
       return writeAssignment(writer, statement.targets, statement.values);
@@ -49,17 +67,15 @@ function writeStatement(writer: FunctionWriter, statement: Statement): string {
       return `{${writeBlock(writer, statement.block)}}`;
     case "if":
       return writeIf(writer, statement);
-    case "while": {
-      const test = writer.test(writeExpression(writer, statement.test));
-      return `while(L=${statement.line},${test})${writeRound(writer, statement.block)}`;
-    }
+    case "while":
+      return writeWhile(writer, statement);
     case "repeat": {
       const end = () => {
         const mark = writer.mark(statement.testLine, ";");
         writer.held = 0;
         return `${mark}if(${writer.test(writeExpression(writer, statement.test))})break;`;
       };
-      return `for(;;)${writeRound(writer, statement.block, "", end)}`;
+      return `for(;;)${writeRound(writer, statement.block, 0, undefined, end)}`;
     }
     case "for":
       return writeNumericFor(writer, statement);
@@ -72,6 +88,22 @@ function writeStatement(writer: FunctionWriter, statement: Statement): string {
   }
 }
 
+function writeWhile(
+  writer: FunctionWriter,
+  { test, block, line }: Extract<Statement, { kind: "while" }>,
+): string {
+  const { cost } = writer;
+  const { steps, items, bytes } = cost;
+  const condition = writer.test(writeExpression(writer, test));
+  // The enclosing block pays for the first evaluation of the condition, and each iteration for the next one.
+  const again = Math.max(cost.steps - steps, cost.items - items);
+  const begin = () => {
+    writer.cost.bytes += cost.bytes - bytes;
+    return "";
+  };
+  return `while(L=${line},${condition})${writeRound(writer, block, again, begin)}`;
+}
+
 function writeLocal(
   writer: FunctionWriter,
   variables: readonly Variable[],
@@ -80,8 +112,8 @@ function writeLocal(
   const codes = values.map((value) => writeExpression(writer, value));
   for (const [i, variable] of variables.entries()) variable.isNumber = codes[i]?.kind === "number";
   const [before, texts] = adjust(writer, values, codes, variables.length);
-  const declared = variables.map((variable, i) => `${writer.declare(variable)}=${texts[i]}`);
-  return `${before}let ${declared};`;
+  const declared = variables.map((variable, i) => `${writer.declare(variable)}=${texts[i]};`);
+  return before + declared.join("");
 }
 
 /** As many values as there are names for them, and what has to come before. */
@@ -94,13 +126,13 @@ function adjust(
   const texts = codes.map(({ text }) => text);
   const last = values.at(-1);
   if (last !== undefined && isOpen(last) && count > values.length) {
-    const all = `m${writer.script.nextId()}`;
+    const [all, target] = writer.declareHidden();
     const names = Array.from({ length: count }, (_, i) => `${all}[${i}]`);
     return [
-      `const ${all}=[${texts
+      `${target}=[${texts
         .slice(0, -1)
         .map((text) => `${text},`)
-        .join("")}...many(${codes.at(-1)!.all})];`,
+        .join("")}...spread(${codes.at(-1)!.all})];`,
       names,
     ];
   }
@@ -145,11 +177,10 @@ function writePlace(
   target: Expression,
   hold: (value: string) => string = (value) => value,
 ): (value: string) => string {
-  if (target.kind !== "index") {
-    const { text } = target.kind === "local" ? writeExpression(writer, target) : { text: "" };
-    return (value) => (text === "" ? `protectedGlobal(${value});` : `${text}=${value};`);
-  }
-  writer.steps += 2 * costs.index;
+  writer.cost.items += 2;
+  if (target.kind === "local") return (value) => writer.assign(target.variable, value);
+  if (target.kind !== "index") return (value) => `protectedGlobal(${value});`;
+  writer.cost.steps += 2 * costs.index;
   const table = writeExpression(writer, target.table);
   const key = writeExpression(writer, target.key);
   const parts = [table, key].map(({ text }) => hold(text));
@@ -176,18 +207,18 @@ function writeNumericFor(
   writer: FunctionWriter,
   { variable, first, last, step, block }: Extract<Statement, { kind: "for" }>,
 ): string {
-  const id = writer.script.nextId();
-  const [i, limit, by] = [`i${id}`, `l${id}`, `s${id}`];
+  const [i, declareI] = writer.declareHidden();
+  const [limit, declareLimit] = writer.declareHidden();
+  const [by, declareBy] = writer.declareHidden();
   const bound = (value: Expression | undefined, what: string) => {
     if (value === undefined) return "1";
     const { text, kind } = writeExpression(writer, value);
     return kind === "number" ? text : `bound(${text},"${what}")`;
   };
-  const bounds = `${i}=${bound(first, "initial value")},${limit}=${bound(last, "limit")},${by}=${bound(step, "step")}`;
+  const bounds = `${declareI}=${bound(first, "initial value")};${declareLimit}=${bound(last, "limit")};${declareBy}=${bound(step, "step")}`;
   // Lua goes one step back before the first round, which may round the value.
-  const begun = `let ${bounds};${i}=${i}-${by}+${by};`;
-  const begin = `let ${writer.declare(variable)}=${i};`;
-  const round = writeRound(writer, block, begin);
+  const begun = `${bounds};${i}=${i}-${by}+${by};`;
+  const round = writeRound(writer, block, 0, () => `${writer.declare(variable)}=${i};`);
   if (step === undefined) return `${begun}for(;${i}<=${limit};${i}++)${round}`;
   return `${begun}for(;${by}>0?${i}<=${limit}:${i}>=${limit};${i}+=${by})${round}`;
 }
@@ -196,39 +227,49 @@ function writeForIn(
   writer: FunctionWriter,
   { variables, values, block, line }: Extract<Statement, { kind: "for in" }>,
 ): string {
-  const walk = `w${writer.script.nextId()}`;
-  const text = `const ${walk}=new Walk([${writeList(writer, values)}]);`;
+  const [walk, target] = writer.declareHidden();
+  const text = `${target}=new Walk([${writeList(writer, values)}]);`;
   const source = (i: number) => `${walk}.${["key", "value"][i] ?? `all[${i}]`}`;
-  const declared = variables.map((variable, i) => `${writer.declare(variable)}=${source(i)}`);
-  writer.steps += costs.call;
-  return `${text}while(L=${line},${walk}.next())${writeRound(writer, block, `let ${declared};`)}`;
+  const begin = () => variables.map((variable, i) => `${writer.declare(variable)}=${source(i)};`).join("");
+  writer.cost.steps += costs.call;
+  return `${text}while(L=${line},${walk}.next())${writeRound(writer, block, 0, begin)}`;
 }
 
 function writeReturn(writer: FunctionWriter, values: readonly Expression[]): string {
   const [first] = values;
   if (values.length === 1 && first!.kind === "call" && !writer.script.hasCoroutines) {
-    const callee = writeCallee(writer, first);
+    const callee = writeCallee(writer, first, writeExpression(writer, first.callee));
     if (!callee.isKnown) return writeTailCall(writer, first, callee);
   }
   const held = writer.temporary();
   const { text, all } =
     values.length === 1 ? writeExpression(writer, first!) : { text: `[${writeList(writer, values)}]` };
-  return `${held}=${all ?? text};budget.depth+=w;return ${held};`;
+  return `${held}=${all ?? text};${writer.leave}return ${held};`;
 }
 
 /** Writes `return f(…)`. Such calls do not use up the stack, however many follow each other (run/tail-calls.ts). */
 function writeTailCall(writer: FunctionWriter, call: Call, callee: Callee): string {
   const name = writer.temporary();
   let text = `${name}=${callee.text};`;
-  const args = callee.self === undefined ? [] : [callee.self];
+  const fixed = callee.self === undefined ? [] : [callee.self];
+  let open: string | undefined;
   for (const [i, argument] of call.args.entries()) {
     const { text: one, all } = writeExpression(writer, argument);
     const isSpread = all !== undefined && i + 1 === call.args.length;
     const held = writer.temporary();
-    text += `${held}=${isSpread ? `many(${all})` : one};`;
-    args.push(isSpread ? `...${held}` : held);
+    text += `${held}=${isSpread ? all : one};`;
+    if (isSpread) open = held;
+    else fixed.push(held);
   }
   text += writer.mark(lineOf(call), ";");
-  text += `${name}=budget.depth>tailDepth?${name}(${args}):tailCall(budget.depth+w,${name},[${args}]);`;
-  return `${text}budget.depth+=w;return ${name};`;
+  const args = { fixed, open };
+  const operands = `budget.depth+w,${name},${writeArgumentArray(args)}`;
+  const most = writer.expressionWords;
+  writer.expressionWords = 0;
+  const [ordinary, tail] = writer.script.isOnHeap
+    ? [writeHeapCall(writer, name, args, ""), `yield*tailCallOnHeap(${operands},L)`]
+    : [`${name}(${writeNativeArguments(writer, args)})`, `tailCall(${operands})`];
+  writer.expressionWords = Math.max(most, writer.expressionWords);
+  text += `${name}=budget.depth>${writer.script.rules.tailDepth}?${ordinary}:${tail};`;
+  return `${text}${writer.leave}return ${name};`;
 }

@@ -30,6 +30,12 @@ export function tableAt(args: readonly Value[], index: number, name: string): Ta
   return value instanceof Table ? value : wrongType("table", args, index, name);
 }
 
+/** An option as an error message shows it. Values other than strings, numbers and booleans appear as their type. */
+export function shownOption(value: Value): string {
+  const isShown = typeof value === "string" || typeof value === "number" || typeof value === "boolean";
+  return isShown ? String(value) : typeOf(value);
+}
+
 /** Any value, also nil, but not nothing at all. */
 export function anyAt(args: readonly Value[], index: number, name: string): Value {
   if (index >= args.length) badArgument(index + 1, name, "value expected");

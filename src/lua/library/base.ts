@@ -1,16 +1,17 @@
-import { budget, spend, spendBytes } from "../budget.ts";
+import { budget, idleSteps, spend, spendBytes } from "../budget.ts";
 import { badArgument, fail, LuaError } from "../error.ts";
 import { identityOf } from "../identity.ts";
-import { isTrue, many, none, one, typeOf } from "../kinds.ts";
+import { isTrue, none, one, typeOf } from "../kinds.ts";
 import { textOfNumber } from "../numbers/format.ts";
 import { fieldOf, rawSet } from "../run/access.ts";
 import { call, metamethod } from "../run/calls.ts";
 import { next, nextOfList } from "../run/loops.ts";
 import { toNumber } from "../run/operators.ts";
+import { protect } from "../run/protect.ts";
 import { stringMeta } from "../run/strings.ts";
 import { Table } from "../table.ts";
 import { Userdata, type Value, type Values } from "../value.ts";
-import { anyAt, integerAt, tableAt, textAt } from "./arguments.ts";
+import { anyAt, integerAt, shownOption, tableAt, textAt } from "./arguments.ts";
 
 /** What tostring() gives. */
 export function textOf(value: Value): Value {
@@ -44,19 +45,7 @@ function readNumber(...args: Value[]): Value {
   return sign === "-" && result > 0 ? 2 ** 64 - result : result;
 }
 
-/** Calls `body`. An error of the script gives false, and what `handle` makes of the error. */
-function protect(body: () => Values, handle: (error: Value) => Values): Value[] {
-  const { depth } = budget;
-  spend(100);
-  try {
-    return [true, ...many(body())];
-  } catch (error) {
-    if (!(error instanceof LuaError)) throw error;
-    budget.depth = depth;
-    spend(4_000);
-    return [false, ...many(handle(error.value))];
-  }
-}
+const stepsToProtect = 100;
 
 /** Errors of commands are tables. Of these, pcall of Redis gives the text. */
 function textOfError(error: Value): Value {
@@ -78,10 +67,11 @@ function unpack(...args: Value[]): Value[] {
   const first = integerAt(args, 1, "unpack", 1);
   const last = integerAt(args, 2, "unpack", table.length);
   if (first > last) return none;
-  if (last - first + args.length >= unpackedMax) fail("too many results to unpack");
+  // The difference of two infinite bounds is NaN.
+  if (!(last - first + args.length < unpackedMax)) fail("too many results to unpack");
   spend(10 * (last - first));
   const values: Value[] = [];
-  for (let i = first; i <= last; i++) values.push(table.get(i));
+  for (let i = 0; i <= last - first; i++) values.push(table.get(first + i));
   return values;
 }
 
@@ -124,10 +114,12 @@ export const baseLibrary: Readonly<Record<string, Value>> = {
   ipairs: (...args) => [nextOfList, tableAt(args, 0, "ipairs"), 0],
   pcall: (...args) => {
     const body = anyAt(args, 0, "pcall");
+    spend(stepsToProtect);
     return protect(() => call(body, ...args.slice(1)), textOfError);
   },
   xpcall: (...args) => {
     if (args.length < 2) badArgument(2, "xpcall", "value expected");
+    spend(stepsToProtect);
     return protect(
       () => call(args[0]),
       (error) => call(args[1], error),
@@ -147,8 +139,8 @@ export const baseLibrary: Readonly<Record<string, Value>> = {
   getmetatable: getMetatable,
   // How much memory is in use is nothing that the members of a cluster have in common.
   collectgarbage: (...args) => {
-    const [option = "collect"] = args;
-    if (!/^(?:collect|count|restart|setpause|setstepmul|step|stop)$/.test(String(option)))
+    const option = shownOption(args[0] ?? "collect");
+    if (!/^(?:collect|count|restart|setpause|setstepmul|step|stop)$/.test(option))
       badArgument(1, "collectgarbage", `invalid option '${option}'`);
     return option === "step" ? true : 0;
   },
@@ -157,8 +149,5 @@ export const baseLibrary: Readonly<Record<string, Value>> = {
 
 export const osLibrary: Readonly<Record<string, Value>> = {
   // The time that a script takes follows from its steps, and so is the same on every member.
-  clock: () => (clockStart - budget.steps) / 1e9,
+  clock: () => (idleSteps - budget.steps) / 1e9,
 };
-
-/** More steps than any script has. */
-const clockStart = 1e9;

@@ -39,10 +39,12 @@ export function integerFrom(
 
 export function bytesOfFloat(value: number, size: number, isLittle = false): string {
   spend(200);
-  if (size === 4) floats.setFloat32(0, value, isLittle);
+  if (Number.isNaN(value)) {
+    // The bits of a NaN in JavaScript depend on where it came from. These are the bits that an x86 CPU computes for 0/0.
+    if (size === 4) floats.setUint32(0, 0xffc0_0000, isLittle);
+    else floats.setBigUint64(0, 0xfff8_0000_0000_0000n, isLittle);
+  } else if (size === 4) floats.setFloat32(0, value, isLittle);
   else floats.setFloat64(0, value, isLittle);
-  // The processor sets the sign of a NaN that it computes.
-  if (Number.isNaN(value)) floats.setUint8(isLittle ? size - 1 : 0, 0xff);
   return String.fromCharCode(...new Uint8Array(floats.buffer, 0, size));
 }
 

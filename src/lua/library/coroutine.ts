@@ -1,12 +1,15 @@
-import { budget, spend } from "../budget.ts";
+import { allocate, spend } from "../budget.ts";
 import { badArgument, LuaError } from "../error.ts";
-import { currentCoroutine, resume, yieldControl } from "../run/coroutines.ts";
+import { currentCoroutine, resume } from "../run/coroutines.ts";
+import { yieldControl } from "../run/heap-frames.ts";
+import { protect } from "../run/protect.ts";
 import { Coroutine, type Value } from "../value.ts";
 
 function create(name: string, args: readonly Value[]): Coroutine {
   const [start] = args;
   if (typeof start !== "function") badArgument(1, name, "Lua function expected");
   spend(1_500);
+  allocate(400);
   return new Coroutine(start);
 }
 
@@ -27,15 +30,10 @@ export const coroutineLibrary: Readonly<Record<string, Value>> = {
     const coroutine = coroutineAt(args, "resume");
     const refusal = refusalOf(coroutine);
     if (refusal !== "") return [false, refusal];
-    const { depth } = budget;
-    try {
-      return [true, ...resume(coroutine, args.slice(1))];
-    } catch (error) {
-      if (!(error instanceof LuaError)) throw error;
-      budget.depth = depth;
-      spend(4_000);
-      return [false, error.value];
-    }
+    return protect(
+      () => resume(coroutine, args.slice(1)),
+      (error) => error,
+    );
   },
   running: () => currentCoroutine(),
   status: (...args) => coroutineAt(args, "status").status,

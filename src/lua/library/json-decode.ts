@@ -1,3 +1,4 @@
+import { limits } from "../../base/limits.ts";
 import { spend } from "../budget.ts";
 import { fail } from "../error.ts";
 import { Table } from "../table.ts";
@@ -5,73 +6,102 @@ import type { Userdata, Value } from "../value.ts";
 import type { JsonSettings } from "./json-settings.ts";
 import { JsonTokens } from "./json-tokens.ts";
 
-/** cjson.decode: reads JSON as lua-cjson does, with its errors. `nothing` stands for null. */
+/** An array or object whose entries are being read. */
+interface Container {
+  readonly entries: Value[] | Table;
+  /** The key of the object's value that is being read. */
+  key: Value;
+}
+
+/**
+ * cjson.decode: reads JSON as lua-cjson does, with its errors. `nothing` stands for null. Open arrays and objects are kept in a list,
+ * so their depth does not depend on the native stack.
+ */
 export class JsonReader {
   readonly #text: string;
   readonly #tokens: JsonTokens;
   readonly #depthMax: number;
-  #depth = 0;
+  readonly #open: Container[] = [];
 
   constructor(text: string, { decodeMaxDepth, decodeInvalidNumbers }: JsonSettings, nothing: Userdata) {
     this.#text = text;
     this.#tokens = new JsonTokens(text, decodeInvalidNumbers, nothing);
-    this.#depthMax = decodeMaxDepth;
+    this.#depthMax = Math.min(decodeMaxDepth, limits.scriptJsonDepthMax);
   }
 
   read(): Value {
     const text = this.#text;
     if (text.length >= 2 && (text[0] === "\0" || text[1] === "\0"))
       fail("JSON parser does not support UTF-16 or UTF-32");
-    const value = this.#readValue(this.#tokens.next());
+    const value = this.#readValue();
     if (this.#tokens.next() !== "T_END") this.#fail("the end");
     return value;
   }
 
-  /** Reads the value that begins with a token of this type. */
-  #readValue(type: string): Value {
-    switch (type) {
+  #readValue(): Value {
+    const open = this.#open;
+    this.#tokens.next();
+    for (;;) {
+      // No JSON value is nil, so undefined means that an entry of the innermost container begins at the current token.
+      let value = this.#begin();
+      while (value !== undefined) {
+        if (open.length === 0) return value;
+        value = this.#add(open[open.length - 1]!, value);
+      }
+    }
+  }
+
+  /** Returns the value at the current token, unless that opens a container with entries. */
+  #begin(): Value {
+    const tokens = this.#tokens;
+    switch (tokens.type) {
       case "T_STRING":
       case "T_NUMBER":
       case "T_BOOLEAN":
       case "T_NULL":
-        return this.#tokens.value;
-      case "T_OBJ_BEGIN":
-        return this.#readObject();
+        return tokens.value;
+      case "T_OBJ_BEGIN": {
+        const container = this.#descend(new Table());
+        if (tokens.next() === "T_OBJ_END") return this.#close();
+        this.#readKey(container);
+        return undefined;
+      }
       case "T_ARR_BEGIN":
-        return this.#readArray();
+        this.#descend([]);
+        return tokens.next() === "T_ARR_END" ? this.#close() : undefined;
       default:
         return this.#fail("value");
     }
   }
 
-  #readObject(): Table {
-    this.#descend();
-    const tokens = this.#tokens;
-    const table = new Table();
-    let type = tokens.next();
-    for (let isFirst = true; !isFirst || type !== "T_OBJ_END"; isFirst = false) {
-      if (type !== "T_STRING") this.#fail("object key string");
-      const key = tokens.value;
-      if (tokens.next() !== "T_COLON") this.#fail("colon");
-      table.set(key, this.#readValue(tokens.next()));
-      if (!this.#goesOn("T_OBJ_END", "comma or object end")) break;
-      type = tokens.next();
+  /** Adds a value to a container. Returns the container's table if it ends here; otherwise moves to its next value. */
+  #add(container: Container, value: Value): Table | undefined {
+    const { entries } = container;
+    if (entries instanceof Table) {
+      entries.set(container.key, value);
+      if (!this.#goesOn("T_OBJ_END", "comma or object end")) return this.#close();
+      this.#tokens.next();
+      this.#readKey(container);
+    } else {
+      entries.push(value);
+      if (!this.#goesOn("T_ARR_END", "comma or array end")) return this.#close();
+      this.#tokens.next();
     }
-    this.#depth--;
-    return table;
+    return undefined;
   }
 
-  #readArray(): Table {
-    this.#descend();
-    const list: Value[] = [];
-    let type = this.#tokens.next();
-    while (list.length > 0 || type !== "T_ARR_END") {
-      list.push(this.#readValue(type));
-      if (!this.#goesOn("T_ARR_END", "comma or array end")) break;
-      type = this.#tokens.next();
-    }
-    this.#depth--;
-    return new Table(list);
+  /** Reads the key at the current token, and moves to its value. */
+  #readKey(container: Container): void {
+    const tokens = this.#tokens;
+    if (tokens.type !== "T_STRING") this.#fail("object key string");
+    container.key = tokens.value;
+    if (tokens.next() !== "T_COLON") this.#fail("colon");
+    tokens.next();
+  }
+
+  #close(): Table {
+    const { entries } = this.#open.pop()!;
+    return entries instanceof Table ? entries : new Table(entries);
   }
 
   /** Whether a comma follows, and not the end. */
@@ -81,10 +111,13 @@ export class JsonReader {
     return type === "T_COMMA";
   }
 
-  #descend(): void {
+  #descend(entries: Value[] | Table): Container {
     spend(60);
-    if (++this.#depth > this.#depthMax)
-      fail(`Found too many nested data structures (${this.#depth}) at character ${this.#tokens.at}`);
+    const container = { entries, key: undefined };
+    const depth = this.#open.push(container);
+    if (depth > this.#depthMax)
+      fail(`Found too many nested data structures (${depth}) at character ${this.#tokens.at}`);
+    return container;
   }
 
   #fail(expected: string): never {

@@ -1,7 +1,9 @@
+import { limits } from "../../base/limits.ts";
 import { spend, spendBytes } from "../budget.ts";
 import { fail } from "../error.ts";
 import { typeOf } from "../kinds.ts";
 import { formatGeneral, textOfNumber } from "../numbers/format.ts";
+import { StringBuilder } from "../string-builder.ts";
 import { Table } from "../table.ts";
 import { Userdata, type Value } from "../value.ts";
 import type { JsonSettings } from "./json-settings.ts";
@@ -21,66 +23,111 @@ const named: ReadonlyMap<string, string> = new Map([
 const escaped = /["\\/\x00-\x1f\x7f]/;
 const allEscaped = new RegExp(escaped, "g");
 
-function escaping(character: string): string {
+function escaping([character]: RegExpExecArray): string {
   spend(50);
   return named.get(character) ?? `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
-}
-
-function quoted(text: string): string {
-  spendBytes(4 * text.length);
-  return `"${escaped.test(text) ? text.replace(allEscaped, escaping) : text}"`;
 }
 
 function cannot(type: string, reason: string): never {
   fail(`Cannot serialise ${type}: ${reason}`);
 }
 
-/** cjson.encode */
-export function encodeJson(value: Value, settings: JsonSettings): string {
-  return encode(value, 0);
+/** A table whose entries are being written. */
+interface OpenTable {
+  readonly table: Table;
+  /** The length of the array; 0 if the table is written as an object. */
+  readonly size: number;
+  /** Entries that were begun. */
+  count: number;
+  /** The place at which the search for an object's next entry begins. */
+  place: number;
+}
 
-  function encode(part: Value, depth: number): string {
-    spend(40);
-    if (typeof part === "string") return quoted(part);
-    if (typeof part === "number") return encodeNumber(part);
-    if (typeof part === "boolean") return String(part);
-    if (part === undefined || part instanceof Userdata) return "null";
-    if (!(part instanceof Table)) return cannot(typeOf(part), "type not supported");
-    if (depth >= settings.encodeMaxDepth) fail(`Cannot serialise, excessive nesting (${depth + 1})`);
-    const size = arraySize(part);
-    return size > 0 ? encodeArray(part, size, depth + 1) : encodeObject(part, depth + 1);
+/** cjson.encode. Nested tables are kept in a list, so their depth does not depend on the native stack. */
+export class JsonWriter {
+  readonly #settings: JsonSettings;
+  readonly #text = new StringBuilder();
+  readonly #open: OpenTable[] = [];
+
+  constructor(settings: JsonSettings) {
+    this.#settings = settings;
   }
 
-  function encodeNumber(number: number): string {
-    if (Number.isFinite(number)) {
-      const { encodeNumberPrecision: digits } = settings;
-      return digits === 14 ? textOfNumber(number) : formatGeneral(number, digits);
+  write(value: Value): string {
+    this.#begin(value);
+    for (let open = this.#open.at(-1); open !== undefined; open = this.#open.at(-1)) {
+      if (open.size > 0 ? this.#beginItem(open) : this.#beginField(open)) continue;
+      this.#text.add(open.size > 0 ? "]" : "}");
+      this.#open.pop();
     }
-    if (settings.encodeInvalidNumbers === "off") cannot("number", "must not be NaN or Inf");
-    if (settings.encodeInvalidNumbers === "null") return "null";
+    return this.#text.finish();
+  }
+
+  /** Writes a simple value, or opens a table. */
+  #begin(value: Value): void {
+    spend(40);
+    if (typeof value === "string") this.#addQuoted(value);
+    else if (typeof value === "number") this.#text.add(this.#textOfNumber(value));
+    else if (typeof value === "boolean") this.#text.add(String(value));
+    else if (value === undefined || value instanceof Userdata) this.#text.add("null");
+    else if (value instanceof Table) this.#beginTable(value);
+    else cannot(typeOf(value), "type not supported");
+  }
+
+  #beginTable(table: Table): void {
+    const depth = this.#open.length;
+    if (depth >= Math.min(this.#settings.encodeMaxDepth, limits.scriptJsonDepthMax))
+      fail(`Cannot serialise, excessive nesting (${depth + 1})`);
+    const size = this.#arraySize(table);
+    this.#text.add(size > 0 ? "[" : "{");
+    this.#open.push({ table, size, count: 0, place: 0 });
+  }
+
+  /** Begins the next item of an array. Returns false if there is none. */
+  #beginItem(open: OpenTable): boolean {
+    if (open.count === open.size) return false;
+    if (open.count++ > 0) this.#text.add(",");
+    this.#begin(open.table.get(open.count));
+    return true;
+  }
+
+  /** Begins the next field of an object. Returns false if there is none. */
+  #beginField(open: OpenTable): boolean {
+    const { table } = open;
+    const at = table.entryFrom(open.place);
+    if (at < 0) return false;
+    open.place = at + 1;
+    if (open.count++ > 0) this.#text.add(",");
+    const key = table.keyAt(at);
+    if (typeof key === "string") this.#addQuoted(key);
+    else if (typeof key === "number") this.#text.add(`"${this.#textOfNumber(key)}"`);
+    else cannot(typeOf(key), "table key must be a number or string");
+    this.#text.add(":");
+    this.#begin(table.valueAt(at));
+    return true;
+  }
+
+  #addQuoted(text: string): void {
+    spendBytes(4 * text.length);
+    if (!escaped.test(text)) {
+      this.#text.add(`"${text}"`);
+      return;
+    }
+    this.#text.add('"');
+    this.#text.addReplaced(text, allEscaped, escaping);
+    this.#text.add('"');
+  }
+
+  #textOfNumber(number: number): string {
+    const { encodeNumberPrecision: digits, encodeInvalidNumbers } = this.#settings;
+    if (Number.isFinite(number)) return digits === 14 ? textOfNumber(number) : formatGeneral(number, digits);
+    if (encodeInvalidNumbers === "off") cannot("number", "must not be NaN or Inf");
+    if (encodeInvalidNumbers === "null") return "null";
     return Number.isNaN(number) ? "nan" : number > 0 ? "inf" : "-inf";
   }
 
-  function encodeArray(table: Table, size: number, depth: number): string {
-    let text = "[";
-    for (let i = 1; i <= size; i++) text += (i === 1 ? "" : ",") + encode(table.get(i), depth);
-    return `${text}]`;
-  }
-
-  function encodeObject(table: Table, depth: number): string {
-    let text = "{";
-    for (let at = table.entryFrom(0); at >= 0; at = table.entryFrom(at + 1)) {
-      const key = table.keyAt(at);
-      if (typeof key !== "string" && typeof key !== "number")
-        cannot(typeOf(key), "table key must be a number or string");
-      const name = typeof key === "string" ? quoted(key) : `"${encodeNumber(key)}"`;
-      text += `${text === "{" ? "" : ","}${name}:${encode(table.valueAt(at), depth)}`;
-    }
-    return `${text}}`;
-  }
-
-  /** The largest key, if all keys are whole numbers from 1 on; else 0. */
-  function arraySize(table: Table): number {
+  /** The largest key if all keys are positive integers; otherwise 0. */
+  #arraySize(table: Table): number {
     let [most, count] = [0, 0];
     for (let at = table.entryFrom(0); at >= 0; at = table.entryFrom(at + 1)) {
       const key = table.keyAt(at);
@@ -88,7 +135,7 @@ export function encodeJson(value: Value, settings: JsonSettings): string {
       if (key > most) most = key;
       count++;
     }
-    const { sparseRatio, sparseSafe, sparseConvert } = settings;
+    const { sparseRatio, sparseSafe, sparseConvert } = this.#settings;
     if (sparseRatio === 0 || most <= count * sparseRatio || most <= sparseSafe) return most;
     return sparseConvert ? 0 : cannot("table", "excessively sparse array");
   }

@@ -1,6 +1,6 @@
 import { badArgument } from "../error.ts";
 import type { LuaFunction, Value } from "../value.ts";
-import { integerAt } from "./arguments.ts";
+import { integerAt, shownOption } from "./arguments.ts";
 
 /** What scripts can set of cjson, with the names and bounds of lua-cjson. */
 export class JsonSettings {
@@ -41,7 +41,7 @@ export function settingFunctions(settings: () => JsonSettings): Readonly<Record<
     if (args[0] === undefined) return now;
     if (typeof args[0] === "boolean") return args[0];
     if (args[0] === "on" || args[0] === "off") return args[0] === "on";
-    return badArgument(1, name, `invalid option '${String(args[0])}'`);
+    return badArgument(1, name, `invalid option '${shownOption(args[0])}'`);
   };
   return {
     encode_max_depth: (...args) => {

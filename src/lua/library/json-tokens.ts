@@ -1,4 +1,4 @@
-import { spend, spendBytes } from "../budget.ts";
+import { allocateString, spend, spendBytes, spendExtra } from "../budget.ts";
 import { parseNumber } from "../numbers/parse.ts";
 import type { Userdata, Value } from "../value.ts";
 
@@ -24,6 +24,9 @@ const escapes: ReadonlyMap<string, string> = new Map(
   Object.entries({ '"': '"', "\\": "\\", "/": "/", b: "\b", f: "\f", n: "\n", r: "\r", t: "\t" }),
 );
 
+/** Memory for the two pieces that an escape adds to a string. */
+const bytesPerEscape = 64;
+
 /** Cuts JSON into tokens, as lua-cjson does. */
 export class JsonTokens {
   /** The token that was read last, by lua-cjson's names; or what is wrong with it. */
@@ -36,14 +39,17 @@ export class JsonTokens {
   readonly #text: string;
   readonly #takesInvalidNumbers: boolean;
   readonly #nothing: Userdata;
-  /** The next place with a backslash, or a zero byte: texts that end before it need no closer look. */
-  #special = 0;
+  /** The next backslash and the first zero byte; the length of the text if there is none. Strings that end before both are plain. */
+  #backslash: number;
+  readonly #zero: number;
 
   constructor(text: string, takesInvalidNumbers: boolean, nothing: Userdata) {
     this.#text = text;
     this.#takesInvalidNumbers = takesInvalidNumbers;
     this.#nothing = nothing;
-    this.#findSpecial();
+    spendExtra(text.length >>> 4);
+    this.#backslash = this.#find("\\");
+    this.#zero = this.#find("\0");
   }
 
   next(): string {
@@ -93,30 +99,32 @@ export class JsonTokens {
     return text === undefined ? "invalid number" : this.#word("T_NUMBER", parseNumber(text), text.length);
   }
 
-  #findSpecial(): void {
-    const [backslash, zero] = [this.#text.indexOf("\\", this.at), this.#text.indexOf("\0", this.at)];
-    const { length } = this.#text;
-    this.#special = Math.min(backslash < 0 ? length : backslash, zero < 0 ? length : zero);
+  /** The next place of a character; the length of the text if there is none. */
+  #find(character: string): number {
+    const at = this.#text.indexOf(character, this.at);
+    return at < 0 ? this.#text.length : at;
   }
 
   #readText(): string {
     const text = this.#text;
     let result = "";
     this.at++;
-    for (;;) {
-      const quote = text.indexOf('"', this.at);
-      const end = quote < 0 ? this.#special : Math.min(quote, this.#special);
+    for (let quote = this.#find('"'); ; ) {
+      const end = Math.min(quote, this.#backslash, this.#zero);
       spendBytes(end - this.at);
-      result += text.slice(this.at, end);
+      const plain = text.slice(this.at, end);
+      result += plain;
       this.at = end;
-      if (end === quote) break;
+      if (text[end] === '"') break;
       const unescaped = text[end] === "\\" ? this.#readEscape() : "unexpected end of string";
       if (unescaped.length > 4) {
         this.from = this.at;
         return unescaped;
       }
       result += unescaped;
-      this.#findSpecial();
+      allocateString(bytesPerEscape + plain.length);
+      this.#backslash = this.#find("\\");
+      if (quote < this.at) quote = this.#find('"');
     }
     this.at++;
     this.value = result;

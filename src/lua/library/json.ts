@@ -1,10 +1,10 @@
-import { spend } from "../budget.ts";
-import { badArgument, makeRoom } from "../error.ts";
+import { allocate, spend } from "../budget.ts";
+import { badArgument } from "../error.ts";
 import { Table } from "../table.ts";
 import { Userdata, type Value } from "../value.ts";
 import { textAt } from "./arguments.ts";
 import { JsonReader } from "./json-decode.ts";
-import { encodeJson } from "./json-encode.ts";
+import { JsonWriter } from "./json-encode.ts";
 import { JsonSettings, settingFunctions } from "./json-settings.ts";
 
 /** Stands for null in what cjson reads and writes. */
@@ -14,7 +14,7 @@ const usual = new JsonSettings();
 /** The settings of `cjson` itself, once the script that runs has asked for them. */
 let changed: JsonSettings | undefined;
 
-/** Call this before a script begins: each one finds the usual settings, so that it does the same on every member. */
+/** Call this when a script has ended: each one finds the usual settings, so that it does the same on every member. */
 export function forgetJsonSettings(): void {
   changed = undefined;
 }
@@ -27,9 +27,7 @@ function functions(settings: (mayChange: boolean) => JsonSettings): Readonly<Rec
   return {
     encode: (...args) => {
       onlyOne(args, "encode");
-      const text = encodeJson(args[0], settings(false));
-      makeRoom(text.length);
-      return text;
+      return new JsonWriter(settings(false)).write(args[0]);
     },
     decode: (...args) => {
       onlyOne(args, "decode");
@@ -38,6 +36,7 @@ function functions(settings: (mayChange: boolean) => JsonSettings): Readonly<Rec
     ...settingFunctions(() => settings(true)),
     new: () => {
       spend(3_000);
+      allocate(1_000);
       const own = new JsonSettings();
       return Table.of(functions(() => own));
     },

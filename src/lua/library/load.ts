@@ -1,8 +1,11 @@
-import { spend } from "../budget.ts";
-import { compile, type Globals } from "../compile.ts";
+import { allocate, budget, spend, spendExtra } from "../budget.ts";
+import type { Globals } from "../code/function-writer.ts";
+import { compile } from "../compile.ts";
 import { LuaError } from "../error.ts";
 import { one } from "../kinds.ts";
 import { call } from "../run/calls.ts";
+import { caught } from "../run/protect.ts";
+import { StringBuilder } from "../string-builder.ts";
 import type { Value, Values } from "../value.ts";
 import { textAt, wrongType } from "./arguments.ts";
 
@@ -10,17 +13,26 @@ import { textAt, wrongType } from "./arguments.ts";
 const stepsPerCharacter = 100;
 const stepsToCompile = 50_000;
 
+/** The generated code of ordinary scripts is up to five times as long as their text, which `stepsPerCharacter` covers. */
+function payForCode(length: number, textLength: number): void {
+  spendExtra(20 * Math.max(length - 5 * textLength, 0));
+  allocate(2_000 + 4 * length);
+}
+
 /** `loadstring` and `load`, for scripts with these globals. */
 export function loadFunctions(globals: Globals): Readonly<Record<string, Value>> {
-  const load = (code: string, name: string): Values => {
+  const load = (code: string | StringBuilder, source: string): Values => {
     spend(stepsToCompile + stepsPerCharacter * code.length);
-    // Compiled code is refused, since it could do anything to a Lua that believes it.
-    if (code[0] === "\x1b") return [undefined, `${name}: bad binary format`];
+    const text = code.toString();
     try {
-      return compile(code, name, globals);
+      // Precompiled code is refused, as in Redis.
+      if (text[0] === "\x1b") throw new LuaError(`${source}: bad binary format`, 0);
+      return compile({ text, source, globals, rules: budget.rules }, (length) =>
+        payForCode(length, text.length),
+      );
     } catch (error) {
       if (!(error instanceof LuaError)) throw error;
-      return [undefined, error.value];
+      return [undefined, caught(error)];
     }
   };
   return {
@@ -30,12 +42,12 @@ export function loadFunctions(globals: Globals): Readonly<Record<string, Value>>
     },
     load: (...args) => {
       if (typeof args[0] !== "function") wrongType("function", args, 0, "load");
-      let code = "";
+      const code = new StringBuilder();
       for (;;) {
         const piece = one(call(args[0]));
         if (piece === undefined || piece === "") break;
         if (typeof piece !== "string") return [undefined, "reader function must return a string"];
-        code += piece;
+        code.add(piece);
       }
       return load(code, args[1] === undefined ? "=(load)" : textAt(args, 1, "load"));
     },

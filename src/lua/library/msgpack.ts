@@ -1,6 +1,7 @@
-import { spend, spendBytes } from "../budget.ts";
-import { badArgument, fail, makeRoom } from "../error.ts";
+import { allocate, spend, spendBytes } from "../budget.ts";
+import { badArgument, fail } from "../error.ts";
 import { rawSet } from "../run/access.ts";
+import { StringBuilder } from "../string-builder.ts";
 import { Table } from "../table.ts";
 import type { Value } from "../value.ts";
 import { integerAt, textAt } from "./arguments.ts";
@@ -17,23 +18,31 @@ function head(value: number, codes: readonly (readonly [code: number, size: numb
   return String.fromCharCode(code) + bytesOfInteger(value, size);
 }
 
-function pack(value: Value, depth: number): string {
+const stringCodes = [
+  [0xd9, 1],
+  [0xda, 2],
+  [0xdb, 4],
+] as const;
+const arrayCodes = [
+  [0xdc, 2],
+  [0xdd, 4],
+] as const;
+const mapCodes = [
+  [0xde, 2],
+  [0xdf, 4],
+] as const;
+
+function pack(text: StringBuilder, value: Value, depth: number): void {
   spend(40);
   if (typeof value === "string") {
-    spendBytes(value.length);
     const { length } = value;
-    if (length < 32) return String.fromCharCode(0xa0 | length) + value;
-    return (
-      head(length, [
-        [0xd9, 1],
-        [0xda, 2],
-        [0xdb, 4],
-      ]) + value
-    );
-  }
-  if (typeof value === "number") return packNumber(value);
-  if (typeof value === "boolean") return value ? "\xc3" : "\xc2";
-  return value instanceof Table && depth < depthMax ? packTable(value, depth + 1) : "\xc0";
+    spendBytes(length);
+    text.add(length < 32 ? String.fromCharCode(0xa0 | length) : head(length, stringCodes));
+    text.add(value);
+  } else if (typeof value === "number") text.add(packNumber(value));
+  else if (typeof value === "boolean") text.add(value ? "\xc3" : "\xc2");
+  else if (value instanceof Table && depth < depthMax) packTable(text, value, depth + 1);
+  else text.add("\xc0");
 }
 
 function packNumber(value: number): string {
@@ -53,7 +62,7 @@ function packNumber(value: number): string {
   return String.fromCharCode(0xd0 + Math.log2(size)) + bytesOfInteger(value, size);
 }
 
-function packTable(table: Table, depth: number): string {
+function packTable(text: StringBuilder, table: Table, depth: number): void {
   let [most, count] = [0, 0];
   for (let at = table.entryFrom(0); at >= 0; at = table.entryFrom(at + 1), count++) {
     const key = table.keyAt(at);
@@ -61,26 +70,37 @@ function packTable(table: Table, depth: number): string {
     most = isPlace ? Math.max(most, key) : Number.POSITIVE_INFINITY;
   }
   const isArray = most === count;
-  let text = "";
+  if (count < 16) text.add(String.fromCharCode((isArray ? 0x90 : 0x80) | count));
+  else text.add(head(count, isArray ? arrayCodes : mapCodes));
   for (let at = table.entryFrom(0); at >= 0; at = table.entryFrom(at + 1)) {
-    if (!isArray) text += pack(table.keyAt(at), depth);
-    text += pack(table.valueAt(at), depth);
+    if (!isArray) pack(text, table.keyAt(at), depth);
+    pack(text, table.valueAt(at), depth);
   }
-  if (count < 16) return String.fromCharCode((isArray ? 0x90 : 0x80) | count) + text;
-  return (
-    head(
-      count,
-      isArray
-        ? [
-            [0xdc, 2],
-            [0xdd, 4],
-          ]
-        : [
-            [0xde, 2],
-            [0xdf, 4],
-          ],
-    ) + text
-  );
+}
+
+/** An array or map whose values are being read. The keys of a map count as values. */
+class Container {
+  /** Values that are still to be read. */
+  left: number;
+  readonly #entries: Value[] | Table;
+  #key: Value;
+
+  constructor(count: number, isMap: boolean) {
+    this.left = isMap ? 2 * count : count;
+    this.#entries = isMap ? new Table() : [];
+  }
+
+  add(value: Value): void {
+    const entries = this.#entries;
+    if (!(entries instanceof Table)) entries.push(value);
+    else if (this.left % 2 === 0) this.#key = value;
+    else rawSet(entries, this.#key, value, 0);
+    this.left--;
+  }
+
+  finish(): Table {
+    return this.#entries instanceof Table ? this.#entries : new Table(this.#entries);
+  }
 }
 
 class Unpacker {
@@ -92,15 +112,31 @@ class Unpacker {
     this.at = at;
   }
 
-  read(depth = 1): Value {
-    spend(40);
-    if (depth > readDepthMax) fail("stack overflow");
+  /** Reads one value. Open arrays and maps are kept in a list, so their depth does not depend on the native stack. */
+  read(): Value {
+    const open: Container[] = [];
+    for (;;) {
+      spend(40);
+      if (open.length >= readDepthMax) fail("stack overflow");
+      const item = this.#readItem();
+      if (item instanceof Container) open.push(item);
+      else if (open.length === 0) return item;
+      else open.at(-1)!.add(item);
+      while (open.at(-1)!.left === 0) {
+        const table = open.pop()!.finish();
+        if (open.length === 0) return table;
+        open.at(-1)!.add(table);
+      }
+    }
+  }
+
+  #readItem(): Value | Container {
     if (this.at >= this.#text.length) fail("Missing bytes in input.");
     const code = this.#text.charCodeAt(this.at++);
     if (code < 0x80) return code;
     if (code >= 0xe0) return code - 256;
-    if (code < 0x90) return this.#map(code & 15, depth);
-    if (code < 0xa0) return this.#list(code & 15, depth);
+    if (code < 0x90) return new Container(code & 15, true);
+    if (code < 0xa0) return new Container(code & 15, false);
     if (code < 0xc0) return this.#string(code & 31);
     switch (code) {
       case 0xc0:
@@ -131,10 +167,10 @@ class Unpacker {
         return this.#string(this.#integer(2 ** (code - 0xd9)));
       case 0xdc:
       case 0xdd:
-        return this.#list(this.#integer(code === 0xdc ? 2 : 4), depth);
+        return new Container(this.#integer(code === 0xdc ? 2 : 4), false);
       case 0xde:
       case 0xdf:
-        return this.#map(this.#integer(code === 0xde ? 2 : 4), depth);
+        return new Container(this.#integer(code === 0xde ? 2 : 4), true);
       default:
         return fail("Bad data format in input.");
     }
@@ -156,21 +192,6 @@ class Unpacker {
     const at = this.#take(size);
     return this.#text.slice(at, at + size);
   }
-
-  #list(count: number, depth: number): Table {
-    const list: Value[] = [];
-    for (let i = 0; i < count; i++) list.push(this.read(depth + 1));
-    return new Table(list);
-  }
-
-  #map(count: number, depth: number): Table {
-    const table = new Table();
-    for (let i = 0; i < count; i++) {
-      const key = this.read(depth + 1);
-      rawSet(table, key, this.read(depth + 1), 0);
-    }
-    return table;
-  }
 }
 
 /** Reads up to `limit` values, or all if that is 0. With a limit the first result is where to go on; -1: nowhere. */
@@ -181,6 +202,7 @@ function unpackSome(text: string, limit: number, offset: number): Value[] {
   const unpacker = new Unpacker(text, offset);
   const values: Value[] = [];
   while (unpacker.at < text.length && (limit === 0 || values.length < limit)) values.push(unpacker.read());
+  allocate(16 * values.length);
   if (limit > 0) values.unshift(unpacker.at < text.length ? unpacker.at : -1);
   return values;
 }
@@ -188,10 +210,9 @@ function unpackSome(text: string, limit: number, offset: number): Value[] {
 export const msgpackLibrary: Readonly<Record<string, Value>> = {
   pack: (...args) => {
     if (args.length === 0) badArgument(0, "pack", "MessagePack pack needs input.");
-    let text = "";
-    for (const value of args) text += pack(value, 0);
-    makeRoom(text.length);
-    return text;
+    const text = new StringBuilder();
+    for (const value of args) pack(text, value, 0);
+    return text.finish();
   },
   unpack: (...args) => unpackSome(textAt(args, 0, "unpack"), 0, 0),
   unpack_one: (...args) => unpackSome(textAt(args, 0, "unpack_one"), 1, integerAt(args, 1, "unpack_one", 0)),

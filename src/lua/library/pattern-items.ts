@@ -47,21 +47,20 @@ function inverted(set: ByteSet): ByteSet {
   return set.map((bit) => 1 - bit);
 }
 
-/** Reads a Lua pattern from place `at` on. */
-export function readItems(source: string, at: number): Item[] {
-  const reader = new ItemReader(source, at);
+/** Parses a Lua pattern without its anchor. */
+export function readItems(source: string): Item[] {
+  const reader = new ItemReader(source);
   const items: Item[] = [];
   while (reader.at < source.length) items.push(reader.next());
   return items;
 }
 
 class ItemReader {
-  at: number;
+  at = 0;
   readonly #source: string;
 
-  constructor(source: string, at: number) {
+  constructor(source: string) {
     this.#source = source;
-    this.at = at;
   }
 
   next(): Item {
@@ -121,7 +120,8 @@ class ItemReader {
       const last = source[this.at + 2];
       if (source[this.at] === "%") {
         if (this.at + 1 >= source.length) fail("malformed pattern (missing ']')");
-        for (const [code, bit] of this.#set().entries()) set[code]! |= bit;
+        const added = this.#set();
+        for (let code = 0; code < 256; code++) set[code]! |= added[code]!;
       } else if (source[this.at + 1] === "-" && last !== "]" && last !== undefined) {
         set.fill(1, source.charCodeAt(this.at), last.charCodeAt(0) + 1);
         this.at += 3;

@@ -1,4 +1,4 @@
-import { budget, spend } from "../budget.ts";
+import { allocate, budget, spend } from "../budget.ts";
 import { exhausted, fail } from "../error.ts";
 import type { Value } from "../value.ts";
 import { type ByteSet, type Item, readItems } from "./pattern-items.ts";
@@ -7,9 +7,28 @@ import { type ByteSet, type Item, readItems } from "./pattern-items.ts";
 const capturesMax = 32;
 /** Repetitions and captures of one pattern: the match of each one calls that of the next. */
 const levelsMax = 200;
-/** Patterns that are kept ready. */
-const keptMax = 256;
-const kept = new Map<string, LuaPattern>();
+/** The number of parsed patterns in the cache, and the length of the longest one. */
+const cachedMax = 256;
+const cachedLengthMax = 256;
+
+/** The items of recent patterns, by the text after the anchor. Items never change, so the cache cannot affect a result. */
+const cache = new Map<string, readonly Item[]>();
+
+/** Bytes of memory for one character of a parsed pattern, at most: a set such as `[a]` takes a table of 256 bytes. */
+const bytesPerCharacter = 150;
+
+function itemsOf(text: string): readonly Item[] {
+  const known = cache.get(text);
+  if (known !== undefined) return known;
+  const items = readItems(text);
+  if (items.filter((item) => item.kind !== "byte" || item.repeat !== "").length > levelsMax)
+    fail("pattern too complex");
+  if (text.length > cachedLengthMax) return items;
+  if (cache.size >= cachedMax) cache.clear();
+  // The text may be a slice, which would keep a long string in memory.
+  cache.set([...text].join(""), items);
+  return items;
+}
 
 /** Length of a capture that is not closed yet. */
 const isOpen = -1;
@@ -25,23 +44,17 @@ export class LuaPattern {
   readonly #starts: number[] = [];
   readonly #lengths: number[] = [];
 
-  private constructor(source: string, mayAnchor: boolean) {
+  /** Takes the same steps and memory whether or not the pattern is in the cache. */
+  constructor(source: string, mayAnchor = true) {
+    spend(500 + 100 * source.length);
+    if (source.length > cachedLengthMax) allocate(bytesPerCharacter * source.length);
     this.isAnchored = mayAnchor && source[0] === "^";
-    this.#items = readItems(source, this.isAnchored ? 1 : 0);
-    const levels = this.#items.filter((item) => item.kind !== "byte" || item.repeat !== "");
-    if (levels.length > levelsMax) fail("pattern too complex");
+    this.#items = itemsOf(this.isAnchored ? source.slice(1) : source);
   }
 
-  /** Takes the same steps whether the pattern was kept or not. */
-  static of(source: string, mayAnchor = true): LuaPattern {
-    spend(500 + 100 * source.length);
-    const name = mayAnchor ? source : `\0${source}`;
-    const known = kept.get(name);
-    if (known !== undefined) return known;
-    const pattern = new LuaPattern(source, mayAnchor);
-    if (kept.size >= keptMax) kept.clear();
-    kept.set(name, pattern);
-    return pattern;
+  /** Bytes of memory that the pattern takes if a script keeps it. */
+  get bytes(): number {
+    return 200 + 2 * bytesPerCharacter * this.#items.length;
   }
 
   /** The end of the match that begins at `from`; -1: there is none. */

@@ -1,6 +1,7 @@
 import { spend, spendBytes } from "../budget.ts";
 import { badArgument, fail, makeRoom } from "../error.ts";
 import { formatFixed, formatGeneral, formatScientific } from "../numbers/format.ts";
+import { StringBuilder } from "../string-builder.ts";
 import type { Value } from "../value.ts";
 import { numberAt, textAt } from "./arguments.ts";
 
@@ -11,33 +12,26 @@ export function format(...args: Value[]): string {
   const wanted = textAt(args, 0, "format");
   makeRoom(wanted.length);
   let index = 0;
-  const text = wanted.replace(
-    directive,
-    (whole, flags: string, width: string, precision: string | undefined, type) => {
-      spend(150);
-      if (whole === "%%") return "%";
-      if (++index >= args.length) badArgument(index + 1, "format", "no value");
-      if (flags.length > 5) fail("invalid format (repeated flags)");
-      if (width.length > 2 || (precision?.length ?? 0) > 2)
-        fail("invalid format (width or precision too long)");
-      spend(500 + 10 * Number(width));
-      if (!/[cdiouxXeEfgGqs]/.test(type)) fail(`invalid option '%${type}' to 'format'`);
-      if (type === "q") return quoted(textAt(args, index, "format"));
-      const digits = precision === undefined ? undefined : Number(precision);
-      const piece =
-        type === "s"
-          ? textPiece(args, index, digits)
-          : numberPiece(type, numberAt(args, index, "format"), flags, digits);
-      return padded(
-        piece,
-        Number(width),
-        flags,
-        type !== "s" && type !== "c" && (digits === undefined || /[eEfgG]/.test(type)),
-      );
-    },
-  );
-  makeRoom(text.length);
-  return text;
+  const text = new StringBuilder();
+  text.addReplaced(wanted, directive, ([whole, flags = "", width = "", precision, type = ""]) => {
+    spend(150);
+    if (whole === "%%") return "%";
+    if (++index >= args.length) badArgument(index + 1, "format", "no value");
+    if (flags.length > 5) fail("invalid format (repeated flags)");
+    if (width.length > 2 || (precision?.length ?? 0) > 2)
+      fail("invalid format (width or precision too long)");
+    spend(500 + 10 * Number(width));
+    if (!/[cdiouxXeEfgGqs]/.test(type)) fail(`invalid option '%${type}' to 'format'`);
+    if (type === "q") return addQuoted(text, textAt(args, index, "format"));
+    const digits = precision === undefined ? undefined : Number(precision);
+    const piece =
+      type === "s"
+        ? textPiece(args, index, digits)
+        : numberPiece(type, numberAt(args, index, "format"), flags, digits);
+    const takesZeros = type !== "s" && type !== "c" && (digits === undefined || /[eEfgG]/.test(type));
+    return padded(piece, Number(width), flags, takesZeros);
+  });
+  return text.finish();
 }
 
 function textPiece(args: readonly Value[], index: number, digits: number | undefined): string {
@@ -88,13 +82,17 @@ const escapes: ReadonlyMap<string, string> = new Map([
   ["\0", "\\000"],
 ]);
 
-/** `%q`: a text as Lua reads it. */
-function quoted(text: string): string {
+const needsEscape = /["\\\n\r\0]/g;
+
+/** `%q`: adds a string as a Lua literal. Returns the closing quote, which the caller adds. */
+function addQuoted(result: StringBuilder, text: string): string {
   spend(2 * text.length);
-  return `"${text.replace(/["\\\n\r\0]/g, escaped)}"`;
+  result.add('"');
+  result.addReplaced(text, needsEscape, escaped);
+  return '"';
 }
 
-function escaped(character: string): string {
+function escaped([character]: RegExpExecArray): string {
   spend(100);
   return escapes.get(character) ?? `\\${character}`;
 }

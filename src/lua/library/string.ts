@@ -1,9 +1,10 @@
-import { budget, spend, spendBytes } from "../budget.ts";
+import { allocate, allocateString, budget, spend, spendBytes } from "../budget.ts";
 import { badArgument, fail, makeRoom } from "../error.ts";
 import { isTrue, one, typeOf } from "../kinds.ts";
 import { textOfNumber } from "../numbers/format.ts";
 import { index } from "../run/access.ts";
 import { call } from "../run/calls.ts";
+import { StringBuilder } from "../string-builder.ts";
 import { Table } from "../table.ts";
 import type { LuaFunction, Value, Values } from "../value.ts";
 import { integerAt, textAt } from "./arguments.ts";
@@ -40,34 +41,39 @@ function byte(...args: Value[]): Value[] {
 
 function char(...args: Value[]): string {
   spend(50 + 20 * args.length);
-  const codes = args.map((_, i) => {
+  allocateString(args.length);
+  const characters = args.map((_, i) => {
     const code = integerAt(args, i, "char");
-    return code >= 0 && code <= 255 ? code : badArgument(i + 1, "char", "invalid value");
+    return code >= 0 && code <= 255 ? String.fromCharCode(code) : badArgument(i + 1, "char", "invalid value");
   });
-  return String.fromCharCode(...codes);
+  return characters.join("");
 }
 
 function repeat(...args: Value[]): string {
   const text = textAt(args, 0, "rep");
   const count = Math.max(integerAt(args, 1, "rep"), 0);
+  if (text === "") return "";
   makeRoom(text.length * count);
-  return text.repeat(text === "" ? 0 : count);
+  return text.repeat(count);
 }
 
 function changeCase(name: string, letters: RegExp, change: (text: string) => string): LuaFunction {
   return (...args) => {
     const text = textAt(args, 0, name);
     makeRoom(2 * text.length);
-    return text.replace(letters, (run) => {
+    const result = new StringBuilder();
+    result.addReplaced(text, letters, ([run]) => {
       spend(150);
       return change(run);
     });
+    return result.toString();
   };
 }
 
 function reverse(...args: Value[]): string {
   const text = textAt(args, 0, "reverse");
   spend(100 + 40 * text.length);
+  allocateString(text.length);
   return Array.from(text).reverse().join("");
 }
 
@@ -87,7 +93,7 @@ function search(name: "find" | "match"): LuaFunction {
       const found = text.indexOf(source, at);
       return found < 0 ? undefined : [found + 1, found + source.length];
     }
-    const pattern = LuaPattern.of(source);
+    const pattern = new LuaPattern(source);
     do {
       const end = pattern.match(text, at);
       if (end < 0) continue;
@@ -100,7 +106,8 @@ function search(name: "find" | "match"): LuaFunction {
 
 function gmatch(...args: Value[]): Value {
   const text = textAt(args, 0, "gmatch");
-  const pattern = LuaPattern.of(textAt(args, 1, "gmatch"), false);
+  const pattern = new LuaPattern(textAt(args, 1, "gmatch"), false);
+  allocate(pattern.bytes);
   let at = 0;
   return () => {
     for (; at <= text.length; at++) {
@@ -116,50 +123,60 @@ function gmatch(...args: Value[]): Value {
 
 function gsub(...args: Value[]): Values {
   const text = textAt(args, 0, "gsub");
-  const pattern = LuaPattern.of(textAt(args, 1, "gsub"));
+  const pattern = new LuaPattern(textAt(args, 1, "gsub"));
   const by = typeof args[2] === "number" ? textOfNumber(args[2]) : args[2];
   if (typeof by !== "string" && typeof by !== "function" && !(by instanceof Table))
     badArgument(3, "gsub", "string/function/table expected");
   const limit = integerAt(args, 3, "gsub", text.length + 1);
-  let result = "";
+  const result = new StringBuilder();
   let count = 0;
   let at = 0;
+  /** The text from here to `at` has no match, and is not in the result yet. */
+  let copied = 0;
   while (count < limit) {
     const end = pattern.match(text, at);
     if (end >= 0) {
       count++;
-      const piece = replaced(text.slice(at, end), pattern.captures(at, end), by);
-      spend(150 + piece.length);
-      result += piece;
+      result.add(text.slice(copied, at));
+      copied = end;
+      const { length } = result;
+      addReplacement(result, text.slice(at, end), pattern.captures(at, end), by);
+      spend(150 + result.length - length);
     }
     if (end > at) at = end;
-    else if (at < text.length) result += text[at++];
+    else if (at < text.length) at++;
     else break;
     if (pattern.isAnchored) break;
   }
   budget.steps -= text.length;
-  makeRoom(result.length + text.length - at);
-  return [result + text.slice(at), count];
+  result.add(text.slice(copied));
+  return [result.finish(), count];
 }
 
-/** What takes the place of a match. */
+function addReplacement(result: StringBuilder, whole: string, captures: readonly Value[], by: Value): void {
+  if (typeof by !== "string") result.add(replaced(whole, captures, by));
+  else if (by.includes("%"))
+    result.addReplaced(by, references, (match) => expanded(match[1]!, whole, captures));
+  else result.add(by);
+}
+
+/** The replacement that a table or a function gives for a match. */
 function replaced(whole: string, captures: readonly Value[], by: Value): string {
-  if (typeof by === "string") return by.includes("%") ? expanded(whole, captures, by) : by;
   const value = by instanceof Table ? index(by, captures[0]) : one(call(by, ...captures));
   if (!isTrue(value)) return whole;
   if (typeof value === "number") return textOfNumber(value);
   return typeof value === "string" ? value : fail(`invalid replacement value (a ${typeOf(value)})`);
 }
 
-/** Puts captures in the place of %1, %2 … and the match in that of %0. */
-function expanded(whole: string, captures: readonly Value[], by: string): string {
-  return by.replace(/%(.?)/gs, (_, character: string) => {
-    spend(150 + whole.length);
-    if (character === "" || character === "0") return character === "" ? "\0" : whole;
-    if (character < "1" || character > "9") return character;
-    const capture = captures[Number(character) - 1] ?? fail("invalid capture index");
-    return typeof capture === "number" ? textOfNumber(capture) : (capture as string);
-  });
+const references = /%(.?)/gs;
+
+/** What `%` and this character mean in a replacement string: a capture for 1 to 9, the whole match for 0. */
+function expanded(character: string, whole: string, captures: readonly Value[]): string {
+  spend(150 + whole.length);
+  if (character === "" || character === "0") return character === "" ? "\0" : whole;
+  if (character < "1" || character > "9") return character;
+  const capture = captures[Number(character) - 1] ?? fail("invalid capture index");
+  return typeof capture === "number" ? textOfNumber(capture) : (capture as string);
 }
 
 export const stringLibrary: Readonly<Record<string, Value>> = {

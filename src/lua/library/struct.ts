@@ -1,5 +1,6 @@
-import { spend, spendBytes } from "../budget.ts";
-import { badArgument, fail, makeRoom } from "../error.ts";
+import { allocate, spend, spendBytes, spendExtra } from "../budget.ts";
+import { badArgument, fail } from "../error.ts";
+import { StringBuilder } from "../string-builder.ts";
 import type { Value } from "../value.ts";
 import { integerAt, numberAt, textAt } from "./arguments.ts";
 import { bytesOfFloat, bytesOfInteger, floatFrom, integerFrom } from "./bytes.ts";
@@ -25,6 +26,7 @@ function eachOption(format: string, name: string, visit: (option: Option) => num
   let [isLittle, align, at] = [true, 1, 0];
   for (const [, type = "", digits = ""] of format.matchAll(/(.)(\d*)/gs)) {
     spend(250);
+    spendExtra(4 * digits.length);
     const count = digits === "" ? undefined : Number(digits);
     if (type === "<" || type === ">") isLittle = type === "<";
     else if (type === "!") {
@@ -33,7 +35,10 @@ function eachOption(format: string, name: string, visit: (option: Option) => num
     } else if (type !== " ") {
       const size = sizeOf(type, count, name);
       const step = "csx".includes(type) ? 1 : Math.min(size, align);
-      for (; step > 1 && at % step !== 0; at++) visit({ type: "x", size: 1, isLittle });
+      for (; step > 1 && at % step !== 0; at++) {
+        spendExtra(10);
+        visit({ type: "x", size: 1, isLittle });
+      }
       at += visit({ type, size, isLittle });
     }
   }
@@ -53,23 +58,22 @@ function sizeOf(type: string, count: number | undefined, name: string): number {
 function pack(...given: Value[]): string {
   // An argument that is missing counts as nil.
   const args = [...given, undefined];
-  let text = "";
+  const text = new StringBuilder();
   let index = 0;
   eachOption(textAt(args, 0, "pack"), "pack", ({ type, size, isLittle }) => {
     const before = text.length;
-    if (type === "x") text += "\0";
-    else if (type === "s") text += `${textAt(args, ++index, "pack")}\0`;
+    if (type === "x") text.add("\0");
+    else if (type === "s") text.add(`${textAt(args, ++index, "pack")}\0`);
     else if (type === "c") {
       const value = textAt(args, ++index, "pack");
       if (value.length < size) badArgument(index + 2, "pack", "string too short");
-      text += size === 0 ? value : value.slice(0, size);
+      text.add(size === 0 ? value : value.slice(0, size));
     } else if (type === "f" || type === "d") {
-      text += bytesOfFloat(numberAt(args, ++index, "pack"), size, isLittle);
-    } else text += bytesOfInteger(Math.trunc(numberAt(args, ++index, "pack")), size, isLittle);
+      text.add(bytesOfFloat(numberAt(args, ++index, "pack"), size, isLittle));
+    } else text.add(bytesOfInteger(Math.trunc(numberAt(args, ++index, "pack")), size, isLittle));
     return text.length - before;
   });
-  makeRoom(text.length);
-  return text;
+  return text.finish();
 }
 
 function unpack(...args: Value[]): Value[] {
@@ -82,13 +86,16 @@ function unpack(...args: Value[]): Value[] {
     let size = given;
     if (type === "s") {
       size = text.indexOf("\0", at) + 1 - at;
-      if (size <= 0) fail("unfinished string in data");
+      if (size <= 0) {
+        spendExtra(text.length >>> 4);
+        fail("unfinished string in data");
+      }
     } else if (type === "c" && given === 0) {
       const counted = values.pop();
       if (typeof counted !== "number") fail("format 'c0' needs a previous size");
       size = counted;
     }
-    if (at + size > text.length || size < 0) badArgument(2, "unpack", "data string too short");
+    if (!(at + size <= text.length && size >= 0)) badArgument(2, "unpack", "data string too short");
     spendBytes(size);
     if (type === "c" || type === "s") values.push(text.slice(at, type === "s" ? at + size - 1 : at + size));
     else if (type === "f" || type === "d") values.push(floatFrom(text, at, size, isLittle));
@@ -96,6 +103,7 @@ function unpack(...args: Value[]): Value[] {
     at += size;
     return size;
   });
+  allocate(16 * values.length);
   return [...values, at + 1];
 }
 

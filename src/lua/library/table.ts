@@ -1,11 +1,12 @@
-import { spend } from "../budget.ts";
-import { fail, LuaError, makeRoom } from "../error.ts";
+import { budget, spend } from "../budget.ts";
+import { fail, LuaError } from "../error.ts";
 import { isTrue, none, one, typeOf } from "../kinds.ts";
 import { textOfNumber } from "../numbers/format.ts";
 import { rawSet } from "../run/access.ts";
 import { call } from "../run/calls.ts";
 import { next, nextOfList, Walk } from "../run/loops.ts";
 import { less } from "../run/operators.ts";
+import { StringBuilder } from "../string-builder.ts";
 import type { Table } from "../table.ts";
 import type { LuaFunction, Value, Values } from "../value.ts";
 import { integerAt, tableAt, textAt, wrongType } from "./arguments.ts";
@@ -42,18 +43,21 @@ function concat(...args: Value[]): string {
   const separator = args[1] === undefined ? "" : textAt(args, 1, "concat");
   const first = integerAt(args, 2, "concat", 1);
   const last = integerAt(args, 3, "concat", table.length);
-  let text = "";
+  const text = new StringBuilder();
   for (let i = first; i <= last; i++) {
     const value = table.get(i);
     if (typeof value !== "string" && typeof value !== "number")
       fail(`invalid value (${typeOf(value)}) at index ${i} in table for 'concat'`);
     const piece = typeof value === "string" ? value : textOfNumber(value);
     spend(30 + piece.length + separator.length);
-    text += i < last ? piece + separator : piece;
+    text.add(piece);
+    if (i < last) text.add(separator);
   }
-  makeRoom(text.length);
-  return text;
+  return text.finish();
 }
+
+/** Words of the native stack for one level of the quicksort. */
+const stackWordsPerSort = 40;
 
 /**
  * The quicksort of Lua, with the same comparisons: elements that a comparator takes for equal end in the same order, and a comparator that
@@ -69,6 +73,12 @@ class Sorter {
   }
 
   sort(from: number, to: number): void {
+    budget.stack -= stackWordsPerSort;
+    this.#sort(from, to);
+    budget.stack += stackWordsPerSort;
+  }
+
+  #sort(from: number, to: number): void {
     let [low, high] = [from, to];
     while (low < high) {
       if (this.#isBefore(high, low)) this.#swap(low, high);

@@ -1,4 +1,4 @@
-import { budget } from "../budget.ts";
+import { budget, checkSteps } from "../budget.ts";
 
 /** Writes a number as Lua does: `%.14g` of C. */
 export function textOfNumber(value: number): string {
@@ -40,6 +40,8 @@ export function formatScientific(value: number, digits: number): string {
 export function formatFixed(value: number, digits: number): string {
   if (!Number.isFinite(value)) return notFinite(value);
   const size = Math.abs(value);
+  // Only %g asks for so many digits, and only for numbers from 1e-4 on, which have at most 66 digits after the point.
+  if (digits > digitsMax) return formatFixed(value, digitsMax) + "0".repeat(digits - digitsMax);
   if (size < 1e21) return minusOf(value) + halfToEven(size, digits, (plain, n) => plain.toFixed(n));
   // There are up to 309 digits in front of the point.
   budget.steps -= 3_000;
@@ -53,6 +55,7 @@ const digitsMax = 100;
 function halfToEven(size: number, digits: number, write: (size: number, digits: number) => string): string {
   // Very large and very small numbers are written with long integers.
   budget.steps -= (size > 1e21 || (size > 0 && size < 1e-21) ? 4 : 1) * (400 + 60 * digits);
+  checkSteps();
   const rounded = write(size, digits);
   if (digits >= digitsMax || !/5(?:e|$)/.test(write(size, digits + 1))) return rounded;
   const longer = write(size, Math.min(digits + 30, digitsMax));

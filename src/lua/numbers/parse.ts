@@ -1,4 +1,4 @@
-import { budget } from "../budget.ts";
+import { budget, checkSteps } from "../budget.ts";
 
 /** What strtod of C takes, and white space around it. */
 const numeral =
@@ -19,6 +19,7 @@ export function parseNumber(text: string): number | undefined {
 
 function parseNumeral(text: string): number | undefined {
   budget.steps -= 400 + 10 * text.length;
+  checkSteps();
   // A text of C ends at a zero byte.
   const match = numeral.exec(text.split("\0", 1)[0]!);
   if (match === null) return undefined;

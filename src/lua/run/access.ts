@@ -30,7 +30,7 @@ export function globalTable(globals: Table): Table {
 }
 
 /** Gives a new table its entries: keys and values follow by turns. What stands in the constructor without a key is stronger. */
-export function filled(table: Table, ...entries: Value[]): Table {
+export function filled(table: Table, entries: readonly Value[]): Table {
   const { length } = table.list;
   for (let i = 0; i < entries.length; i += 2) {
     const key = entries[i];
@@ -52,7 +52,7 @@ export function field(object: Value, key: string, hash: number, name?: string): 
     const value = object.getText(key, hash);
     if (value !== undefined || object.meta === undefined) return value;
   }
-  return typeof object === "string" ? strings.getText(key, hash) : indexByMeta(object, key, name, 0);
+  return typeof object === "string" ? strings.getText(key, hash) : indexByMeta(object, key, name);
 }
 
 /** `object[key]`. */
@@ -61,33 +61,43 @@ export function index(object: Value, key: Value, name?: string): Value {
     const value = object.get(key);
     if (value !== undefined || object.meta === undefined) return value;
   }
-  return typeof object === "string" ? strings.get(key) : indexByMeta(object, key, name, 0);
+  return typeof object === "string" ? strings.get(key) : indexByMeta(object, key, name);
 }
 
-function indexByMeta(object: Value, key: Value, name: string | undefined, passed: number): Value {
-  spend(stepsPerMeta);
-  const handler = metamethod(object, "__index");
-  if (handler === undefined) return object instanceof Table ? undefined : cannot("index", object, name);
-  if (typeof handler === "function") return one(call(handler, object, key));
-  if (passed === tablesPassedMax) fail("loop in gettable");
-  const value = handler instanceof Table ? handler.get(key) : undefined;
-  return value ?? indexByMeta(handler, key, undefined, passed + 1);
+function indexByMeta(first: Value, key: Value, name: string | undefined): Value {
+  for (let object = first, passed = 0; ; passed++) {
+    spend(stepsPerMeta);
+    const handler = metamethod(object, "__index");
+    if (handler === undefined)
+      return object instanceof Table ? undefined : cannot("index", object, passed === 0 ? name : undefined);
+    if (typeof handler === "function") return one(call(handler, object, key));
+    if (passed === tablesPassedMax) fail("loop in gettable");
+    const value = handler instanceof Table ? handler.get(key) : undefined;
+    if (value !== undefined) return value;
+    object = handler;
+  }
 }
 
 /** `object[key] = value`. */
 export function setIndex(object: Value, key: Value, value: Value, name?: string): void {
   if (object instanceof Table && object.meta === undefined) rawSet(object, key, value);
-  else setByMeta(object, key, value, name, 0);
+  else setByMeta(object, key, value, name);
 }
 
-function setByMeta(object: Value, key: Value, value: Value, name: string | undefined, passed: number): void {
-  if (!(object instanceof Table)) cannot("index", object, name);
-  spend(stepsPerMeta);
-  const handler = object.get(key) === undefined ? metamethod(object, "__newindex") : undefined;
-  if (handler === undefined) rawSet(object, key, value);
-  else if (typeof handler === "function") call(handler, object, key, value);
-  else if (passed < tablesPassedMax) setByMeta(handler, key, value, undefined, passed + 1);
-  else fail("loop in settable");
+function setByMeta(first: Value, key: Value, value: Value, name: string | undefined): void {
+  for (let object = first, passed = 0; passed <= tablesPassedMax; passed++) {
+    if (!(object instanceof Table)) cannot("index", object, passed === 0 ? name : undefined);
+    spend(stepsPerMeta);
+    const handler: Value = object.get(key) === undefined ? metamethod(object, "__newindex") : undefined;
+    if (handler === undefined) rawSet(object, key, value);
+    else if (typeof handler === "function") call(handler, object, key, value);
+    else {
+      object = handler;
+      continue;
+    }
+    return;
+  }
+  fail("loop in settable");
 }
 
 /** `level` as in LuaError. */

@@ -1,27 +1,62 @@
-import { budget } from "../budget.ts";
-import { exhausted, fail } from "../error.ts";
-import { typeOf } from "../kinds.ts";
+import { budget, checkSteps, spendExtra } from "../budget.ts";
+import { exhausted, fail, stackOverflow } from "../error.ts";
+import { many, typeOf } from "../kinds.ts";
 import { Table } from "../table.ts";
 import type { LuaFunction, Value, Values } from "../value.ts";
 import { stringMeta } from "./strings.ts";
 
-/** Words of the stack between two functions of a script where a library function calls the second one: never more. */
-const wordsBetween = 120;
+/** Words of `budget.depth` for a library function that calls a Lua function. */
+const depthWordsBetween = 120;
+/** Words of the native stack between two Lua functions where a library function or an operator calls the second one. */
+const stackWordsBetween = 80;
+/**
+ * Words of the native stack that the functions called from a library function may take at any depth. The loop that would run them on the
+ * heap takes about as much.
+ */
+const stackWordsAllowed = 100;
 
 /** Calls a value for a library function or a metamethod. */
 export function call(value: Value, ...args: Value[]): Values {
-  const words = wordsBetween + 4 * args.length;
-  budget.depth -= words;
+  const { depth, stack, heapBelow } = budget;
+  budget.depth -= depthWordsBetween + 4 * args.length;
+  budget.stack -= stackWordsBetween + 2 * args.length;
   budget.steps -= 50 + 4 * args.length;
-  if (budget.steps < 0 || budget.depth < 0) exhausted();
+  if (budget.steps < 0 || budget.depth < 0 || budget.stack < 0) exhausted();
+  budget.heapBelow = Math.min(heapBelow, budget.stack - stackWordsAllowed);
   const result = callable(value)(...args);
-  budget.depth += words;
+  budget.depth = depth;
+  budget.stack = stack;
+  budget.heapBelow = heapBelow;
   return result;
+}
+
+/** Lists up to this length are covered by the steps and the stack words of the function that passes them on. */
+const shortListMax = 8;
+
+/** All results of a call, which are about to be copied into a list. */
+export function spread(results: Values): Value[] {
+  const values = many(results);
+  if (values.length > shortListMax) spendExtra(24 * values.length);
+  return values;
+}
+
+/**
+ * All results of a call, which are about to be pushed on the native stack as arguments. `stack` is the value of `budget.stack` in the
+ * calling function. The words are given back when that function returns.
+ */
+export function pushed(results: Values, stack: number): Value[] {
+  const values = many(results);
+  if (values.length <= shortListMax) return values;
+  spendExtra(6 * values.length);
+  budget.stack = stack - values.length;
+  if (budget.stack < 0) stackOverflow();
+  return values;
 }
 
 /** Takes the steps for all values of `...`, which the script is about to pass on. */
 export function copied(values: Value[]): Value[] {
   budget.steps -= 4 * values.length;
+  checkSteps();
   return values;
 }
 

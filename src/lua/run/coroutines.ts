@@ -1,43 +1,23 @@
-import { budget, spend } from "../budget.ts";
-import { exhausted, LuaError } from "../error.ts";
+import { allocate, budget, spend } from "../budget.ts";
+import { exhausted } from "../error.ts";
 import { many } from "../kinds.ts";
-import type { Coroutine, LuaFunction, PausableBody, PausableFunction, Value, Values } from "../value.ts";
+import type { Coroutine, LuaFunction, Value } from "../value.ts";
+import { Frame, type FrameBody, invoke, pending, runFrames, Suspension } from "./heap-frames.ts";
 
-/** Words of the stack that it takes to resume a coroutine. */
+/** Words of `budget.depth` that it takes to resume a coroutine. */
 const wordsToResume = 300;
+/** Words of the native stack for coroutine.resume and `resume`, and for the frame that starts a coroutine. */
+const stackWordsToResume = 50;
+const stackWordsToStart = 20;
 
 let current: Coroutine | undefined;
 
-/** The coroutine that runs now; undefined: the script itself does. */
+/** The running coroutine; undefined if the main script is running. */
 export function currentCoroutine(): Coroutine | undefined {
   return current;
 }
 
-/** Makes a Lua function from its body. Where a library function calls it, it cannot stop at a coroutine.yield. */
-export function pausable(body: (...args: Value[]) => PausableBody): LuaFunction {
-  const run: LuaFunction = (...args) => runToEnd(body(...args));
-  return Object.assign(run, { body });
-}
-
-function runToEnd(body: PausableBody): Values {
-  let step = body.next([]);
-  while (!step.done) step = body.throw(new LuaError("attempt to yield across metamethod/C-call boundary", 0));
-  return step.value;
-}
-
-/** coroutine.yield. `invoke` knows it; a call from elsewhere gets here. */
-export function yieldControl(): never {
-  throw new LuaError("attempt to yield across metamethod/C-call boundary", 0);
-}
-
-/** Calls a function in a script that uses coroutines. */
-export function* invoke(callee: PausableFunction, args: Value[], _line?: number): PausableBody {
-  budget.steps -= 150;
-  if (callee === yieldControl) return yield args;
-  return callee.body === undefined ? callee(...args) : yield* callee.body(...args);
-}
-
-/** Lets a coroutine go on until its next coroutine.yield, or to its end. Throws its errors. */
+/** Runs a coroutine until its next coroutine.yield or its end. Throws its errors. */
 export function resume(coroutine: Coroutine, args: Value[]): Value[] {
   spend(500 + 10 * args.length);
   const outer = current;
@@ -47,27 +27,42 @@ export function resume(coroutine: Coroutine, args: Value[]): Value[] {
   if (outer !== undefined) outer.status = "normal";
   current = coroutine;
   coroutine.status = "running";
-  let isDone: boolean | undefined = true;
+  const top = coroutine.top ?? firstFrame(coroutine.start, args);
+  coroutine.top = undefined;
   try {
-    const body = coroutine.body ?? begin(coroutine, args);
-    const step = body.next(args);
-    isDone = step.done;
-    coroutine.words = depth - wordsToResume - budget.depth;
-    return many(step.value);
+    const result = runFrames(top, args, budget.stack - stackWordsToResume);
+    if (!(result instanceof Suspension)) return many(result);
+    keepFrames(coroutine, result.top, depth - wordsToResume - budget.depth);
+    return result.values;
   } finally {
-    coroutine.status = isDone ? "dead" : "suspended";
+    coroutine.status = coroutine.top === undefined ? "dead" : "suspended";
     current = outer;
     if (outer !== undefined) outer.status = "running";
     budget.depth = depth;
   }
 }
 
-function begin(coroutine: Coroutine, args: Value[]): PausableBody {
-  coroutine.body = invoke(coroutine.start, args);
-  return coroutine.body;
+/** Suspended frames no longer count as depth, so their greatest size counts as memory. */
+function keepFrames(coroutine: Coroutine, top: Frame, words: number): void {
+  coroutine.top = top;
+  coroutine.words = words;
+  if (words <= coroutine.mostWords) return;
+  allocate(4 * (words - coroutine.mostWords));
+  coroutine.mostWords = words;
 }
 
-/** Call this before a script begins: one that was stopped may have left a coroutine running. */
+function firstFrame(start: LuaFunction, args: Value[]): Frame {
+  const frame = new Frame(callStart(start, args), stackWordsToStart, undefined);
+  frame.mayYield = true;
+  return frame;
+}
+
+function* callStart(start: LuaFunction, args: Value[]): FrameBody {
+  const result = invoke(start, args);
+  return result === pending ? yield 0 : result;
+}
+
+/** A script that was stopped may have left a coroutine running. */
 export function forgetCoroutine(): void {
   current = undefined;
 }

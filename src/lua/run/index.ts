@@ -1,7 +1,7 @@
-/** What compiled scripts use: all of these names are in their sight. */
-export { budget } from "../budget.ts";
+/** What compiled scripts use: all of these names are in their scope. */
+export { allocate, budget, spendExtra } from "../budget.ts";
 export { exhausted, passed } from "../error.ts";
-export { many, none, one } from "../kinds.ts";
+export { none, one } from "../kinds.ts";
 export { power } from "../numbers/power.ts";
 export { Table } from "../table.ts";
 export {
@@ -14,9 +14,9 @@ export {
   setIndex,
   unknownGlobal,
 } from "./access.ts";
-export { callable, copied } from "./calls.ts";
-export { invoke, pausable } from "./coroutines.ts";
+export { callable, copied, pushed, spread } from "./calls.ts";
 export { run } from "./current.ts";
+export { enter, invoke, onHeap, pending } from "./heap-frames.ts";
 export { bound, Walk } from "./loops.ts";
 export { arithmetic, concat, equal, length, less, lessOrEqual, modulo, negate } from "./operators.ts";
-export { tailCall, tailDepth } from "./tail-calls.ts";
+export { tailCall, tailCallOnHeap } from "./tail-calls.ts";

@@ -1,3 +1,4 @@
+import { spendExtra } from "../budget.ts";
 import { badArgument, fail } from "../error.ts";
 import { many, none, typeOf } from "../kinds.ts";
 import { Table } from "../table.ts";
@@ -22,9 +23,15 @@ export function next(value: Value, key?: Value): Values {
 
 /** The one that ipairs() gives. */
 export function nextOfList(table: Value, key: Value): Values {
-  const place = Number(key) + 1;
+  const place = (typeof key === "number" ? key : looseNumber(key)) + 1;
   const value = index(table, place);
   return value === undefined ? undefined : [place, value];
+}
+
+/** The index that a script passes to the iterator of ipairs() when it calls that function itself. */
+function looseNumber(key: Value): number {
+  if (typeof key === "string") spendExtra(4 * key.length);
+  return typeof key === "string" || typeof key === "boolean" ? Number(key) : Number.NaN;
 }
 
 /**

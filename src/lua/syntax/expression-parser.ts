@@ -1,3 +1,4 @@
+import type { Rules } from "../rules.ts";
 import type { Lexer } from "./lexer.ts";
 import { Scope } from "./scope.ts";
 import type { Call, Expression, FunctionTree, TableTree } from "./tree.ts";
@@ -25,16 +26,19 @@ const unaryPriority = 8;
 const unaryOperators: ReadonlySet<string> = new Set(["not", "-", "#"]);
 const callStarts: ReadonlySet<string> = new Set(["(", "{", "string"]);
 
-/** As deep as blocks and expressions may be nested, as in Lua. What is compiled from them is nested as deep. */
+/** As deep as blocks and expressions may be nested, as in Lua. A chain such as `a or b or c` or `a.b.c` is one level. */
 const levelsMax = 200;
 
 /** Reads expressions. Statements are added by Parser. */
 export abstract class ExpressionParser {
   protected readonly lexer: Lexer;
   protected readonly scope: Scope;
+  readonly #isLegacy: boolean;
+  protected mostLevels = 0;
   #levels = 0;
 
-  constructor(lexer: Lexer) {
+  constructor(lexer: Lexer, { isLegacy }: Rules) {
+    this.#isLegacy = isLegacy;
     this.lexer = lexer;
     this.scope = new Scope(lexer);
   }
@@ -45,14 +49,20 @@ export abstract class ExpressionParser {
   /** Reads something that may hold more of its kind. */
   protected nested<T>(read: () => T): T {
     const levels = this.#levels;
-    this.deeper();
+    this.#deeper();
     const result = read();
     this.#levels = levels;
     return result;
   }
 
-  protected deeper(): void {
+  /** Release 0.1.0 also counted each operand and each link of a chain as a level, and refused some scripts that Lua accepts. */
+  #deeperIfLegacy(): void {
+    if (this.#isLegacy) this.#deeper();
+  }
+
+  #deeper(): void {
     if (++this.#levels > levelsMax) this.lexer.failPlainly("chunk has too many syntax levels");
+    this.mostLevels = Math.max(this.mostLevels, this.#levels);
   }
 
   protected expressions(): Expression[] {
@@ -72,7 +82,7 @@ export abstract class ExpressionParser {
         this.lexer.next();
         const right = this.expression(toRight);
         left = { kind: "binary", operator, left, right, line: this.lexer.lastLine };
-        this.deeper();
+        this.#deeperIfLegacy();
       }
     });
   }
@@ -120,22 +130,25 @@ export abstract class ExpressionParser {
   /** Reads a variable or something in parentheses, with all fields and calls behind it. */
   protected suffixed(): Expression {
     const { lexer } = this;
-    return this.nested(() => {
-      for (let value = this.#prefix(); ; this.deeper()) {
-        if (lexer.accept(".")) {
-          const key: Expression = { kind: "string", value: lexer.name() };
-          value = { kind: "index", table: value, key, line: lexer.lastLine };
-        } else if (lexer.accept("[")) {
-          const key = this.expression();
-          lexer.expect("]");
-          value = { kind: "index", table: value, key, line: lexer.lastLine };
-        } else if (lexer.accept(":")) {
-          value = this.#call(value, lexer.name());
-        } else if (callStarts.has(lexer.type)) {
-          value = this.#call(value, undefined);
-        } else return value;
+    const levels = this.#levels;
+    this.#deeperIfLegacy();
+    for (let value = this.#prefix(); ; this.#deeperIfLegacy()) {
+      if (lexer.accept(".")) {
+        const key: Expression = { kind: "string", value: lexer.name() };
+        value = { kind: "index", table: value, key, line: lexer.lastLine };
+      } else if (lexer.accept("[")) {
+        const key = this.expression();
+        lexer.expect("]");
+        value = { kind: "index", table: value, key, line: lexer.lastLine };
+      } else if (lexer.accept(":")) {
+        value = this.#call(value, lexer.name());
+      } else if (callStarts.has(lexer.type)) {
+        value = this.#call(value, undefined);
+      } else {
+        this.#levels = levels;
+        return value;
       }
-    });
+    }
   }
 
   #prefix(): Expression {

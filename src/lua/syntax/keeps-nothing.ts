@@ -1,26 +1,48 @@
+import type { Rules } from "../rules.ts";
 import { parse } from "./parser.ts";
-import type { Expression, Statement, Variable } from "./tree.ts";
+import type { Call, Expression, Statement, Variable } from "./tree.ts";
 
 /**
  * Whether the functions that a script makes find the same variables in every call: the script gives each of its own variables one value for
  * good, and none of these is a table that could be changed. Then the functions need to be made only once.
  */
-export function keepsNothing(text: string, source: string): boolean {
-  return parse(text, source).block.every(isHarmless);
+export function keepsNothing(text: string, source: string, rules: Rules): boolean {
+  return parse(text, source, rules).main.block.every((statement) => isHarmless(statement, rules));
 }
 
-function isHarmless(statement: Statement): boolean {
+/** Release 0.1.0 took every call for harmless, although it may create closures that keep state. Its log entries replay that way. */
+function isHarmless(statement: Statement, { isLegacy }: Rules): boolean {
   switch (statement.kind) {
     case "local function":
       return isConstant(statement.variable);
     case "local":
       return statement.variables.every(isConstant) && statement.values.every(isUnchanging);
     case "call":
+      return isLegacy || isPlainLibraryCall(statement.call);
     case "return":
-      return true;
+      return isLegacy || statement.values.every(isUnchanging);
     default:
       return false;
   }
+}
+
+/** Whether a call such as `redis.register_function(…)` runs no code of the script. */
+function isPlainLibraryCall({ callee, args }: Call): boolean {
+  return (
+    callee.kind === "index" &&
+    callee.table.kind === "global" &&
+    isUnchanging(callee) &&
+    args.every(isPlainArgument)
+  );
+}
+
+/** Whether an argument is computed without a call. The library function does not hand a table back to the script. */
+function isPlainArgument(value: Expression): boolean {
+  if (value.kind !== "table") return value.kind === "local" || isUnchanging(value);
+  return (
+    value.list.every(isPlainArgument) &&
+    value.entries.every(([key, item]) => key.kind === "string" && isPlainArgument(item))
+  );
 }
 
 function isConstant({ isReassigned }: Variable): boolean {
@@ -28,7 +50,9 @@ function isConstant({ isReassigned }: Variable): boolean {
 }
 
 /** Whether a value cannot be changed. Globals and their fields belong to libraries, which are read-only. */
-function isUnchanging(value: Expression): boolean {
+function isUnchanging(expression: Expression): boolean {
+  let value = expression;
+  for (; value.kind === "index"; value = value.table) if (!isUnchanging(value.key)) return false;
   switch (value.kind) {
     case "nil":
     case "boolean":
@@ -37,8 +61,6 @@ function isUnchanging(value: Expression): boolean {
     case "function":
     case "global":
       return true;
-    case "index":
-      return isUnchanging(value.table) && isUnchanging(value.key);
     case "unary":
       return isUnchanging(value.operand);
     default:

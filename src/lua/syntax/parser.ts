@@ -1,31 +1,36 @@
+import type { Rules } from "../rules.ts";
 import { ExpressionParser } from "./expression-parser.ts";
 import { endOfText, Lexer } from "./lexer.ts";
 import type { Block, Branch, Expression, FunctionTree, Statement, Variable } from "./tree.ts";
 
 const blockEnds: ReadonlySet<string> = new Set(["end", "else", "elseif", "until", endOfText]);
 
+export interface ParsedScript {
+  readonly main: FunctionTree;
+  /** The deepest nesting of blocks and expressions. */
+  readonly levels: number;
+}
+
 /** Reads a script, a character a byte. Throws a LuaError that names the line, in Lua's words. */
-export function parse(text: string, source: string): FunctionTree {
-  return new Parser(new Lexer(text, source)).script();
+export function parse(text: string, source: string, rules: Rules): ParsedScript {
+  return new Parser(new Lexer(text, source), rules).script();
 }
 
 class Parser extends ExpressionParser {
   /** Loops around this place, in this function. */
   #loops = 0;
 
-  script(): FunctionTree {
-    const tree: FunctionTree = { parameters: [], isVariadic: true, line: 0, block: [] };
-    this.scope.begin(tree);
+  script(): ParsedScript {
+    const tree = this.scope.begin(0, true);
     tree.block = this.#block();
     this.lexer.expect(endOfText);
-    return tree;
+    return { main: tree, levels: this.mostLevels };
   }
 
   protected override functionTree(line: number, hasSelf: boolean): FunctionTree {
-    const tree: FunctionTree = { parameters: [], isVariadic: false, line, block: [] };
     const loops = this.#loops;
     this.#loops = 0;
-    this.scope.begin(tree);
+    const tree = this.scope.begin(line, false);
     if (hasSelf) tree.parameters.push(this.scope.declare("self"));
     this.#parameters(tree);
     tree.block = this.#block();

@@ -8,23 +8,27 @@ const upvaluesMax = 60;
 /** Knows which variable a name means at the place where the parser is. */
 export class Scope {
   readonly #lexer: Lexer;
-  /** The functions around this place, the script first, each with its variables that are in sight. */
-  readonly #functions: {
-    readonly tree: FunctionTree;
-    readonly locals: Variable[];
-    readonly upvalues: Set<Variable>;
-  }[] = [];
-  #ids = 0;
+  /** The functions around this place, the script first, each with its variables that are in scope. */
+  readonly #functions: { readonly tree: FunctionTree; readonly locals: Variable[] }[] = [];
+  /** The variables in scope by name, the innermost last. */
+  readonly #byName = new Map<string, Variable[]>();
+  #variableCount = 0;
+  #functionCount = 0;
 
   constructor(lexer: Lexer) {
     this.#lexer = lexer;
   }
 
-  begin(tree: FunctionTree): void {
-    this.#functions.push({ tree, locals: [], upvalues: new Set() });
+  /** Enters a new function. */
+  begin(line: number, isVariadic: boolean): FunctionTree {
+    const index = this.#functionCount++;
+    const tree: FunctionTree = { index, upvalues: new Set(), parameters: [], isVariadic, line, block: [] };
+    this.#functions.push({ tree, locals: [] });
+    return tree;
   }
 
   end(): void {
+    this.leave(0);
     this.#functions.pop();
   }
 
@@ -38,29 +42,38 @@ export class Scope {
   }
 
   leave(size: number): void {
-    this.#functions.at(-1)!.locals.length = size;
+    const { locals } = this.#functions.at(-1)!;
+    while (locals.length > size) this.#byName.get(locals.pop()!.name)!.pop();
   }
 
   declare(name: string): Variable {
     const { tree, locals } = this.#functions.at(-1)!;
     if (locals.length === localsMax) this.#tooMany(tree, `${localsMax} local variables`);
-    const variable = { name, id: ++this.#ids, owner: tree, isReassigned: false, isNumber: false };
+    const id = ++this.#variableCount;
+    const variable = { name, id, owner: tree, isReassigned: false, isCaptured: false, isNumber: false };
     locals.push(variable);
+    const namesakes = this.#byName.get(name);
+    if (namesakes === undefined) this.#byName.set(name, [variable]);
+    else namesakes.push(variable);
     return variable;
   }
 
   /** What a name means here: a variable, or else a global. */
   find(name: string): Expression {
-    for (let i = this.#functions.length - 1; i >= 0; i--) {
-      const variable = this.#functions[i]!.locals.findLast((local) => local.name === name);
-      if (variable === undefined) continue;
-      for (const { tree, upvalues } of this.#functions.slice(i + 1)) {
-        upvalues.add(variable);
-        if (upvalues.size > upvaluesMax) this.#tooMany(tree, `${upvaluesMax} upvalues`);
-      }
-      return { kind: "local", variable, isUpvalue: i + 1 < this.#functions.length };
+    const variable = this.#byName.get(name)?.at(-1);
+    if (variable === undefined) return { kind: "global", name, line: this.#lexer.lastLine };
+    const isUpvalue = variable.owner !== this.current;
+    if (isUpvalue && !this.current.upvalues.has(variable)) this.#capture(variable);
+    return { kind: "local", variable, isUpvalue };
+  }
+
+  /** Makes a variable an upvalue of every function between its owner and this place. */
+  #capture(variable: Variable): void {
+    variable.isCaptured = true;
+    for (const { tree } of this.#functions) {
+      if (tree.index <= variable.owner.index) continue;
+      if (tree.upvalues.add(variable).size > upvaluesMax) this.#tooMany(tree, `${upvaluesMax} upvalues`);
     }
-    return { kind: "global", name, line: this.#lexer.lastLine };
   }
 
   #tooMany({ line }: FunctionTree, what: string): never {

@@ -6,12 +6,18 @@ export interface Variable {
   readonly owner: FunctionTree;
   /** The script assigns the variable again after its declaration. */
   isReassigned: boolean;
+  /** An inner function uses the variable. */
+  isCaptured: boolean;
   /** Every value that the variable gets is a number. */
   isNumber: boolean;
 }
 
 /** A function, or the whole script. */
 export interface FunctionTree {
+  /** Numbers the functions of a script from 0, in the order in which they begin. */
+  readonly index: number;
+  /** The variables of outer functions that this function or one inside it uses. */
+  readonly upvalues: Set<Variable>;
   readonly parameters: Variable[];
   isVariadic: boolean;
   readonly line: number;

@@ -1,0 +1,32 @@
+/** A cache of what is computed from the texts of scripts. It is bounded in entries and in bytes of text, and drops the oldest entry first. */
+export class TextCache<T> {
+  readonly #entries = new Map<string, { readonly value: T; readonly bytes: number }>();
+  readonly #entriesMax: number;
+  readonly #bytesMax: number;
+  #bytes = 0;
+
+  constructor(entriesMax: number, bytesMax: number) {
+    this.#entriesMax = entriesMax;
+    this.#bytesMax = bytesMax;
+  }
+
+  get(key: string): T | undefined {
+    return this.#entries.get(key)?.value;
+  }
+
+  set(key: string, value: T, bytes: number): void {
+    this.#delete(key);
+    if (bytes > this.#bytesMax) return;
+    this.#entries.set(key, { value, bytes });
+    this.#bytes += bytes;
+    for (const oldest of this.#entries.keys()) {
+      if (this.#entries.size <= this.#entriesMax && this.#bytes <= this.#bytesMax) break;
+      this.#delete(oldest);
+    }
+  }
+
+  #delete(key: string): void {
+    this.#bytes -= this.#entries.get(key)?.bytes ?? 0;
+    this.#entries.delete(key);
+  }
+}

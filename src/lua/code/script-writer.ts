@@ -1,0 +1,150 @@
+import type { Rules } from "../rules.ts";
+import type { FunctionTree, Variable } from "../syntax/tree.ts";
+import type { Value } from "../value.ts";
+import { costs } from "./costs.ts";
+import {
+  FunctionWriter,
+  type Globals,
+  nameOfSetter,
+  nameOfVariable,
+  type ScriptWriter,
+} from "./function-writer.ts";
+import { writeBlock } from "./statements.ts";
+
+/**
+ * Writes the functions of one script. Every Lua function has a native version, which is fast, and a heap version, which is a
+ * generator and needs no native stack while it waits for a call. Both take the same steps and the same depth.
+ *
+ * In the generated code `L` is the current line, `w` the words that the call takes from `budget.depth`, `s` and `b` the values of
+ * `budget.stack` before and during the call, and `c`, `r` and `t1`, `t2` … are temporaries.
+ */
+abstract class BaseWriter implements ScriptWriter {
+  readonly globals: Globals;
+  readonly rules: Rules;
+  readonly hasCoroutines: boolean;
+  abstract readonly isOnHeap: boolean;
+  readonly constants: Value[] = [];
+  #ids = 0;
+
+  constructor(globals: Globals, rules: Rules, hasCoroutines: boolean) {
+    this.globals = globals;
+    this.rules = rules;
+    this.hasCoroutines = hasCoroutines;
+  }
+
+  nextId(): number {
+    return ++this.#ids;
+  }
+
+  nameOf(constant: Value): string {
+    const known = this.constants.indexOf(constant);
+    return `k${known < 0 ? this.constants.push(constant) - 1 : known}`;
+  }
+
+  abstract writeFunction(tree: FunctionTree): string;
+}
+
+/** Writes the native versions, nested as in the script. */
+export class NativeWriter extends BaseWriter {
+  readonly isOnHeap: boolean = false;
+  /** Words of `budget.depth` for a call of each function, by `FunctionTree.index`. */
+  readonly depthWords: number[] = [];
+
+  writeFunction(tree: FunctionTree): string {
+    const writer = new FunctionWriter(this, tree);
+    const block = writeBlock(writer, tree.block);
+    const words = depthWordsOf(writer);
+    this.depthWords[tree.index] = words;
+    const upvalues = writeUpvalues(tree, writeAccessors);
+    return (
+      `function f(${writeParameters(tree, "...va")}){const s=budget.stack,b=s-${writer.stackWords};` +
+      `if(s<budget.heapBelow)return ${writeOnHeap(tree, "b", upvalues)};` +
+      `budget.stack=b;${writeBody(writer, block, words)}}`
+    );
+  }
+}
+
+/** Writes the heap versions as a flat list. A closure that one of them creates always runs on the heap. */
+export class HeapWriter extends BaseWriter {
+  readonly isOnHeap: boolean = true;
+  readonly #depthWords: readonly number[];
+  readonly #functions: string[] = [];
+  /** The function whose body is being written. */
+  #enclosing: FunctionTree | undefined;
+
+  constructor(globals: Globals, rules: Rules, hasCoroutines: boolean, depthWords: readonly number[]) {
+    super(globals, rules, hasCoroutines);
+    this.#depthWords = depthWords;
+  }
+
+  /** Returns an expression for the array of HeapFunction. */
+  writeScript(main: FunctionTree): string {
+    this.writeFunction(main);
+    return `[${this.#functions}]`;
+  }
+
+  writeFunction(tree: FunctionTree): string {
+    const enclosing = this.#enclosing;
+    this.#enclosing = tree;
+    const writer = new FunctionWriter(this, tree);
+    const body = writeBody(writer, writeBlock(writer, tree.block), this.#depthWords[tree.index]!);
+    this.#enclosing = enclosing;
+    const inputs = writeUpvalues(tree, nameAccessors) + writeParameters(tree, "va");
+    const stackWords = writer.stackWords + 2 * tree.upvalues.size;
+    this.#functions[tree.index] = `{stackWords:${stackWords},begin:function*(${inputs}){${body}}}`;
+    const pass = (variable: Variable) =>
+      (variable.owner === enclosing ? writeAccessors : nameAccessors)(variable);
+    return writeStub(tree, writeUpvalues(tree, pass));
+  }
+}
+
+/** Words of `budget.depth` for a call, without the values of `...`. */
+function depthWordsOf(writer: FunctionWriter): number {
+  const { rules, hasCoroutines } = writer.script;
+  const slots = writer.variables + writer.temporaries;
+  if (rules.isLegacy) return (hasCoroutines ? 200 : 24) + slots + writer.arguments;
+  // The minimum keeps the number of calls below 18,500, so that an endless recursion overflows well within the time limit.
+  return Math.max(650, 300 + slots + writer.expressionWords);
+}
+
+/** The statements of a function that has the words `depthWords`. They first pay for what the function may do before its next check. */
+function writeBody(writer: FunctionWriter, block: string, depthWords: number): string {
+  const { tree } = writer;
+  const steps = costs.function + writer.cost.steps;
+  return (
+    `let L=${tree.line};const w=${depthWords}${tree.isVariadic ? "+va.length" : ""};` +
+    `if((budget.steps-=${steps})<0||(budget.depth-=w)<0)exhausted();${writer.writeRegisters()}${writer.writeExtraCost()}` +
+    `try{${block}${writer.leave}return none}catch(e){throw passed(e,L,S)}`
+  );
+}
+
+/** A function that does nothing but run its heap version. */
+export function writeStub(tree: FunctionTree, upvalues: string = ""): string {
+  const stack = `budget.stack-${20 + tree.parameters.length}`;
+  return `function f(${writeParameters(tree, "...va")}){return ${writeOnHeap(tree, stack, upvalues)}}`;
+}
+
+function writeOnHeap(tree: FunctionTree, stack: string, upvalues: string): string {
+  return `onHeap(f,H,${tree.index},${stack},[${upvalues}${writeParameters(tree, "va")}])`;
+}
+
+function writeParameters({ parameters, isVariadic }: FunctionTree, rest: string): string {
+  return parameters.map((variable) => `${nameOfVariable(variable)},`).join("") + (isVariadic ? rest : "");
+}
+
+/** The heap version gets a constant upvalue as its value, and one that is reassigned as a getter and a setter. */
+function writeUpvalues({ upvalues }: FunctionTree, accessors: (variable: Variable) => string): string {
+  let text = "";
+  for (const variable of upvalues)
+    text += `${variable.isReassigned ? accessors(variable) : nameOfVariable(variable)},`;
+  return text;
+}
+
+function writeAccessors(variable: Variable): string {
+  const name = nameOfVariable(variable);
+  return `()=>${name},v=>${name}=v`;
+}
+
+function nameAccessors(variable: Variable): string {
+  return `${nameOfVariable(variable)},${nameOfSetter(variable)}`;
+}

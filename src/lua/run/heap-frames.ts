@@ -1,0 +1,171 @@
+import { budget, spendExtra } from "../budget.ts";
+import { LuaError, passed, stackOverflow } from "../error.ts";
+import type { LuaFunction, Value, Values } from "../value.ts";
+
+/**
+ * The body of a Lua function that runs on the heap. It calls another Lua function by yielding its current line, and is resumed
+ * with the results.
+ */
+export type FrameBody = Generator<number, Values, Values>;
+
+/** The heap version of a Lua function. */
+export interface HeapFunction {
+  /** Takes the upvalues, then the parameters, then the array of `...`. */
+  readonly begin: (...inputs: unknown[]) => FrameBody;
+  /** Words of the native stack that the body takes while it is the innermost frame. */
+  readonly stackWords: number;
+}
+
+/** The heap versions of the functions of one script. */
+export interface HeapCode {
+  /** The name of the script in error messages. */
+  readonly source: string;
+  /** The script mentions coroutines, so its functions may be suspended by coroutine.yield. */
+  readonly hasCoroutines: boolean;
+  /** Words of `budget.stack` that must be left for V8 to compile one of the functions. */
+  readonly compileWords: number;
+  functionAt(index: number): HeapFunction;
+}
+
+/** An active call whose state is on the heap. */
+export class Frame {
+  readonly body: FrameBody;
+  readonly stackWords: number;
+  /** The script of the function; undefined for the frame that starts a coroutine. */
+  readonly code: HeapCode | undefined;
+  caller: Frame | undefined = undefined;
+  /** The line of the call for which the frame waits. */
+  line = 0;
+  /** The frame belongs to a coroutine, and no library function lies between the two. */
+  mayYield = false;
+
+  constructor(body: FrameBody, stackWords: number, code: HeapCode | undefined) {
+    this.body = body;
+    this.stackWords = stackWords;
+    this.code = code;
+  }
+}
+
+/** The frames of a coroutine that has called coroutine.yield. */
+export class Suspension {
+  readonly top: Frame;
+  readonly values: Value[];
+
+  constructor(top: Frame, values: Value[]) {
+    this.top = top;
+    this.values = values;
+  }
+}
+
+/** Returned by `enter` in place of results. The calling frame must yield, and gets the results when it is resumed. */
+export const pending: Value[] = [];
+
+/** The frame that `runFrames` is executing. */
+let current: Frame | undefined;
+/** The function that `enter` is calling. If it is a Lua function, it hands its frame over instead of running it. */
+let entered: LuaFunction | undefined;
+/** What the frame that has got `pending` waits for. */
+let request: Frame | Suspension | undefined;
+
+/** Words of the native stack for `onHeap`, `runFrames`, resuming a generator, and `enter`. */
+const loopWords = 70;
+/** Steps to create a frame, and to suspend and resume its caller. `invoke` takes these for scripts with coroutines. */
+const stepsPerFrame = 150;
+/** Steps for a waiting frame that an error ends. It is not resumed, so that is much cheaper than for a native frame. */
+const stepsToDropFrame = 20;
+/** A value of `budget.heapBelow` with which every Lua function runs on the heap. */
+const always = 2 ** 29;
+
+/**
+ * Runs the heap version of the Lua function `self`. Its native version calls this when the native stack is too deep; `stack` is
+ * the value of `budget.stack` with that version's frame.
+ */
+export function onHeap(
+  self: LuaFunction,
+  code: HeapCode,
+  index: number,
+  stack: number,
+  inputs: unknown[],
+): Values {
+  if (stack < code.compileWords) stackOverflow();
+  const { begin, stackWords } = code.functionAt(index);
+  spendExtra((code.hasCoroutines ? 0 : stepsPerFrame) + 4 * inputs.length + (stackWords >> 2));
+  const frame = new Frame(begin(...inputs), stackWords, code);
+  if (entered !== self) return runFrames(frame, undefined, stack) as Values;
+  entered = undefined;
+  request = frame;
+  return pending;
+}
+
+/** Calls a function from a frame on the heap. A library function runs at once; for a Lua function the result is `pending`. */
+export function enter(callee: LuaFunction, args: Value[], _line?: number): Values {
+  const { stack } = budget;
+  budget.stack -= args.length;
+  if (budget.stack < 0) stackOverflow();
+  entered = callee;
+  const result = callee(...args);
+  budget.stack = stack;
+  return result;
+}
+
+/** `enter` for scripts with coroutines, which also handles coroutine.yield. */
+export function invoke(callee: LuaFunction, args: Value[], _line?: number): Values {
+  budget.steps -= stepsPerFrame;
+  if (callee !== yieldControl || !current!.mayYield) return enter(callee, args);
+  request = new Suspension(current!, args);
+  return pending;
+}
+
+/** coroutine.yield. It is only called where the coroutine cannot be suspended; `invoke` handles all other calls. */
+export function yieldControl(): never {
+  throw new LuaError("attempt to yield across metamethod/C-call boundary", 0);
+}
+
+/**
+ * Resumes `top` with `input`, and runs frames until the outermost one returns or a coroutine yields. Only the innermost frame is on
+ * the native stack, which begins at the level `stack`.
+ */
+export function runFrames(top: Frame, input: Values, stack: number): Values | Suspension {
+  const { stack: outerStack, heapBelow } = budget;
+  const outer = current;
+  let frame = top;
+  let value = input;
+  budget.heapBelow = always;
+  try {
+    for (;;) {
+      current = frame;
+      budget.stack = stack - loopWords - frame.stackWords;
+      if (budget.stack < 0) stackOverflow();
+      const step = frame.body.next(value);
+      if (step.done) {
+        if (frame.caller === undefined) return step.value;
+        frame = frame.caller;
+        value = step.value;
+        continue;
+      }
+      // A generator saves and restores all its registers.
+      spendExtra(frame.stackWords >> 2);
+      frame.line = step.value;
+      if (request instanceof Suspension) return request;
+      const callee = request!;
+      callee.caller = frame;
+      callee.mayYield = frame.mayYield && callee.code!.hasCoroutines;
+      frame = callee;
+    }
+  } catch (error) {
+    const steps = budget.rules.isLegacy ? undefined : stepsToDropFrame;
+    for (let { caller } = frame; caller !== undefined; caller = caller.caller)
+      if (caller.code !== undefined) passed(error, caller.line, caller.code.source, steps);
+    throw error;
+  } finally {
+    current = outer;
+    budget.stack = outerStack;
+    budget.heapBelow = heapBelow;
+  }
+}
+
+/** Drops the references to values of the script that has ended. */
+export function forgetFrames(): void {
+  entered = undefined;
+  request = undefined;
+}

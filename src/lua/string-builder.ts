@@ -1,0 +1,42 @@
+import { limits } from "../base/limits.ts";
+import { fail, makeRoom } from "./error.ts";
+
+/** Joins pieces to a string. Past the longest string it only counts, so a result that will be refused takes no memory. */
+export class StringBuilder {
+  length = 0;
+  readonly #pieces: string[] = [];
+
+  add(piece: string): void {
+    this.length += piece.length;
+    if (piece !== "" && this.length <= limits.scriptStringLengthMax) this.#pieces.push(piece);
+  }
+
+  /** Takes steps and memory for the string and returns it. Raises "not enough memory" if it is too long. */
+  finish(): string {
+    makeRoom(this.length);
+    return this.toString();
+  }
+
+  /** Returns the string, for a caller that has already taken steps for it. Raises "not enough memory" if it is too long. */
+  toString(): string {
+    if (this.length > limits.scriptStringLengthMax) fail("not enough memory", 0);
+    return this.#pieces.join("");
+  }
+
+  /**
+   * Adds `text`, with each match of a global pattern replaced. `String.replace` would collect all matches before the first call of
+   * `replace`, which could then not stop the script in time. The pattern must not match the empty string.
+   */
+  addReplaced(text: string, pattern: RegExp, replace: (match: RegExpExecArray) => string): void {
+    let at = 0;
+    for (;;) {
+      pattern.lastIndex = at;
+      const match = pattern.exec(text);
+      if (match === null) break;
+      this.add(text.slice(at, match.index));
+      at = pattern.lastIndex;
+      this.add(replace(match));
+    }
+    this.add(text.slice(at));
+  }
+}

@@ -1,0 +1,21 @@
+import { limits } from "../base/limits.ts";
+import type { Logger } from "../platform/logger.ts";
+
+/** More than the frames that are on the stack when a node starts. */
+const usedBytes = 49_152;
+
+/**
+ * Warns if the thread has less stack than scripts may use. Their limits do not depend on the real stack, so a script that overflows it
+ * stops this member instead of giving it a result that differs from the other members'.
+ */
+export function checkStack(logger: Logger): void {
+  try {
+    // Each argument takes one word of the stack.
+    Reflect.apply(() => {}, undefined, new Array((limits.stackBytesMin - usedBytes) / 8));
+  } catch {
+    const needed = `${limits.stackBytesMin / 1024} KiB`;
+    logger.error(
+      `the JavaScript stack is smaller than ${needed}, so an extreme Lua script can stop this node: start Node.js without --stack-size`,
+    );
+  }
+}

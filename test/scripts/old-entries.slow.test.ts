@@ -1,0 +1,84 @@
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { test } from "node:test";
+import { pathToFileURL } from "node:url";
+import { Engine } from "../../src/engine/engine.ts";
+import { broughtBy } from "../../src/engine/version.ts";
+import { EngineClient, show } from "../engine-harness.ts";
+import { oldRelease, requireRelease } from "../old-release.ts";
+import { SpawnedNode } from "../server/spawned-node.ts";
+import { TemporaryFolder } from "../temporary-folder.ts";
+import { caseFiles, readCases, type ScriptCase, wordsOf } from "./cases.ts";
+import { extremes, list } from "./extremes.ts";
+import { ReplyClient } from "./reply-client.ts";
+
+const release = "91e22e8";
+const needsRelease = requireRelease(release, "test/scripts/determinism.test.ts checks some of its results");
+
+/** Wraps a script so that its reply also shows the steps that it took, and so that it runs below `calls` other calls. */
+function measured({ script, ...rest }: ScriptCase, calls: number, comment = ""): ScriptCase {
+  const descend = "local function descend(n) if n == 0 then return (body()) end return (descend(n - 1)) end";
+  const result = `local isOk, value = pcall(descend, ${calls}) return {tostring(os.clock()), isOk, value}`;
+  return { ...rest, script: `local function body(...) ${script}\nend ${descend} ${result} -- ${comment}` };
+}
+
+test(
+  "scripts of old log entries give the replies and take the steps that they did",
+  needsRelease,
+  async () => {
+    const harness = join(oldRelease(release), "../../dist/test/engine-harness.js");
+    const old = (await import(pathToFileURL(harness).href)) as typeof import("../engine-harness.ts");
+    const cases = caseFiles
+      .flatMap((file) => readCases<ScriptCase>(file))
+      .filter(({ script }) => !script.startsWith("#!"));
+    const limitsOfOld = [
+      "local most local function f(n) most = n f(n + 1) end pcall(f, 1) return most",
+      "local most local function f(n) most = n pcall(f, n + 1) end f(1) return most",
+      "local most local function f(n, ...) most = n f(n + 1, n, ...) end pcall(f, 1) return most",
+      "local most local function f(n) most = n coroutine.wrap(f)(n + 1) end pcall(f, 1) return most",
+      "local function f(n) if n == 0 then error('end', 2) end return f(n - 1) end return f(5000)",
+      `local a return ${list(250, () => "a", " or ")}`,
+    ].map((script) => ({ script, reply: "" }));
+    const variants = [...cases, ...limitsOfOld].flatMap((each) => [
+      each,
+      measured(each, 600),
+      measured(each, 3, "coroutine"),
+    ]);
+    const different = variants.flatMap((each) => {
+      const engine = new Engine([1, 2]);
+      engine.raiseVersion(broughtBy.applications);
+      const [now, then] = [new EngineClient(engine), old.newestClient()].map((client) =>
+        client.run(...wordsOf(each)),
+      );
+      return now === then ? [] : [`${each.script}\n    was ${then}\n    is  ${now}`];
+    });
+    assert.deepEqual(different, []);
+  },
+);
+
+const crashes = [
+  "endless recursion in a constructor",
+  "endless recursion with 7,000 arguments",
+  "a function name of 50,000 fields",
+  "500,000 results to string.char",
+  "a cycle with a raised JSON depth",
+  "struct.pack of 8 GB",
+];
+
+for (const name of crashes) {
+  test(`a data directory that crashed the old release starts: ${name}`, needsRelease, async () => {
+    using folder = new TemporaryFolder();
+    const { script } = extremes.find((each) => each.name === name)!;
+    await using old = await SpawnedNode.startWith({ program: oldRelease(release) }, "--data", folder.path);
+    const writer = await ReplyClient.connect(old.port);
+    assert.equal(show(await writer.call("SET", "before", "kept")), "OK");
+    writer.call("EVAL", script, "0").catch(() => {});
+    assert.match((await old.running.ended).stderr, /RangeError/);
+    writer.close();
+
+    await using node = await SpawnedNode.startIn(folder.path);
+    const reader = await ReplyClient.connect(node.port);
+    assert.equal(show(await reader.call("GET", "before")), '"kept"');
+    reader.close();
+  });
+}
