@@ -26,10 +26,12 @@ export function decodeDump(
   to: number,
   sink: ValueSink,
   textBytesMax?: number,
+  roundsLargeIntegers: boolean = false,
 ): void {
   if (!isWholeDump(bytes, from, to))
     throw new KvorumError("ERR", "DUMP payload version or checksum are wrong");
   const input = new RdbInput(bytes, from, to - dumpFootBytes, textBytesMax);
+  input.setRounding(roundsLargeIntegers);
   if (!input.hasBytes(1)) input.refuse("no value");
   const { done, value: count } = readValue(input, input.byte(), sink).next();
   if (done !== true) input.refuse("the value is cut off");

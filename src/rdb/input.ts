@@ -45,6 +45,12 @@ export class RdbInput {
     this.#textBytesMax = textBytesMax;
   }
 
+  /** Sets `Text.roundsLargeIntegers` for the elements that are read from this input. */
+  setRounding(roundsLargeIntegers: boolean): void {
+    this.first.roundsLargeIntegers = roundsLargeIntegers;
+    this.second.roundsLargeIntegers = roundsLargeIntegers;
+  }
+
   /** Throws KvorumError: something is wrong at the place that is read next. */
   refuse(what: string): never {
     refuseData(this.passed + this.at, what);

@@ -67,6 +67,7 @@ function* readNode(
   yield* readText(input, input.packed);
   const pack = new Listpack(input.packed, place);
   const text = new Text();
+  text.roundsLargeIntegers = input.first.roundsLargeIntegers;
   const next = (): Buffer => {
     if (!pack.next(text)) pack.refuse("ends within an entry");
     return Buffer.from(text.bytes.subarray(text.from, text.to));

@@ -207,6 +207,7 @@ function giveItems({ first }: RdbInput, entries: Entries, sink: ValueSink): numb
 
 function giveFields(input: RdbInput, entries: Entries, hasDeadlines: boolean, sink: ValueSink): number {
   const deadline = new Text();
+  deadline.roundsLargeIntegers = input.first.roundsLargeIntegers;
   let count = 0;
   for (; entries.next(input.first); count++) {
     const isWhole = entries.next(input.second) && (!hasDeadlines || entries.next(deadline));

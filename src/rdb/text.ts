@@ -9,6 +9,8 @@ export class Text {
   bytes: Buffer = noBytes;
   from = 0;
   to = 0;
+  /** Reproduces a bug of engine version 7, for old log entries: the last digit of an integer within 48 of 2^53 was rounded. */
+  roundsLargeIntegers = false;
   #own: Buffer = noBytes;
 
   set(bytes: Buffer, from: number, to: number): void {
@@ -32,7 +34,7 @@ export class Text {
     let rest = Math.abs(value);
     do {
       const tenth = Math.floor(rest / 10);
-      bytes[--at] = 48 + rest - tenth * 10;
+      bytes[--at] = this.roundsLargeIntegers ? 48 + rest - tenth * 10 : 48 + (rest - tenth * 10);
       rest = tenth;
     } while (rest > 0);
     if (value < 0) bytes[--at] = 45;

@@ -92,7 +92,7 @@ function restore(x: Execution): void {
       x.out.ok();
       return;
     }
-    decodeDump(args.bytes, from, to, check, dumpBytesMaxOf(x));
+    decodeDump(args.bytes, from, to, check, dumpBytesMaxOf(x), roundsIntegers(x));
   } catch (error) {
     answer(x, error);
     return;
@@ -118,7 +118,13 @@ function streamAt(x: Execution, index: number): ReturnType<typeof takeStream> {
   const { bytes, start, end } = x.args;
   size.begins(x);
   const input = new RdbInput(bytes, start[index]! + 1, end[index]! - dumpFootBytes, dumpBytesMaxOf(x));
+  input.setRounding(roundsIntegers(x));
   return takeStream(input, bytes[start[index]!]!, size);
+}
+
+/** Whether RESTORE must change integers near 2^53 as members of release 0.1.0 do: see `Text.roundsLargeIntegers`. */
+function roundsIntegers({ engine }: Execution): boolean {
+  return engine.version < broughtBy.containment;
 }
 
 /** Puts the value that was just checked in the place of the record `old`; 0: the key is absent. */
@@ -134,7 +140,7 @@ function putChecked(x: Execution, old: number, deadline: number): void {
     x.work += check.elements * stepsPerChange + check.bytes * stepsPerHashedByte;
     if (givesUp(x)) return;
     restored.begins(x, deadline);
-    decodeDump(args.bytes, args.start[3]!, args.end[3]!, restored);
+    decodeDump(args.bytes, args.start[3]!, args.end[3]!, restored, undefined, roundsIntegers(x));
   }
   // No value has come where the time to live is over already, or that of all fields of a hash.
   if (!x.changed && old !== 0) removeRecord(x, old);
@@ -147,7 +153,7 @@ function* putInSlices(x: Execution, deadline: number, given: typeof options): St
   // The first slice shares its turn with the check of the payload.
   yield "reading";
   const value = new GatheredValue(x);
-  decodeDump(args.bytes, args.start[3]!, args.end[3]!, value);
+  decodeDump(args.bytes, args.start[3]!, args.end[3]!, value, undefined, roundsIntegers(x));
   yield* value.store(deadline);
   noteUse(x, given);
   x.out.ok();
