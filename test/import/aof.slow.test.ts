@@ -56,6 +56,7 @@ test("an AOF of Redis 7 is imported whole, by its directory, manifest or any fil
   await theirs.multi().incr("base").rename("key 1", "renamed").move("key 2", 5).exec();
   await theirs.eval("redis.call('rpush', 'list', 1, 2) return redis.call('pfadd', 'hll', 'a')", 0);
   await run(theirs, "PFCOUNT hll", "GEOADD geo 13.3 38.1 Palermo", "SWAPDB 2 3", "SORT list STORE sorted");
+  await run(theirs, "XADD trimmed MAXLEN ~ 5 LIMIT 100 * LIMIT 1");
   await theirs.rpush("long", ...Array.from({ length: 70_000 }, (_, i) => i));
   const items = encodeDump(9, (value) => {
     value.begin("list", 100_001, false);

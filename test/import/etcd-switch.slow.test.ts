@@ -91,3 +91,16 @@ test("roles and users of etcd are created, and named until they have passwords",
     [true, false, false],
   );
 });
+
+test("keys that come from etcd are not evicted", etcd, async () => {
+  await using source = await startEtcd();
+  await using target = await Front.start({ maxmemoryBytes: 8_000_000, maxmemoryPolicy: "allkeys-random" });
+  await using theirs = await EtcdKeys.connect(source.port);
+  await using cache = connect(target.redis.port);
+  const names = Array.from({ length: 50 }, (_, i) => `/registry/${i}`);
+  await theirs.fill(names, "object");
+  equal((await importFrom(`etcd://127.0.0.1:${source.port}`, target.redis.port)).code, 0);
+  for (let i = 0; i < 600; i++) await cache.set(`cached ${i}`, Buffer.alloc(50_000));
+  ok((await cache.dbsize()) < 300);
+  equal(await cache.exists(names), names.length);
+});

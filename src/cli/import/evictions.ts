@@ -15,7 +15,7 @@ export async function watchingEvictions(
   const evicted = after.evicted - (isSameProcess ? before.evicted : 0);
   if (evicted <= 0) return;
   const count = isSameProcess ? evicted : `up to ${evicted}`;
-  report.skipped.push(
+  report.skip(
     `${count} keys that the cluster evicted during the import: raise maxmemory, then repeat the import`,
   );
 }

@@ -72,7 +72,7 @@ export class FileCopy extends KeyWriter implements FileSink {
   }
 
   skipped(what: string): void {
-    skip(this.#report, what);
+    this.#report.skip(what);
   }
 }
 
@@ -120,7 +120,7 @@ export class FileComparison extends Fingerprint implements FileSink {
   }
 
   skipped(what: string): void {
-    skip(this.#parts.report, what);
+    this.#parts.report.skip(what);
   }
 
   async #compare(db: number, group: Group, wanted: { value: string; deadline: number }): Promise<void> {
@@ -157,11 +157,6 @@ export class FileNames extends FileCheck {
     const hash = hashOfName(db, key, 0, key.length);
     return hash % this.#parts === this.#part && !this.#names.has(hash);
   }
-}
-
-/** Reports module data once: a module may write it both before and after the keys. */
-function skip({ skipped }: ImportReport, what: string): void {
-  if (!skipped.includes(what)) skipped.push(what);
 }
 
 /** Whether a key has expired since the file was written. */

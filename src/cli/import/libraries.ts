@@ -24,7 +24,7 @@ export async function librariesOfSource(source: RedisSource, { report }: SourceP
     if (reply instanceof ReplyError) {
       const count = /^number_of_libraries:(\d+)/m.exec(source.info)?.[1];
       if (count === undefined ? isUnsupported(reply) : count === "0") continue;
-      report.skipped.push(
+      report.skip(
         `the functions: allow FUNCTION LIST in the source, or use --no-functions (${reply.message})`,
       );
       return [];
@@ -61,7 +61,7 @@ export class LibraryTransfer {
     for (const code of refused) {
       const reply = await load(code);
       if (reply instanceof ReplyError)
-        report.skipped.push(`the function library ${nameOfLibrary(code)}: ${reply.message}`);
+        report.skip(`the function library ${nameOfLibrary(code)}: ${reply.message}`);
       else report.libraries++;
     }
   }

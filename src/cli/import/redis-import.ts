@@ -48,7 +48,7 @@ export class RedisImport implements Source {
     if (!parts.skipsUsers) await transferAccounts(await accountsOfRedis(source, parts.report), parts, mode);
     await this.#reportSearchIndexes();
     if (/^master_link_status:down/m.test(source.info))
-      parts.report.skipped.push(
+      parts.report.skip(
         `the latest writes: ${source.address} is a replica that is disconnected from its primary; import from the primary`,
       );
   }
@@ -56,9 +56,16 @@ export class RedisImport implements Source {
   /** Reads the leases of a kvorum source. Its revisions are fencing tokens, so the cluster's revisions must continue above them. */
   async #leasedKeys(databases: readonly number[], mode: "copy" | "compare"): Promise<LeasedKeys> {
     const leased = await LeasedKeys.read((db, words) => this.#source.call(db, words), databases);
-    if (leased.problem !== "") this.#parts.report.skipped.push(leased.problem);
-    else if (mode === "copy") await raiseRevision(this.#parts, leased.revision, databases);
-    else await checkRevision(this.#parts, leased.revision);
+    const { cluster, report } = this.#parts;
+    report.skip(leased.problem);
+    if (leased.revision === 0) return leased;
+    // Without leases no lock is held, and most such sources have never issued a token.
+    const isRequired = leased.keys.length > 0;
+    if (mode === "copy") {
+      const problem = await raiseRevision(cluster, leased.revision, databases);
+      if (isRequired) report.skip(problem);
+      else if (problem !== "") report.notes.push(`not transferred: ${problem}`);
+    } else if (isRequired) report.skip(await checkRevision(cluster, leased.revision));
     return leased;
   }
 
@@ -67,7 +74,7 @@ export class RedisImport implements Source {
     if (!/^module:name=search,/m.test(this.#source.info)) return;
     const reply = await this.#source.call(0, ["FT._LIST"]);
     const names = reply instanceof ReplyError ? [reply.message] : [...(reply as Iterable<unknown>)];
-    if (names.length > 0) this.#parts.report.skipped.push(`search indexes: ${visible(names.join(", "))}`);
+    if (names.length > 0) this.#parts.report.skip(`search indexes: ${visible(names.join(", "))}`);
   }
 }
 

@@ -41,6 +41,11 @@ export class ImportReport {
     this.#add("key", reason, `${quoted(key)}${db === 0 ? "" : ` in database ${db}`}`);
   }
 
+  /** Adds a description to `skipped`, unless it is "" or already there. */
+  skip(what: string): void {
+    if (what !== "" && !this.skipped.includes(what)) this.skipped.push(what);
+  }
+
   /** Records an item other than a key that was not copied, or that differs, and why. */
   addNamed(what: Trouble["what"], reason: string, name: string): void {
     this.#add(what, reason, visible(name));

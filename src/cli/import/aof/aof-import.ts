@@ -21,7 +21,7 @@ export async function importAof(
   if (isFragment) {
     const missing = `the other files of the AOF that ${files[0]} belongs to: its manifest is missing`;
     if (isMirror) throw new KvorumError("ERR", `--delete needs ${missing}`);
-    report.skipped.push(`${missing}; import the whole AOF directory`);
+    report.skip(`${missing}; import the whole AOF directory`);
   }
   const store = new ReplayStore();
   const replay = new Replay(store, report, skipsFunctions);
@@ -34,7 +34,7 @@ export async function importAof(
     if (truncatedAt === undefined) continue;
     const what = `${path} ends with an incomplete command or transaction at byte ${truncatedAt}`;
     if (i < files.length - 1) throw new KvorumError("ERR", `${what}, but is not the last file of the AOF`);
-    report.skipped.push(`the end of the AOF: ${what}; copy the file again, or run redis-check-aof --fix`);
+    report.skip(`the end of the AOF: ${what}; copy the file again, or run redis-check-aof --fix`);
   }
   // Loading an RDB preamble has counted its keys.
   report.copied = 0;

@@ -90,12 +90,12 @@ export class Replay {
       return;
     }
     checkDatabase(db);
-    let reply = this.#store.execute(db, words);
+    let reply = this.#store.execute(db, name === "XADD" || name === "XTRIM" ? withoutLimit(words) : words);
     if (name === "RESTORE" && isTooLarge(reply)) reply = await this.#restoreInParts(db, words);
     if (!(reply instanceof ReplyError)) return;
     const reason = `${name} in the AOF failed (${reply.message.replace(/^ERR /, "")})`;
     const keys = this.#store.keysOf(words);
-    if (keys.length === 0 && !this.#report.skipped.includes(reason)) this.#report.skipped.push(reason);
+    if (keys.length === 0) this.#report.skip(reason);
     for (const key of keys) this.#report.add(reason, db, key);
   }
 
@@ -120,6 +120,17 @@ export class Replay {
 }
 
 const loadLibrary: readonly Buffer[] = ["FUNCTION", "LOAD", "REPLACE"].map((word) => Buffer.from(word));
+
+/** Redis logs an approximate trim as an exact one but keeps its LIMIT, which it ignores on loading and refuses from clients. */
+function withoutLimit(words: readonly Buffer[]): readonly Buffer[] {
+  for (let at = 2; at < words.length; at++) {
+    const option = nameOf([words[at]!]);
+    if (option === "LIMIT") return words.toSpliced(at, 2);
+    if (option === "MAXLEN" || option === "MINID") at += /^[=~]$/.test(String(words[at + 1])) ? 2 : 1;
+    else if (!["NOMKSTREAM", "KEEPREF", "DELREF", "ACKED"].includes(option)) break;
+  }
+  return words;
+}
 
 function nameOf([name]: readonly Buffer[]): string {
   return name!.toString("latin1", 0, 64).toUpperCase();

@@ -9,7 +9,7 @@ export async function accountsOfEtcd(client: GrpcClient, report: ImportReport): 
     return { users: await usersOf(client), roles: await rolesOf(client), hasPasswords: false };
   } catch (error) {
     if (!(error instanceof GrpcError)) throw error;
-    report.skipped.push(`the users and roles: log in to etcd as root, or use --no-users (${error.message})`);
+    report.skip(`the users and roles: log in to etcd as root, or use --no-users (${error.message})`);
     return noAccounts;
   }
 }

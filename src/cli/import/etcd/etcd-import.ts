@@ -43,8 +43,9 @@ export class EtcdImport implements Source {
     const isNew = (await cluster.size(0)) === 0;
     const first = await this.#list();
     if (isMirror && first.keys.length === 0) throw refusalToEmpty();
-    const isRaised = await raiseRevision(this.#parts, first.revision, []);
-    const writer = new OrderedWriter(this.#target, report, isRaised ? first.revision : 0);
+    const notRaised = await raiseRevision(cluster, first.revision, []);
+    report.skip(notRaised);
+    const writer = new OrderedWriter(this.#target, report, notRaised === "" ? first.revision : 0);
     await this.#copyAll("copying", stepsOf(first.keys, 0), writer, isNew);
     const last = await this.#list();
     const { copied, same } = report;
@@ -77,7 +78,7 @@ export class EtcdImport implements Source {
     }
     for await (const names of this.#foreign(keys))
       for (const name of names) report.add(onlyThere, 0, Buffer.from(name, "latin1"));
-    await checkRevision(this.#parts, revision);
+    report.skip(await checkRevision(this.#parts.cluster, revision));
     const leases = await this.#target.leases();
     for (const { id } of await this.#source.leases())
       if (!leases.has(id)) report.addNamed("lease", "leases missing in the cluster", id.toString(16));

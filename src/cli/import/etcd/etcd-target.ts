@@ -30,12 +30,6 @@ export class EtcdTarget {
     return response.kvs[0];
   }
 
-  /** The current revision of the store. */
-  async revision(): Promise<number> {
-    const request = { key: Buffer.from([0]), count_only: true };
-    return (await this.#ask("RANGE", ["RangeRequest", request], "RangeResponse")).revision;
-  }
-
   /** The IDs of all leases. */
   async leases(): Promise<ReadonlySet<bigint>> {
     const { response } = await this.#ask("LEASES", ["Nothing", {}], "LeaseLeasesResponse");

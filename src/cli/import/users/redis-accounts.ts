@@ -23,7 +23,7 @@ export async function accountsOfRedis(source: RedisSource, report: ImportReport)
   for (const reply of await source.callNodes(["ACL", "LIST"])) {
     if (reply instanceof ReplyError) {
       if (!(source.isKvorum && isUnsupported(reply)))
-        report.skipped.push(`the users: allow ACL LIST in the source, or use --no-users (${reply.message})`);
+        report.skip(`the users: allow ACL LIST in the source, or use --no-users (${reply.message})`);
       return noAccounts;
     }
     for (const [name, listed] of usersIn(reply)) {
