@@ -15,6 +15,8 @@ export class ValueWriter implements ValueSink {
   readonly #version: RdbVersion;
   readonly #writeType: (type: number) => void;
   readonly #small: SmallCollection;
+  /** See `Text.roundsLargeIntegers`. */
+  roundsLargeIntegers = false;
   readonly #field = new Text();
   #kind: ValueKind = "string";
   #isSmall = false;
@@ -132,6 +134,7 @@ export class ValueWriter implements ValueSink {
     this.#beginLarge();
     const entries = this.#small.entries();
     const text = new Text();
+    text.roundsLargeIntegers = this.roundsLargeIntegers;
     while (entries.next(text)) {
       this.#out.text(text.bytes, text.from, text.to);
       if (this.#kind === "zset" && entries.next(text)) this.#out.double(text.score());

@@ -46,7 +46,11 @@ function dump(x: Execution): void {
   }
   const version = hasFieldDeadlines(x, handle) ? versionWithDeadlines : usualVersion;
   try {
-    const payload = encodeDump(version, (value) => giveValue(x, handle, value));
+    const payload = encodeDump(version, (value) => {
+      // Only in a transaction or a script can the reply become part of the state.
+      value.roundsLargeIntegers = x.engine.isInTransaction && roundsIntegers(x);
+      giveValue(x, handle, value);
+    });
     x.out.bulk(payload, 0, payload.length);
   } catch (error) {
     answer(x, error);
@@ -122,7 +126,7 @@ function streamAt(x: Execution, index: number): ReturnType<typeof takeStream> {
   return takeStream(input, bytes[start[index]!]!, size);
 }
 
-/** Whether RESTORE must change integers near 2^53 as members of release 0.1.0 do: see `Text.roundsLargeIntegers`. */
+/** Whether DUMP and RESTORE must change integers near 2^53 as members of release 0.1.0 do: see `Text.roundsLargeIntegers`. */
 function roundsIntegers({ engine }: Execution): boolean {
   return engine.version < broughtBy.containment;
 }
