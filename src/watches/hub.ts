@@ -234,11 +234,17 @@ class Feed {
     return false;
   }
 
-  /** Ends watches whose next changes are forgotten already. */
+  /**
+   * Ends watches whose next changes are compacted. After a restore, this includes watches far in the future: they resume from a
+   * cluster that was itself restored, and would wait forever.
+   */
   #endCompacted(groups: Iterable<WatchGroup>): void {
-    const oldest = this.#parts.reader.firstKnown(this.#db);
+    const { reader } = this.#parts;
+    const oldest = reader.firstKnown(this.#db);
+    const isRestored = oldest >= limits.restoreRevisionsMin;
+    const latest = isRestored ? reader.revision + limits.watchAheadRevisionsMax : Number.POSITIVE_INFINITY;
     for (const group of groups)
-      if (group.next < oldest)
+      if (group.next < oldest || group.next > latest)
         for (const watching of [...group.watches])
           watching.end({ reason: "compacted", next: group.next, oldest });
   }

@@ -7,6 +7,7 @@ import { checkDirectory } from "../../src/log/check/check.ts";
 import { restoreBackup } from "../../src/log/check/restore.ts";
 import type { SnapshotMeta } from "../../src/log/snapshots/snapshot-file.ts";
 import { verifySnapshot } from "../../src/log/snapshots/verify-snapshot.ts";
+import { type Clock, systemClock } from "../../src/platform/clock.ts";
 import { dump } from "../engine-dump.ts";
 import { fixedRandom } from "../log-harness.ts";
 import { DurableRun, MortalClock } from "./durable-run.ts";
@@ -58,10 +59,10 @@ function diskWith(bytes: Buffer, others: ReadonlyMap<string, Buffer> = new Map()
   return SimDisk.fromFiles(new Map([...others, [file, bytes]]));
 }
 
-function restore(disk: SimDisk): Promise<SnapshotMeta> {
+function restore(disk: SimDisk, clock: Clock = new MortalClock()): Promise<SnapshotMeta> {
   return restoreBackup({
     disk,
-    clock: new MortalClock(),
+    clock,
     random: fixedRandom(),
     file,
     directory,
@@ -91,8 +92,8 @@ test("a restored node goes on: its writes survive, and its revisions and time ar
   const { bytes } = await original();
   const disk = diskWith(bytes);
   const before = (await checkedMeta(bytes))!;
-  const meta = await restore(disk);
-  assert.equal(meta.revision, before.revision + 1_000_000_000);
+  const meta = await restore(disk, { ...systemClock, wallMs: () => before.createdWallMs + 5 });
+  assert.equal(meta.revision, before.revision + 1_000_000_000 + 5 * 1000);
   assert.equal(meta.timeMs, before.timeMs);
   const clock = new MortalClock();
   clock.jump(-3_600_000);

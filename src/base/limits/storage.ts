@@ -84,6 +84,12 @@ export const storageLimits = {
   backupIdleMsMax: 60_000,
   /** Bytes of one piece of a backup: a millisecond of a disk, and of the network. */
   backupReadBytesMax: 1_048_576, // 1 MiB
+  /** A restore raises the revision by at least this much, which covers a clock that is slow by 15 minutes at full load. */
+  restoreRevisionsMin: 1_000_000_000,
+  /** A restore also raises the revision by this much per millisecond of the backup's age: more writes than a node can execute. */
+  restoreRevisionsPerMs: 1_000,
+  /** In a restored store, a watch that starts this far in the future comes from another cluster: no member lags by so many writes. */
+  watchAheadRevisionsMax: 10_000_000,
   /** A backup goes to S3 in parts of this size, which are held in memory one at a time; S3 takes no smaller ones than 5 MiB. */
   s3PartBytes: 8_388_608, // 8 MiB
   /** Parts of one object, as S3 allows. The parts of a longer backup are larger. */

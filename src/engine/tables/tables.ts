@@ -262,4 +262,4 @@ export class Rows {
 }
 
 /** A row in memory and in snapshots: the number of its table, its key and its value (../collections/pack.ts). */
-const rowShape: Shape = { prefixBytes: 4, isValued: true };
+export const rowShape: Shape = { prefixBytes: 4, isValued: true };

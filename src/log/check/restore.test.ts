@@ -77,9 +77,12 @@ test("a directory with files in it is no room for a restore, whatever they are",
 
 test("revisions go on behind all that can have been given since the backup was taken", async () => {
   const [disk, file] = await diskWithBackup();
-  assert.equal((await restore(disk.fork(), file)).revision, 1000 + 1_000_000_000);
+  assert.equal((await restore(disk.fork(), file)).revision, 1000 + 1_000_000_000 + 10 * 1000);
   const day = 86_400_000;
-  assert.equal((await restore(disk.fork(), file, createdWallMs + 30 * day)).revision, 1000 + 30 * day * 1000);
+  assert.equal(
+    (await restore(disk.fork(), file, createdWallMs + 30 * day)).revision,
+    1000 + 1_000_000_000 + 30 * day * 1000,
+  );
   assert.equal((await restore(disk.fork(), file, createdWallMs - day)).revision, 1000 + 1_000_000_000);
   const half = 1000 + Math.floor((2 ** 48 - 1 - 1000) / 2);
   assert.equal((await restore(disk.fork(), file, createdWallMs + 10_000 * day)).revision, half);

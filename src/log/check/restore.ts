@@ -1,6 +1,8 @@
 import { join } from "node:path";
 import { KvorumError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
 import { u48Max } from "../../base/numbers.ts";
+import { compactHistory } from "../../engine/snapshot/compact-history.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Disk, FileSource } from "../../platform/disk/disk.ts";
 import { silentLogger } from "../../platform/logger.ts";
@@ -69,7 +71,7 @@ export async function refill(
   // The new cluster begins with this node alone, so the members of the old one are left out.
   const { configuration: _, configurationIndex: __, ...state } = backup;
   const meta: SnapshotMeta = { ...state, clusterId: identity.clusterId, revision };
-  await copySnapshot(options, meta, onProgress);
+  await copySnapshot(options, backup, meta, onProgress);
   await beginLog(options, identity.clusterId, meta);
   await saveHardState(disk, directory, { term: meta.term, vote: "", commit: meta.index });
   await saveIdentity(disk, directory, identity);
@@ -77,18 +79,14 @@ export async function refill(
 }
 
 /**
- * By how much the revision is raised. Clients may hold revisions as fencing tokens, so new ones have to be higher than any that
- * was given after the backup: by 10^9 at least, by 1000 for each ms since then, but never by more than half of the revisions
- * that are left.
+ * How far a restore raises the revision. Clients hold revisions as fencing tokens and to resume watches, so new revisions must exceed
+ * all that were issued after the backup. The bump grows with every millisecond, so a second restore of the same backup also exceeds
+ * the revisions of the first. It never takes more than half of the remaining revisions.
  */
 function revisionBump({ revision, createdWallMs }: SnapshotMeta, nowMs: number): number {
-  const given = Math.max(revisionsMin, (nowMs - createdWallMs) * revisionsPerMs);
-  return Math.min(given, Math.floor((u48Max - revision) / 2));
+  const issued = Math.max(0, Math.floor(nowMs - createdWallMs)) * limits.restoreRevisionsPerMs;
+  return Math.min(limits.restoreRevisionsMin + issued, Math.floor((u48Max - revision) / 2));
 }
-
-const revisionsMin = 1_000_000_000;
-/** More writes a ms than a node can carry out. */
-const revisionsPerMs = 1000;
 
 /**
  * Rejects if the directory contains other files. Files of an unfinished restore may be overwritten. Empty folders for log and
@@ -119,9 +117,13 @@ function snapshotDirectory(directory: string): string {
   return join(directory, "snapshots");
 }
 
-/** Copies the chunks of the backup into a new snapshot with another header. */
+/**
+ * Copies the chunks of the backup into a new snapshot with the header `meta`, and compacts the history at its revision: the changes
+ * after the backup are lost, so no watch may resume across the restore.
+ */
 async function copySnapshot(
   { disk, clock, directory, file, source = disk }: RestoreOptions,
+  backup: SnapshotMeta,
   meta: SnapshotMeta,
   onProgress: (part: number) => void,
 ): Promise<void> {
@@ -129,7 +131,13 @@ async function copySnapshot(
   const writer = await store.create(meta);
   writer.hurries = true;
   try {
-    await readSnapshotFile(source, file, (chunk) => writer.write([chunk]), onProgress);
+    const copy = (chunk: Buffer): Promise<void> => {
+      compactHistory(chunk, meta.revision);
+      return writer.write([chunk]);
+    };
+    const copied = await readSnapshotFile(source, file, copy, onProgress);
+    if (JSON.stringify(copied) !== JSON.stringify(backup))
+      throw new KvorumError("ERR", `${file} was replaced during the restore: run the command again`);
   } catch (error) {
     await writer.drop();
     throw error;

@@ -1,0 +1,24 @@
+import { viewOf } from "../../base/words.ts";
+import { Span } from "../collections/item.ts";
+import { Pack } from "../collections/pack.ts";
+import { RowKey } from "../tables/row-key.ts";
+import { rowShape, tables } from "../tables/tables.ts";
+import { rowsKind } from "./chunk.ts";
+
+/**
+ * Edits a verified snapshot chunk in place so that the history of every database starts at `revision`. Watches and reads of earlier
+ * revisions then fail as compacted. The engine frees the older changes in the background, as after any compaction.
+ */
+export function compactHistory(chunk: Buffer, revision: number): void {
+  if (chunk[0] !== rowsKind) return;
+  const rows = new Pack();
+  rows.open(chunk, viewOf(chunk), 1, chunk.length, 0, rowShape);
+  const value = new Span();
+  // The oldest readable revision and the first revision with known changes, as `History.forget` writes them.
+  const start = new RowKey().number(revision).number(revision);
+  for (let at = rows.first; at < rows.end; at = rows.after(at)) {
+    if (rows.view.getInt32(at, true) !== tables.kept) continue;
+    rows.readValue(at, value);
+    start.bytes.copy(chunk, value.from, start.from, start.to);
+  }
+}
