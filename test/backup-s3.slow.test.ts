@@ -51,6 +51,38 @@ test(
 );
 
 test(
+  "sending a backup to a client or to S3 adds less than 64 MB to the node's memory",
+  s3Server,
+  async () => {
+    using folder = new TemporaryFolder();
+    await using server = await S3Server.start();
+    const options = [
+      "--data",
+      join(folder.path, "n1"),
+      "--backup-dir",
+      "s3://late",
+      "--backup-interval",
+      "1",
+    ];
+    await using node = await SpawnedNode.startWith({ environment: server.environment }, ...options);
+    await using client = await RawClient.connect(node.port);
+    for (let i = 0; i < 100; i++) await client.call("SETRANGE", `key${i}`, 1_000_000, "x");
+    await node.running.sees(/NoSuchBucket/, "stderr");
+    const before = node.peakBytes;
+    const { code, stderr } = await runKvorum([
+      "backup",
+      join(folder.path, "file"),
+      "-c",
+      `127.0.0.1:${node.port}`,
+    ]);
+    assert.equal(code, 0, stderr);
+    mkdirSync(join(server.path, "late"));
+    await node.running.sees(/backup n1-\S+: 100 keys.*work again/s, "stderr");
+    assert.ok(node.peakBytes - before < 64e6, `${node.peakBytes - before} bytes`);
+  },
+);
+
+test(
   "a bucket that takes no backup is told in the log, the metrics and INFO, and the node goes on",
   s3Server,
   async () => {

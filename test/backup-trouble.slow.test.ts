@@ -12,7 +12,7 @@ import { TemporaryFolder } from "./temporary-folder.ts";
 
 /** What a node may do to who takes a backup from it: nothing must be left behind then. */
 
-const piece = limits.backupReadBytesMax;
+const piece = limits.backupDownloadBytes;
 const begun = `%3\r\n$2\r\nid\r\n:1\r\n$5\r\nbytes\r\n:${2 * piece}\r\n$5\r\nindex\r\n:1\r\n`;
 
 function bulk(length: number): string {

@@ -7,7 +7,7 @@ import type { RequestArgument } from "../protocol/request-encoder.ts";
 import type { Line } from "./shell/line.ts";
 
 /** Number of pieces that are requested ahead, so that the next ones arrive while one is written. */
-const piecesAhead = 3;
+const piecesAhead = 24;
 /** A node that takes longer for one piece is taken for hanging. */
 const pieceMsMax = 60_000;
 
@@ -18,22 +18,27 @@ export interface DownloadEvents {
 }
 
 /** Has a node take a snapshot, and copies it into an empty file. Rejects with KvorumError. */
-export async function download(line: Line, file: DiskFile, events: DownloadEvents): Promise<void> {
-  const begun = fieldsOf(await ask(line, ["BACKUP", "BEGIN"], 0));
+export async function download(
+  line: Line,
+  file: DiskFile,
+  allowsStale: boolean,
+  events: DownloadEvents,
+): Promise<void> {
+  const begun = fieldsOf(await ask(line, ["BACKUP", "BEGIN", ...(allowsStale ? ["STALE"] : [])], 0));
   const [id, bytes] = [begun.get("id"), begun.get("bytes")];
   if (id === undefined || bytes === undefined) throw unexpected(line);
   events.begun();
   const pieces: Promise<Reply>[] = [];
   let asked = 0;
   for (let written = 0; written < bytes; ) {
-    for (; asked < bytes && pieces.length < piecesAhead; asked += limits.backupReadBytesMax) {
-      const piece = ask(line, ["BACKUP", "READ", id, asked, limits.backupReadBytesMax], pieceMsMax);
+    for (; asked < bytes && pieces.length < piecesAhead; asked += limits.backupDownloadBytes) {
+      const piece = ask(line, ["BACKUP", "READ", id, asked, limits.backupDownloadBytes], pieceMsMax);
       // A failure is thrown when this piece is awaited below.
       piece.catch(() => {});
       pieces.push(piece);
     }
     const piece = await pieces.shift();
-    const due = Math.min(limits.backupReadBytesMax, bytes - written);
+    const due = Math.min(limits.backupDownloadBytes, bytes - written);
     if (!Buffer.isBuffer(piece) || piece.length !== due) throw unexpected(line);
     await writeTo(file, [piece], written);
     written += due;
@@ -49,8 +54,13 @@ async function ask(line: Line, args: readonly RequestArgument[], deadlineMs: num
   });
   if (!(reply instanceof ReplyError)) return reply;
   const { message } = reply;
-  const advice = message.includes("unknown command") ? ": it is not kvorum, or an older release" : "";
-  throw new KvorumError("ERR", `${line.address} makes no backup: ${message.trim()}${advice}`);
+  throw new KvorumError("ERR", `${line.address} makes no backup: ${message.trim()}${adviceFor(message)}`);
+}
+
+function adviceFor(error: string): string {
+  if (error.includes("unknown command")) return ": it is not kvorum, or an older release";
+  if (error.startsWith("CLUSTERDOWN")) return ": use another member, or --stale to back up what this one has";
+  return "";
 }
 
 function unexpected({ address }: Line): KvorumError {

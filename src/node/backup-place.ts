@@ -6,22 +6,23 @@ import { writeNewFile } from "../log/new-file.ts";
 import type { SnapshotMeta } from "../log/snapshots/snapshot-file.ts";
 import { verifySnapshot } from "../log/snapshots/verify-snapshot.ts";
 import type { Clock } from "../platform/clock.ts";
-import type { Disk, DiskFile, FileSource } from "../platform/disk/disk.ts";
+import type { Disk, DiskFile } from "../platform/disk/disk.ts";
 import { S3Bucket } from "../platform/s3/bucket.ts";
 import { type S3Access, s3KeysMissing, s3PlaceOf } from "../platform/s3/place.ts";
 import type { HeldSnapshot } from "../replica/contract.ts";
+import { readBackup, verifyBackup } from "../server/take-backup.ts";
 
 /** Where a node keeps its backups. Other files there are none of its business. */
 export interface BackupPlace {
   names(): Promise<string[]>;
   /**
-   * Writes a checked backup, which is there as a whole or not at all. Calls `goOn` now and then, which throws if the node stops. `isOwn`
+   * Writes a checked backup, which is there as a whole or not at all. Calls `throwIfClosed` now and then, which throws if the node stops. `isOwn`
    * tells names of this node's backups.
    */
   write(
     name: string,
     snapshot: HeldSnapshot,
-    goOn: () => void,
+    throwIfClosed: () => void,
     isOwn: (name: string) => boolean,
   ): Promise<SnapshotMeta>;
   remove(name: string): Promise<void>;
@@ -55,13 +56,21 @@ class BackupDirectory implements BackupPlace {
     return namesIn(this.#disk, this.#path);
   }
 
-  async write(name: string, snapshot: HeldSnapshot, goOn: () => void): Promise<SnapshotMeta> {
+  async write(
+    name: string,
+    snapshot: HeldSnapshot,
+    throwIfClosed: () => void,
+    isOwn: (name: string) => boolean,
+  ): Promise<SnapshotMeta> {
     const disk = this.#disk;
     await disk.makeDirectory(this.#path);
+    // A crash leaves a partial file, which no later backup overwrites.
+    for (const found of await this.names())
+      if (found.endsWith(".partial") && isOwn(found.slice(0, -".partial".length))) await this.remove(found);
     return writeNewFile({
       ...{ disk, file: join(this.#path, name), isForced: true },
-      fill: (out) => copy(snapshot, out, goOn),
-      check: (partial) => verifySnapshot(disk, partial, goOn),
+      fill: (out) => copy(snapshot, out, throwIfClosed),
+      check: (partial) => verifySnapshot(disk, partial, throwIfClosed),
     });
   }
 
@@ -90,17 +99,17 @@ class BackupBucket implements BackupPlace {
   async write(
     name: string,
     snapshot: HeldSnapshot,
-    goOn: () => void,
+    throwIfClosed: () => void,
     isOwn: (name: string) => boolean,
   ): Promise<SnapshotMeta> {
-    const meta = await verifySnapshot(sourceOf(snapshot), "the snapshot", goOn);
+    const meta = await verifyBackup(snapshot, throwIfClosed);
     // Some servers have no such list. What matters is the backup itself, which fails next if the bucket cannot be used.
     await this.#bucket
       .dropUnfinished(this.#folder, (key) => isOwn(key.slice(this.#folder.length)))
       .catch(() => {});
-    await this.#bucket.upload(`${this.#folder}${name}`, snapshot.bytes, (at, length) => {
-      goOn();
-      return pieceOf(snapshot, at, length);
+    await this.#bucket.upload(`${this.#folder}${name}`, snapshot.bytes, (at, into) => {
+      throwIfClosed();
+      return readBackup(snapshot, at, into);
     });
     return meta;
   }
@@ -114,28 +123,12 @@ class BackupBucket implements BackupPlace {
   }
 }
 
-async function copy(snapshot: HeldSnapshot, out: DiskFile, goOn: () => void): Promise<void> {
+async function copy(snapshot: HeldSnapshot, out: DiskFile, throwIfClosed: () => void): Promise<void> {
+  const buffer = Buffer.allocUnsafeSlow(limits.backupReadBytesMax);
   for (let at = 0; at < snapshot.bytes; ) {
-    goOn();
-    const piece = await pieceOf(snapshot, at, limits.backupReadBytesMax);
+    throwIfClosed();
+    const piece = await readBackup(snapshot, at, buffer);
     await writeTo(out, [piece], at);
     at += piece.length;
   }
-}
-
-async function pieceOf(snapshot: HeldSnapshot, at: number, length: number): Promise<Buffer> {
-  const piece = await snapshot.read(at, length);
-  if (piece.length === 0) throw new KvorumError("ERR", `the snapshot breaks off after ${at} bytes`);
-  return piece;
-}
-
-function sourceOf(snapshot: HeldSnapshot): FileSource {
-  return {
-    open: async (path) => ({
-      path,
-      size: async () => snapshot.bytes,
-      read: async (into, at, length, position) => (await snapshot.read(position, length)).copy(into, at),
-      close: async () => {},
-    }),
-  };
 }

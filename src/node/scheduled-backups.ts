@@ -1,9 +1,11 @@
+import { limits } from "../base/limits.ts";
 import type { Clock, Timer } from "../platform/clock.ts";
 import type { Disk } from "../platform/disk/disk.ts";
 import type { Logger } from "../platform/logger.ts";
 import type { S3Access } from "../platform/s3/place.ts";
 import type { Replica } from "../replica/contract.ts";
 import type { BackupState } from "../server/context.ts";
+import { isNotCurrent, takeBackup } from "../server/take-backup.ts";
 import { type BackupPlace, backupPlaceOf } from "./backup-place.ts";
 
 export interface BackupPlan {
@@ -26,88 +28,118 @@ export interface BackupParts {
 }
 
 /**
- * Writes backups of a running node into a directory or a bucket, as `kvorum backup` would, and removes the oldest ones. The names tell when the last
- * one was made, so a restart neither skips one nor makes one more.
+ * Writes backups of a running node into a directory or a bucket, and deletes the oldest ones after each success. The file names record
+ * when the last one was made, so a restart neither skips a backup nor adds one.
  */
 export class ScheduledBackups implements BackupState {
   lastMs = 0;
+  /** The last check succeeded: the destination could be listed, and no backup or deletion is overdue. */
   isOk = true;
   readonly #plan: BackupPlan;
   readonly #parts: BackupParts;
   readonly #place: BackupPlace;
-  readonly #looks: Timer;
-  /** After a failure the next try comes at this monotonic time. */
-  #notBeforeMs = 0;
+  #timer: Timer;
   #work: Promise<void> | undefined;
+  /** The new backup whose predecessors still have to be deleted. */
+  #unpruned: string | undefined;
+  /** When a failure was last logged, in monotonic ms. */
+  #loggedMs = Number.NEGATIVE_INFINITY;
+  /** The delay after the running check if it fails. */
+  #retryMs = 0;
   #isClosed = false;
 
   constructor(plan: BackupPlan, parts: BackupParts) {
     this.#plan = plan;
     this.#parts = parts;
     this.#place = backupPlaceOf(plan.directory, plan.access, parts);
-    this.#looks = parts.clock.every(Math.min(plan.everyMs, lookMs), () => this.#look());
+    this.#timer = this.#checkAfter(checkMs);
   }
 
   /** Resolves when no file is written any more. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    this.#looks.cancel();
+    this.#timer.cancel();
     this.#place.close();
     await this.#work;
   }
 
-  #look(): void {
-    const { clock, logger, replica } = this.#parts;
-    const isLoaded = replica.trouble?.everything === undefined;
-    if (this.#work !== undefined || !isLoaded || clock.monotonicMs() < this.#notBeforeMs) return;
-    this.#work = this.#makeIfDue()
-      .catch((error: unknown) => {
-        if (this.#isClosed) return;
-        this.isOk = false;
-        this.#notBeforeMs = clock.monotonicMs() + Math.min(this.#plan.everyMs, retryMs);
-        logger.error(`the backup into ${this.#plan.directory} failed: ${textOf(error)}; it is tried again`);
-      })
-      .finally(() => {
-        this.#work = undefined;
-      });
+  #checkAfter(delayMs: number): Timer {
+    return this.#parts.clock.after(Math.min(delayMs, this.#plan.everyMs), () => {
+      this.#work = this.#check();
+    });
   }
 
-  async #makeIfDue(): Promise<void> {
-    const { clock, logger, nodeId } = this.#parts;
+  async #check(): Promise<void> {
+    const { clock, logger } = this.#parts;
+    const { directory, everyMs } = this.#plan;
+    let delayMs: number;
+    this.#retryMs = limits.backupRetryMsMin;
+    try {
+      await this.#backUpIfDue();
+      await this.#prune();
+      if (!this.isOk) logger.info(`backups into ${directory} work again`);
+      this.isOk = true;
+      delayMs = Math.min(checkMs, Math.max(1, this.lastMs + everyMs - clock.wallMs()));
+    } catch (error) {
+      if (!this.#isClosed) this.#failed(error);
+      delayMs = this.#retryMs;
+    }
+    if (!this.#isClosed) this.#timer = this.#checkAfter(delayMs);
+  }
+
+  #failed(error: unknown): void {
+    const { clock, logger } = this.#parts;
+    const isRepeated = !this.isOk && clock.monotonicMs() - this.#loggedMs < checkMs;
+    this.isOk = false;
+    if (isRepeated) return;
+    this.#loggedMs = clock.monotonicMs();
+    logger.error(`the backup into ${this.#plan.directory} failed: ${textOf(error)}; it is tried again`);
+  }
+
+  async #backUpIfDue(): Promise<void> {
+    const { clock, logger, nodeId, replica } = this.#parts;
     const { everyMs } = this.#plan;
     const nowMs = clock.wallMs();
-    const last = (await this.#backups()).at(-1);
+    // A backup that is dated far in the future was named by a wrong clock.
+    const last = (await this.#backups()).findLast(({ atMs }) => atMs - nowMs < everyMs);
     this.lastMs = last?.atMs ?? 0;
-    // A time in the future is that of a clock that was wrong.
-    if (last !== undefined && Math.abs(nowMs - last.atMs) < everyMs) return;
+    if (last !== undefined && nowMs - last.atMs < everyMs) return;
     const name = nameOf(nodeId, nowMs);
-    const keys = await this.#write(name);
+    const keys = await this.#write(name).catch((error: unknown) => {
+      if (!isNotCurrent(error)) this.#retryMs = retryMsFor(replica.store.residentBytes);
+      throw error;
+    });
     this.lastMs = nowMs;
-    this.isOk = true;
+    this.#unpruned = name;
     logger.info(`backup ${name}: ${keys.reduce((sum, count) => sum + count, 0)} keys`);
-    await this.#removeOld();
   }
 
   /** Resolves with the number of keys in each database. */
   async #write(name: string): Promise<readonly number[]> {
-    const snapshot = await this.#parts.replica.persistence!.takeBackup();
+    const snapshot = await takeBackup(this.#parts.replica);
     const isOwn = (found: string): boolean => timeIn(found, this.#parts.nodeId) !== undefined;
     try {
-      const { keys } = await this.#place.write(name, snapshot, () => this.#goOn(), isOwn);
+      const { keys } = await this.#place.write(name, snapshot, () => this.#throwIfClosed(), isOwn);
       return keys;
     } finally {
       await snapshot.release();
     }
   }
 
-  /** Breaks a backup off when the node stops. */
-  #goOn(): void {
+  #throwIfClosed(): void {
     if (this.#isClosed) throw new Error("the node stops");
   }
 
-  async #removeOld(): Promise<void> {
-    const old = (await this.#backups()).slice(0, -this.#plan.keep);
-    for (const { name } of old) await this.#place.remove(name);
+  /** Keeps the new backup and the newest ones before it. Deletes nothing unless the destination lists the new one. */
+  async #prune(): Promise<void> {
+    if (this.#unpruned === undefined) return;
+    const names = (await this.#backups()).map(({ name }) => name);
+    const old = names.slice(0, names.indexOf(this.#unpruned) + 1).slice(0, -this.#plan.keep);
+    for (const name of old)
+      await this.#place.remove(name).catch((error: unknown) => {
+        throw new Error(`${this.#unpruned} was written, but ${name} cannot be deleted: ${textOf(error)}`);
+      });
+    this.#unpruned = undefined;
   }
 
   /** The backups of this node, the oldest first. */
@@ -118,6 +150,12 @@ export class ScheduledBackups implements BackupState {
     });
     return found.sort((a, b) => a.atMs - b.atMs);
   }
+}
+
+/** The delay before a failed write is retried. Each attempt takes a whole snapshot, so a larger store waits longer. */
+function retryMsFor(storeBytes: number): number {
+  const delayMs = limits.backupRetryMsMin + storeBytes / limits.backupRetryBytesPerMs;
+  return Math.min(delayMs, limits.backupRetryMsMax);
 }
 
 /** "n1-2026-12-23T03-15-00.123Z.kvorum": a colon cannot stand in a name everywhere. */
@@ -138,6 +176,5 @@ function textOf(error: unknown): string {
 }
 
 const ending = ".kvorum";
-/** How often the node looks whether a backup is due. */
-const lookMs = 60_000;
-const retryMs = 600_000;
+/** How often the node checks the destination, and logs a failure that persists. */
+const checkMs = 60_000;

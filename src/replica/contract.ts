@@ -208,7 +208,7 @@ export interface Persistence {
   save(hurries: boolean): Promise<void>;
   /** Resolves when every write that was acknowledged before this call is on the disk. */
   sync(): Promise<void>;
-  /** Takes a snapshot that has every write acknowledged before this call. Its file stays until the snapshot is released. */
+  /** Takes a snapshot that has every write applied here before this call. Its file stays until the snapshot is released. */
   takeBackup(): Promise<HeldSnapshot>;
 }
 

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { limits } from "../base/limits.ts";
 import type { Clock, Timer } from "../platform/clock.ts";
 import { systemClock } from "../platform/clock.ts";
-import type { HeldSnapshot, Persistence } from "../replica/contract.ts";
+import type { HeldSnapshot } from "../replica/contract.ts";
 import { Backups } from "./backups.ts";
 import type { Connection } from "./connection/connection.ts";
 
@@ -50,11 +50,15 @@ class Snapshots {
   }
 }
 
-function setUp(): { clock: HandClock; snapshots: Snapshots; persistence: Persistence; backups: Backups } {
+function setUp(): {
+  clock: HandClock;
+  snapshots: Snapshots;
+  take: () => Promise<HeldSnapshot>;
+  backups: Backups;
+} {
   const clock = new HandClock();
   const snapshots = new Snapshots();
-  // Backups use no other members of persistence and connection.
-  return { clock, snapshots, persistence: snapshots as unknown as Persistence, backups: new Backups(clock) };
+  return { clock, snapshots, take: () => snapshots.takeBackup(), backups: new Backups(clock) };
 }
 
 function connection(isGone = false): Connection {
@@ -62,9 +66,9 @@ function connection(isGone = false): Connection {
 }
 
 test("a backup ends when its client reads nothing for a while, and each read begins that time anew", async () => {
-  const { clock, snapshots, persistence, backups } = setUp();
+  const { clock, snapshots, take, backups } = setUp();
   const client = connection();
-  const begun = backups.begin(client, persistence);
+  const begun = backups.begin(client, take);
   snapshots.waiting.pop()!();
   const backup = await begun;
   const [first] = clock.timers;
@@ -78,8 +82,8 @@ test("a backup ends when its client reads nothing for a while, and each read beg
 });
 
 test("a client that leaves while its snapshot is being taken holds nothing", async () => {
-  const { clock, snapshots, persistence, backups } = setUp();
-  const begun = backups.begin(connection(true), persistence);
+  const { clock, snapshots, take, backups } = setUp();
+  const begun = backups.begin(connection(true), take);
   snapshots.waiting.pop()!();
   await begun;
   await backups.close();
@@ -87,8 +91,8 @@ test("a client that leaves while its snapshot is being taken holds nothing", asy
 });
 
 test("a stop lets go of everything, also of what is still being taken", async () => {
-  const { snapshots, persistence, backups } = setUp();
-  const begun = [backups.begin(connection(), persistence), backups.begin(connection(), persistence)];
+  const { snapshots, take, backups } = setUp();
+  const begun = [backups.begin(connection(), take), backups.begin(connection(), take)];
   snapshots.waiting.shift()!();
   await begun[0];
   const closing = backups.close();
@@ -98,9 +102,9 @@ test("a stop lets go of everything, also of what is still being taken", async ()
 });
 
 test("one backup for a connection, and few at once", async () => {
-  const { snapshots, persistence, backups } = setUp();
+  const { snapshots, take, backups } = setUp();
   const clients = Array.from({ length: limits.backupsMax }, () => connection());
-  const begun = clients.map((client) => backups.begin(client, persistence));
+  const begun = clients.map((client) => backups.begin(client, take));
   assert.match(backups.refusal(clients[0]!), /^ERR a backup is under way on this connection/);
   assert.match(backups.refusal(connection()), /^BUSY 4 backups are under way/);
   snapshots.waiting.shift()!(new Error("the disk is full"));

@@ -1,12 +1,14 @@
 import { limits } from "../base/limits.ts";
 import type { Clock, Timer } from "../platform/clock.ts";
-import type { HeldSnapshot, Persistence } from "../replica/contract.ts";
+import type { HeldSnapshot } from "../replica/contract.ts";
 import type { ClientContext } from "./context.ts";
 
 /** A snapshot that a client reads with BACKUP. */
 interface Backup {
   readonly id: number;
   readonly snapshot: HeldSnapshot;
+  /** Reused for each read: a connection executes one at a time. */
+  readonly buffer: Buffer;
   /** Ends the backup when the client reads nothing for too long. */
   timer: Timer;
 }
@@ -35,15 +37,16 @@ export class Backups {
   }
 
   /** Takes a snapshot for a connection. Rejects if that fails. */
-  begin(connection: ClientContext, persistence: Persistence): Promise<Backup> {
+  begin(connection: ClientContext, take: () => Promise<HeldSnapshot>): Promise<Backup> {
     this.#byConnection.set(connection, undefined);
-    return this.#tracked(this.#begin(connection, persistence));
+    return this.#tracked(this.#begin(connection, take));
   }
 
-  async #begin(connection: ClientContext, persistence: Persistence): Promise<Backup> {
+  async #begin(connection: ClientContext, take: () => Promise<HeldSnapshot>): Promise<Backup> {
     try {
-      const snapshot = await persistence.takeBackup();
-      const backup = { id: this.#nextId++, snapshot, timer: this.#timer(connection) };
+      const snapshot = await take();
+      const buffer = Buffer.allocUnsafeSlow(limits.backupReadBytesMax);
+      const backup = { id: this.#nextId++, snapshot, buffer, timer: this.#timer(connection) };
       this.#byConnection.set(connection, backup);
       if (connection.isGone || this.#isClosed) this.end(connection);
       return backup;
@@ -59,11 +62,11 @@ export class Backups {
     return backup?.id === id ? backup : undefined;
   }
 
-  /** Reads bytes of a backup, and begins its idle time anew. */
+  /** Reads bytes of a backup, which are valid until the next read, and restarts its idle timer. */
   read(connection: ClientContext, backup: Backup, offset: number, length: number): Promise<Buffer> {
     backup.timer.cancel();
     backup.timer = this.#timer(connection);
-    return backup.snapshot.read(offset, length);
+    return backup.snapshot.read(offset, length, backup.buffer);
   }
 
   /** Releases the snapshot that a connection reads, if there is one. */

@@ -84,16 +84,26 @@ export const storageLimits = {
   backupIdleMsMax: 60_000,
   /** Bytes of one piece of a backup: a millisecond of a disk, and of the network. */
   backupReadBytesMax: 1_048_576, // 1 MiB
+  /** Bytes that `kvorum backup` requests at a time. The reply fits a pooled output buffer, so the node allocates none. */
+  backupDownloadBytes: 122_880, // 120 KiB
   /** A restore raises the revision by at least this much, which covers a clock that is slow by 15 minutes at full load. */
   restoreRevisionsMin: 1_000_000_000,
   /** A restore also raises the revision by this much per millisecond of the backup's age: more writes than a node can execute. */
   restoreRevisionsPerMs: 1_000,
   /** In a restored store, a watch that starts this far in the future comes from another cluster: no member lags by so many writes. */
   watchAheadRevisionsMax: 10_000_000,
-  /** A backup goes to S3 in parts of this size, which are held in memory one at a time; S3 takes no smaller ones than 5 MiB. */
+  /** A failed scheduled backup is retried after this time at the earliest: about one election and one read timeout. */
+  backupRetryMsMin: 5_000,
+  /** After a failed write, the retry waits one more millisecond per so many stored bytes: retries write at most 20 MB/s. */
+  backupRetryBytesPerMs: 20_000,
+  /** The longest wait before a retry, so that a large store has a backup within minutes of the repair. */
+  backupRetryMsMax: 600_000,
+  /** Bytes of an S3 upload that are in memory at a time: their two checksums take about 1 ms. */
+  s3PieceBytes: 262_144, // 256 KiB
+  /** A backup is uploaded to S3 in parts of this size, each with its own retries. S3's minimum is 5 MiB. */
   s3PartBytes: 8_388_608, // 8 MiB
   /** Parts of one object, as S3 allows. The parts of a longer backup are larger. */
   s3PartsMax: 10_000,
-  /** A server that takes longer for one part is taken for hanging: this is 70 KB/s. */
-  s3RequestMsMax: 120_000,
+  /** A request to S3 fails if no byte is sent or received for this time. Some servers are silent while they join the parts. */
+  s3IdleMsMax: 120_000,
 } as const;

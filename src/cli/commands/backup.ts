@@ -15,6 +15,7 @@ export function addBackupCommand(program: Command): void {
   addServerOptions(program.command("backup <file>"))
     .description("Write the state of a running node into a file, and check it from end to end")
     .option("--force", "replace the file where there is one")
+    .option("--stale", "also back up a node that cannot confirm that its data is current")
     .option("--json", "print what the backup holds as JSON")
     .addHelpText("after", "\nExample:\n  kvorum backup monday.kvorum -c 127.0.0.1:6379")
     .action((file: string, options: Record<string, unknown>) => backup(file, options));
@@ -31,7 +32,7 @@ async function backup(file: string, options: Readonly<Record<string, unknown>>):
       const note = progressNote(`${line.address} takes a snapshot`);
       const bar = await progressBar("reading");
       const events = { begun: note.stop, progress: bar.update };
-      await download(line, out, events).finally(() => {
+      await download(line, out, options.stale === true, events).finally(() => {
         note.stop();
         bar.stop();
       });

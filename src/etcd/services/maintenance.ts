@@ -52,7 +52,7 @@ export function maintenanceService(
     }),
     Snapshot: {
       ...{ request: "Nothing", response: "SnapshotResponse", isMany: true },
-      answer: (call) => sendSnapshot(snapshots, call, replica.persistence, etcdVersion),
+      answer: (call) => sendSnapshot(snapshots, call, replica, etcdVersion),
     },
   };
 }

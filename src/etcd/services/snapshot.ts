@@ -3,7 +3,8 @@ import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { digestBytes, zerosBehind } from "../../log/snapshots/etcd-tail.ts";
 import type { Clock } from "../../platform/clock.ts";
-import type { Persistence } from "../../replica/contract.ts";
+import type { HeldSnapshot, Replica } from "../../replica/contract.ts";
+import { readBackup, takeBackup, verifyBackup } from "../../server/take-backup.ts";
 import type { Answers } from "../calls/answers.ts";
 import type { Call } from "../calls/call.ts";
 import { codes, EtcdError, errorOf } from "../calls/status.ts";
@@ -20,31 +21,34 @@ export class BackupSender {
   }
 
   /** Takes a backup and sends it. The call ends when the client has all of it. */
-  async send(call: Call, persistence: Persistence, version: string): Promise<void> {
+  async send(call: Call, replica: Replica, version: string): Promise<void> {
     if (this.#running >= limits.backupsMax) throw new KvorumError("BUSY", "too many backups are under way");
     this.#running++;
     try {
-      const snapshot = await persistence.takeBackup();
-      try {
-        const digest = createHash("sha256");
-        const size = snapshot.bytes + zerosBehind(snapshot.bytes);
-        for (let at = 0; at < size && !call.isOver; ) {
-          const blob =
-            at < snapshot.bytes
-              ? await snapshot.read(at, limits.backupReadBytesMax)
-              : Buffer.alloc(size - snapshot.bytes);
-          digest.update(blob);
-          at += blob.length;
-          await this.#piece(call, blob, size - at + digestBytes, version);
-        }
-        await this.#piece(call, digest.digest(), 0, version);
-      } finally {
-        await snapshot.release();
-      }
+      const snapshot = await takeBackup(replica);
+      await this.#stream(call, snapshot, version).finally(() => snapshot.release());
     } finally {
       this.#running--;
     }
     call.end();
+  }
+
+  async #stream(call: Call, snapshot: HeldSnapshot, version: string): Promise<void> {
+    // etcd's clients check only the digest, which would also match a damaged file.
+    await verifyBackup(snapshot, () => {
+      if (call.isOver) throw canceled;
+    });
+    const digest = createHash("sha256");
+    const buffer = Buffer.allocUnsafeSlow(blobBytes);
+    const size = snapshot.bytes + zerosBehind(snapshot.bytes);
+    for (let at = 0; at < size && !call.isOver; ) {
+      const blob =
+        at < snapshot.bytes ? await readBackup(snapshot, at, buffer) : Buffer.alloc(size - snapshot.bytes);
+      digest.update(blob);
+      at += blob.length;
+      await this.#piece(call, blob, size - at + digestBytes, version);
+    }
+    await this.#piece(call, digest.digest(), 0, version);
   }
 
   /** Sends a piece. Resolves when the client has taken it; one that takes nothing for a minute is given up. */
@@ -63,18 +67,16 @@ export class BackupSender {
   }
 }
 
+/** Bytes of the snapshot in one message. Larger messages raise the node's peak memory, since each one is copied. */
+const blobBytes = 61_440;
+const canceled = new EtcdError(codes.canceled, "context canceled");
 const idle = new EtcdError(codes.deadlineExceeded, "etcdserver: the client does not read the snapshot");
 
 /** Answers a call for a snapshot, or says why there is none. */
-export function sendSnapshot(
-  sender: BackupSender,
-  call: Call,
-  persistence: Persistence | undefined,
-  version: string,
-): void {
-  if (persistence === undefined) {
+export function sendSnapshot(sender: BackupSender, call: Call, replica: Replica, version: string): void {
+  if (replica.persistence === undefined) {
     call.refused(new EtcdError(codes.failedPrecondition, "etcdserver: a node in memory takes no snapshots"));
     return;
   }
-  sender.send(call, persistence, version).catch((error) => call.refused(errorOf(error)));
+  sender.send(call, replica, version).catch((error) => call.refused(errorOf(error)));
 }

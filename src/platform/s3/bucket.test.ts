@@ -1,7 +1,10 @@
 import assert from "node:assert/strict";
-import { createServer } from "node:http";
+import { createHash, randomBytes } from "node:crypto";
+import { createServer, type RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";
-import { test } from "node:test";
+import { buffer } from "node:stream/consumers";
+import { type TestContext, test } from "node:test";
+import { limits } from "../../base/limits.ts";
 import { systemClock } from "../clock.ts";
 import { S3Bucket } from "./bucket.ts";
 import { s3AccessOf, s3PlaceOf } from "./place.ts";
@@ -40,6 +43,82 @@ test("a request is sent again while the server is overloaded, and given up when 
     /^KvorumError: http:\/\/127\.0\.0\.1:\d+ does not answer: .*ECONNREFUSED/,
   );
   assert.deepEqual(pauses, [1_000, 4_000]);
+});
+
+/** A bucket at a server that misbehaves as `listener` says. test/backup-s3.slow.test.ts uses a real server. */
+async function bucketOf(t: TestContext, listener: RequestListener): Promise<S3Bucket> {
+  const server = createServer(listener);
+  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+  t.after(() => server.close().closeAllConnections());
+  return bucketAt(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
+}
+
+const content = randomBytes(limits.s3PartBytes + 1_000);
+const read = async (at: number, into: Buffer): Promise<Buffer> => into.subarray(0, content.copy(into, 0, at));
+const begun = "<UploadId>7</UploadId>";
+
+test("every upload and every part has a checksum, and a damaged part is sent again", async (t) => {
+  const stored: Buffer[] = [];
+  let damages = 1;
+  const bucket = await bucketOf(t, async (request, response) => {
+    const body = await buffer(request);
+    if (request.method !== "PUT") return response.end(`${begun}<CompleteMultipartUploadResult/>`);
+    if (damages-- > 0) body[0]! ^= 1;
+    if (request.headers["content-md5"] !== createHash("md5").update(body).digest("base64"))
+      return response.writeHead(400).end("<Error><Code>BadDigest</Code></Error>");
+    stored.push(body);
+    return response.end();
+  });
+  await bucket.upload("large", content.length, read);
+  await bucket.upload("small", 100, read);
+  assert.equal(stored.length, 3);
+  assert.ok(Buffer.concat(stored).equals(Buffer.concat([content, content.subarray(0, 100)])));
+});
+
+test("a multipart upload fails and is aborted unless the server confirms it", async (t) => {
+  for (const [completion, error] of [
+    ["  ", /did not confirm the multipart upload/],
+    ["<Error><Code>InvalidPart</Code></Error>", /InvalidPart/],
+  ] as const) {
+    let last = "";
+    const bucket = await bucketOf(t, async (request, response) => {
+      await buffer(request);
+      last = `${request.method} ${request.url}`;
+      response.end(last === "POST /backups/key?uploadId=7" ? completion : begun);
+    });
+    await assert.rejects(bucket.upload("key", content.length, read), error);
+    assert.equal(last, "DELETE /backups/key?uploadId=7");
+  }
+});
+
+test("an upload fails if the server refuses it unread, or if its source fails", async (t) => {
+  const denying = await bucketOf(t, (_, response) =>
+    response.writeHead(403).end("<Code>AccessDenied</Code>"),
+  );
+  await assert.rejects(denying.upload("key", limits.s3PartBytes, read), /AccessDenied/);
+  const bucket = await bucketOf(t, (request, response) => request.resume().on("end", () => response.end()));
+  let reads = 0;
+  const failing: typeof read = (at, into) =>
+    reads++ === 0 ? read(at, into) : Promise.reject(new Error("EIO"));
+  await assert.rejects(bucket.upload("key", 100, failing), { message: "EIO" });
+});
+
+test("a download resumes after a lost connection, with the same version of the object", async (t) => {
+  const conditions: unknown[] = [];
+  const bucket = await bucketOf(t, ({ headers }, response) => {
+    const from = Number(/\d+/.exec(headers.range!));
+    const range = `bytes ${from}-${content.length - 1}/${content.length}`;
+    response.writeHead(206, { etag: '"1"', "content-range": range, "content-length": content.length - from });
+    if (conditions.push(headers["if-match"]) > 1) response.end(content.subarray(from));
+    else response.write(content.subarray(0, 500_000), () => response.destroy());
+  });
+  const file = await bucket.open("key");
+  const copy = Buffer.alloc(await file.size());
+  for (let at = 0; at < copy.length; )
+    at += await file.read(copy, at, Math.min(50_000, copy.length - at), at);
+  await file.close();
+  assert.ok(copy.equals(content));
+  assert.deepEqual(conditions, [undefined, '"1"']);
 });
 
 test("places in buckets are read, and what would lead elsewhere is refused", () => {

@@ -1,5 +1,3 @@
-import type { S3Keys } from "./signature.ts";
-
 /** A bucket of S3, and the key of an object in it, or what the keys of several begin with. */
 export interface S3Place {
   readonly bucket: string;
@@ -7,7 +5,11 @@ export interface S3Place {
 }
 
 /** How a bucket is reached. */
-export interface S3Access extends S3Keys {
+export interface S3Access {
+  readonly keyId: string;
+  readonly secret: string;
+  /** Part of temporary credentials; "": none. */
+  readonly sessionToken: string;
   /** Address of the server, as https://minio.example:9000; "": the server of AWS for the region. */
   readonly endpoint: string;
   readonly region: string;

@@ -24,9 +24,9 @@ export const backupRows: readonly CommandRow[] = [
       row("help", 2, "", "Lists the subcommands of BACKUP", "O(1)"),
       row(
         "begin",
-        2,
-        "",
-        "Takes a snapshot for this connection to read, and keeps it until the backup ends",
+        -2,
+        "[STALE]",
+        "Takes a snapshot for this connection to read. With STALE, also if the node cannot confirm that its data is current",
         "O(N) where N is the number of keys",
       ),
       row(

@@ -1,7 +1,8 @@
 import { limits } from "../../base/limits.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { ClientContext, LocalHandler } from "../context.ts";
-import { integerAt, notAnInteger } from "./reading.ts";
+import { isNotCurrent, takeBackup } from "../take-backup.ts";
+import { integerAt, notAnInteger, syntaxError } from "./reading.ts";
 
 /** BACKUP: `kvorum backup` reads a snapshot in pieces over the client port. */
 export const backupHandlers: Readonly<Record<string, LocalHandler>> = {
@@ -14,9 +15,17 @@ const noDisk = "ERR there is nothing to back up: the node was started with --mem
 const noSuchBackup =
   "ERR no such backup on this connection: it has ended, or nothing was read from it for a minute";
 
-/** BACKUP BEGIN: takes a snapshot, and answers its id, its length and the index of its last entry. Only this client waits. */
-function begin(connection: ClientContext): void {
+/**
+ * BACKUP BEGIN [STALE]: takes a snapshot, and answers its id, its length and the index of its last entry. Only this client waits.
+ * Without STALE the node first confirms that its data is current.
+ */
+function begin(connection: ClientContext, args: Arguments): void {
   const { out, server } = connection;
+  const allowsStale = args.count === 3 && args.is(2, "stale");
+  if (args.count > 2 && !allowsStale) {
+    out.error(syntaxError);
+    return;
+  }
   const { persistence } = server.replica;
   const refusal = persistence === undefined ? noDisk : server.backups.refusal(connection);
   if (persistence === undefined || refusal !== "") {
@@ -26,13 +35,14 @@ function begin(connection: ClientContext): void {
   let id = 0;
   let bytes = 0;
   let index = 0;
-  const work = server.backups.begin(connection, persistence).then((backup) => {
+  const take = () => takeBackup(server.replica, allowsStale);
+  const work = server.backups.begin(connection, take).then((backup) => {
     id = backup.id;
     ({ bytes, index } = backup.snapshot);
   });
   connection.late.when(work, (failure) => {
     if (failure !== undefined) {
-      out.error(`ERR ${failure.message}`);
+      out.error(`${isNotCurrent(failure) ? "CLUSTERDOWN" : "ERR"} ${failure.message}`);
       return;
     }
     out.map(3);

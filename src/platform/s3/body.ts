@@ -1,0 +1,43 @@
+import { createHash } from "node:crypto";
+
+/** Reads the bytes of an upload at `offset` into a buffer, and resolves with the filled part. Rejects instead of reading nothing. */
+export type ReadInto = (offset: number, into: Buffer) => Promise<Buffer>;
+
+/** The body of a request. It can be read repeatedly, so it never has to be in memory as a whole. */
+export interface Body {
+  /** The length and the checksums, with which the server rejects a damaged body. Buckets with Object Lock require Content-MD5. */
+  readonly headers: Readonly<Record<string, string>>;
+  /** Each piece is valid until the next one is requested. */
+  pieces(): AsyncIterable<Buffer> | Iterable<Buffer>;
+}
+
+export function textBody(text: string): Promise<Body> {
+  return bodyOf(() => [Buffer.from(text)]);
+}
+
+/** The bytes from `start` to `end`, which are read through `buffer`: once for the checksums, and again for each attempt to send them. */
+export function rangeBody(read: ReadInto, start: number, end: number, buffer: Buffer): Promise<Body> {
+  return bodyOf(async function* () {
+    for (let at = start; at < end; ) {
+      const piece = await read(at, buffer.subarray(0, end - at));
+      at += piece.length;
+      yield piece;
+    }
+  });
+}
+
+async function bodyOf(pieces: Body["pieces"]): Promise<Body> {
+  const [md5, sha256] = [createHash("md5"), createHash("sha256")];
+  let length = 0;
+  for await (const piece of pieces()) {
+    md5.update(piece);
+    sha256.update(piece);
+    length += piece.length;
+  }
+  const headers = {
+    "content-length": `${length}`,
+    "content-md5": md5.digest("base64"),
+    "x-amz-content-sha256": sha256.digest("hex"),
+  };
+  return { headers, pieces };
+}

@@ -1,0 +1,94 @@
+import type { IncomingMessage } from "node:http";
+import { KvorumError } from "../../base/errors.ts";
+import type { ReadableFile } from "../disk/disk.ts";
+import type { S3Requests } from "./requests.ts";
+
+/**
+ * Reads an S3 object like a file. Sequential reads share one response; after a lost connection the download resumes where it
+ * stopped. Reads fail if the object was replaced meanwhile.
+ */
+export class ObjectReader implements ReadableFile {
+  readonly path: string;
+  readonly #requests: S3Requests;
+  readonly #key: string;
+  readonly #size: number;
+  readonly #etag: string;
+  #download: Download | undefined;
+
+  private constructor(requests: S3Requests, key: string, path: string, response: IncomingMessage) {
+    this.path = path;
+    this.#requests = requests;
+    this.#key = key;
+    this.#size = sizeOf(response, path);
+    this.#etag = response.headers.etag ?? "*";
+    this.#download = downloadOf(response);
+  }
+
+  /** `path` names the object in errors. */
+  static async open(requests: S3Requests, key: string, path: string): Promise<ObjectReader> {
+    const request = { method: "GET", key, headers: { range: "bytes=0-" } } as const;
+    return new ObjectReader(requests, key, path, await requests.retrying(() => requests.send(request)));
+  }
+
+  async size(): Promise<number> {
+    return this.#size;
+  }
+
+  async read(into: Buffer, at: number, length: number, position: number): Promise<number> {
+    if (position >= this.#size) return 0;
+    return this.#requests.retrying(async () => {
+      try {
+        return (await this.#bytesAt(position)).copy(into, at, 0, length);
+      } catch (error) {
+        await this.close();
+        throw error;
+      }
+    });
+  }
+
+  async close(): Promise<void> {
+    this.#download?.response.destroy();
+    this.#download = undefined;
+  }
+
+  /** Resolves with at least one byte of the object, starting at `position`. */
+  async #bytesAt(position: number): Promise<Buffer> {
+    if (this.#download === undefined || this.#download.offset > position) {
+      await this.close();
+      const headers = { range: `bytes=${position}-`, "if-match": this.#etag };
+      this.#download = downloadOf(await this.#requests.send({ method: "GET", key: this.#key, headers }));
+    }
+    const download = this.#download;
+    while (download.offset + download.chunk.length <= position) {
+      const { done, value } = await download.chunks.next();
+      if (done === true) throw new Error("the response is incomplete");
+      download.offset += download.chunk.length;
+      download.chunk = value;
+    }
+    return download.chunk.subarray(position - download.offset);
+  }
+}
+
+interface Download {
+  readonly response: IncomingMessage;
+  readonly chunks: AsyncIterator<Buffer>;
+  /** The last received chunk, and its offset in the object. */
+  chunk: Buffer;
+  offset: number;
+}
+
+function downloadOf(response: IncomingMessage): Download {
+  // A server that ignores the range sends the whole object.
+  const offset = Number(/\d+/.exec(response.headers["content-range"] ?? "0"));
+  return { response, chunks: response[Symbol.asyncIterator](), chunk: Buffer.alloc(0), offset };
+}
+
+function sizeOf(response: IncomingMessage, path: string): number {
+  const size = Number(response.headers["content-range"]?.split("/")[1] ?? response.headers["content-length"]);
+  if (Number.isSafeInteger(size)) return size;
+  response.destroy();
+  throw new KvorumError(
+    "ERR",
+    `the server does not report the size of ${path}: download it, and restore the file`,
+  );
+}

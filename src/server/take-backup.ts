@@ -1,0 +1,56 @@
+import { KvorumError } from "../base/errors.ts";
+import type { SnapshotMeta } from "../log/snapshots/snapshot-file.ts";
+import { verifySnapshot } from "../log/snapshots/verify-snapshot.ts";
+import type { ReadableFile } from "../platform/disk/disk.ts";
+import { commandNamed } from "../protocol/spec/table.ts";
+import type { HeldSnapshot, Replica } from "../replica/contract.ts";
+import { carryOut } from "./carry-out.ts";
+
+/**
+ * Takes a snapshot that contains every write that the cluster acknowledged before this call. A linearizable read proves that; if it
+ * fails, this rejects with CLUSTERDOWN. `allowsStale` skips the proof. The replica must have a data directory.
+ */
+export async function takeBackup(replica: Replica, allowsStale: boolean = false): Promise<HeldSnapshot> {
+  refuseUnavailable(replica);
+  if (!allowsStale) {
+    const reply = await carryOut(replica, commandNamed("exists")!, [Buffer.from("EXISTS"), Buffer.alloc(0)]);
+    if (reply.startsWith("-")) throw notCurrent(reply.slice(1));
+    refuseUnavailable(replica);
+  }
+  return replica.persistence!.takeBackup();
+}
+
+/** Whether `takeBackup` rejected because the member could not confirm that it is current. No snapshot was taken then. */
+export function isNotCurrent(error: unknown): boolean {
+  return error instanceof KvorumError && error.code === "CLUSTERDOWN";
+}
+
+/** Throws if the member has no usable state, for example while it loads a snapshot. */
+function refuseUnavailable({ trouble }: Replica): void {
+  if (trouble?.everything !== undefined) throw notCurrent(trouble.everything);
+}
+
+/** `error` is the reply to a read, such as "CLUSTERDOWN no leader is known: this was not applied, try again". */
+function notCurrent(error: string): KvorumError {
+  const [cause] = error.replace(/^\S+ /, "").split(":", 1);
+  return new KvorumError("CLUSTERDOWN", `this node cannot confirm that its data is current (${cause})`);
+}
+
+/** Fills `into` with the bytes of a snapshot at `offset`, or with fewer at its end. Rejects if the file was truncated. */
+export async function readBackup(snapshot: HeldSnapshot, offset: number, into: Buffer): Promise<Buffer> {
+  const piece = await snapshot.read(offset, into.length, into);
+  if (piece.length > 0 || offset >= snapshot.bytes) return piece;
+  throw new KvorumError("ERR", `the snapshot is truncated after ${offset} bytes: check the node's disk`);
+}
+
+/** Checks all checksums and counts of a snapshot, and resolves with its header. `onProgress` may throw to abort. */
+export function verifyBackup(snapshot: HeldSnapshot, onProgress: () => void): Promise<SnapshotMeta> {
+  const file: ReadableFile = {
+    path: `up to entry ${snapshot.index}`,
+    size: async () => snapshot.bytes,
+    read: async (into, at, length, position) =>
+      (await readBackup(snapshot, position, into.subarray(at, at + length))).length,
+    close: async () => {},
+  };
+  return verifySnapshot({ open: async () => file }, file.path, onProgress);
+}
