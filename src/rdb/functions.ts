@@ -19,18 +19,24 @@ export function encodeFunctions(libraries: readonly Buffer[]): Buffer {
   return finishDump(out, 10);
 }
 
-/** Reads the payload bytes[from, to) of a FUNCTION RESTORE. Throws KvorumError if it is damaged. */
-export function decodeFunctions(bytes: Buffer, from: number, to: number): Buffer[] {
+/** Reads the payload bytes[from, to) of a FUNCTION RESTORE. Throws KvorumError if it is damaged, or decompresses to more than `bytesMax`. */
+export function decodeFunctions(bytes: Buffer, from: number, to: number, bytesMax?: number): Buffer[] {
   if (!isWholeDump(bytes, from, to))
     throw new KvorumError("ERR", "DUMP payload version or checksum are wrong");
-  const input = new RdbInput(bytes, from, to - dumpFootBytes);
+  const input = new RdbInput(bytes, from, to - dumpFootBytes, bytesMax);
   const text = new Text();
   const libraries: Buffer[] = [];
+  let left = bytesMax ?? Number.POSITIVE_INFINITY;
   while (input.hasBytes(1)) {
     if (input.byte() !== codes.functions) throw new KvorumError("ERR", "given type is not a function");
     if (!input.hasTexts(1)) throw new KvorumError("ERR", "Failed loading functions payload");
     input.text(text);
+    left -= Math.max(text.to - text.from, libraryBytesMin);
+    if (left < 0) throw new KvorumError("TOO_LARGE", `all libraries of functions may have ${bytesMax} bytes`);
     libraries.push(Buffer.from(text.bytes.subarray(text.from, text.to)));
   }
   return libraries;
 }
+
+/** What a shorter library counts as, so that a payload of empty ones is bounded too. */
+const libraryBytesMin = 1024;

@@ -12,7 +12,8 @@ import { LibraryProgram } from "../scripts/library-program.ts";
 import { client } from "../scripts/redis-library.ts";
 import { rulesOf } from "../scripts/rules.ts";
 import { messageOf, runScript } from "../scripts/run-script.ts";
-import { stepsPerCompiledByte } from "../work.ts";
+import { stepsPerCompiledByte, stepsPerLookup, stepsPerPatternStep } from "../work.ts";
+import { addWork, isContained } from "./added-work.ts";
 import { readKeyCount } from "./key-count.ts";
 import { readPattern } from "./key-walk.ts";
 import { payToCompile } from "./scripts.ts";
@@ -195,6 +196,9 @@ function list(x: Execution): void {
   const wanted = engine.functions.sorted.filter(({ name }) => glob === undefined || matches(glob, name));
   out.array(wanted.length);
   for (const library of wanted) writeLibrary(x, library, hasCode);
+  const { libraries, functionCount, bytes } = engine.functions;
+  const matching = (glob?.steps ?? 0) * stepsPerPatternStep;
+  addWork(x, (libraries.size + functionCount) * stepsPerLookup + matching + (hasCode ? bytes : 0));
 }
 
 function matches(glob: Glob, name: string): boolean {
@@ -235,7 +239,12 @@ function stats({ engine, out }: Execution): void {
   out.integer(engine.functions.functionCount);
 }
 
-function dump({ engine, out }: Execution): void {
+/** Steps for one byte of a library that is compressed or decompressed. */
+const stepsPerPackedByte = 4;
+
+function dump(x: Execution): void {
+  const { engine, out } = x;
+  addWork(x, engine.functions.bytes * stepsPerPackedByte);
   const { functions } = engine;
   const payload = encodeFunctions(
     functions.sorted.map((library) => Buffer.from(functions.codeOf(library), "latin1")),
@@ -259,12 +268,15 @@ function restore(x: Execution): void {
   }
   let codes: Buffer[];
   try {
-    codes = decodeFunctions(args.bytes, args.start[2]!, args.end[2]!);
+    const bytesMax = isContained(x) ? limits.scriptsBytesMax : undefined;
+    codes = decodeFunctions(args.bytes, args.start[2]!, args.end[2]!, bytesMax);
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
-    out.error(`ERR ${error.message}`);
+    addWork(x, args.lengthOf(2) * stepsPerCompiledByte);
+    out.error(`${error.code} ${error.message}`);
     return;
   }
+  for (const { length } of codes) addWork(x, length * stepsPerPackedByte + stepsPerLookup);
   const error = add(
     x,
     codes.map((code) => code.toString("latin1")),

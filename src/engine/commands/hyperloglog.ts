@@ -18,6 +18,7 @@ import { Sketch } from "../hyperloglog/sketch.ts";
 import { bytesOf, valueLength, valueStart, viewOfPage } from "../memory/record.ts";
 import { stepsPerSketch } from "../work.ts";
 import { findString, growValue, readString, replyInteger } from "./access.ts";
+import { addWork } from "./added-work.ts";
 
 /** Commands that count different elements in a HyperLogLog. */
 export const hyperloglogCommands: EngineCommands = {
@@ -194,6 +195,8 @@ function gather(x: Execution): number {
     }
     if (isDense(bytes, start)) denseOnes++;
   }
+  // Without any value, the caller still passes all registers.
+  if (x.work === 0) addWork(x, stepsPerSketch / 2);
   return denseOnes;
 }
 
