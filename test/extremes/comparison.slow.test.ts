@@ -1,0 +1,43 @@
+import assert from "node:assert/strict";
+import { after, test } from "node:test";
+import { Comparison, defaults } from "./comparison.ts";
+import { kinds, type Scenario, scenarioOf } from "./scenario.ts";
+import { type Step, single } from "./step.ts";
+
+const firstSeed = Number(process.env.KVORUM_FRESH_SEED ?? 1);
+const comparison = new Comparison();
+after(() => comparison.stop());
+
+for (const kind of kinds) {
+  test(`three engines agree on extreme ${kind} input, in bounded time and memory`, async () => {
+    // A Lua scenario has 8 programs, the others have some 50 requests.
+    for (let seed = firstSeed; seed < firstSeed + (kind === "lua" ? 3 : 1); seed++) {
+      const finding = await comparison.run(scenarioOf(kind, seed), seed);
+      assert.ok(
+        finding === undefined,
+        `${finding}\nrepeat: npm run extremes -- --kind ${kind} --seed ${seed} --trace`,
+      );
+    }
+  });
+}
+
+function scenario(...steps: Step[]): Scenario {
+  return { steps, read: () => single("PFCOUNT", "absent") };
+}
+
+test("the comparison reports an exception", async () => {
+  // The engine asserts that it gets no connection commands.
+  assert.match(
+    String(await comparison.run(scenario(single("PING")), 1)),
+    /^step 0: exception: .*only commands of the engine/,
+  );
+});
+
+test("the comparison reports a command that exceeds the time bound", async (context) => {
+  const strict = new Comparison({ ...defaults, blockedMsMax: 1 });
+  context.after(() => strict.stop());
+  assert.match(
+    String(await strict.run(scenario(single("EVAL", "while true do end", 0)), 1)),
+    /^step 0: time: /,
+  );
+});
