@@ -1,13 +1,13 @@
 import { createHash } from "node:crypto";
+import { handlersById } from "../../src/engine/commands/index.ts";
 import { Engine } from "../../src/engine/engine.ts";
-import type { Slice } from "../../src/engine/execution.ts";
+import type { Handler, Slice } from "../../src/engine/execution.ts";
 import { routedScript } from "../../src/engine/scripts/route.ts";
 import { loadChunk } from "../../src/engine/snapshot/chunk.ts";
 import { Image } from "../../src/engine/snapshot/image.ts";
 import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
 import { applyTransaction } from "../../src/engine/transaction.ts";
 import { engineVersionMax } from "../../src/engine/version.ts";
-import { budget } from "../../src/lua/budget.ts";
 import type { Arguments } from "../../src/protocol/arguments.ts";
 import { ReplyWriter } from "../../src/protocol/reply-writer.ts";
 import type { Command } from "../../src/protocol/spec/row.ts";
@@ -35,7 +35,7 @@ export interface Task {
 export interface Result {
   /** The start of the reply and its digest. Undefined if replies may differ between members. */
   readonly reply: string | undefined;
-  /** The revision, the work that a script had left, and the state hash if the task asked for it. */
+  /** The revision, the work counted in transactions and scripts, and the state hash if the task asked for it. */
   readonly state: string;
   /** CPU time of the longest part that ran without yielding to the event loop. */
   readonly blockedMs: number;
@@ -47,6 +47,19 @@ export interface Result {
 export class Member {
   #engine = newEngine();
   #blockedMs = 0;
+  #work = 0;
+
+  /** Wraps the engine's handlers to observe the work that they count, so a process may have only one Member. */
+  constructor() {
+    const handlers = handlersById as (Handler | undefined)[];
+    for (const [id, handler] of handlers.entries()) {
+      if (handler === undefined) continue;
+      handlers[id] = (x) => {
+        handler(x);
+        if (x.engine.isInTransaction) this.#work += x.work;
+      };
+    }
+  }
 
   execute(task: Task): Result {
     if (task.isFirst) this.#engine = newEngine();
@@ -57,12 +70,12 @@ export class Member {
     out.muted = task.isMuted;
     out.protocol = task.isMuted ? 3 : 2;
     this.#blockedMs = 0;
-    budget.steps = 0;
+    this.#work = 0;
     const [rss, peak] = [process.memoryUsage.rss(), peakBytes()];
     const isComparable = args !== undefined && this.#run(task, args, out);
     const grownMiB = peakBytes() > peak ? (peakBytes() - rss) / 2 ** 20 : 0;
-    // Members that count different work for a script would stop a longer run of it at different places.
-    const steps = isComparable ? `, script steps left ${budget.steps}` : "";
+    // Members that count different work would stop a longer transaction or script at different places.
+    const steps = isComparable ? `, work ${this.#work}` : "";
     return {
       reply: isComparable && !task.isMuted ? summarize(out) : undefined,
       state: `revision ${this.#engine.revision}${steps}${task.wantsHash ? `, hash ${stateHash(this.#engine)}` : ""}`,
