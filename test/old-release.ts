@@ -9,6 +9,9 @@ const root = join(import.meta.dirname, "../..");
 /** The first release, whose members have to be replaceable one by one by every later one. */
 export const firstRelease = "07cc468";
 
+/** The last release before 0.2.0. */
+export const secondRelease = "91e22e8";
+
 /** Serves as the options of a test that needs an old release: its sources are in the history, which a checkout may lack. */
 export function requireRelease(commit: string, instead: string): { skip: string | false } {
   let isThere = true;
@@ -34,6 +37,9 @@ export function oldRelease(commit: string): string {
   symlinkSync(join(root, "node_modules"), join(sources, "node_modules"), "junction");
   const compiler = join(root, "node_modules/typescript/bin/tsc");
   execFileSync(process.execPath, [compiler, "-p", join(sources, "tsconfig.json")]);
+  // Releases after the first run a bundle of their files.
+  const bundler = join(sources, "dist/scripts/bundle.js");
+  if (existsSync(bundler)) execFileSync(process.execPath, [bundler]);
   try {
     renameSync(sources, folder);
   } catch (error) {

@@ -34,7 +34,8 @@ export class S3Server implements AsyncDisposable {
     for (const name of buckets) mkdirSync(join(folder.path, name));
     const address = `127.0.0.1:${await freePort()}`;
     const args = ["serve", "s3", "--addr", address, "--auth-key", `${keyId},${secret}`, folder.path];
-    const running = new Running("rclone", args, {});
+    // Without a cache of folders, rclone sees a bucket that a test creates later.
+    const running = new Running("rclone", [...args, "--dir-cache-time", "0s"], {});
     await running.sees(/Starting s3 server on/, "stderr");
     return new S3Server(`http://${address}`, folder, running);
   }

@@ -1,2 +1,2 @@
 /** The version of kvorum. A test checks that package.json has the same. */
-export const version = "0.1.0";
+export const version = "0.2.0";

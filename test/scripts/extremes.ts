@@ -115,7 +115,8 @@ const recursion: readonly Extreme[] = [
     overflow,
   ),
   ...Object.entries(routes).flatMap(([name, call]) => [
-    asInRedis(
+    // Redis does not return from a `load` inside the reader function of another one.
+    (name === "load" ? own : asInRedis)(
       `190 levels of ${name}`,
       `local most local function f(n) most = n if n < 190 then ${call} end end f(1) return most`,
       "190",

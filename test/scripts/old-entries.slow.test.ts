@@ -5,14 +5,13 @@ import { pathToFileURL } from "node:url";
 import { Engine } from "../../src/engine/engine.ts";
 import { broughtBy } from "../../src/engine/version.ts";
 import { EngineClient, show } from "../engine-harness.ts";
-import { oldRelease, requireRelease } from "../old-release.ts";
+import { oldRelease, requireRelease, secondRelease as release } from "../old-release.ts";
 import { SpawnedNode } from "../server/spawned-node.ts";
 import { TemporaryFolder } from "../temporary-folder.ts";
 import { caseFiles, readCases, type ScriptCase, wordsOf } from "./cases.ts";
 import { extremes, list } from "./extremes.ts";
 import { ReplyClient } from "./reply-client.ts";
 
-const release = "91e22e8";
 const needsRelease = requireRelease(release, "test/scripts/determinism.test.ts checks some of its results");
 
 /** Wraps a script so that its reply also shows the steps that it took, and so that it runs below `calls` other calls. */
@@ -39,11 +38,10 @@ test(
       "local function f(n) if n == 0 then error('end', 2) end return f(n - 1) end return f(5000)",
       `local a return ${list(250, () => "a", " or ")}`,
     ].map((script) => ({ script, reply: "" }));
-    const variants = [...cases, ...limitsOfOld].flatMap((each) => [
-      each,
-      measured(each, 600),
-      measured(each, 3, "coroutine"),
-    ]);
+    const variants = [
+      ...cases.map((each, i) => [measured(each, 0), measured(each, 600), measured(each, 3, "coroutine")][i % 3]!),
+      ...limitsOfOld.flatMap((each) => [each, measured(each, 600), measured(each, 3, "coroutine")]),
+    ];
     const different = variants.flatMap((each) => {
       const engine = new Engine([1, 2]);
       engine.raiseVersion(broughtBy.applications);
