@@ -4,6 +4,7 @@ import { HeapWriter, NativeWriter, writeStub } from "./code/script-writer.ts";
 import type { Rules } from "./rules.ts";
 import type { HeapCode, HeapFunction } from "./run/heap-frames.ts";
 import * as runtime from "./run/index.ts";
+import { coroutineWord } from "./syntax/lexer.ts";
 import { parse } from "./syntax/parser.ts";
 import type { LuaFunction, Value } from "./value.ts";
 
@@ -31,8 +32,12 @@ const freeLevels = 64;
  */
 export function compile(chunk: Chunk, pay: (codeLength: number) => void = () => {}): LuaFunction {
   const { text, source, globals, rules } = chunk;
-  const writer = new NativeWriter(globals, rules, /\bcoroutine\b/.test(text));
-  const { main, levels } = parse(text, source, rules);
+  const { main, levels, mentionsCoroutine } = parse(text, source, rules);
+  const writer = new NativeWriter(
+    globals,
+    rules,
+    rules.isLegacy ? coroutineWord.test(text) : mentionsCoroutine,
+  );
   const code = writer.writeFunction(main);
   pay(code.length);
   const heapCode = new LazyHeapCode(chunk, writer, Math.max(levels - freeLevels, 0) * wordsPerLevel);

@@ -95,42 +95,52 @@ test("members of the first release are replaced one by one while clients write",
   await cluster.logs("n4", /not a member yet: .*n4 runs an older release of kvorum than this cluster allows/);
 });
 
-const needsSecondRelease = requireRelease(secondRelease, "test/scripts/determinism.test.ts raises the engine version");
+const needsSecondRelease = requireRelease(
+  secondRelease,
+  "test/scripts/determinism.test.ts raises the engine version",
+);
 
-test("members of the second release are replaced one by one, and scripts change their limits at one entry", needsSecondRelease, async () => {
-  await using cluster = new Cluster(ids);
-  cluster.program = oldRelease(secondRelease);
-  for (const id of ids) cluster.start(id);
-  const depth = "local most local function f(n) most = n f(n + 1) end pcall(f, 1) return redis.call('rpush', KEYS[1], most)";
-  const library = "#!lua name=lib\nredis.register_function('add', function(keys) return redis.call('hincrby', keys[1], 'n', 1) end)";
-  assert.equal(await cluster.call("n1", "FUNCTION", "LOAD", library), "lib");
-  const sha = String(await cluster.call("n1", "SCRIPT", "LOAD", depth));
-  const counter = new Counter(ids.map((id) => cluster.clientsOf(id)));
-  const write = async (id: string) => {
-    assert.equal(typeof (await cluster.call(id, "EVALSHA", sha, "1", "depths")), "number");
-    assert.equal(typeof (await cluster.call(id, "FCALL", "add", "1", "hash")), "number");
-    assert.match(String(await cluster.call(id, "XADD", "stream", "*", "member", id)), /^\d+-\d+$/);
-    await counter.goesOn();
-  };
+test(
+  "members of the second release are replaced one by one, and scripts change their limits at one entry",
+  needsSecondRelease,
+  async () => {
+    await using cluster = new Cluster(ids);
+    cluster.program = oldRelease(secondRelease);
+    for (const id of ids) cluster.start(id);
+    const depth =
+      "local most local function f(n) most = n f(n + 1) end pcall(f, 1) return redis.call('rpush', KEYS[1], most)";
+    const library =
+      "#!lua name=lib\nredis.register_function('add', function(keys) return redis.call('hincrby', keys[1], 'n', 1) end)";
+    assert.equal(await cluster.call("n1", "FUNCTION", "LOAD", library), "lib");
+    const sha = String(await cluster.call("n1", "SCRIPT", "LOAD", depth));
+    const counter = new Counter(ids.map((id) => cluster.clientsOf(id)));
+    const write = async (id: string) => {
+      assert.equal(typeof (await cluster.call(id, "EVALSHA", sha, "1", "depths")), "number");
+      assert.equal(typeof (await cluster.call(id, "FCALL", "add", "1", "hash")), "number");
+      assert.match(String(await cluster.call(id, "XADD", "stream", "*", "member", id)), /^\d+-\d+$/);
+      await counter.goesOn();
+    };
 
-  cluster.program = undefined;
-  for (const id of ids) {
-    await write(id);
-    assert.equal(await cluster.stop(id), 0);
-    cluster.start(id, "--cluster", cluster.list, "--state-check-interval", "1");
-    await cluster.serving(id);
-    await counter.goesOn();
-  }
-  for (const id of ids) await cluster.logs(id, new RegExp(`upgraded to engine version ${engineVersionMax}:`));
-  await write("n1");
-  await counter.close();
+    cluster.program = undefined;
+    for (const id of ids) {
+      await write(id);
+      assert.equal(await cluster.stop(id), 0);
+      cluster.start(id, "--cluster", cluster.list, "--state-check-interval", "1");
+      await cluster.serving(id);
+      await counter.goesOn();
+    }
+    for (const id of ids)
+      await cluster.logs(id, new RegExp(`upgraded to engine version ${engineVersionMax}:`));
+    await write("n1");
+    await counter.close();
 
-  for (const id of ids) {
-    const depths = (await cluster.call(id, "LRANGE", "depths", "0", "-1")) as string[];
-    assert.deepEqual(depths.slice(0, 3), Array(3).fill(depths[0]));
-    assert.ok(Number(depths[0]) < 3_000 && Number(depths[3]) > 16_384, String(depths));
-    assert.equal(await cluster.call(id, "HGET", "hash", "n"), "4");
-    assert.equal(await cluster.call(id, "XLEN", "stream"), 4);
-    assert.equal(await cluster.call(id, "GET", "count"), String(counter.count));
-  }
-});
+    for (const id of ids) {
+      const depths = (await cluster.call(id, "LRANGE", "depths", "0", "-1")) as string[];
+      assert.deepEqual(depths.slice(0, 3), Array(3).fill(depths[0]));
+      assert.ok(Number(depths[0]) < 3_000 && Number(depths[3]) > 16_384, String(depths));
+      assert.equal(await cluster.call(id, "HGET", "hash", "n"), "4");
+      assert.equal(await cluster.call(id, "XLEN", "stream"), 4);
+      assert.equal(await cluster.call(id, "GET", "count"), String(counter.count));
+    }
+  },
+);

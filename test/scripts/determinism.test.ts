@@ -119,7 +119,18 @@ test("old log entries keep the limits of their release", () => {
   assert.equal(newestClient().run("EVAL", chain, 0), "1");
   assert.match(client.run("EVAL", chain, 0), /chunk has too many syntax levels/);
   assert.equal(client.run("EVAL", depth, 0), "2063");
+  const described =
+    "redis.register_function{function_name = 'f', callback = function() end, description = ('a'):rep(4.5e6)}";
+  assert.equal(client.run("FUNCTION", "LOAD", library("described", described)), '"described"');
   engine.raiseVersion(broughtBy.containment);
   assert.equal(client.run("EVAL", chain, 0), "1");
   assert.ok(Number(client.run("EVAL", depth, 0)) > 16_384);
+});
+
+test("the functions of math give the same bits as on Node.js 20, 22 and 24", () => {
+  const names = "acos asin atan cos cosh exp log log10 sin sinh sqrt tan tanh".replaceAll(/\w+/g, "math.$&,");
+  const script = `local bits = {} for i = 1, 2000 do local x = (i * 0.6180339887) % 1 * (i % 3 == 0 and 40 or 1)
+    for _, f in ipairs({${names} function(x) return x ^ (i / 77) end, function(x) return math.atan2(x, i / 500) end}) do
+    bits[#bits + 1] = struct.pack('d', f(x)) end end return redis.sha1hex(table.concat(bits))`;
+  assert.equal(newestClient().run("EVAL", script, 0), '"15d91c333fa295d2885e4a7e22dd11d0a05801ff"');
 });

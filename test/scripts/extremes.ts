@@ -224,6 +224,36 @@ const source: readonly Extreme[] = [
 ];
 
 const libraries: readonly Extreme[] = [
+  ...[30_000, 52_000, 65_000].flatMap((count) => {
+    const reply = count === 30_000 ? "1" : overflow;
+    return [
+      own(
+        `${count} arguments through pcall`,
+        `assert(pcall(type, ${packed(count)})) return 1`,
+        count === 30_000 ? "1" : /stack overflow/,
+      ),
+      own(
+        `${count} arguments through __call`,
+        `return (setmetatable({}, {__call = function() return 1 end})(${packed(count)}))`,
+        reply,
+      ),
+    ];
+  }),
+  own(
+    "a call after a caught overflow",
+    `local f, g = loadstring([[${nested(150, "do ", "", "end ")} local function g() return 7 end return function() return (g(${packed(40_000).replace("\\1", "a")})) end, g]])() pcall(f) return {(g()), (g())}`,
+    "[7, 7]",
+  ),
+  asInRedis(
+    "tail calls beside a comment",
+    "-- coroutine\nlocal function f(n) if n == 0 then return 0 end return f(n - 1) end return f(30000)",
+    "0",
+  ),
+  asInRedis(
+    "25,000 iterators",
+    "for i = 1, 25000 do for k in string.gmatch('a', 'abcdefghijklmnopqrstu') do end end return 1",
+    "1",
+  ),
   own("500,000 results as arguments", `return select('#', ${packed(500_000)})`, overflow),
   own("500,000 results to string.char", `return string.char(${packed(500_000)})`, overflow),
   own("500,000 results to redis.call", `return redis.call('echo', ${packed(500_000)})`, overflow),

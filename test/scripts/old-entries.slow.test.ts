@@ -5,7 +5,7 @@ import { pathToFileURL } from "node:url";
 import { Engine } from "../../src/engine/engine.ts";
 import { broughtBy } from "../../src/engine/version.ts";
 import { EngineClient, show } from "../engine-harness.ts";
-import { oldRelease, requireRelease, secondRelease as release } from "../old-release.ts";
+import { oldRelease, secondRelease as release, requireRelease } from "../old-release.ts";
 import { SpawnedNode } from "../server/spawned-node.ts";
 import { TemporaryFolder } from "../temporary-folder.ts";
 import { caseFiles, readCases, type ScriptCase, wordsOf } from "./cases.ts";
@@ -39,7 +39,9 @@ test(
       `local a return ${list(250, () => "a", " or ")}`,
     ].map((script) => ({ script, reply: "" }));
     const variants = [
-      ...cases.map((each, i) => [measured(each, 0), measured(each, 600), measured(each, 3, "coroutine")][i % 3]!),
+      ...cases.map(
+        (each, i) => [measured(each, 0), measured(each, 600), measured(each, 3, "coroutine")][i % 3]!,
+      ),
       ...limitsOfOld.flatMap((each) => [each, measured(each, 600), measured(each, 3, "coroutine")]),
     ];
     const different = variants.flatMap((each) => {

@@ -5,7 +5,7 @@ import { differenceOf, type Found, findKeys, isAbsent, onlyThere, problemOf } fr
 import { checkDatabase, refusalToEmpty } from "./databases.ts";
 import { type Group, groupsOf, pagesOf } from "./key-pages.ts";
 import { KeyWriter } from "./key-writer.ts";
-import type { LeasedKeys } from "./leased-keys.ts";
+import type { SourceLeases } from "./leased-keys.ts";
 import { isTooLarge } from "./pages.ts";
 import { isKnown, readValue } from "./read-value.ts";
 import type { SourceParts } from "./source.ts";
@@ -37,10 +37,10 @@ export interface KeySource {
 export class KeyTransfer {
   readonly #parts: SourceParts;
   readonly #source: KeySource;
-  readonly #leased: LeasedKeys | undefined;
+  readonly #leased: SourceLeases | undefined;
   readonly #underway = new Underway();
 
-  constructor(parts: SourceParts, source: KeySource, leased?: LeasedKeys) {
+  constructor(parts: SourceParts, source: KeySource, leased?: SourceLeases) {
     this.#parts = parts;
     this.#source = source;
     this.#leased = leased;

@@ -13,7 +13,7 @@ const leasesAtOnce = 500;
  * The keys of a kvorum that are attached to leases. DUMP and RDB files have no leases, so a copy gets the lease's remaining time as its
  * TTL. Otherwise a copied lock would never be released.
  */
-export class LeasedKeys {
+export class SourceLeases {
   readonly keys: (readonly [db: number, key: Buffer])[] = [];
   /** The store's revision when the leases were listed. */
   revision = 0;
@@ -22,8 +22,8 @@ export class LeasedKeys {
   /** Expiration times in ms since 1970, by database and key. */
   readonly #deadlines = new Map<string, number>();
 
-  static async read(call: Call, databases: readonly number[]): Promise<LeasedKeys> {
-    const leased = new LeasedKeys();
+  static async read(call: Call, databases: readonly number[]): Promise<SourceLeases> {
+    const leased = new SourceLeases();
     const reply = await call(0, ["ETCD", "LEASES", ""]);
     if (reply instanceof ReplyError) {
       if (!isUnsupported(reply)) leased.problem = `leases, if there are any: ${reply.message}`;

@@ -2,7 +2,7 @@ import { ReplyError } from "../../protocol/reply.ts";
 import { UsageError } from "../failure.ts";
 import { visible } from "../print/print-pretty.ts";
 import { KeyTransfer } from "./key-transfer.ts";
-import { LeasedKeys } from "./leased-keys.ts";
+import { SourceLeases } from "./leased-keys.ts";
 import { LibraryTransfer, librariesOfSource } from "./libraries.ts";
 import { RedisSource, replicationIdIn } from "./redis-source.ts";
 import { checkRevision, raiseRevision } from "./revisions.ts";
@@ -54,8 +54,8 @@ export class RedisImport implements Source {
   }
 
   /** Reads the leases of a kvorum source. Its revisions are fencing tokens, so the cluster's revisions must continue above them. */
-  async #leasedKeys(databases: readonly number[], mode: "copy" | "compare"): Promise<LeasedKeys> {
-    const leased = await LeasedKeys.read((db, words) => this.#source.call(db, words), databases);
+  async #leasedKeys(databases: readonly number[], mode: "copy" | "compare"): Promise<SourceLeases> {
+    const leased = await SourceLeases.read((db, words) => this.#source.call(db, words), databases);
     const { cluster, report } = this.#parts;
     report.skip(leased.problem);
     if (leased.revision === 0) return leased;

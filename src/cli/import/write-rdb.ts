@@ -7,7 +7,7 @@ import { RdbWriter } from "../../rdb/write-file.ts";
 import { type Ask, type ClusterKeys, isUnsupported } from "./cluster-keys.ts";
 import { type Found, findKeys, isAbsent, problemOf } from "./compare.ts";
 import { groupsOf, pagesOf } from "./key-pages.ts";
-import { LeasedKeys } from "./leased-keys.ts";
+import { SourceLeases } from "./leased-keys.ts";
 import { librariesOf } from "./libraries.ts";
 import { readValue } from "./read-value.ts";
 import { Spool } from "./spool.ts";
@@ -48,7 +48,7 @@ export async function writeRdb(
   const writer = new RdbWriter(version, { "redis-bits": "64" });
   for (const code of libraries) writer.library(code);
   const file = new FileOfKeys(out, writer);
-  const leased = await LeasedKeys.read((db, words) => cluster.call(db, words), [...databases.keys()]);
+  const leased = await SourceLeases.read((db, words) => cluster.call(db, words), [...databases.keys()]);
   for (const db of databases.keys()) {
     const ask = leased.withDeadlines(db, (words) => cluster.ask(db, words));
     for await (const [keys, found] of foundAhead(ask)) {
@@ -62,7 +62,7 @@ export async function writeRdb(
 }
 
 /** Describes the leases and users of a cluster, which have no place in an RDB file. */
-async function omissionsOf(cluster: ClusterKeys, { keys, problem }: LeasedKeys): Promise<string[]> {
+async function omissionsOf(cluster: ClusterKeys, { keys, problem }: SourceLeases): Promise<string[]> {
   const omitted = problem === "" ? [] : [problem];
   if (keys.length > 0)
     omitted.push(`the leases of ${keys.length} keys, which have the remaining time as their TTL`);

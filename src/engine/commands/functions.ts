@@ -129,7 +129,9 @@ function prepare(x: Execution, code: string): Loaded | string {
     const functions = [...program.load().values()].map(({ name, description, flags }) => {
       return { name, ...(description !== undefined && { description }), flags };
     });
-    if (metadataBytesOf(functions) > limits.functionMetadataBytesMax)
+    if (
+      metadataBytesOf(functions) > (rules.isLegacy ? legacyMetadataBytesMax : limits.functionMetadataBytesMax)
+    )
       return `TOO_LARGE the names and descriptions of a library's functions may have ${limits.functionMetadataBytesMax} bytes`;
     return functions.length === 0
       ? "ERR No functions registered"
@@ -145,6 +147,9 @@ function prepare(x: Execution, code: string): Loaded | string {
     finish();
   }
 }
+
+/** Release 0.1.0 had no limit, but could not have written a larger row into a snapshot. */
+const legacyMetadataBytesMax = limits.snapshotFrameBytesMax;
 
 function metadataBytesOf(functions: readonly FunctionFacts[]): number {
   return functions.reduce(

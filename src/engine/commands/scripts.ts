@@ -83,7 +83,7 @@ function compile(x: Execution, name: string, text: string): Program | undefined 
   const rules = rulesOf(x.engine);
   try {
     const program = scriptPrograms.find(name, rules) ?? scriptPrograms.make(name, text, rules);
-    payToCompile(x, name, text.length);
+    payToCompile(x, name, program.bytes);
     return program;
   } catch (error) {
     if (!(error instanceof LuaError)) throw error;

@@ -13,7 +13,7 @@ import { TextCache } from "./text-cache.ts";
 export interface Program {
   readonly run: LuaFunction;
   readonly rules: Rules;
-  /** The length of the script's text. */
+  /** The length of the script's text, or more if it compiles to unusually long code. */
   readonly bytes: number;
   readonly flags: ScriptFlags;
   /** The script says by flags what it needs, and so is refused beforehand where a script without flags is only stopped. */
@@ -57,7 +57,7 @@ export class Programs {
     const program = {
       run,
       rules,
-      bytes: script.length,
+      bytes: Math.max(script.length, Math.floor(keptBytes / 10)),
       flags: flags ?? noFlags,
       hasFlags: flags !== undefined,
     };

@@ -2,6 +2,9 @@ import type { Binary, Expression } from "../syntax/tree.ts";
 import { costs } from "./costs.ts";
 import { boolean, type Code, type FunctionWriter, nameArgument, quoted } from "./function-writer.ts";
 
+/** Operands and operators of a block from which arithmetic is written as plain calls. */
+const compactFrom = 2_000;
+
 /** Writes an operator whose left operand is already written: at once for two numbers, by way of a function for all else. */
 export function writeBinary(
   writer: FunctionWriter,
@@ -23,6 +26,22 @@ export function writeBinary(
   }
   if (operator === "==" || operator === "~=")
     return writeEqual(writer, operator === "~=", first, write(right));
+  // V8 does not optimize a huge function, so an inline fast path would only make it slower to compile.
+  if (
+    writer.cost.items > compactFrom &&
+    !writer.script.rules.isLegacy &&
+    !first.isPlain &&
+    operator[0] !== "<" &&
+    operator[0] !== ">"
+  ) {
+    const second = write(right);
+    return {
+      text: writer.slowly(
+        `arithmetic("${operator}",${first.text},${second.text}${names(first, second)})`,
+        line,
+      ),
+    };
+  }
   // The left operand may be a variable of this function: then a call on the right changes it in time, as in Lua.
   const [a, beforeA] = writer.hold(first);
   const second = write(right);

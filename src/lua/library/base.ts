@@ -4,7 +4,7 @@ import { identityOf } from "../identity.ts";
 import { isTrue, none, one, typeOf } from "../kinds.ts";
 import { textOfNumber } from "../numbers/format.ts";
 import { fieldOf, rawSet } from "../run/access.ts";
-import { call, metamethod } from "../run/calls.ts";
+import { call, callWith, metamethod } from "../run/calls.ts";
 import { next, nextOfList } from "../run/loops.ts";
 import { toNumber } from "../run/operators.ts";
 import { protect } from "../run/protect.ts";
@@ -115,7 +115,7 @@ export const baseLibrary: Readonly<Record<string, Value>> = {
   pcall: (...args) => {
     const body = anyAt(args, 0, "pcall");
     spend(stepsToProtect);
-    return protect(() => call(body, ...args.slice(1)), textOfError);
+    return protect(() => callWith(body, args.slice(1)), textOfError);
   },
   xpcall: (...args) => {
     if (args.length < 2) badArgument(2, "xpcall", "value expected");

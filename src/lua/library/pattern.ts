@@ -39,6 +39,7 @@ const isPosition = -2;
 export class LuaPattern {
   /** The pattern begins with "^": it matches at one place only. */
   readonly isAnchored: boolean;
+  readonly #source: string;
   readonly #items: readonly Item[];
   #subject = "";
   readonly #starts: number[] = [];
@@ -48,13 +49,15 @@ export class LuaPattern {
   constructor(source: string, mayAnchor = true) {
     spend(500 + 100 * source.length);
     if (source.length > cachedLengthMax) allocate(bytesPerCharacter * source.length);
+    this.#source = source;
     this.isAnchored = mayAnchor && source[0] === "^";
     this.#items = itemsOf(this.isAnchored ? source.slice(1) : source);
   }
 
   /** Bytes of memory that the pattern takes if a script keeps it. */
   get bytes(): number {
-    return 200 + 2 * bytesPerCharacter * this.#items.length;
+    const sets = this.#source.split("[").length - 1;
+    return 200 + 48 * this.#items.length + 3 * bytesPerCharacter * sets;
   }
 
   /** The end of the match that begins at `from`; -1: there is none. */

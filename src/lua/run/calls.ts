@@ -17,9 +17,14 @@ const stackWordsAllowed = 100;
 
 /** Calls a value for a library function or a metamethod. */
 export function call(value: Value, ...args: Value[]): Values {
+  return callWith(value, args);
+}
+
+/** `call` for a list of any length, which must be counted before it is pushed on the native stack. */
+export function callWith(value: Value, args: Value[]): Values {
   const { depth, stack, heapBelow } = budget;
   budget.depth -= depthWordsBetween + 4 * args.length;
-  budget.stack -= stackWordsBetween + 2 * args.length;
+  budget.stack -= stackWordsBetween + 4 + args.length;
   budget.steps -= 50 + 4 * args.length;
   if (budget.steps < 0 || budget.depth < 0 || budget.stack < 0) exhausted();
   budget.heapBelow = Math.min(heapBelow, budget.stack - stackWordsAllowed);
@@ -64,7 +69,7 @@ export function copied(values: Value[]): Value[] {
 export function callable(value: Value, name?: string): LuaFunction {
   if (typeof value === "function") return value;
   const handler = metamethod(value, "__call");
-  if (typeof handler === "function") return (...args) => call(handler, value, ...args);
+  if (typeof handler === "function") return (...args) => callWith(handler, [value, ...args]);
   return () => cannot("call", value, name);
 }
 

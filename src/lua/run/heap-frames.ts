@@ -87,12 +87,13 @@ export function onHeap(
   stack: number,
   inputs: unknown[],
 ): Values {
+  const isEntered = entered === self;
+  entered = undefined;
   if (stack < code.compileWords) stackOverflow();
   const { begin, stackWords } = code.functionAt(index);
   spendExtra((code.hasCoroutines ? 0 : stepsPerFrame) + 4 * inputs.length + (stackWords >> 2));
   const frame = new Frame(begin(...inputs), stackWords, code);
-  if (entered !== self) return runFrames(frame, undefined, stack) as Values;
-  entered = undefined;
+  if (!isEntered) return runFrames(frame, undefined, stack) as Values;
   request = frame;
   return pending;
 }

@@ -9,6 +9,7 @@ const words: ReadonlySet<string> = new Set(
 const name = /[A-Za-z_]\w*/y;
 const numeral = /\.?\d[\d.]*(?:[eE][-+]?)?\w*/y;
 const symbol = /\.{1,3}|[=~<>]=|[-+*/%^#<>=(){}[\];:,]/y;
+export const coroutineWord: RegExp = /\bcoroutine\b/;
 const longBracket = /\[=*\[/y;
 const escapes: ReadonlyMap<string, string> = new Map(
   Object.entries({ a: "\x07", b: "\b", f: "\f", n: "\n", r: "\r", t: "\t", v: "\v" }),
@@ -26,6 +27,8 @@ export class Lexer {
   line = 1;
   /** Where the token before this one ended. */
   lastLine = 1;
+  /** A name or a string so far has contained the word "coroutine". */
+  mentionsCoroutine = false;
   readonly #source: string;
   readonly #text: string;
   #at = 0;
@@ -63,6 +66,8 @@ export class Lexer {
       this.type = this.#reads(symbol) ? this.#found : first;
       this.#at = this.#from + this.type.length;
     }
+    if (this.type === "name" || this.type === "string")
+      this.mentionsCoroutine ||= coroutineWord.test(this.value as string);
   }
 
   /** Goes on behind the token if it is of this type. */

@@ -9,6 +9,8 @@ export interface ParsedScript {
   readonly main: FunctionTree;
   /** The deepest nesting of blocks and expressions. */
   readonly levels: number;
+  /** The word "coroutine" occurs outside of comments. */
+  readonly mentionsCoroutine: boolean;
 }
 
 /** Reads a script, a character a byte. Throws a LuaError that names the line, in Lua's words. */
@@ -24,7 +26,7 @@ class Parser extends ExpressionParser {
     const tree = this.scope.begin(0, true);
     tree.block = this.#block();
     this.lexer.expect(endOfText);
-    return { main: tree, levels: this.mostLevels };
+    return { main: tree, levels: this.mostLevels, mentionsCoroutine: this.lexer.mentionsCoroutine };
   }
 
   protected override functionTree(line: number, hasSelf: boolean): FunctionTree {
