@@ -27,6 +27,9 @@ export function requireRelease(commit: string, instead: string): { skip: string 
 export function oldRelease(commit: string): string {
   const folder = join(tmpdir(), `kvorum-release-${commit}`);
   const program = join(folder, "bin/kvorum.js");
+  // The packages are a link into the checkout that built the release, which may have been removed since.
+  if (existsSync(program) && !existsSync(join(folder, "node_modules")))
+    rmSync(folder, { recursive: true, force: true });
   if (existsSync(program)) return program;
   const partial = mkdtempSync(join(tmpdir(), "kvorum-release-"));
   const archive = join(partial, "sources.tar");

@@ -3,7 +3,7 @@ import { newestClient } from "../engine-harness.ts";
 import { size, times } from "./values.ts";
 
 /** The name of every function that scripts can call, such as "string.rep", as a script finds them in its globals. */
-export const libraryFunctions: readonly string[] = (
+const libraryFunctions: readonly string[] = (
   newestClient().reply(
     "EVAL",
     `local names = {}
