@@ -1,3 +1,4 @@
+import { limits } from "../../src/base/limits.ts";
 import { Prng } from "../../sim/prng.ts";
 import type { Result, Task } from "./member.ts";
 import { MemberProcess } from "./member-process.ts";
@@ -21,7 +22,7 @@ export const defaults: ComparisonOptions = {
   blockedMsMax: 3000,
   grownMiBMax: 1024,
   node: process.execPath,
-  smallStackKiB: 600,
+  smallStackKiB: limits.stackBytesMin / 1024,
 };
 
 /**
