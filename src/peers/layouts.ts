@@ -268,12 +268,13 @@ export const hostLayouts: HostLayouts = {
   },
   stateHashReport: {
     kind: 49,
-    bytesMin: 22,
-    bytesMax: 22 + hashBytesMax,
-    write(out, { term, round, costMs, hash }) {
+    bytesMin: 23,
+    bytesMax: 23 + hashBytesMax,
+    write(out, { term, round, costMs, hasCopies, hash }) {
       out.u48(term);
       out.u48(round);
       out.u48(costMs);
+      out.flag(hasCopies);
       out.text(Buffer.from(hash));
     },
     read: (from, ends) => ({
@@ -282,6 +283,7 @@ export const hostLayouts: HostLayouts = {
       term: from.u48(),
       round: from.u48(),
       costMs: from.u48(),
+      hasCopies: from.flag(),
       hash: from.text(hashBytesMax).toString(),
     }),
   },

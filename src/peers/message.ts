@@ -115,6 +115,8 @@ export interface StateHashReport extends Envelope {
   readonly hash: string;
   /** CPU time that the member needs for a hash. */
   readonly costMs: number;
+  /** A snapshot was sent during a dispute, and the members have not all agreed since. */
+  readonly hasCopies: boolean;
 }
 
 /** A member that failed the state check asks the leader for a snapshot that includes at least this entry. */

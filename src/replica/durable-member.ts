@@ -279,6 +279,10 @@ export class DurableMember implements Persistence, ConsensusKeeper {
     return this.guard.repair.isNeeded;
   }
 
+  sendsSnapshot(): void {
+    this.guard.check.stateCopied();
+  }
+
   repair(snapshot: Snapshot, adopt: () => Promise<void>): Promise<void> | undefined {
     if (!this.isCorrupt || !this.#isOpen || snapshot.index < this.member.appliedIndex) return undefined;
     this.#repairing = this.#snapshotter!.giveUp()

@@ -4,7 +4,7 @@ import { bytesOf, valueStart } from "../../src/engine/memory/record.ts";
 import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
 import { broughtBy } from "../../src/engine/version.ts";
 import type { DurableRun } from "../durable/durable-run.ts";
-import { ClusterRun, until } from "./cluster-run.ts";
+import { ClusterRun, patientRaft, until } from "./cluster-run.ts";
 
 const options = { stateCheckIntervalMs: 1 };
 
@@ -80,6 +80,26 @@ test("without a majority both members raise an alarm, keep their data, and clear
   assert.deepEqual([await get(good), await get(bad)], ["$4\r\ngood\r\n", "$4\r\nfood\r\n"]);
   await good.client().call("SET", "key", "new");
   await until(() => [good, bad].every(({ durable }) => durable.stateCheck.alarm === "none"));
+});
+
+test("a copy of a disputed leader's state does not outvote the healthy member", async (t) => {
+  const cluster = await ClusterRun.start(["n1", "n2", "n3"], options, patientRaft);
+  t.after(() => cluster.close());
+  const { leader: bad, late } = await cluster.leaveBehind();
+  const good = [...cluster.nodes.values()].find((node) => node !== bad)!;
+  await bad.client().call("SET", "key", "good");
+  flipBit(bad);
+  await bad.durable.save(true);
+  await until(() => [good, bad].every(({ durable }) => durable.stateCheck.alarm === "mismatch"));
+  const copy = await cluster.startNode(late);
+  await until(() => copy.durable.stateCheck.failed + copy.durable.stateCheck.passed >= 3);
+  assert.deepEqual([await get(good), await get(copy)], ["$4\r\ngood\r\n", "$4\r\nfood\r\n"]);
+  for (const { durable } of [good, bad, copy]) assert.equal(durable.stateCheck.alarm, "mismatch");
+
+  await good.client().call("SET", "key", "good");
+  await until(() => [good, bad, copy].every(({ durable }) => durable.stateCheck.alarm === "none"));
+  flipBit(copy);
+  await until(() => copy.durable.stateCheck.repairs === 1);
 });
 
 test("checks wait until all members run this release, and write nothing to the log", async (t) => {

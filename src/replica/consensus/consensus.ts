@@ -85,6 +85,8 @@ export interface ConsensusKeeper {
   install(snapshot: Snapshot): Promise<void>;
   /** The engine's state failed the state check, so this member's snapshots must not be sent. */
   readonly isCorrupt: boolean;
+  /** Called when the transfer of a snapshot to another member begins, and again when it has succeeded. */
+  sendsSnapshot(): void;
   /**
    * Replaces a corrupt state by a received snapshot whose entries are all in the log, which is kept. `adopt` makes it the only snapshot
    * of the directory. Returns undefined if the snapshot is not wanted.
@@ -158,6 +160,7 @@ export class Consensus {
     this.#sender = new SnapshotSender(
       { store, pieceBytes, bytesPerSecond, clock, peers, logger },
       (id, isDone) => {
+        if (isDone) parts.keeper.sendsSnapshot();
         this.#input(() => this.#node.reportSnapshot(id, isDone));
       },
     );
@@ -468,7 +471,10 @@ export class Consensus {
     this.#lines.message("→", message.to, message);
     if (message.type === "installSnapshot") {
       if (this.#parts.keeper.isCorrupt) this.#node.reportSnapshot(message.to, false);
-      else this.#sender.send(message);
+      else {
+        this.#parts.keeper.sendsSnapshot();
+        this.#sender.send(message);
+      }
       return;
     }
     const { peers, host, clock } = this.#parts;

@@ -54,6 +54,11 @@ export class StateCheck {
   /** Members that were logged as differing from the majority, and have not agreed with it since. */
   readonly #outvoted = new Set<NodeId>();
   #isUnconfirmed = false;
+  /**
+   * A disputed state was copied to another member. A copy is not an independent vote, so nobody is outvoted until all members agree.
+   * Every report carries this flag, so it survives the restart of any one member.
+   */
+  #hasCopies = false;
 
   constructor(parts: StateCheckParts) {
     this.#parts = parts;
@@ -116,6 +121,11 @@ export class StateCheck {
     this.#judge(false);
   }
 
+  /** Records that this member sends its state to another one. */
+  stateCopied(): void {
+    this.#hasCopies ||= this.isDisputed;
+  }
+
   /** Finishes the running hash without pauses, because a snapshot needs the engine's only image. Undefined if none is running. */
   hurry(): Promise<unknown> | undefined {
     this.#hash?.hurry();
@@ -168,7 +178,7 @@ export class StateCheck {
     const knownMs = hash === "" ? Math.max(costMs, this.#reports.get(id)?.costMs ?? 0) : costMs;
     const report: StateHashReport = {
       ...{ type: "stateHashReport", from: id, to: id },
-      ...{ term, round, hash, costMs: Math.ceil(knownMs) },
+      ...{ term, round, hash, costMs: Math.ceil(knownMs), hasCopies: this.#hasCopies },
     };
     this.#broadcast(report);
     this.reported(report);
@@ -192,7 +202,9 @@ export class StateCheck {
     if (round === undefined) return;
     const reports = round.members.flatMap(({ id }) => this.#reportOf(id) ?? []);
     const hashes = new Map(reports.filter(({ hash }) => hash !== "").map(({ from, hash }) => [from, hash]));
-    const majority = majorityHash(round.members, hashes);
+    const isUnanimous = hashes.size === round.members.length && new Set(hashes.values()).size === 1;
+    this.#hasCopies = !isUnanimous && (this.#hasCopies || reports.some(({ hasCopies }) => hasCopies));
+    const majority = this.#hasCopies ? undefined : majorityHash(round.members, hashes);
     const own = hashes.get(this.#parts.id);
     if (majority !== undefined) {
       this.#isUnconfirmed = own !== majority;
@@ -233,7 +245,7 @@ export class StateCheck {
     if (this.#disputed.size <= known) return;
     const list = [...hashes].map(([id, hash]) => `${id} ${hash}`).join(", ");
     this.#parts.logger.error(
-      `state check: members have different data at entry ${round.index} and there is no majority (${list}): nothing is repaired automatically; see docs/operations.md, "Members have different data"`,
+      `state check: members have different data at entry ${round.index} and there is no ${this.#hasCopies ? "independent " : ""}majority (${list}): nothing is repaired automatically; see docs/operations.md, "Members have different data"`,
     );
   }
 
