@@ -2,11 +2,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SimDisk } from "../../sim/disk/disk.ts";
 import { DurableRun } from "../../test/durable/durable-run.ts";
-import { ClusterRun } from "../../test/replica/cluster-run.ts";
+import { ClusterRun, flipBit, until } from "../../test/replica/cluster-run.ts";
 import { type Clock, systemClock } from "../platform/clock.ts";
 import type { Disk } from "../platform/disk/disk.ts";
 import { silentLogger } from "../platform/logger.ts";
 import type { Replica } from "../replica/contract.ts";
+import { takeBackup } from "../server/take-backup.ts";
 import { ScheduledBackups } from "./scheduled-backups.ts";
 
 const dayMs = 86_400_000;
@@ -18,6 +19,8 @@ class Schedule {
   nowMs = Date.UTC(2030, 0, 1);
   /** The disk call that fails at present. */
   failing: keyof Disk | undefined;
+  /** A disk call that waits for a promise before it executes. */
+  slow: { call: keyof Disk; wait(): Promise<void> } | undefined;
   /** The delay before the next check. */
   delayMs = 0;
   readonly #disk: SimDisk;
@@ -27,8 +30,12 @@ class Schedule {
   constructor(replica: Replica, files: readonly string[] = []) {
     this.#disk = SimDisk.fromFiles(new Map(files.map((name) => [`/backups/${name}`, Buffer.alloc(1)])));
     const disk = new Proxy(this.#disk, {
-      get: (target, name: keyof Disk) =>
-        name === this.failing ? () => Promise.reject(new Error("no access")) : target[name].bind(target),
+      get: (target, name: keyof Disk) => {
+        if (name === this.failing) return () => Promise.reject(new Error("no access"));
+        const call = target[name].bind(target) as (...args: unknown[]) => unknown;
+        const { slow } = this;
+        return name === slow?.call ? (...args: unknown[]) => slow.wait().then(() => call(...args)) : call;
+      },
     });
     const clock: Clock = {
       ...systemClock,
@@ -115,4 +122,23 @@ test("backups dated in the future and partial files do not displace good backups
   const schedule = new Schedule(run.durable.member, files);
   assert.equal(await schedule.check(0), "ok 2029-12-30 2030-01-01 2040-01-01");
   assert.equal(await schedule.check(60_000), "ok 2029-12-30 2030-01-01 2040-01-01");
+});
+
+test("a member whose data differs deletes no backup, and writes one only with STALE", async (t) => {
+  const cluster = await ClusterRun.start(["n1", "n2"], { stateCheckIntervalMs: 1 });
+  t.after(() => cluster.close());
+  const node = cluster.nodes.get(await cluster.leader())!;
+  const { member } = node.durable;
+  await node.client().call("SET", "key", "good");
+  const schedule = new Schedule(member, ["2029-12-29", "2029-12-30"].map(nameAt));
+  const diverge = (): Promise<void> => {
+    flipBit(node);
+    return until(() => node.durable.stateCheck.alarm === "mismatch");
+  };
+  schedule.slow = { call: "rename", wait: diverge };
+  assert.equal(await schedule.check(0), "err 2029-12-29 2029-12-30 2030-01-01");
+  schedule.slow = undefined;
+  assert.equal(await schedule.check(dayMs), "err 2029-12-29 2029-12-30 2030-01-01");
+  await assert.rejects(takeBackup(member), /differs from another member's/);
+  await (await takeBackup(member, true)).release();
 });

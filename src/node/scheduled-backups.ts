@@ -5,7 +5,7 @@ import type { Logger } from "../platform/logger.ts";
 import type { S3Access } from "../platform/s3/place.ts";
 import type { Replica } from "../replica/contract.ts";
 import type { BackupState } from "../server/context.ts";
-import { isNotCurrent, takeBackup } from "../server/take-backup.ts";
+import { isNotCurrent, refuseDivergent, takeBackup } from "../server/take-backup.ts";
 import { type BackupPlace, backupPlaceOf } from "./backup-place.ts";
 
 export interface BackupPlan {
@@ -42,6 +42,8 @@ export class ScheduledBackups implements BackupState {
   #work: Promise<void> | undefined;
   /** The new backup whose predecessors still have to be deleted. */
   #unpruned: string | undefined;
+  /** The number of failed state checks when the newest backup began. One more makes that backup suspect. */
+  #failedChecks = 0;
   /** When a failure was last logged, in monotonic ms. */
   #loggedMs = Number.NEGATIVE_INFINITY;
   /** The delay after the running check if it fails. */
@@ -93,7 +95,7 @@ export class ScheduledBackups implements BackupState {
     this.isOk = false;
     if (isRepeated) return;
     this.#loggedMs = clock.monotonicMs();
-    logger.error(`the backup into ${this.#plan.directory} failed: ${textOf(error)}; it is tried again`);
+    logger.error(`the backup into ${this.#plan.directory} failed: ${textOf(error)}; retrying`);
   }
 
   async #backUpIfDue(): Promise<void> {
@@ -116,18 +118,30 @@ export class ScheduledBackups implements BackupState {
 
   /** Resolves with the number of keys in each database. */
   async #write(name: string): Promise<readonly number[]> {
+    this.#failedChecks = this.#parts.replica.persistence!.stateCheck.failed;
     const snapshot = await takeBackup(this.#parts.replica);
     const isOwn = (found: string): boolean => timeIn(found, this.#parts.nodeId) !== undefined;
     try {
-      const { keys } = await this.#place.write(name, snapshot, () => this.#throwIfClosed(), isOwn);
+      const { keys } = await this.#place.write(name, snapshot, () => this.#throwIfAborted(), isOwn);
       return keys;
     } finally {
       await snapshot.release();
     }
   }
 
-  #throwIfClosed(): void {
+  #throwIfAborted(): void {
     if (this.#isClosed) throw new Error("the node stops");
+    this.#throwIfSuspect();
+  }
+
+  /** Throws if a state check has failed since the newest backup began. That backup then never displaces older ones. */
+  #throwIfSuspect(): void {
+    try {
+      refuseDivergent(this.#parts.replica, this.#failedChecks);
+    } catch (error) {
+      this.#unpruned = undefined;
+      throw error;
+    }
   }
 
   /** Keeps the new backup and the newest ones before it. Deletes nothing unless the destination lists the new one. */
@@ -135,10 +149,12 @@ export class ScheduledBackups implements BackupState {
     if (this.#unpruned === undefined) return;
     const names = (await this.#backups()).map(({ name }) => name);
     const old = names.slice(0, names.indexOf(this.#unpruned) + 1).slice(0, -this.#plan.keep);
-    for (const name of old)
+    for (const name of old) {
+      this.#throwIfSuspect();
       await this.#place.remove(name).catch((error: unknown) => {
         throw new Error(`${this.#unpruned} was written, but ${name} cannot be deleted: ${textOf(error)}`);
       });
+    }
     this.#unpruned = undefined;
   }
 

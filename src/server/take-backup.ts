@@ -8,7 +8,8 @@ import { carryOut } from "./carry-out.ts";
 
 /**
  * Takes a snapshot that contains every write that the cluster acknowledged before this call. A linearizable read proves that; if it
- * fails, this rejects with CLUSTERDOWN. `allowsStale` skips the proof. The replica must have a data directory.
+ * fails, this rejects with CLUSTERDOWN. So does a member whose data differs from another's. `allowsStale` skips both checks.
+ * The replica must have a data directory.
  */
 export async function takeBackup(replica: Replica, allowsStale: boolean = false): Promise<HeldSnapshot> {
   refuseUnavailable(replica);
@@ -16,13 +17,24 @@ export async function takeBackup(replica: Replica, allowsStale: boolean = false)
     const reply = await carryOut(replica, commandNamed("exists")!, [Buffer.from("EXISTS"), Buffer.alloc(0)]);
     if (reply.startsWith("-")) throw notCurrent(reply.slice(1));
     refuseUnavailable(replica);
+    refuseDivergent(replica);
   }
   return replica.persistence!.takeBackup();
 }
 
-/** Whether `takeBackup` rejected because the member could not confirm that it is current. No snapshot was taken then. */
+/** Whether `takeBackup` rejected because the member could not confirm that its data is current and correct. No snapshot was taken then. */
 export function isNotCurrent(error: unknown): boolean {
   return error instanceof KvorumError && error.code === "CLUSTERDOWN";
+}
+
+/** Throws CLUSTERDOWN if a state check alarm is raised, or if the number of failed checks has grown beyond `failedChecks`. */
+export function refuseDivergent({ persistence }: Replica, failedChecks?: number): void {
+  const { alarm, failed } = persistence!.stateCheck;
+  if (alarm !== "none" || failed > (failedChecks ?? failed))
+    throw new KvorumError(
+      "CLUSTERDOWN",
+      "the state check found that this node's data differs from another member's",
+    );
 }
 
 /** Throws if the member has no usable state, for example while it loads a snapshot. */

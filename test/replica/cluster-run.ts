@@ -1,5 +1,6 @@
 import { SimDisk } from "../../sim/disk/disk.ts";
 import { Prng } from "../../sim/prng.ts";
+import { bytesOf, valueStart } from "../../src/engine/memory/record.ts";
 import { engineVersionMax } from "../../src/engine/version.ts";
 import type { PeerListener, Peers } from "../../src/peers/contract.ts";
 import type { PeerMessage } from "../../src/peers/message.ts";
@@ -20,6 +21,13 @@ export const patientRaft: typeof quickRaft = {
 /** Resolves as soon as the condition holds. */
 export async function until(holds: () => boolean): Promise<void> {
   while (!holds()) await new Promise((resolve) => setTimeout(resolve, 5));
+}
+
+/** Flips a bit of the value of "key" in memory. */
+export function flipBit({ engine }: DurableRun): void {
+  const keyspace = engine.keyspaces[0]!;
+  const handle = keyspace.peek(Buffer.from("key"), 0, 3);
+  bytesOf(keyspace.arena, handle)[valueStart(keyspace.arena, handle)]! ^= 1;
 }
 
 /** Members of one process on simulated disks. Messages take a turn of the event loop each, unless they are lost. */

@@ -1,10 +1,9 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { bytesOf, valueStart } from "../../src/engine/memory/record.ts";
 import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
 import { broughtBy } from "../../src/engine/version.ts";
 import type { DurableRun } from "../durable/durable-run.ts";
-import { ClusterRun, patientRaft, until } from "./cluster-run.ts";
+import { ClusterRun, flipBit, patientRaft, until } from "./cluster-run.ts";
 
 const options = { stateCheckIntervalMs: 1 };
 
@@ -18,13 +17,6 @@ async function started(
   await cluster.nodes.get(leader)!.client().call("SET", "key", "good");
   await cluster.settled();
   return { cluster, leader, others: ids.filter((id) => id !== leader) };
-}
-
-/** Flips a bit of the key's value in memory. */
-function flipBit({ engine }: DurableRun): void {
-  const keyspace = engine.keyspaces[0]!;
-  const handle = keyspace.peek(Buffer.from("key"), 0, 3);
-  bytesOf(keyspace.arena, handle)[valueStart(keyspace.arena, handle)]! ^= 1;
 }
 
 function get(node: DurableRun): Promise<string> {
