@@ -73,6 +73,10 @@ function stateAlarm({ replica, clock }: ServerContext): Alarm | undefined {
       'There is no majority to repair it from. See docs/operations.md, "Members have different data".';
     return { severity: "critical", summary: "data differs from another member's", detail };
   }
+  if (check.hashFailure !== undefined) {
+    const detail = `It cannot hash its data (${check.hashFailure}), so corruption would not be detected. If this persists under a light write load, replace the member.`;
+    return { severity: "warning", summary: "data is not being checked", detail };
+  }
   if (clock.monotonicMs() - check.repairedMs >= repairAlarmMs) return undefined;
   const detail =
     "Its data differed from the majority's and was replaced with a snapshot. Test the machine's memory; if this recurs, report a bug.";

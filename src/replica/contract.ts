@@ -227,6 +227,8 @@ export interface StateCheckView {
   readonly passedWallMs: number;
   /** Checks that raised an alarm at this member. */
   readonly failed: number;
+  /** Why this member repeatedly fails to hash its data, which is therefore unchecked; undefined if it does not. */
+  readonly hashFailure: string | undefined;
   readonly repairs: number;
   /** When the last repair ended, in monotonic ms; -Infinity without any. */
   readonly repairedMs: number;

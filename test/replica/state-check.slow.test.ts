@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
 import { broughtBy } from "../../src/engine/version.ts";
+import { ImageHash } from "../../src/replica/state-check/image-hash.ts";
 import type { DurableRun } from "../durable/durable-run.ts";
 import { ClusterRun, flipBit, patientRaft, until } from "./cluster-run.ts";
 
@@ -92,6 +93,20 @@ test("a copy of a disputed leader's state does not outvote the healthy member", 
   await until(() => [good, bad, copy].every(({ durable }) => durable.stateCheck.alarm === "none"));
   flipBit(copy);
   await until(() => copy.durable.stateCheck.repairs === 1);
+});
+
+test("a member whose hash keeps failing reports that until a hash succeeds", async (t) => {
+  const { cluster, others } = await started(t, "n1", "n2", "n3");
+  const { durable, engine } = cluster.nodes.get(others[0]!)!;
+  const { step } = ImageHash.prototype;
+  const fault = t.mock.method(ImageHash.prototype, "step", function (this: ImageHash) {
+    if (this.image === engine.image) throw new RangeError("bad record");
+    return step.call(this);
+  });
+  await until(() => durable.stateCheck.hashFailure !== undefined);
+  assert.equal(durable.stateCheck.hashFailure, "RangeError: bad record");
+  fault.mock.restore();
+  await until(() => durable.stateCheck.hashFailure === undefined);
 });
 
 test("checks wait until all members run this release, and write nothing to the log", async (t) => {

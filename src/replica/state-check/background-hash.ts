@@ -23,6 +23,8 @@ export class BackgroundHash {
   readonly result: Promise<string>;
   /** Time spent in slices. */
   costMs = 0;
+  /** Why the hash ended without a result by itself, as opposed to a call of `cancel`. */
+  failure: string | undefined;
   readonly #parts: BackgroundHashParts;
   readonly #hash: ImageHash;
   #resolve: (hash: string) => void = () => {};
@@ -63,6 +65,7 @@ export class BackgroundHash {
     const { engine, logger } = this.#parts;
     const { image } = this.#hash;
     if (engine.image !== image || image.pendingBytes > limits.imagePendingBytesMax) {
+      this.failure = "the data changed faster than it could be hashed";
       this.cancel();
       return;
     }
@@ -71,6 +74,7 @@ export class BackgroundHash {
       if (hash === undefined) this.#continueAfter(this.#nextPauseMs());
       else this.#end(hash);
     } catch (error) {
+      this.failure = String(error);
       logger.error(
         `state check: this member's state cannot be hashed (${String(error)}): replace the member`,
       );

@@ -14,7 +14,7 @@ export class StateGuard {
   }
 
   get view(): StateCheckView {
-    const { passed, passedIndex, passedWallMs, failed, costMs } = this.check;
+    const { passed, passedIndex, passedWallMs, failed, costMs, hashFailure } = this.check;
     return {
       alarm: this.#alarm,
       passed,
@@ -22,6 +22,7 @@ export class StateGuard {
       passedWallMs,
       failed,
       costMs,
+      hashFailure,
       repairs: this.repair.count,
       repairedMs: this.repair.endedMs,
     };

@@ -54,6 +54,9 @@ export class StateCheck {
   /** Members that were logged as differing from the majority, and have not agreed with it since. */
   readonly #outvoted = new Set<NodeId>();
   #isUnconfirmed = false;
+  /** Hashes that failed since the last complete one, and the latest reason. Rounds missed for a snapshot do not count. */
+  #failedHashes = 0;
+  #hashFailure: string | undefined;
   /**
    * A disputed state was copied to another member. A copy is not an independent vote, so nobody is outvoted until all members agree.
    * Every report carries this flag, so it survives the restart of any one member.
@@ -73,6 +76,11 @@ export class StateCheck {
   /** Whether others may be repaired from this member: no dispute is open, and it was part of the last majority that it knows. */
   get isTrusted(): boolean {
     return !this.isDisputed && !this.#isUnconfirmed;
+  }
+
+  /** Why this member's state is not being checked; undefined unless several consecutive hashes have failed. */
+  get hashFailure(): string | undefined {
+    return this.#failedHashes >= failedHashesForAlarm ? this.#hashFailure : undefined;
   }
 
   /** Starts a round if this member leads and one is due. Call it periodically. */
@@ -168,6 +176,11 @@ export class StateCheck {
     void hash.result.then((result) => {
       if (this.#hash === hash) this.#hash = undefined;
       this.costMs += hash.costMs;
+      if (result !== "") this.#failedHashes = 0;
+      else if (hash.failure !== undefined) {
+        this.#failedHashes++;
+        this.#hashFailure = hash.failure;
+      }
       this.#report(round, result, hash.costMs);
     });
   }
@@ -264,3 +277,5 @@ export class StateCheck {
 
 /** After this many intervals the next round begins even if a reachable member has not reported. */
 const intervalsAwaitedMax = 4;
+/** One burst of writes can abort a hash, so only this many consecutive failures raise an alarm. */
+const failedHashesForAlarm = 3;
