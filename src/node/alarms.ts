@@ -93,7 +93,7 @@ function backupAlarm({ parts: { scheduledBackups } }: ServerContext): Alarm | un
   if (scheduledBackups === undefined || scheduledBackups.isOk) return undefined;
   const { lastMs } = scheduledBackups;
   const last = lastMs > 0 ? ` The last successful one is from ${new Date(lastMs).toISOString()}.` : "";
-  const detail = `The last scheduled backup failed.${last} See the member's log for the reason.`;
+  const detail = `The last scheduled backup failed or has not finished.${last} See the member's log for the reason.`;
   return { severity: "warning", summary: "backups are failing", detail };
 }
 

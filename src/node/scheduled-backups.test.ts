@@ -142,3 +142,19 @@ test("a member whose data differs deletes no backup, and writes one only with ST
   await assert.rejects(takeBackup(member), /differs from another member's/);
   await (await takeBackup(member, true)).release();
 });
+
+test("the first check runs at the start, and an attempt that hangs is reported", async (t) => {
+  const run = await DurableRun.start(new SimDisk());
+  t.after(() => run.close());
+  const schedule = new Schedule(run.durable.member, [nameAt("2029-12-31")]);
+  assert.equal(schedule.delayMs, 1_000);
+  const statuses: boolean[] = [];
+  const hang = async (): Promise<void> => {
+    statuses.push(schedule.backups.isOk);
+    schedule.nowMs += dayMs + 1;
+    statuses.push(schedule.backups.isOk);
+  };
+  schedule.slow = { call: "rename", wait: hang };
+  assert.equal(await schedule.check(0), "ok 2029-12-31 2030-01-01");
+  assert.deepEqual(statuses, [true, false]);
+});

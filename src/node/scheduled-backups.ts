@@ -4,6 +4,7 @@ import type { Disk } from "../platform/disk/disk.ts";
 import type { Logger } from "../platform/logger.ts";
 import type { S3Access } from "../platform/s3/place.ts";
 import type { Replica } from "../replica/contract.ts";
+import { loading } from "../replica/trouble.ts";
 import type { BackupState } from "../server/context.ts";
 import { isNotCurrent, refuseDivergent, takeBackup } from "../server/take-backup.ts";
 import { type BackupPlace, backupPlaceOf } from "./backup-place.ts";
@@ -33,8 +34,10 @@ export interface BackupParts {
  */
 export class ScheduledBackups implements BackupState {
   lastMs = 0;
-  /** The last check succeeded: the destination could be listed, and no backup or deletion is overdue. */
-  isOk = true;
+  /** The last check could not list the destination, write a backup or delete one. */
+  #hasFailed = false;
+  /** When this schedule was created, in ms since 1970. */
+  readonly #startedMs: number;
   readonly #plan: BackupPlan;
   readonly #parts: BackupParts;
   readonly #place: BackupPlace;
@@ -54,7 +57,15 @@ export class ScheduledBackups implements BackupState {
     this.#plan = plan;
     this.#parts = parts;
     this.#place = backupPlaceOf(plan.directory, plan.access, parts);
-    this.#timer = this.#checkAfter(checkMs);
+    this.#startedMs = parts.clock.wallMs();
+    this.#timer = this.#checkWhenServing(checkMs);
+  }
+
+  /** False after a failed check, and while a backup is overdue by more than one interval, for example because an attempt hangs. */
+  get isOk(): boolean {
+    const { everyMs } = this.#plan;
+    const dueMs = this.lastMs > 0 ? this.lastMs + everyMs : this.#startedMs;
+    return !this.#hasFailed && this.#parts.clock.wallMs() - dueMs <= Math.max(everyMs, checkMs);
   }
 
   /** Resolves when no file is written any more. */
@@ -63,6 +74,17 @@ export class ScheduledBackups implements BackupState {
     this.#timer.cancel();
     this.#place.close();
     await this.#work;
+  }
+
+  /** Runs the first check when the member has loaded its data and knows a leader, or after `waitMs` at the latest. */
+  #checkWhenServing(waitMs: number): Timer {
+    const { clock, replica } = this.#parts;
+    return clock.after(startPollMs, () => {
+      const { trouble, status } = replica;
+      const isStarting = trouble === loading || (trouble === undefined && status?.leaderId === undefined);
+      if (isStarting && waitMs > startPollMs) this.#timer = this.#checkWhenServing(waitMs - startPollMs);
+      else this.#work = this.#check();
+    });
   }
 
   #checkAfter(delayMs: number): Timer {
@@ -79,8 +101,8 @@ export class ScheduledBackups implements BackupState {
     try {
       await this.#backUpIfDue();
       await this.#prune();
-      if (!this.isOk) logger.info(`backups into ${directory} work again`);
-      this.isOk = true;
+      if (this.#hasFailed) logger.info(`backups into ${directory} work again`);
+      this.#hasFailed = false;
       delayMs = Math.min(checkMs, Math.max(1, this.lastMs + everyMs - clock.wallMs()));
     } catch (error) {
       if (!this.#isClosed) this.#failed(error);
@@ -91,8 +113,8 @@ export class ScheduledBackups implements BackupState {
 
   #failed(error: unknown): void {
     const { clock, logger } = this.#parts;
-    const isRepeated = !this.isOk && clock.monotonicMs() - this.#loggedMs < checkMs;
-    this.isOk = false;
+    const isRepeated = this.#hasFailed && clock.monotonicMs() - this.#loggedMs < checkMs;
+    this.#hasFailed = true;
     if (isRepeated) return;
     this.#loggedMs = clock.monotonicMs();
     logger.error(`the backup into ${this.#plan.directory} failed: ${textOf(error)}; retrying`);
@@ -194,3 +216,5 @@ function textOf(error: unknown): string {
 const ending = ".kvorum";
 /** How often the node checks the destination, and logs a failure that persists. */
 const checkMs = 60_000;
+/** How often a starting node tests whether it can run the first check. */
+const startPollMs = 1000;

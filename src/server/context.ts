@@ -115,7 +115,7 @@ export interface ServerContext {
 export interface BackupState {
   /** When the last backup was made, in ms since 1970; 0: never, or not known yet. */
   readonly lastMs: number;
-  /** The last try has succeeded. */
+  /** The last attempt succeeded, and no backup is overdue by more than one interval. */
   readonly isOk: boolean;
 }
 
