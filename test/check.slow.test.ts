@@ -2,6 +2,8 @@ import assert from "node:assert/strict";
 import { closeSync, mkdirSync, openSync, readdirSync, readFileSync, writeFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { saveCorruptionMark } from "../src/log/directory/corruption-mark.ts";
+import { systemDisk } from "../src/platform/disk/disk-system.ts";
 import { runKvorum } from "./command-line.ts";
 import { RawClient } from "./server/raw-client.ts";
 import { SpawnedNode } from "./server/spawned-node.ts";
@@ -146,4 +148,14 @@ test("what is no data directory is refused in one line", async () => {
     const stderr = `kvorum: ${reason.replace("DIR", directory)}\n`;
     assert.deepEqual(await runKvorum(["check", directory]), { code: 1, stdout: "", stderr });
   }
+});
+
+test("a member that failed the state check is told to start, not to restore", async () => {
+  using folder = new TemporaryFolder();
+  const directory = join(folder.path, "n1");
+  await killedNode(directory);
+  await saveCorruptionMark(systemDisk, directory, 2);
+  const { code, stdout } = await runKvorum(["check", directory]);
+  assert.equal(code, 1);
+  assert.match(stdout, /: start the member, and it repairs itself from the leader\n$/);
 });

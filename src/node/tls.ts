@@ -53,7 +53,7 @@ export class NodeTls {
   readonly members: Pick<Platform, "net" | "dialer">;
   readonly facts: TlsFacts;
   readonly #timer: Timer;
-  /** Members reconnect every second, so repeated rejections are summarised. */
+  /** Members reconnect every second, so repeated rejections are summarized. */
   readonly #rejections: SummedLogger;
 
   /** Throws KvorumError if the certificate cannot be used. */

@@ -60,9 +60,9 @@ export interface MemberOptions {
   readonly leaderWaitMs: number;
   /** How long the session under which this node forwards writes lives without use, in cluster time. */
   readonly nodeSessionMs: number;
-  /** A committed entry cannot be read from the log, or needs a newer program. The owner of the member answers with `fail`. */
+  /** A committed entry cannot be read from the log, or needs a newer program. The owner of the member calls `fail`. */
   readonly onFailed: (error: unknown) => void;
-  /** The engine has thrown while it applied an entry. The owner of the member answers with `fail`. */
+  /** The engine has thrown while it applied an entry. The owner of the member calls `fail`. */
   readonly onApplyFailed: (error: KvorumError) => void;
   /** Receives the messages that the member does not handle itself: those of the state check. */
   readonly onMessage: (message: PeerMessage) => void;

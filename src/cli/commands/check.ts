@@ -4,6 +4,7 @@ import {
   type DirectoryReport,
   type FileReport,
   type FileState,
+  isOutvotedMark,
 } from "../../log/check/check.ts";
 import { cutTail } from "../../log/wal/recover.ts";
 import { systemDisk } from "../../platform/disk/disk-system.ts";
@@ -105,6 +106,8 @@ function summaryOf({ files, state }: DirectoryReport): string {
     case "newer":
       return "a newer kvorum wrote it: use that one";
     case "corrupt":
-      return `corrupt (${count} of ${files.length}): restore a backup, or join the cluster anew with an empty directory`;
+      if (count === 1 && files.some(isOutvotedMark))
+        return "its data differs from the majority's: start the member, and it repairs itself from the leader";
+      return `corrupt (${count} of ${files.length}): restore a backup, or join the cluster again with an empty directory`;
   }
 }

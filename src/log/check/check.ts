@@ -155,9 +155,14 @@ function skippedReports(commands: readonly SkippedCommand[] = []): FileReport[] 
   return list === "" ? [] : [{ file: skippedFile, state: "whole", text: `skips ${list}` }];
 }
 
+/** Whether this reports a readable mark of a failed state check, which a start repairs. A damaged mark prevents the start. */
+export function isOutvotedMark({ file, index }: FileReport): boolean {
+  return file === corruptionFile && index !== undefined;
+}
+
 function markReports(index: number | undefined): FileReport[] {
-  const text = `the data differed from the majority's at entry ${index}: start the member, and it fetches a snapshot`;
-  return index === undefined ? [] : [{ file: corruptionFile, state: "corrupt", text }];
+  const text = "the data differed from the majority's: start the member, and it fetches a snapshot";
+  return index === undefined ? [] : [{ file: corruptionFile, state: "corrupt", text, index }];
 }
 
 /** Finds entries that are missing from the log as a whole: neither the log nor the snapshot before it has them. */
