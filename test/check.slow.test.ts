@@ -120,7 +120,7 @@ test("corruption is exit code 1, and --repair leaves it alone", async () => {
     );
     assert.match(
       stdout,
-      /: corrupt \(1 of \d\): restore a backup, or join the cluster anew with an empty directory\n$/,
+      /: corrupt \(1 of \d\): restore a backup, or join the cluster again with an empty directory\n$/,
     );
     assert.deepEqual(new Map([...contentOf(directory), ...before]), before);
   }

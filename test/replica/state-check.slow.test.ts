@@ -76,7 +76,11 @@ test("without a majority both members raise an alarm, keep their data, and clear
 });
 
 test("a copy of a disputed leader's state does not outvote the healthy member", async (t) => {
-  const cluster = await ClusterRun.start(["n1", "n2", "n3"], { ...options, segmentBytes: 65_536 }, patientRaft);
+  const cluster = await ClusterRun.start(
+    ["n1", "n2", "n3"],
+    { ...options, segmentBytes: 65_536 },
+    patientRaft,
+  );
   t.after(() => cluster.close());
   const { leader: bad, late } = await cluster.leaveBehind();
   const good = [...cluster.nodes.values()].find((node) => node !== bad)!;
