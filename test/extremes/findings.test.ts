@@ -126,3 +126,18 @@ test("FLUSHDB keeps the same history on members whose records take different amo
   for (const member of [client, other]) member.run("FLUSHDB");
   assert.equal(stateHash(client.engine), stateHash(other.engine));
 });
+
+test("PFCOUNT and PFMERGE read a key once, however often it is named", () => {
+  const client = newestClient();
+  client.run("PFADD", "sketch", ...times(1000, (i) => i));
+  const keys = times(30_000, () => "sketch");
+  const msOf = (...words: string[]) => {
+    const startMs = workedMs();
+    assert.doesNotMatch(client.run(...words), /^-/);
+    return workedMs() - startMs;
+  };
+  // EXISTS looks up the same keys.
+  const msMax = 8 * msOf("EXISTS", ...keys) + 100;
+  assert.ok(msOf("PFCOUNT", ...keys) < msMax && msOf("PFMERGE", "merged", ...keys) < msMax);
+  assert.equal(client.run("PFCOUNT", "merged"), client.run("PFCOUNT", "sketch"));
+});

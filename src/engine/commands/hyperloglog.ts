@@ -181,12 +181,16 @@ function countTogether(x: Execution): Int64 | undefined {
 function gather(x: Execution): number {
   const { arena } = x.keyspace;
   let denseOnes = 0;
+  const seen = new Set<number>();
   highest.fill(0);
   for (let i = 1; i < x.args.count; i++) {
     const handle = asSketch(x, readString(x, i));
     if (handle === undefined) return -1;
     if (handle === 0) continue;
     x.work += stepsPerSketch;
+    // A key that is named again cannot raise a register.
+    if (seen.has(handle)) continue;
+    seen.add(handle);
     const bytes = bytesOf(arena, handle);
     const start = valueStart(arena, handle);
     if (!raiseAll(highest, bytes, start, start + valueLength(arena, handle))) {

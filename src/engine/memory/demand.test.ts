@@ -170,6 +170,7 @@ test("every write is known to demand something, or to add nothing", () => {
     "etcd|compact",
     "etcd|deleterange",
     "etcd|leaserevoke",
+    "etcd|raise",
     "etcd|txndelete",
     "flushall",
     "flushdb",
