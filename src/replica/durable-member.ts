@@ -23,7 +23,7 @@ import type { HeldSnapshot, Persistence, StateCheckView } from "./contract.ts";
 import { Member } from "./member.ts";
 import { alone, begin, configurationAt, configurationsOf, isAloneIn, isVoterIn } from "./members/members.ts";
 import { DiskUpkeep } from "./snapshots/disk-upkeep.ts";
-import { repairLostLogEnd } from "./snapshots/lost-log-end.ts";
+import { committedIndex, repairLostLogEnd } from "./snapshots/lost-log-end.ts";
 import { type Base, loadNewest, progressLogger, replay } from "./snapshots/recovery.ts";
 import { Snapshotter } from "./snapshots/snapshotter.ts";
 import { StateGuard } from "./state-check/guard.ts";
@@ -209,11 +209,11 @@ export class DurableMember implements Persistence, ConsensusKeeper {
   async #replay(log: Wal, base: Base, first: Configuration): Promise<AppliedState> {
     const configurations = configurationsOf(log);
     const inForce = configurations.at(-1)?.configuration ?? base.configuration ?? first;
-    const { commit } = await this.#directory.hardState();
+    const hardState = await this.#directory.hardState();
     const { nodeId } = this.#directory.identity;
     const isAlone = isAloneIn(inForce, nodeId);
     if (this.fsync === "interval" && !isAlone && isVoterIn(inForce, nodeId)) throw votesRestOnDisks();
-    const index = isAlone ? log.lastIndex : Math.max(base.index, Math.min(commit, log.lastIndex));
+    const index = isAlone ? log.lastIndex : committedIndex(hardState, log, base);
     const replaying = this.#phase("replaying the log", 0.6, 1);
     const applier = new Applier(this.#engine, this.#clock, this.#directory.skipped);
     await replay(log, base, index, applier, this.#clock, replaying);

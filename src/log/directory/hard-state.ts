@@ -13,6 +13,8 @@ export interface StoredHardState {
   readonly vote: string;
   /** An index that is known to be committed. It may lag behind. */
   readonly commit: number;
+  /** The term of the entry at `commit`. Releases before 0.2.0 neither write nor read it. */
+  readonly commitTerm?: number;
   /** Set after the member has lost entries that it may have acknowledged. Releases before 0.2.0 ignore it. */
   readonly lostEntries?: LostEntries;
 }
@@ -24,10 +26,17 @@ const format = 1;
 export async function readHardState(disk: Disk, directory: string): Promise<StoredHardState | undefined> {
   const value = await readSmallFile(disk, directory, fileName, format);
   if (value === undefined) return undefined;
-  const { term, vote, commit, lostEntries } = value;
-  if (!isNumber(term) || typeof vote !== "string" || !isNumber(commit) || !isLoss(lostEntries))
+  const { term, vote, commit, commitTerm, lostEntries } = value;
+  const isCommitValid = isNumber(commit) && (commitTerm === undefined || isNumber(commitTerm));
+  if (!isNumber(term) || typeof vote !== "string" || !isCommitValid || !isLoss(lostEntries))
     throw new KvorumError("ERR", `${directory}/${fileName} is not what kvorum writes; restore a backup`);
-  return { term, vote, commit, ...(lostEntries && { lostEntries }) };
+  return {
+    term,
+    vote,
+    commit,
+    ...(commitTerm !== undefined && { commitTerm }),
+    ...(lostEntries && { lostEntries }),
+  };
 }
 
 /**

@@ -539,7 +539,9 @@ export class Consensus {
     const { directory, clock } = this.#parts;
     for (;;) {
       try {
-        await directory.saveHardState({ ...state, vote, commit: this.#node.status().applyIndex });
+        const commit = this.#node.status().applyIndex;
+        const commitTerm = this.#view.termOf(commit);
+        await directory.saveHardState({ ...state, vote, commit, ...(commitTerm && { commitTerm }) });
         return;
       } catch (error) {
         if (!isOutOfRoom(error) || this.#isStopped) throw error;

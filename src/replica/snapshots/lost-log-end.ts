@@ -1,6 +1,8 @@
 import type { DataDirectory } from "../../log/directory/data-directory.ts";
+import type { StoredHardState } from "../../log/directory/hard-state.ts";
 import { scanLog } from "../../log/wal/scan.ts";
 import { findTruncatedEnd } from "../../log/wal/truncated-end.ts";
+import type { Wal } from "../../log/wal/wal.ts";
 import type { Logger } from "../../platform/logger.ts";
 import { type Configuration, decodeConfiguration } from "../../raft/configuration.ts";
 import { isAloneIn } from "../members/members.ts";
@@ -25,7 +27,9 @@ export async function repairLostLogEnd(
   const members = newest === undefined ? (base.configuration ?? first) : decodeConfiguration(newest.payload);
   if (fault?.isForeign || isAloneIn(members, identity.nodeId)) return false;
   // The loss is saved first: once the log is valid again, nothing else shows it.
-  await directory.saveHardState({ ...hardState, lostEntries: { term: hardState.term } });
+  // Only the snapshot is known to be committed now: see `committedIndex`.
+  const { term, vote, commit } = hardState;
+  await directory.saveHardState({ term, vote, commit: Math.min(commit, base.index), lostEntries: { term } });
   for (; end !== undefined; end = await findTruncatedEnd(disk, path)) {
     logger.error(`the end of the log is lost (${end.description}): continuing with the entries before it`);
     if (end.repair === undefined) {
@@ -35,4 +39,13 @@ export async function repairLostLogEnd(
     await end.repair();
   }
   return true;
+}
+
+/**
+ * The last entry that is known to be committed at startup. A log that has lost its end can contain uncommitted entries again that
+ * a leader had replaced, so the saved commit index counts only if the log still has the entry that it refers to.
+ */
+export function committedIndex({ commit, commitTerm }: StoredHardState, log: Wal, base: Base): number {
+  if (commit <= base.index || commit > log.lastIndex) return base.index;
+  return commitTerm === undefined || commitTerm === log.termOf(commit) ? commit : base.index;
 }
