@@ -26,6 +26,7 @@ export class LocalAlarms {
     return [
       stateAlarm(server),
       troubleAlarm(server),
+      lostEntriesAlarm(server),
       backupAlarm(server),
       snapshotAlarm(server),
       this.#memoryAlarm(),
@@ -87,6 +88,13 @@ function troubleAlarm({ replica: { trouble } }: ServerContext): Alarm | undefine
   if (trouble === corrupt) return undefined;
   const error = trouble?.everything ?? trouble?.everyWrite ?? trouble?.growth;
   return error === undefined ? undefined : refusalAlarm(error);
+}
+
+function lostEntriesAlarm({ replica }: ServerContext): Alarm | undefined {
+  if (replica.status?.isMissingEntries !== true) return undefined;
+  const detail =
+    'It cannot be elected until a leader has sent them again. See docs/operations.md, "A file is damaged".';
+  return { severity: "warning", summary: "log entries are lost", detail };
 }
 
 function backupAlarm({ parts: { scheduledBackups } }: ServerContext): Alarm | undefined {

@@ -38,6 +38,8 @@ export interface NodeStatus {
   readonly successor: NodeId | undefined;
   /** The leader of the term before has handed over to the one of this term, as far as this member knows. */
   readonly isHandedOver: boolean;
+  /** This member has lost acknowledged entries and has not received them again. */
+  readonly isMissingEntries: boolean;
 }
 
 /**
@@ -180,6 +182,7 @@ export class RawNode {
       peers: this.#peers(),
       successor: this.successor,
       isHandedOver: this.#raft.handOverTerm === this.term,
+      isMissingEntries: this.#raft.isMissingEntries,
     };
   }
 

@@ -23,7 +23,7 @@ import type { HeldSnapshot, Persistence, StateCheckView } from "./contract.ts";
 import { Member } from "./member.ts";
 import { alone, begin, configurationAt, configurationsOf, isAloneIn, isVoterIn } from "./members/members.ts";
 import { DiskUpkeep } from "./snapshots/disk-upkeep.ts";
-import { committedIndex, repairLostLogEnd } from "./snapshots/lost-log-end.ts";
+import { committedIndex, isMissingEntries, repairLostLogEnd } from "./snapshots/lost-log-end.ts";
 import { type Base, loadNewest, progressLogger, replay } from "./snapshots/recovery.ts";
 import { Snapshotter } from "./snapshots/snapshotter.ts";
 import { StateGuard } from "./state-check/guard.ts";
@@ -212,6 +212,7 @@ export class DurableMember implements Persistence, ConsensusKeeper {
     const hardState = await this.#directory.hardState();
     const { nodeId } = this.#directory.identity;
     const isAlone = isAloneIn(inForce, nodeId);
+    if (isAlone && isMissingEntries(hardState, log, base)) throw onlyVoterLostEntries(nodeId);
     if (this.fsync === "interval" && !isAlone && isVoterIn(inForce, nodeId)) throw votesRestOnDisks();
     const index = isAlone ? log.lastIndex : committedIndex(hardState, log, base);
     const replaying = this.#phase("replaying the log", 0.6, 1);
@@ -507,6 +508,13 @@ export class DurableMember implements Persistence, ConsensusKeeper {
     this.#logger.error(`${message}: nothing is written any more; mend the disk and restart the node`);
     this.member.fail(diskTrouble(code), unknownOutcome(code));
   }
+}
+
+function onlyVoterLostEntries(nodeId: string): KvorumError {
+  return new KvorumError(
+    "ERR",
+    `${nodeId} is the only voter and has lost the end of its log: restore a backup, or run "kvorum recover" to continue without the lost writes`,
+  );
 }
 
 function votesRestOnDisks(): KvorumError {

@@ -54,6 +54,7 @@ async function recover({ data, forceNewCluster, yes, json }: RecoverOptions): Pr
   await mustBeThere(data);
   const survivor = await open(data);
   try {
+    if (survivor.facts.knownLoss !== undefined) await write(process.stderr, warningText(survivor.facts));
     if (!yes) await ask(survivor.facts);
     const bar = await progressBar("recovering");
     const meta = await survivor.found((part) => bar.update(part, 1)).finally(bar.stop);
@@ -85,6 +86,14 @@ async function ask(facts: SurvivorFacts): Promise<void> {
   if (answer.trim() !== facts.nodeId) throw new KvorumError("ERR", "nothing was changed");
 }
 
+function warningText({ nodeId, knownLoss }: SurvivorFacts): string {
+  const cause =
+    knownLoss === "outdatedCopy"
+      ? `this directory is an outdated copy of ${nodeId}`
+      : `${nodeId} has lost the end of its log`;
+  return `WARNING: ${cause}, so acknowledged writes may be missing. Recover from another member if one is left.\n`;
+}
+
 /** Tells the user what the survivor has, and what may be lost. */
 function lossText({ nodeId, clusterId, members, index, term, timeMs, keys }: SurvivorFacts): string {
   const voters = members.filter(({ isVoter }) => isVoter).map(({ id }) => id);
@@ -99,12 +108,13 @@ function lossText({ nodeId, clusterId, members, index, term, timeMs, keys }: Sur
       ? "LOST is what a majority without it has acknowledged behind that entry."
       : "LOST is whatever the voters have acknowledged behind that entry: they never waited for it.",
     "KEPT is all it has, also what was written last and never acknowledged.",
-    `It becomes the only voter of a new cluster. ${othersText(members.length)} can never speak with it again.`,
+    `It becomes the only voter of a new cluster.${othersText(members.length)}`,
   ].join("\n")}\n`;
 }
 
 function othersText(members: number): string {
-  return members > 2 ? `The ${members - 1} others` : "The other one";
+  if (members < 2) return "";
+  return ` ${members > 2 ? `The ${members - 1} others` : "The other one"} can never speak with it again.`;
 }
 
 function textOf(directory: string, { nodeId }: SurvivorFacts, { clusterId, revision }: SnapshotMeta): string {

@@ -49,3 +49,8 @@ export function committedIndex({ commit, commitTerm }: StoredHardState, log: Wal
   if (commit <= base.index || commit > log.lastIndex) return base.index;
   return commitTerm === undefined || commitTerm === log.termOf(commit) ? commit : base.index;
 }
+
+/** Whether the log has lost acknowledged entries and has not received them again: see LostEntries. */
+export function isMissingEntries({ lostEntries }: StoredHardState, log: Wal, base: Base): boolean {
+  return lostEntries !== undefined && (log.termOf(log.lastIndex) ?? base.term) <= lostEntries.term;
+}

@@ -17,6 +17,7 @@ import type { Random } from "../../platform/random.ts";
 import type { Configuration, Member } from "../../raft/configuration.ts";
 import { Applier } from "../apply/applier.ts";
 import { alone, configurationsOf, isAloneIn } from "../members/members.ts";
+import { isMissingEntries } from "./lost-log-end.ts";
 import { loadNewest, replay } from "./recovery.ts";
 import { stateMetaOf } from "./state-meta.ts";
 
@@ -40,6 +41,8 @@ export interface SurvivorFacts {
   /** Wall time of the last entry, in ms since 1970; 0: nothing was ever written. */
   readonly timeMs: number;
   readonly keys: number;
+  /** Why the directory may lack writes that this member has acknowledged; absent if no loss is known. */
+  readonly knownLoss?: "lostEntries" | "outdatedCopy";
 }
 
 /** Holds the state while the directory moves from the old cluster to the new one. */
@@ -76,7 +79,7 @@ export class Survivor {
 
   /**
    * Reads the whole directory, as a start does. Rejects with KvorumError if it is in use, damaged, or no member's, or if the
-   * node is the only voter and so has nothing to recover.
+   * node is the only voter and can start, so that there is nothing to recover.
    */
   static async open(parts: SurvivorParts): Promise<Survivor> {
     const identity = await readIdentity(parts.disk, parts.directory);
@@ -110,13 +113,15 @@ export class Survivor {
         );
       await removeIfThere(parts.disk, join(parts.directory, stateFile));
       const engine = new Engine(directory.identity.hashKey);
-      const meta = await readAll(parts, directory, engine);
-      if (isAloneIn(meta.configuration!, nodeId))
+      const { meta, hasLostEntries } = await readAll(parts, directory, engine);
+      const knownLoss = directory.identity.isOutdatedCopy ? "outdatedCopy" : hasLostEntries && "lostEntries";
+      if (!knownLoss && isAloneIn(meta.configuration!, nodeId))
         throw new KvorumError(
           "ERR",
           `${nodeId} is the only voter already: start it, there is nothing to recover`,
         );
-      return new Survivor(parts, factsOf(nodeId, meta), () => directory.close(), { engine, meta });
+      const facts: SurvivorFacts = { ...factsOf(nodeId, meta), ...(knownLoss && { knownLoss }) };
+      return new Survivor(parts, facts, () => directory.close(), { engine, meta });
     } catch (error) {
       await directory.close();
       throw error;
@@ -156,7 +161,7 @@ async function readAll(
   parts: SurvivorParts,
   directory: DataDirectory,
   engine: Engine,
-): Promise<SnapshotMeta> {
+): Promise<{ meta: SnapshotMeta; hasLostEntries: boolean }> {
   const { clock, onProgress = () => {} } = parts;
   const { snapshots, identity } = directory;
   const loading = (part: number): void => onProgress(part / 2);
@@ -172,7 +177,8 @@ async function readAll(
       configurationsOf(log).at(-1)?.configuration ?? base.configuration ?? firstOf(identity);
     const { lastIndex: index } = log;
     const term = log.termOf(index) ?? base.term;
-    return metaOf(clock, identity, engine, { index, term, configuration });
+    const meta = metaOf(clock, identity, engine, { index, term, configuration });
+    return { meta, hasLostEntries: isMissingEntries(await directory.hardState(), log, base) };
   } finally {
     await log.close();
   }
