@@ -91,6 +91,20 @@ export class Raft {
     this.#vote = term < lastTerm ? undefined : vote;
     this.#isHardStateGiven = term >= lastTerm;
     this.#state = new Follower(this);
+    this.#inferLeaderOfLostEntries();
+  }
+
+  /**
+   * Names the other of two voters as the holder of entries that were lost at startup, if this member did not lead their term and
+   * its log still reaches that term. In every other case the lost entries may include a change of members, after which entries
+   * were committed without the other voter.
+   */
+  #inferLeaderOfLostEntries(): void {
+    const { id, term, log, lostEntries } = this;
+    if (lostEntries?.term !== term || lostEntries.leaderId !== undefined) return;
+    const { voters } = log.membership;
+    if (log.lastTerm !== term || this.#vote === id || voters.length !== 2 || !voters.includes(id)) return;
+    this.lostEntries = { term, leaderId: voters.find((voter) => voter !== id)! };
   }
 
   get id(): NodeId {

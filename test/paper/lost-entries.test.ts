@@ -30,3 +30,19 @@ for (const [who, id, last, isGranted] of candidates)
       say("n2", id, 4).voteReply(isGranted),
     ]);
   });
+
+const lossesAtStartup = [
+  ["it followed, and its log reaches the term of the loss", 2, "n1", [1, 2], true],
+  ["it led the term of the loss", 2, "n2", [1, 2], false],
+  ["its log ends before the term of the loss", 2, "n1", [1], false],
+  ["there is a third voter", 3, "n1", [1, 2], false],
+] as const;
+
+for (const [when, voters, vote, log, isGranted] of lossesAtStartup)
+  test(`after a loss at startup a member ${isGranted ? "votes" : "does not vote"} if ${when}`, () => {
+    const hardStates = { n2: { term: 2, vote, lostEntries: { term: 2 } } };
+    const cluster = new Cluster({ voters, logs: { n2: log }, hardStates });
+    assert.deepEqual(cluster.hand(say("n1", "n2", 3).requestVote("9/2")), [
+      say("n2", "n1", 3).voteReply(isGranted),
+    ]);
+  });

@@ -41,7 +41,7 @@ export class ConsensusLog {
 }
 
 const missingEntriesText =
-  'this member has lost log entries that it had acknowledged and cannot be elected until a leader has sent them again: check that its disk honors fsync; if no member with a complete log is left, see "kvorum recover"';
+  'this member has lost log entries that it had acknowledged and cannot be elected until a leader has sent them again: check that its disk honors fsync; if all remaining voters are running and none is elected, stop them, run "kvorum recover" on the one with the most complete log, and join the others with empty directories';
 
 const withEveryCommand: ReadonlySet<Message["type"]> = new Set([
   "appendEntries",
