@@ -73,3 +73,28 @@ for (const [name, damage] of Object.entries(damages)) {
     await assertHasData(await cluster.startNode("n1"));
   });
 }
+
+test("a leader sends a snapshot in place of a damaged segment that ends in an uncommitted write", async (t) => {
+  const cluster = await ClusterRun.start(["n1", "n2", "n3"], { segmentBytes: 1_048_576 });
+  t.after(() => cluster.close());
+  await cluster.leader();
+  await cluster.settled();
+  cluster.kill("n3");
+  const client = cluster.nodes.get(await cluster.leader())!.client();
+  await client.call("SET", "last", "last value");
+  await cluster.settled();
+  // After a restart the entries are on the disk only.
+  for (const id of ["n1", "n2"]) cluster.kill(id);
+  for (const id of ["n1", "n2"]) await cluster.startNode(id);
+  const id = await cluster.leader();
+  await cluster.settled();
+  cluster.kill(id === "n1" ? "n2" : "n1");
+  const { member } = cluster.nodes.get(id)!.durable;
+  void cluster.nodes.get(id)!.client().call("SET", "more", "1");
+  await until(() => member.status!.stableIndex > member.appliedIndex);
+  const disk = cluster.disks.get(id)!;
+  await damages["has a flipped bit"]!(disk, ...newestFile(disk, ".log"));
+  const lagging = await cluster.startNode("n3");
+  await cluster.settled();
+  await assertHasData(lagging);
+});

@@ -74,6 +74,8 @@ export class Wal {
   readonly #cache: EntryCache;
   /** Bytes of all payloads that were appended since the log was opened. */
   appendedBytes = 0;
+  /** The highest index at which a failed read began; 0 if none has failed. */
+  unreadableIndex = 0;
   #stableIndex: number;
   #isClosed = false;
   /** A segment was found damaged at some time. Until then, `damagedIndex` need not search the segments. */
@@ -330,6 +332,7 @@ export class Wal {
         );
       segment.isDamaged = true;
       this.#hasDamage = true;
+      this.unreadableIndex = Math.max(this.unreadableIndex, from);
       throw error;
     }
   }

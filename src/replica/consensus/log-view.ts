@@ -35,8 +35,9 @@ export class StoredLog implements LogView {
    * The same holds for the entries of a damaged segment.
    */
   get firstIndex(): LogIndex {
-    const { firstIndex, damagedIndex } = this.#log;
-    return Math.max(firstIndex, this.#firstAfter(this.#lastSkipped), this.#firstAfter(damagedIndex));
+    const { firstIndex, damagedIndex, unreadableIndex } = this.#log;
+    const afterDamage = Math.max(this.#firstAfter(damagedIndex), this.#firstAfter(unreadableIndex));
+    return Math.max(firstIndex, this.#firstAfter(this.#lastSkipped), afterDamage);
   }
 
   /** The index after an entry that must not be sent, if there is one (not 0) and the snapshot includes it; else 0. */

@@ -135,10 +135,9 @@ export class Snapshotter {
   get isRepairDue(): boolean {
     const { store, log, member } = this.#parts;
     const newest = store.newest();
-    const { damagedIndex } = log;
-    return (
-      store.isDamaged(newest) || (damagedIndex > (newest?.index ?? 0) && damagedIndex <= member.appliedIndex)
-    );
+    const isDue = (index: number): boolean => index > (newest?.index ?? 0) && index <= member.appliedIndex;
+    // The segment can end in entries that are committed only after the lagging member has received a snapshot.
+    return store.isDamaged(newest) || isDue(log.damagedIndex) || isDue(log.unreadableIndex);
   }
 
   /**
