@@ -33,7 +33,7 @@ export interface Identity {
    */
   readonly isVoid?: true;
   /**
-   * Another member has met a later start of this node, so the directory is an older copy. Without this mark, each restart would
+   * Another member has seen a newer start of this node, so the directory is an older copy. Without this mark, each restart would
    * raise `boot` until the members accepted the copy.
    */
   readonly isOutdatedCopy?: true;
@@ -62,7 +62,7 @@ export function unfinishedWork({ isRestoring, isRecovering }: Identity): string 
 
 /** Why no node runs on an older copy of a data directory, and what to do. */
 export function outdatedCopyText(directory: string): string {
-  return `${directory} is an outdated copy: the other members have met a later start of this node. Start it with its current directory, or with an empty one and --cluster or --join`;
+  return `${directory} is an outdated copy: the other members have seen a newer start of this node. Start it with its current directory, or with an empty one and --cluster or --join`;
 }
 
 /**
