@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { SimDisk } from "../../sim/disk/disk.ts";
-import { ClusterRun, until } from "./cluster-run.ts";
+import { ClusterRun, patientRaft, until } from "./cluster-run.ts";
 
 const ids = ["n1", "n2", "n3"];
 
@@ -45,7 +45,9 @@ for (const [name, damage] of Object.entries(damages))
 
 for (const name of ["ends in zeros", "is truncated"])
   test(`a follower whose log ${name} does not elect a member that lacks the lost write`, async (t) => {
-    const cluster = await ClusterRun.start(ids);
+    // The leader must keep its role without a majority until the damaged member has restarted.
+    const raft = { ...patientRaft, checkQuorumTicks: 90, electionTicksMin: 95, electionTicksMax: 130 };
+    const cluster = await ClusterRun.start(ids, {}, raft);
     t.after(() => cluster.close());
     const leader = await cluster.leader();
     const [damaged, lagging] = ids.filter((id) => id !== leader) as [string, string];
