@@ -292,6 +292,33 @@ export interface DifferenceElsewhere {
 
 export const differencesElsewhere: readonly DifferenceElsewhere[] = [
   {
+    title:
+      "`SUNION`, `ZINTER` and similar commands with more than 8 keys, where repeated keys add more than 256 MiB",
+    file: "test/extremes/findings.test.ts",
+    test: "set operations reject a large set that is named thousands of times",
+  },
+  {
+    title:
+      "`SORT` that applies `BY` and `GET` more than 10,000,000 times, or sorts by or stores more than 512 MiB through them",
+    file: "test/extremes/findings.test.ts",
+    test: "SORT rejects patterns that multiply its work or its result",
+  },
+  {
+    title: "`XREADGROUP` whose group and consumer names, times its streams, exceed 24 MiB",
+    file: "test/extremes/findings.test.ts",
+    test: "XREADGROUP rejects a long consumer name for many streams",
+  },
+  {
+    title: "A `CONFIG SET` value over 1 MiB",
+    file: "test/extremes/server.slow.test.ts",
+    test: "over-long settings and tracking prefixes are refused",
+  },
+  {
+    title: "A `CLIENT TRACKING` prefix over 65,535 bytes",
+    file: "test/extremes/server.slow.test.ts",
+    test: "over-long settings and tracking prefixes are refused",
+  },
+  {
     title: "Payloads of `DUMP`",
     file: "src/engine/commands/dump.test.ts",
     test: "DUMP gives back every value that RESTORE took, for Redis 5 and later",

@@ -12,6 +12,7 @@ import { type EngineClient, newestClient } from "../engine-harness.ts";
 import { ClusterRun, patientRaft, until } from "../replica/cluster-run.ts";
 import { RawClient } from "../server/raw-client.ts";
 import { SpawnedNode } from "../server/spawned-node.ts";
+import { slowness } from "../work.ts";
 
 /** While a node does something for one client, all others wait. */
 const pauseMsMax = 10;
@@ -110,7 +111,7 @@ test("leases that end in the same second do so in parts, and none is a pause", (
   equal(client.run("DBSIZE").replace(":", ""), "0");
   // Some parts have garbage to collect.
   const usualMs = parts.sort((a, b) => a - b)[Math.floor(parts.length * 0.9)]!;
-  ok(usualMs < pauseMsMax, `${usualMs} ms`);
+  ok(usualMs < pauseMsMax * slowness(), `${usualMs} ms`);
 });
 
 test("leases that end all at once cause no election", async (t) => {

@@ -114,3 +114,16 @@ test("SORT with a destination key that is too long is rejected before it reaches
   await client.call("MULTI");
   assert.match(String(await client.call("SORT", "list", "STORE", "k".repeat(70_000))), /^-TOO_LARGE a key/);
 });
+
+test("over-long settings and tracking prefixes are refused", async () => {
+  await using node = await LiveServer.start();
+  using client = await RawClient.connect(node.port);
+  const setting = "K".repeat(limits.configBytesMax + 1);
+  const refusal = await client.call("CONFIG", "SET", "notify-keyspace-events", setting);
+  assert.match(String(refusal), /a value may have 1048576 bytes/);
+  const prefix = "p".repeat(limits.keyBytesMax + 1);
+  assert.match(
+    String(await client.call("CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", prefix)),
+    /^-TOO_LARGE/,
+  );
+});
