@@ -1,8 +1,8 @@
 import { limits } from "../base/limits.ts";
 import type { Logger } from "../platform/logger.ts";
 
-/** More than the frames that are on the stack when a node starts. */
-const usedBytes = 49_152;
+/** The frames that are on the stack when a node starts, and the 40 KiB that V8 wants free to compile the function of the check. */
+const usedBytes = 73_728;
 
 /**
  * Warns if the thread has less stack than scripts may use. Their limits do not depend on the real stack, so a script that overflows it

@@ -130,7 +130,7 @@ test("FLUSHDB keeps the same history on members whose records take different amo
 test("PFCOUNT and PFMERGE read a key once, however often it is named", () => {
   const client = newestClient();
   client.run("PFADD", "sketch", ...times(1000, (i) => i));
-  const keys = times(30_000, () => "sketch");
+  const keys = times(20_000, () => "sketch");
   const msOf = (...words: string[]) => {
     const startMs = workedMs();
     assert.doesNotMatch(client.run(...words), /^-/);

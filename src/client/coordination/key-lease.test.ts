@@ -4,6 +4,7 @@ import { limits } from "../../base/limits.ts";
 import { KvClientError } from "../errors.ts";
 import { grantLease } from "./key-lease.ts";
 import type { Coordinator } from "./keys.ts";
+import { Service } from "./service.ts";
 
 /** Cluster time may run a tenth faster than this program's clock, after the leader's machine has slept. Found by the simulator (seed 10
  * with 5 programs): the keys of a lease went, and their owner counted on them. */
@@ -47,4 +48,21 @@ test("a lease outlives a renewal that times out", async () => {
     await new Promise(setImmediate);
   }
   assert.equal(lease.signal.reason, undefined);
+});
+
+test("an instance registers again if its lease expired while the grant waited for the server", async () => {
+  let nowMs = 0;
+  let grants = 0;
+  const client: Pick<Coordinator, "run" | "signal" | "until" | "monotonicMs"> = {
+    signal: new AbortController().signal,
+    monotonicMs: () => nowMs,
+    until: () => new Promise(() => {}),
+    run: async ({ words, convert }) => {
+      if (words[1] === "GRANT" && grants++ === 0) nowMs += 5_000;
+      return convert(7);
+    },
+  };
+  await new Service(client as Coordinator, "api").register({ address: "host:80" }, { ttl: 2_000 });
+  await new Promise(setImmediate);
+  assert.equal(grants, 2);
 });

@@ -37,6 +37,7 @@ export class Turn implements AsyncDisposable {
     this.#lease = lease;
     this.key = key;
     this.token = token;
+    if (lease.signal.aborted) this.#end.abort(lease.signal.reason);
     lease.signal.addEventListener("abort", () => this.#end.abort(lease.signal.reason), { once: true });
     void this.#guardKey();
   }

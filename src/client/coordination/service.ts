@@ -102,6 +102,8 @@ export class Registration implements AsyncDisposable {
     // The registration was closed meanwhile.
     if (this.#isClosed) return lease.release();
     this.#lease = lease;
+    // A grant that waited through an outage may already have expired, and an aborted signal calls no listener.
+    if (lease.signal.aborted) return void this.#beginAgain();
     lease.signal.addEventListener("abort", () => void this.#beginAgain(), { once: true });
     void this.#guardKey(lease);
   }
