@@ -1,5 +1,5 @@
-import { limits } from "../../src/base/limits.ts";
 import { Prng } from "../../sim/prng.ts";
+import { limits } from "../../src/base/limits.ts";
 import type { Result, Task } from "./member.ts";
 import { MemberProcess } from "./member-process.ts";
 import type { Scenario } from "./scenario.ts";
