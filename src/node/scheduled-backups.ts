@@ -58,7 +58,7 @@ export class ScheduledBackups implements BackupState {
     this.#parts = parts;
     this.#place = backupPlaceOf(plan.directory, plan.access, parts);
     this.#startedMs = parts.clock.wallMs();
-    this.#timer = this.#checkWhenServing(checkMs);
+    this.#timer = this.#checkWhenServing(Math.min(checkMs, plan.everyMs));
   }
 
   /** False after a failed check, and while a backup is overdue by more than one interval, for example because an attempt hangs. */
