@@ -13,7 +13,7 @@ export const memberLimits = {
   stateCheckIntervalPerCost: 100,
   /** Pause after each millisecond of hashing while there are few writes: even the check itself stays below 2 % of a core. */
   stateHashQuietPauseMs: 80,
-  /** The same under many writes. They are slower and keep old data alive until the hash is done, so it has to end sooner. */
+  /** Pause after each millisecond of hashing under many writes, which keep old data in memory until the hash is done. */
   stateHashBusyPauseMs: 10,
   /** Old data that only the hash still needs. Above this it runs without pauses, to free that memory. */
   stateHashHeldBytes: 8_388_608, // 8 MiB
