@@ -1,7 +1,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Command, CommandGroup } from "../src/protocol/spec/row.ts";
-import { commands } from "../src/protocol/spec/table.ts";
+import type { Command, CommandGroup } from "../src/protocol/commands/row.ts";
+import { commands } from "../src/protocol/commands/table.ts";
 
 /**
  * Writes docs/commands.md from the rows of the commands:
@@ -35,7 +35,7 @@ differs on purpose, [compatibility.md](compatibility.md) says so. \`SESSION\` is
 In the syntax \`[…]\` may be left out, \`<a | b>\` is one of several, and \`[key ...]\` is repeated as often as
 wanted. Each family of subcommands also answers \`HELP\`.
 
-This page is made from the rows in \`src/protocol/spec\`. After a change there run
+This page is made from the rows in \`src/protocol/commands/families\`. After a change there run
 \`npm run build && node dist/scripts/docs.js\`.
 `;
 

@@ -14,13 +14,13 @@ const longest: readonly string[] = [
   "test/differential/differential.slow",
   "test/paper/mutants.slow",
   "test/server/fairness.slow",
-  "test/import/import.slow",
+  "test/migrate/import.slow",
   "test/cluster/local.slow",
   "test/client/failover.slow",
   "src/engine/work.slow",
   "test/differential/differential",
   "test/durable/pauses.slow",
-  "test/import/export.slow",
+  "test/migrate/export.slow",
   "test/first-release.slow",
 ];
 

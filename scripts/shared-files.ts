@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { pureRooms } from "../test/floors.ts";
+import { pureRooms } from "../test/layers.ts";
 import type { Outcome, Place } from "./test-report.ts";
 
 /**

@@ -23,7 +23,7 @@ interface FailureDetails {
   readonly signal?: string | null;
 }
 
-/** With a reason that begins so a test may be skipped in every run: see test/programs.ts. */
+/** With a reason that begins so a test may be skipped in every run: see test/support/programs.ts. */
 export const noRight = "nobody may";
 
 /** A file whose tests take longer is reported with its time: somebody may want to name it `*.slow.test.ts`. */

@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { TemporaryFolder } from "../test/temporary-folder.ts";
+import { TemporaryFolder } from "../test/support/temporary-folder.ts";
 
 const main = join(import.meta.dirname, "main.js");
 

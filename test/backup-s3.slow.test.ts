@@ -3,12 +3,12 @@ import { randomBytes } from "node:crypto";
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { runKvorum } from "./command-line.ts";
-import { freePort } from "./redis-server.ts";
-import { S3Server, s3Server } from "./s3-server.ts";
 import { RawClient } from "./server/raw-client.ts";
 import { SpawnedNode } from "./server/spawned-node.ts";
-import { TemporaryFolder } from "./temporary-folder.ts";
+import { runKvorum } from "./support/command-line.ts";
+import { freePort } from "./support/redis-server.ts";
+import { S3Server, s3Server } from "./support/s3-server.ts";
+import { TemporaryFolder } from "./support/temporary-folder.ts";
 
 test(
   "backups go to a bucket of S3, the oldest are removed, and a cluster comes back from there",

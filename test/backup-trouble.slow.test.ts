@@ -5,10 +5,10 @@ import net from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
 import { limits } from "../src/base/limits.ts";
-import { type Ending, runKvorum, startKvorum } from "./command-line.ts";
 import { RawClient } from "./server/raw-client.ts";
 import { SpawnedNode } from "./server/spawned-node.ts";
-import { TemporaryFolder } from "./temporary-folder.ts";
+import { type Ending, runKvorum, startKvorum } from "./support/command-line.ts";
+import { TemporaryFolder } from "./support/temporary-folder.ts";
 
 /** What a node may do to who takes a backup from it: nothing must be left behind then. */
 

@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { runKvorum } from "./command-line.ts";
 import { RawClient } from "./server/raw-client.ts";
 import { SpawnedNode } from "./server/spawned-node.ts";
-import { TemporaryFolder } from "./temporary-folder.ts";
+import { runKvorum } from "./support/command-line.ts";
+import { TemporaryFolder } from "./support/temporary-folder.ts";
 
 const binary = Buffer.from([0, 255, 13, 10, 36]);
 

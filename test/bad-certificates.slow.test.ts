@@ -8,8 +8,8 @@ import { connect } from "node:tls";
 import { makeAuthority, makeCertificate } from "../src/cli/certificates/certificate.ts";
 import { Certificates } from "../src/platform/net/certificates.ts";
 import { Cluster } from "./cluster/cluster.ts";
-import { runKvorum } from "./command-line.ts";
-import { TemporaryFolder } from "./temporary-folder.ts";
+import { runKvorum } from "./support/command-line.ts";
+import { TemporaryFolder } from "./support/temporary-folder.ts";
 
 const authority = makeAuthority("ca", 1);
 const valid = makeCertificate(authority, "member", ["localhost"], 1);

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { limits } from "../src/base/limits.ts";
+import type { Command } from "../src/protocol/commands/row.ts";
+import { commands } from "../src/protocol/commands/table.ts";
 import type { Reply } from "../src/protocol/reply.ts";
-import type { Command } from "../src/protocol/spec/row.ts";
-import { commands } from "../src/protocol/spec/table.ts";
 import { Neighbour } from "./server/neighbour.ts";
 import { RawClient } from "./server/raw-client.ts";
 import { SpawnedNode } from "./server/spawned-node.ts";

@@ -4,10 +4,10 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import net from "node:net";
 import { test } from "node:test";
-import { type Ending, Running, runKvorum, startKvorum } from "./command-line.ts";
 import { Neighbour } from "./server/neighbour.ts";
 import { SpawnedNode } from "./server/spawned-node.ts";
-import { TemporaryFolder } from "./temporary-folder.ts";
+import { type Ending, Running, runKvorum, startKvorum } from "./support/command-line.ts";
+import { TemporaryFolder } from "./support/temporary-folder.ts";
 
 /** A start that cannot succeed says why in one line, and disturbs nobody. Wrong settings: command-line.slow.test.ts. */
 const start = ["start", "--memory", "--listen"];

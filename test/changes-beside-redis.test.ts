@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Change } from "../src/engine/changes.ts";
 import { Chance } from "./differential/chance.ts";
-import { EngineClient, type Word } from "./engine-harness.ts";
-import { writeOfKeys } from "./random-writes.ts";
-import { redis, startRedis } from "./redis-server.ts";
 import { RawClient } from "./server/raw-client.ts";
+import { EngineClient, type Word } from "./support/engine/harness.ts";
+import { writeOfKeys } from "./support/engine/random-writes.ts";
+import { redis, startRedis } from "./support/redis-server.ts";
 
 /** As Redis publishes them: "database event key". */
 function noticeOf({ db, event, key }: Change): string {

@@ -4,10 +4,10 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { saveCorruptionMark } from "../src/log/directory/corruption-mark.ts";
 import { systemDisk } from "../src/platform/disk/disk-system.ts";
-import { runKvorum } from "./command-line.ts";
 import { RawClient } from "./server/raw-client.ts";
 import { SpawnedNode } from "./server/spawned-node.ts";
-import { TemporaryFolder } from "./temporary-folder.ts";
+import { runKvorum } from "./support/command-line.ts";
+import { TemporaryFolder } from "./support/temporary-folder.ts";
 
 /** `kvorum check` on directories of real nodes. What it says of which damage: src/log/check/check.test.ts. */
 

@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { setTimeout } from "node:timers/promises";
 import { readProcessTable } from "../src/platform/process-table.ts";
-import { program, Running } from "./command-line.ts";
-import { requireProgram } from "./programs.ts";
 import { RawClient } from "./server/raw-client.ts";
 import { SpawnedNode } from "./server/spawned-node.ts";
+import { program, Running } from "./support/command-line.ts";
+import { requireProgram } from "./support/programs.ts";
 
 /** What becomes of the processes of a command that `kvorum lock` runs. */
 const script = requireProgram("script");

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { type Running, startKvorum } from "./command-line.ts";
 import { RawClient } from "./server/raw-client.ts";
 import { SpawnedNode } from "./server/spawned-node.ts";
+import { type Running, startKvorum } from "./support/command-line.ts";
 
 /** `kvorum watch`, `kvorum lock` and `kvorum lease`. */
 let node: SpawnedNode;

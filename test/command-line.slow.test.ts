@@ -5,9 +5,9 @@ import net from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { type Ending, runKvorum, startAtTerminal, startKvorum } from "./command-line.ts";
-import { type ProgramName, requireProgram } from "./programs.ts";
-import { freePort, redis, startRedis } from "./redis-server.ts";
+import { type Ending, runKvorum, startAtTerminal, startKvorum } from "./support/command-line.ts";
+import { type ProgramName, requireProgram } from "./support/programs.ts";
+import { freePort, redis, startRedis } from "./support/redis-server.ts";
 
 const script = requireProgram("script" as ProgramName);
 const folder = mkdtempSync(join(tmpdir(), "kvorum-command-line-"));

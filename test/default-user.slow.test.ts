@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { Cluster } from "./cluster/cluster.ts";
 import { RawClient } from "./server/raw-client.ts";
 import { SpawnedNode } from "./server/spawned-node.ts";
-import { TemporaryFolder } from "./temporary-folder.ts";
+import { TemporaryFolder } from "./support/temporary-folder.ts";
 
 async function login(port: number, password: string): Promise<string> {
   await using client = await RawClient.connect(port);

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { systemDisk } from "../src/platform/disk/disk-system.ts";
-import { container, containers, killChildren } from "./container.ts";
+import { container, containers, killChildren } from "./support/container.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "kvorum-lock-"));
 /** Processes that a failed test has left would keep this one waiting. */
@@ -189,7 +189,7 @@ class Holder {
   readonly #isWrapped: boolean;
 
   constructor(directory: string, wrapper: readonly string[] = []) {
-    const program = join(import.meta.dirname, "disk-lock-holder.js");
+    const program = join(import.meta.dirname, "support/disk/lock-holder.js");
     const [command, ...args] = [...wrapper, process.execPath, program, directory];
     this.#isWrapped = wrapper.length > 0;
     // A wrapper complains when what it has started is killed.

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { SimDisk } from "../sim/disk/disk.ts";
 import { systemDisk } from "../src/platform/disk/disk-system.ts";
-import { diskSuite } from "./disk-suite.ts";
+import { diskSuite } from "./support/disk/suite.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "kvorum-disk-"));
 after(() => rmSync(folder, { recursive: true }));
@@ -33,7 +33,7 @@ test("files and directories are their owner's alone", async () => {
 
 test("a write that the system takes only in part goes on, and fails with the reason it then gives", () => {
   const path = join(emptyDirectory(), "file");
-  const program = join(import.meta.dirname, "disk-limited-writer.js");
+  const program = join(import.meta.dirname, "support/disk/limited-writer.js");
   // Eight blocks of 512 bytes.
   const command = 'ulimit -f 8 && exec "$0" "$@"';
   const { stdout } = spawnSync("sh", ["-c", command, process.execPath, program, path], { encoding: "utf8" });

@@ -8,9 +8,9 @@ import { batchHeaderBytes, writeBatchTime } from "../src/engine/batch.ts";
 import { encodeArguments, encodeTransaction } from "../src/engine/transaction.ts";
 import { entryKinds } from "../src/log/entry.ts";
 import { systemDisk } from "../src/platform/disk/disk-system.ts";
-import { program, runKvorum } from "./command-line.ts";
-import { entry, TestLog } from "./log-harness.ts";
-import { TemporaryFolder } from "./temporary-folder.ts";
+import { program, runKvorum } from "./support/command-line.ts";
+import { entry, TestLog } from "./support/log/harness.ts";
+import { TemporaryFolder } from "./support/temporary-folder.ts";
 
 type Words = readonly (string | Buffer)[];
 

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, afterEach, before, test } from "node:test";
 import { Cluster } from "./cluster/cluster.ts";
-import { Running } from "./command-line.ts";
+import { Running } from "./support/command-line.ts";
 
 const root = join(import.meta.dirname, "../..");
 const names = readdirSync(join(root, "examples"))

@@ -4,10 +4,10 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSyn
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
-import { Running, runKvorum } from "./command-line.ts";
-import { firstRelease, oldRelease, requireRelease } from "./old-release.ts";
 import { SpawnedNode } from "./server/spawned-node.ts";
-import { TemporaryFolder } from "./temporary-folder.ts";
+import { Running, runKvorum } from "./support/command-line.ts";
+import { firstRelease, oldRelease, requireRelease } from "./support/old-release.ts";
+import { TemporaryFolder } from "./support/temporary-folder.ts";
 
 /** Programs that were written for the first release go on working. */
 const root = join(import.meta.dirname, "../..");

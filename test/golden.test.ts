@@ -11,8 +11,8 @@ import { SnapshotStore } from "../src/log/snapshots/snapshots.ts";
 import { systemClock } from "../src/platform/clock.ts";
 import { silentLogger } from "../src/platform/logger.ts";
 import type { Entry } from "../src/raft/types.ts";
-import { allEntries, clusterId, directory, entry, scanned, TestLog } from "./log-harness.ts";
-import { sparse } from "./log-shapes.ts";
+import { allEntries, clusterId, directory, entry, scanned, TestLog } from "./support/log/harness.ts";
+import { sparse } from "./support/log/shapes.ts";
 
 /**
  * Data directories as each version of the format wrote them: every later version must read them. A new format gets

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Change } from "../src/engine/changes.ts";
-import { row } from "./new-command.ts";
+import { row } from "./support/new-command.ts";
 
 const { LiveServer } = await import("./server/live-server.ts");
 const { RawClient } = await import("./server/raw-client.ts");
-const { EngineClient } = await import("./engine-harness.ts");
+const { EngineClient } = await import("./support/engine/harness.ts");
 const { commandsPage } = await import("../scripts/docs.ts");
 const { help } = await import("../src/cli/shell/help.ts");
 const { default: colors } = await import("picocolors");

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { program, Running } from "./command-line.ts";
 import { RawClient } from "./server/raw-client.ts";
-import { TemporaryFolder } from "./temporary-folder.ts";
+import { program, Running } from "./support/command-line.ts";
+import { TemporaryFolder } from "./support/temporary-folder.ts";
 
 if (process.platform !== "win32") {
   test("a node with few open files keeps some for itself, and tells surplus clients so", async () => {

@@ -3,9 +3,9 @@ import { existsSync } from "node:fs";
 import { test } from "node:test";
 import { KvClient } from "../src/client/index.ts";
 import { Cluster } from "./cluster/cluster.ts";
-import { runKvorum } from "./command-line.ts";
 import { endpoint } from "./etcd/members.ts";
 import { until } from "./replica/cluster-run.ts";
+import { runKvorum } from "./support/command-line.ts";
 
 function post(cluster: Cluster, id: string, path: string, body: unknown = {}): Promise<Response> {
   return fetch(`http://${endpoint(cluster, id)}/v3/${path}`, { method: "POST", body: JSON.stringify(body) });

@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { runKvorum } from "./command-line.ts";
-import { freePort } from "./redis-server.ts";
 import { RawClient } from "./server/raw-client.ts";
 import { SpawnedNode } from "./server/spawned-node.ts";
-import { TemporaryFolder } from "./temporary-folder.ts";
+import { runKvorum } from "./support/command-line.ts";
+import { freePort } from "./support/redis-server.ts";
+import { TemporaryFolder } from "./support/temporary-folder.ts";
 
 const everySecond = ["--backup-interval", "1", "--backup-keep", "2"];
 

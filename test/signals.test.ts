@@ -3,9 +3,9 @@ import { once } from "node:events";
 import net from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
-import { program, Running } from "./command-line.ts";
-import { container, containers, killChildren } from "./container.ts";
-import { TemporaryFolder } from "./temporary-folder.ts";
+import { program, Running } from "./support/command-line.ts";
+import { container, containers, killChildren } from "./support/container.ts";
+import { TemporaryFolder } from "./support/temporary-folder.ts";
 
 test("a command that is the first process of a container ends by a signal", containers, async () => {
   const silent = net.createServer().listen(0, "127.0.0.1").unref();

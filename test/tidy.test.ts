@@ -60,7 +60,7 @@ test("no mark of unfinished work is left", () => {
 });
 
 test("no test is singled out or left out", () => {
-  // A missing program is no reason to write a skip: requireProgram in test/programs.ts is the one place.
+  // A missing program is no reason to write a skip: requireProgram in test/support/programs.ts is the one place.
   // The runner's own test hands it made-up tests of every kind.
   const tests = code.filter((path) => path.endsWith(".test.ts") && !path.endsWith("/runner.slow.test.ts"));
   const called = /\b(?:test|it|describe|suite|t|context)\.(?:only|skip|todo)\b/;

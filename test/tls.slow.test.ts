@@ -15,12 +15,12 @@ import { Certificates } from "../src/platform/net/certificates.ts";
 import { systemNet } from "../src/platform/net/net-system.ts";
 import { encodeRequest } from "../src/protocol/request-encoder.ts";
 import { Cluster } from "./cluster/cluster.ts";
-import { runKvorum } from "./command-line.ts";
-import { requireProgram } from "./programs.ts";
-import { freePort } from "./redis-server.ts";
 import { RawClient } from "./server/raw-client.ts";
 import { SpawnedNode } from "./server/spawned-node.ts";
-import { TemporaryFolder } from "./temporary-folder.ts";
+import { runKvorum } from "./support/command-line.ts";
+import { requireProgram } from "./support/programs.ts";
+import { freePort } from "./support/redis-server.ts";
+import { TemporaryFolder } from "./support/temporary-folder.ts";
 
 async function makeCertificates(folder: string, ...options: readonly string[]): Promise<string> {
   const { code, stderr } = await runKvorum(["cert", folder, ...options]);

@@ -3,10 +3,10 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { readConfig } from "../src/node/config.ts";
 import { startNode } from "../src/node/index.ts";
-import { program, Running } from "./command-line.ts";
-import { freePort } from "./redis-server.ts";
 import { RawClient } from "./server/raw-client.ts";
-import { TemporaryFolder } from "./temporary-folder.ts";
+import { program, Running } from "./support/command-line.ts";
+import { freePort } from "./support/redis-server.ts";
+import { TemporaryFolder } from "./support/temporary-folder.ts";
 
 /** What a node prints decides about nothing: it serves on, and its snapshots count. */
 
@@ -50,7 +50,7 @@ if (process.platform === "linux") {
 }
 
 test("a reader that reads nothing does not keep the process waiting, and then gets the last lines too", async () => {
-  const running = new Running(process.execPath, [join(import.meta.dirname, "unread-printer.js")], {});
+  const running = new Running(process.execPath, [join(import.meta.dirname, "support/unread-printer.js")], {});
   running.process.stderr!.pause();
   await running.sees(/^printed$/m);
   running.process.stderr!.resume();

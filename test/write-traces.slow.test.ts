@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { test } from "node:test";
-import { freePort } from "./redis-server.ts";
 import { RawClient } from "./server/raw-client.ts";
 import { SpawnedNode } from "./server/spawned-node.ts";
-import { TemporaryFolder } from "./temporary-folder.ts";
+import { freePort } from "./support/redis-server.ts";
+import { TemporaryFolder } from "./support/temporary-folder.ts";
 
 interface Span {
   readonly traceId: string;

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { requireProgram } from "../../test/programs.ts";
+import { requireProgram } from "../../test/support/programs.ts";
 import { DataFolders } from "../data-folders.ts";
 import { Cluster } from "../peers/cluster.ts";
 import { etcdCall, etcdVoters } from "../peers/etcd-cluster.ts";

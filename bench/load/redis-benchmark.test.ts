@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { requireProgram } from "../../test/programs.ts";
+import { requireProgram } from "../../test/support/programs.ts";
 import { startRedis } from "../peers/redis.ts";
 import { parseCsv, redisBenchmark, redisBenchmarkCommand } from "./redis-benchmark.ts";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
-import { requireProgram } from "../../test/programs.ts";
+import { requireProgram } from "../../test/support/programs.ts";
 import { DataFolders } from "../data-folders.ts";
 import { ask } from "../peers/ask.ts";
 import { Cluster, type ClusterKind } from "../peers/cluster.ts";

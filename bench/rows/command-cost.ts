@@ -1,4 +1,4 @@
-import { makers, shareOfTime } from "../../test/costly-transactions.ts";
+import { makers, shareOfTime } from "../../test/support/engine/costly-transactions.ts";
 import type { Figure, Findings, Goal } from "../results.ts";
 import type { Bench, Row } from "../row.ts";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { DiskFile } from "../../src/platform/disk/disk.ts";
-import { bytesOf, synced, written } from "../../test/disk-calls.ts";
+import { bytesOf, synced, written } from "../../test/support/disk/calls.ts";
 import { Prng } from "../prng.ts";
 import type { Turns } from "./calls.ts";
 import { type CrashKind, crashKinds } from "./crash.ts";

@@ -5,9 +5,9 @@ export const collections: readonly Mutant[] = [
   {
     name: "members-draw-for-themselves",
     bug: "Which members SPOP takes depends on what a node has drawn for its readers.",
-    rule: "Random choices of writes are the same on every member (src/engine/commands/random.ts).",
+    rule: "Random choices of writes are the same on every member (src/engine/commands/shared/random.ts).",
     foundBy: ["simulator"],
-    file: "engine/commands/random.js",
+    file: "engine/commands/shared/random.js",
     right: "if (x.maySlice)",
     wrong: "if (false)",
   },
@@ -48,7 +48,7 @@ export const collections: readonly Mutant[] = [
     bug: "The log says how many keys make room, and each member draws which ones.",
     rule: "One member chooses which keys go, and all members remove them (src/engine/eviction/eviction.ts).",
     foundBy: ["simulator"],
-    file: "engine/commands/eviction.js",
+    file: "engine/commands/keys/eviction.js",
     right: "const handle = peekKey(x, i);",
     wrong: `let handle = 0;
         x.keyspace.sample(false, Math.imul(x.engine.evictedKeys + i, 0x9e3779b1) >>> 1, 1, (one) => {

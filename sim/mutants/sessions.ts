@@ -18,7 +18,7 @@ export const sessions: readonly Mutant[] = [
     rule: "A retry is answered from memory (thesis 6.3).",
     point: 19,
     foundBy: ["simulator"],
-    file: "engine/commands/sessions.js",
+    file: "engine/commands/internal/sessions.js",
     right: "if (replies.has(sequence)) {",
     wrong: "if (false) {",
   },

@@ -1,9 +1,9 @@
 import type { Engine } from "../../src/engine/engine.ts";
 import { encodeArguments } from "../../src/engine/transaction.ts";
+import { commandOf } from "../../src/protocol/commands/table.ts";
 import type { Reply } from "../../src/protocol/reply.ts";
 import { ReplyDecoder } from "../../src/protocol/reply-decoder.ts";
 import { ReplyWriter } from "../../src/protocol/reply-writer.ts";
-import { commandOf } from "../../src/protocol/spec/table.ts";
 
 /** What a node's state answers to a read, in RESP2. */
 export function askEngine(engine: Engine, ...words: readonly string[]): Reply {

@@ -1,11 +1,11 @@
 import type { Engine } from "../../src/engine/engine.ts";
 import type { Watched } from "../../src/engine/transaction.ts";
 import type { Arguments } from "../../src/protocol/arguments.ts";
+import type { Command } from "../../src/protocol/commands/row.ts";
+import { commandOf } from "../../src/protocol/commands/table.ts";
 import type { Reply } from "../../src/protocol/reply.ts";
 import { BROKEN, PUSH, REPLY, ReplyDecoder } from "../../src/protocol/reply-decoder.ts";
 import { ReplyWriter } from "../../src/protocol/reply-writer.ts";
-import type { Command } from "../../src/protocol/spec/row.ts";
-import { commandOf } from "../../src/protocol/spec/table.ts";
 import {
   DONE,
   FULL,

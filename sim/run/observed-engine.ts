@@ -3,8 +3,8 @@ import type { Slice } from "../../src/engine/execution.ts";
 import type { PagePool } from "../../src/engine/memory/pages.ts";
 import type { Waiter } from "../../src/engine/waiting/waiter.ts";
 import type { Arguments } from "../../src/protocol/arguments.ts";
+import type { Command } from "../../src/protocol/commands/row.ts";
 import type { ReplyWriter } from "../../src/protocol/reply-writer.ts";
-import type { Command } from "../../src/protocol/spec/row.ts";
 
 /** A command that was carried out on a node. */
 export interface Execution {

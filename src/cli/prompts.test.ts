@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import pc from "picocolors";
-import { topCommands } from "../protocol/spec/table.ts";
+import { topCommands } from "../protocol/commands/table.ts";
 import { complete } from "./shell/completion.ts";
 import { help } from "./shell/help.ts";
 import { hintFor } from "./shell/hint.ts";

@@ -1,5 +1,5 @@
 import { settingOfHabit } from "../node/setting-meant.ts";
-import { commandNamed } from "../protocol/spec/table.ts";
+import { commandNamed } from "../protocol/commands/table.ts";
 
 /**
  * Turns an error of commander, such as "error: unknown option '--lisen'\n(Did you mean --listen?)", into one line that says what

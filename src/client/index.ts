@@ -41,7 +41,7 @@ export type { QueueOptions, Turn } from "./coordination/queue.ts";
 export type { Instance, Registration, Service } from "./coordination/service.ts";
 export type { KeyChange, KeyWatch, WatchOptions } from "./coordination/watch.ts";
 export { KvClientError, type KvClientErrorCode } from "./errors.ts";
-export type { Message, SubscribeOptions, Subscription } from "./messages/subscription.ts";
 export type { KvClientStats, OperationMessage } from "./operations/telemetry.ts";
 export type { ConsistencyOptions } from "./options/consistency.ts";
 export type { KvClientOptions, ReadPolicy } from "./options/options.ts";
+export type { Message, SubscribeOptions, Subscription } from "./pubsub/subscription.ts";

@@ -1,8 +1,8 @@
 import { assert } from "../base/assert.ts";
 import { limits } from "../base/limits.ts";
 import { Arguments } from "../protocol/arguments.ts";
-import type { Command } from "../protocol/spec/row.ts";
-import { commandOf } from "../protocol/spec/table.ts";
+import type { Command } from "../protocol/commands/row.ts";
+import { commandOf } from "../protocol/commands/table.ts";
 import { readWholeCommand } from "../protocol/whole-command.ts";
 import { encodeArguments } from "./transaction.ts";
 

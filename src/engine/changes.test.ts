@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { carryOut, itemOf, type Words } from "../../test/costly-transactions.ts";
 import { Chance } from "../../test/differential/chance.ts";
-import { dump } from "../../test/engine-dump.ts";
-import { EngineClient } from "../../test/engine-harness.ts";
-import { anyWrite } from "../../test/random-writes.ts";
+import { carryOut, itemOf, type Words } from "../../test/support/engine/costly-transactions.ts";
+import { dump } from "../../test/support/engine/dump.ts";
+import { EngineClient } from "../../test/support/engine/harness.ts";
+import { anyWrite } from "../../test/support/engine/random-writes.ts";
 import type { Change } from "./changes.ts";
 import { engineVersionMax } from "./version.ts";
 

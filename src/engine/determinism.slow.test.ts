@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { EngineClient, type Word } from "../../test/engine-harness.ts";
+import { EngineClient, type Word } from "../../test/support/engine/harness.ts";
 
 /**
  * Two members with the same keys. One wrote them once; the other changed and deleted records in between, so that its

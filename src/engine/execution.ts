@@ -1,6 +1,6 @@
 import type { Arguments } from "../protocol/arguments.ts";
+import type { Command } from "../protocol/commands/row.ts";
 import type { ReplyWriter } from "../protocol/reply-writer.ts";
-import type { Command } from "../protocol/spec/row.ts";
 import type { ChangeNames } from "./changes.ts";
 import type { Engine } from "./engine.ts";
 import type { Keyspace } from "./keys/keyspace.ts";

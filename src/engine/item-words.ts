@@ -1,5 +1,5 @@
 import type { Arguments } from "../protocol/arguments.ts";
-import { numberArguments } from "../protocol/spec/session.ts";
+import { numberArguments } from "../protocol/commands/families/session.ts";
 
 /**
  * The words by which items of the log are known that hold other commands:

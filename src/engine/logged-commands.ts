@@ -1,5 +1,5 @@
 import { Arguments } from "../protocol/arguments.ts";
-import { numberArguments } from "../protocol/spec/session.ts";
+import { numberArguments } from "../protocol/commands/families/session.ts";
 import { readWholeCommand } from "../protocol/whole-command.ts";
 import { batchHeaderBytes } from "./batch.ts";
 import { isNumbered, isTransactionAt, transactionWord } from "./item-words.ts";

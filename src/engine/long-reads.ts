@@ -1,7 +1,7 @@
 import { limits } from "../base/limits.ts";
 import type { Arguments } from "../protocol/arguments.ts";
-import { firstKeyOf, keysAfter } from "../protocol/spec/keys.ts";
-import type { Command } from "../protocol/spec/row.ts";
+import { firstKeyOf, keysAfter } from "../protocol/commands/keys.ts";
+import type { Command } from "../protocol/commands/row.ts";
 import { countOf, isTree } from "./collections/head.ts";
 import { commandsById } from "./commands/index.ts";
 import type { Engine } from "./engine.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { Pair, play, steps } from "../../test/engine-steps.ts";
+import { Pair, play, steps } from "../../test/support/engine/steps.ts";
 
 test("the engine answers and holds what a Map for each database does, over long random histories", () => {
   const history = fc.array(steps, { minLength: 50, maxLength: 400, size: "max" });

@@ -1,6 +1,6 @@
 import { test } from "node:test";
 import fc from "fast-check";
-import { Pair, play, steps } from "../../test/engine-steps.ts";
+import { Pair, play, steps } from "../../test/support/engine/steps.ts";
 
 test("the engine answers and holds what a Map for each database does; model.slow.test.ts has longer histories", () => {
   fc.assert(

@@ -1,6 +1,6 @@
 import type { Arguments } from "../protocol/arguments.ts";
-import { numberArguments } from "../protocol/spec/session.ts";
-import { findCommand } from "../protocol/spec/table.ts";
+import { numberArguments } from "../protocol/commands/families/session.ts";
+import { findCommand } from "../protocol/commands/table.ts";
 import type { Engine } from "./engine.ts";
 import { isTransactionAt } from "./item-words.ts";
 

@@ -1,9 +1,9 @@
 import { limits } from "../base/limits.ts";
 import { copyBytes } from "../base/words.ts";
 import { Arguments } from "../protocol/arguments.ts";
+import type { Command } from "../protocol/commands/row.ts";
+import { commandOf } from "../protocol/commands/table.ts";
 import type { ReplyWriter } from "../protocol/reply-writer.ts";
-import type { Command } from "../protocol/spec/row.ts";
-import { commandOf } from "../protocol/spec/table.ts";
 import { writeNumber, writeText } from "../protocol/text-bytes.ts";
 import { readWholeCommand } from "../protocol/whole-command.ts";
 import { commandsById } from "./commands/index.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { commands } from "../protocol/spec/table.ts";
+import { commands } from "../protocol/commands/table.ts";
 import { broughtBy } from "./version.ts";
 import { sinceOf } from "./within.ts";
 

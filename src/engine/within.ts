@@ -1,6 +1,6 @@
 import { Arguments } from "../protocol/arguments.ts";
-import type { Command } from "../protocol/spec/row.ts";
-import { commandOf } from "../protocol/spec/table.ts";
+import type { Command } from "../protocol/commands/row.ts";
+import { commandOf } from "../protocol/commands/table.ts";
 import { commandsById } from "./commands/index.ts";
 import { forEachQueued } from "./transaction.ts";
 

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Chance } from "../../test/differential/chance.ts";
 import {
   addAllCollections,
   addCollections,
@@ -11,14 +12,13 @@ import {
   passingCommands,
   shareOfTime,
   type Words,
-} from "../../test/costly-transactions.ts";
-import { Chance } from "../../test/differential/chance.ts";
-import { dump, firstDifference } from "../../test/engine-dump.ts";
-import { EngineClient, newestClient } from "../../test/engine-harness.ts";
-import { anyWrite } from "../../test/random-writes.ts";
-import { slowness } from "../../test/work.ts";
+} from "../../test/support/engine/costly-transactions.ts";
+import { dump, firstDifference } from "../../test/support/engine/dump.ts";
+import { EngineClient, newestClient } from "../../test/support/engine/harness.ts";
+import { anyWrite } from "../../test/support/engine/random-writes.ts";
+import { slowness } from "../../test/support/engine/work.ts";
 import { limits } from "../base/limits.ts";
-import { commandNamed } from "../protocol/spec/table.ts";
+import { commandNamed } from "../protocol/commands/table.ts";
 import { Engine } from "./engine.ts";
 import { loadChunk } from "./snapshot/chunk.ts";
 import { Image } from "./snapshot/image.ts";

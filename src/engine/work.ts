@@ -1,6 +1,6 @@
 import type { Arguments } from "../protocol/arguments.ts";
-import { keysAfter, keysWithIds } from "../protocol/spec/keys.ts";
-import type { Command } from "../protocol/spec/row.ts";
+import { keysAfter, keysWithIds } from "../protocol/commands/keys.ts";
+import type { Command } from "../protocol/commands/row.ts";
 
 /**
  * Counts the work of a request by its keys, arguments and bytes, in steps of about a nanosecond. A handler adds to

@@ -3,7 +3,7 @@ import { mkdirSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { TemporaryFolder } from "../../test/temporary-folder.ts";
+import { TemporaryFolder } from "../../test/support/temporary-folder.ts";
 import { type ConfigInput, type ConfigReading, readConfig } from "./config.ts";
 import { ConfigError } from "./config-error.ts";
 import { settings } from "./config-schema.ts";

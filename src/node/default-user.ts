@@ -1,6 +1,6 @@
 import { defaultUser } from "../engine/users/users.ts";
 import { pause } from "../platform/clock.ts";
-import { commandNamed } from "../protocol/spec/table.ts";
+import { commandNamed } from "../protocol/commands/table.ts";
 import { carryOut } from "../server/carry-out.ts";
 import type { ServerContext } from "../server/context.ts";
 

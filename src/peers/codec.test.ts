@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { anyMessage, ends, messageKinds, sent } from "../../test/peer-messages.ts";
+import { anyMessage, ends, messageKinds, sent } from "../../test/support/peer-messages.ts";
 import { limits } from "../base/limits.ts";
 import { writeU32 } from "../base/numbers.ts";
 import { crc32 } from "../platform/crc32.ts";

@@ -11,7 +11,7 @@ export const protocolVersion = 1;
 /** The newest format of frames that this release knows. README.md describes it. */
 export const frameFormatMax = 2;
 
-/** The newest form of relayed messages that this release knows. src/messages has the words. */
+/** The newest form of relayed messages that this release knows. src/pubsub has the words. */
 export const relayFormatMax = 2;
 /** The first form in which a member takes messages that were held for it. */
 export const relayFormatOfHeld = 2;

@@ -125,7 +125,7 @@ export interface RepairRequest extends Envelope {
   readonly index: LogIndex;
 }
 
-/** What clients of the sender have published, in the words of src/messages. The replica never sees it. */
+/** What clients of the sender have published, in the words of src/pubsub. The replica never sees it. */
 export interface Relayed extends Envelope {
   readonly type: "relayed";
   readonly payload: Buffer;

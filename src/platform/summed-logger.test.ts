@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { HandClock } from "../../test/log-harness.ts";
+import { HandClock } from "../../test/support/log/harness.ts";
 import { silentLogger } from "./logger.ts";
 import { SummedLogger } from "./summed-logger.ts";
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { redis, startRedis } from "../../test/redis-server.ts";
 import { RawClient } from "../../test/server/raw-client.ts";
-import { TemporaryFolder } from "../../test/temporary-folder.ts";
+import { redis, startRedis } from "../../test/support/redis-server.ts";
+import { TemporaryFolder } from "../../test/support/temporary-folder.ts";
 import { keySlot } from "./key-slot.ts";
 
 /** From the Redis cluster specification, and around its braces. */

@@ -1,7 +1,7 @@
 import { limits } from "../base/limits.ts";
 import { Arguments } from "./arguments.ts";
+import { topCommands } from "./commands/table.ts";
 import { InlineSplitter } from "./inline.ts";
-import { topCommands } from "./spec/table.ts";
 import { textWords } from "./text.ts";
 
 export type Protocol = "redis" | "text";

@@ -1,8 +1,8 @@
 import { limits } from "../base/limits.ts";
 import { copyBytes, copyRange, viewOf } from "../base/words.ts";
 import type { Arguments } from "./arguments.ts";
+import type { Command } from "./commands/row.ts";
 import type { PushMessage } from "./push-message.ts";
-import type { Command } from "./spec/row.ts";
 import { writeBulks, writeNumber, writeText } from "./text-bytes.ts";
 
 const CR = 13;

@@ -11,7 +11,7 @@ import type { SkippedCommand } from "../log/directory/skipped-commands.ts";
 import type { Wal } from "../log/wal/wal.ts";
 import type { PeerMessage } from "../peers/message.ts";
 import type { Clock, Timer } from "../platform/clock.ts";
-import { mayWait } from "../protocol/spec/table.ts";
+import { mayWait } from "../protocol/commands/table.ts";
 import type { Change } from "../raft/configuration.ts";
 import type { NodeStatus } from "../raft/raw-node.ts";
 import type { Status } from "../raft/ready.ts";

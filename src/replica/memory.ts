@@ -8,7 +8,7 @@ import type { Users } from "../engine/users/users.ts";
 import { engineVersionMax } from "../engine/version.ts";
 import type { Clock, Timer } from "../platform/clock.ts";
 import type { Arguments } from "../protocol/arguments.ts";
-import { commandOf, mayWait } from "../protocol/spec/table.ts";
+import { commandOf, mayWait } from "../protocol/commands/table.ts";
 import { ClusterTime } from "./apply/cluster-time.ts";
 import {
   type Count,

@@ -1,5 +1,5 @@
 import type { FormLimits } from "../engine/collections/forms.ts";
-import { encodingOf } from "../engine/commands/introspect.ts";
+import { encodingOf } from "../engine/commands/keys/introspect.ts";
 import type { Engine } from "../engine/engine.ts";
 import { isReadOnlyScript } from "../engine/scripts/route.ts";
 import { datasetDigest, valueDigest } from "../engine/snapshot/redis-digest.ts";
@@ -7,9 +7,9 @@ import { reloadFault } from "../engine/snapshot/reload.ts";
 import { stateHash } from "../engine/snapshot/state-hash.ts";
 import { encodeArguments } from "../engine/transaction.ts";
 import type { Arguments } from "../protocol/arguments.ts";
+import type { Command } from "../protocol/commands/row.ts";
+import { commandOf } from "../protocol/commands/table.ts";
 import { ReplyWriter } from "../protocol/reply-writer.ts";
-import type { Command } from "../protocol/spec/row.ts";
-import { commandOf } from "../protocol/spec/table.ts";
 import type { KeyspaceView, StoreView, ValueFacts } from "./contract.ts";
 
 /** The figures of INFO and MEMORY about an engine. `learnTime` lets it remove expired keys before they are counted. */

@@ -1,13 +1,13 @@
 import { KvorumError } from "../base/errors.ts";
 import { limits } from "../base/limits.ts";
-import type { Subscriber } from "../messages/contract.ts";
-import type { MessageHub } from "../messages/hub.ts";
-import { Subscriptions } from "../messages/subscriptions.ts";
 import type { Stream, StreamHandler } from "../platform/net/net.ts";
 import type { Arguments } from "../protocol/arguments.ts";
 import type { PushMessage } from "../protocol/push-message.ts";
 import { ReplyWriter } from "../protocol/reply-writer.ts";
 import { BROKEN, COMMAND, PARTIAL, RequestDecoder } from "../protocol/request-decoder.ts";
+import type { Subscriber } from "../pubsub/contract.ts";
+import type { MessageHub } from "../pubsub/hub.ts";
+import { Subscriptions } from "../pubsub/subscriptions.ts";
 import type { AccessControl } from "../server/access/access-control.ts";
 import { wrongPassword } from "../server/commands/hello.ts";
 import { KeptBytes } from "../server/connection/kept-bytes.ts";

@@ -1,8 +1,8 @@
 import type { Address } from "../base/address.ts";
 import { encodeArguments } from "../engine/transaction.ts";
 import type { Timer } from "../platform/clock.ts";
+import { commandNamed } from "../protocol/commands/table.ts";
 import { ReplyWriter } from "../protocol/reply-writer.ts";
-import { commandNamed } from "../protocol/spec/table.ts";
 import { FULL, LATER, type Origin, type Request } from "../replica/contract.ts";
 import { type MemberStanding, standingOf } from "../server/cluster/standing.ts";
 import type { ServerContext } from "../server/context.ts";

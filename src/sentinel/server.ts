@@ -1,10 +1,10 @@
 import { type Address, formatAddress, isEverywhere } from "../base/address.ts";
 import { limits } from "../base/limits.ts";
 import { Changes } from "../engine/changes.ts";
-import { MessageHub } from "../messages/hub.ts";
 import type { Timer } from "../platform/clock.ts";
 import type { Listener, Stream } from "../platform/net/net.ts";
 import type { PushMessage } from "../protocol/push-message.ts";
+import { MessageHub } from "../pubsub/hub.ts";
 import { hostOf } from "../server/access/host.ts";
 import { PortGuard } from "../server/access/port-guard.ts";
 import type { ServerContext } from "../server/context.ts";

@@ -1,6 +1,6 @@
 import { encodeArguments } from "../engine/transaction.ts";
+import { commandOf } from "../protocol/commands/table.ts";
 import { ReplyWriter } from "../protocol/reply-writer.ts";
-import { commandOf } from "../protocol/spec/table.ts";
 import { DONE, FULL, LATER, type Origin, type Replica } from "../replica/contract.ts";
 
 /**

@@ -1,7 +1,7 @@
 import { encodeArguments } from "../engine/transaction.ts";
 import type { Arguments } from "../protocol/arguments.ts";
+import type { Command } from "../protocol/commands/row.ts";
 import { ReplyWriter } from "../protocol/reply-writer.ts";
-import type { Command } from "../protocol/spec/row.ts";
 import { DONE, LATER, type Origin, type Replica } from "../replica/contract.ts";
 
 /**

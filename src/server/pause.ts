@@ -1,6 +1,6 @@
 import type { Clock, Timer } from "../platform/clock.ts";
 import type { Arguments } from "../protocol/arguments.ts";
-import type { Command } from "../protocol/spec/row.ts";
+import type { Command } from "../protocol/commands/row.ts";
 import type { StoreView } from "../replica/contract.ts";
 
 /** What a pause holds up: everything, or only what may write. */

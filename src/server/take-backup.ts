@@ -2,7 +2,7 @@ import { KvorumError } from "../base/errors.ts";
 import type { SnapshotMeta } from "../log/snapshots/snapshot-file.ts";
 import { verifySnapshot } from "../log/snapshots/verify-snapshot.ts";
 import type { ReadableFile } from "../platform/disk/disk.ts";
-import { commandNamed } from "../protocol/spec/table.ts";
+import { commandNamed } from "../protocol/commands/table.ts";
 import type { HeldSnapshot, Replica } from "../replica/contract.ts";
 import { carryOut } from "./carry-out.ts";
 

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Chance } from "../../test/differential/chance.ts";
-import { EngineClient } from "../../test/engine-harness.ts";
-import { anyWrite } from "../../test/random-writes.ts";
 import { TurnClock } from "../../test/server/turn-clock.ts";
+import { EngineClient } from "../../test/support/engine/harness.ts";
+import { anyWrite } from "../../test/support/engine/random-writes.ts";
 import { prefixEnd } from "../base/prefix-end.ts";
 import { ChangeReader } from "../engine/tables/change-reader.ts";
 import { forEachKey } from "../engine/tables/key-range.ts";

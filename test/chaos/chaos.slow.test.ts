@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { requireRight } from "../programs.ts";
-import { TemporaryFolder } from "../temporary-folder.ts";
+import { requireRight } from "../support/programs.ts";
+import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { Namespaces } from "./namespaces.ts";
 import { runChaos } from "./run.ts";
 import { type StrikeName, strikes } from "./strikes.ts";

@@ -16,7 +16,7 @@ import { type Reply as Answer, ReplyError } from "../../src/protocol/reply.ts";
 import { Fleet } from "../chaos/fleet.ts";
 import { type Begun, HistoryLog } from "../chaos/history-log.ts";
 import { type StrikeName, strikes } from "../chaos/strikes.ts";
-import { TemporaryFolder } from "../temporary-folder.ts";
+import { TemporaryFolder } from "../support/temporary-folder.ts";
 
 const ids = ["n1", "n2", "n3"];
 const workload: WorkloadOptions = {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { KvClient, type KvClientError } from "../../src/client/index.ts";
-import { commandNamed } from "../../src/protocol/spec/table.ts";
+import { commandNamed } from "../../src/protocol/commands/table.ts";
 import { LiveServer } from "../server/live-server.ts";
 
 test("a subscription gives messages as text or bytes, of channels or patterns, until it is left", async () => {

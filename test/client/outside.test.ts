@@ -11,7 +11,7 @@ import { promisify } from "node:util";
 import { Worker } from "node:worker_threads";
 import { KvClient } from "../../src/client/api/client.ts";
 import type { OperationMessage } from "../../src/client/operations/telemetry.ts";
-import { importsOf } from "../floors.ts";
+import { importsOf } from "../layers.ts";
 import { SpawnedNode } from "../server/spawned-node.ts";
 import { certificate, privateKey } from "./certificate.ts";
 

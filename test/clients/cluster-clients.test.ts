@@ -3,8 +3,8 @@ import { after, before, describe, test } from "node:test";
 import { Redis } from "ioredis";
 import { createCluster } from "redis";
 import { Cluster } from "../cluster/cluster.ts";
-import { Running } from "../command-line.ts";
-import { requireProgram } from "../programs.ts";
+import { Running } from "../support/command-line.ts";
+import { requireProgram } from "../support/programs.ts";
 
 const redisCli = requireProgram("redis-cli");
 const ids = ["n1", "n2", "n3"];

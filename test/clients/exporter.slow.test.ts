@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Cluster } from "../cluster/cluster.ts";
-import { Running } from "../command-line.ts";
-import { requireProgram } from "../programs.ts";
+import { Running } from "../support/command-line.ts";
+import { requireProgram } from "../support/programs.ts";
 
 const exporter = requireProgram("prometheus-redis-exporter");
 const ids = ["n1", "n2", "n3"];

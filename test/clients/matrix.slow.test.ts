@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import type { Cluster } from "../cluster/cluster.ts";
-import { requireProgram, requirePythonModule } from "../programs.ts";
 import { ids, sentinelOf, startMember, startSentinels } from "../sentinel/sentinels.ts";
+import { requireProgram, requirePythonModule } from "../support/programs.ts";
 import { killAsLeader } from "./leader.ts";
 import { allModes, type Library, libraries } from "./libraries.ts";
 import { redisCli } from "./redis-cli.ts";

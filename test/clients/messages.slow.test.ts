@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { Redis } from "ioredis";
 import { createClient, createCluster } from "redis";
 import { Cluster } from "../cluster/cluster.ts";
-import { requireProgram } from "../programs.ts";
+import { requireProgram } from "../support/programs.ts";
 import { patientCluster } from "./leader.ts";
 
 const ids = ["n1", "n2", "n3"];

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Running } from "../command-line.ts";
-import { requireProgram } from "../programs.ts";
 import { SpawnedNode } from "../server/spawned-node.ts";
+import { Running } from "../support/command-line.ts";
+import { requireProgram } from "../support/programs.ts";
 
 const nc = requireProgram("nc");
 

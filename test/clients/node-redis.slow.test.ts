@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { createClient, createClientPool, ErrorReply, RESP_TYPES, WatchError } from "redis";
-import { topCommands } from "../../src/protocol/spec/table.ts";
+import { topCommands } from "../../src/protocol/commands/table.ts";
 import { local } from "../server/conversation.ts";
 import { LiveServer } from "../server/live-server.ts";
 import { SpawnedNode } from "../server/spawned-node.ts";

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Running } from "../command-line.ts";
-import { requireProgram } from "../programs.ts";
 import { RawClient } from "../server/raw-client.ts";
 import { SpawnedNode } from "../server/spawned-node.ts";
+import { Running } from "../support/command-line.ts";
+import { requireProgram } from "../support/programs.ts";
 
 const benchmark = requireProgram("redis-benchmark");
 

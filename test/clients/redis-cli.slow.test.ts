@@ -3,12 +3,12 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
-import { Running } from "../command-line.ts";
-import { requireProgram } from "../programs.ts";
 import { fill } from "../server/fill.ts";
 import { RawClient } from "../server/raw-client.ts";
 import { SpawnedNode } from "../server/spawned-node.ts";
-import { TemporaryFolder } from "../temporary-folder.ts";
+import { Running } from "../support/command-line.ts";
+import { requireProgram } from "../support/programs.ts";
+import { TemporaryFolder } from "../support/temporary-folder.ts";
 
 const redisCli = requireProgram("redis-cli");
 

@@ -1,5 +1,5 @@
 import type { Address } from "../../src/base/address.ts";
-import { Running } from "../command-line.ts";
+import { Running } from "../support/command-line.ts";
 import type { Mode, WritingClient } from "./writing.ts";
 
 /** Carries out a command for each line, whose words are divided by tabs. */

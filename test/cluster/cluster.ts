@@ -2,9 +2,9 @@ import { cpSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import type { Address } from "../../src/base/address.ts";
 import type { Reply } from "../../src/protocol/reply.ts";
-import { type Ending, type Running, startKvorum } from "../command-line.ts";
 import { RawClient } from "../server/raw-client.ts";
-import { TemporaryFolder } from "../temporary-folder.ts";
+import { type Ending, type Running, startKvorum } from "../support/command-line.ts";
+import { TemporaryFolder } from "../support/temporary-folder.ts";
 
 /** Clusters of this process, so that no two have an address in common. */
 let clusters = 0;

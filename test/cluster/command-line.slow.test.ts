@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import net, { type AddressInfo } from "node:net";
 import { after, before, test } from "node:test";
-import { type Ending, runKvorum, startAtTerminal } from "../command-line.ts";
-import { type ProgramName, requireProgram } from "../programs.ts";
-import { freePort } from "../redis-server.ts";
 import { SpawnedNode } from "../server/spawned-node.ts";
+import { type Ending, runKvorum, startAtTerminal } from "../support/command-line.ts";
+import { type ProgramName, requireProgram } from "../support/programs.ts";
+import { freePort } from "../support/redis-server.ts";
 import { Cluster } from "./cluster.ts";
 
 /** What the command line does where members of its cluster are dead, or die. */

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { LiveServer } from "../server/live-server.ts";
 import { RawClient } from "../server/raw-client.ts";
-import { testBesideRedis } from "../server-harness.ts";
+import { testBesideRedis } from "../support/server-harness.ts";
 import { Cluster } from "./cluster.ts";
 
 const ids = ["n1", "n2", "n3"];

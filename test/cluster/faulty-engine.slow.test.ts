@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { type Ending, runKvorum } from "../command-line.ts";
+import { type Ending, runKvorum } from "../support/command-line.ts";
 import { Cluster } from "./cluster.ts";
 
 const program = join(import.meta.dirname, "faulty-kvorum.js");

@@ -7,10 +7,10 @@ import { Redis } from "ioredis";
 import { limits } from "../../src/base/limits.ts";
 import type { Reply } from "../../src/protocol/reply.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
-import { runKvorum } from "../command-line.ts";
 import { GrpcClient } from "../etcd/grpc.ts";
 import { RawClient } from "../server/raw-client.ts";
-import { TemporaryFolder } from "../temporary-folder.ts";
+import { runKvorum } from "../support/command-line.ts";
+import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { Cluster } from "./cluster.ts";
 
 /** Each limit of a cluster's leader, exceeded once: it goes on leading, and another client goes on being served. */

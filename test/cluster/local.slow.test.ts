@@ -2,10 +2,16 @@ import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { type Ending, type Running, type RunOptions, runKvorum, startKvorum } from "../command-line.ts";
-import { freePort } from "../redis-server.ts";
 import { RawClient } from "../server/raw-client.ts";
-import { TemporaryFolder } from "../temporary-folder.ts";
+import {
+  type Ending,
+  type Running,
+  type RunOptions,
+  runKvorum,
+  startKvorum,
+} from "../support/command-line.ts";
+import { freePort } from "../support/redis-server.ts";
+import { TemporaryFolder } from "../support/temporary-folder.ts";
 
 /** `kvorum cluster`: nodes of one machine as child processes. */
 

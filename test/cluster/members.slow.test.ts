@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Ending, runKvorum } from "../command-line.ts";
 import { RawClient } from "../server/raw-client.ts";
 import { SpawnedNode } from "../server/spawned-node.ts";
+import { type Ending, runKvorum } from "../support/command-line.ts";
 import { Cluster } from "./cluster.ts";
 
 /** Members and leader in the hands of people: `kvorum status`, `member`, `transfer`, at real processes. */

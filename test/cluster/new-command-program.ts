@@ -1,4 +1,4 @@
 /** The `kvorum` of a later release: it has one more command, SHOUT. */
-import "../new-command.ts";
+import "../support/new-command.ts";
 
 await import("../../src/cli/main.ts");

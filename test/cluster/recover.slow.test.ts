@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Ending, runKvorum } from "../command-line.ts";
+import { type Ending, runKvorum } from "../support/command-line.ts";
 import { Cluster } from "./cluster.ts";
 
 /** `kvorum recover` at real directories. */

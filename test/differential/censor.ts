@@ -1,4 +1,4 @@
-import { commandNamed } from "../../src/protocol/spec/table.ts";
+import { commandNamed } from "../../src/protocol/commands/table.ts";
 import { Book, speakAgain } from "./book.ts";
 import { type Conversation, lower, type Step, step, type Turn } from "./conversation.ts";
 import { setsExpired } from "./deadlines.ts";

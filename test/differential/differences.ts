@@ -1,5 +1,5 @@
 import { limits } from "../../src/base/limits.ts";
-import { mergedPerLookup } from "../../src/engine/commands/merged-sets.ts";
+import { mergedPerLookup } from "../../src/engine/commands/set/merged-sets.ts";
 import { type Conversation, pipeline, type Step, step } from "./conversation.ts";
 import { readScript } from "./script.ts";
 
@@ -320,12 +320,12 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
   },
   {
     title: "Payloads of `DUMP`",
-    file: "src/engine/commands/dump.test.ts",
+    file: "src/engine/commands/dump/dump.test.ts",
     test: "DUMP gives back every value that RESTORE took, for Redis 5 and later",
   },
   {
     title: `\`DUMP\` or \`RESTORE\` of a value with more than ${count(limits.dumpElementsMax)} elements or ${count(limits.valueBytesMax)} bytes (64 MiB)`,
-    file: "src/engine/commands/dump.test.ts",
+    file: "src/engine/commands/dump/dump.test.ts",
     test: "values that are too large, or of an unknown type, are refused by name",
   },
   {
@@ -405,7 +405,7 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
   },
   {
     title: `\`MGET\` of values over ${count(limits.mgetBytesMax)} bytes (64 MiB) together`,
-    file: "src/engine/commands/strings.test.ts",
+    file: "src/engine/commands/string/strings.test.ts",
     test: "MGET answers as many bytes as one value may have, and refuses more before it answers any",
   },
   {
@@ -425,12 +425,12 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
   },
   {
     title: `\`LRANGE\`, \`SMEMBERS\` and others that answer elements, of more than ${count(limits.listingBytesMax)} bytes (128 MiB)`,
-    file: "src/engine/commands/lists.test.ts",
+    file: "src/engine/commands/list/lists.test.ts",
     test: "elements that are too many for one reply stay where they are",
   },
   {
     title: `\`HGETALL\`, \`HMGET\` and their like with more than ${count(limits.listingBytesMax)} bytes (128 MiB)`,
-    file: "src/engine/commands/hash-listing.test.ts",
+    file: "src/engine/commands/hash/listing.test.ts",
     test: "a listing that would be too long is refused, and HSCAN goes through the hash",
   },
   {
@@ -440,32 +440,32 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
   },
   {
     title: `Members of a sorted set with more than ${count(limits.listingBytesMax)} bytes (128 MiB) in one reply`,
-    file: "src/engine/commands/sorted-set-listing.test.ts",
+    file: "src/engine/commands/sorted-set/listing.test.ts",
     test: "a reply that would be too long is refused, and takes no members out",
   },
   {
     title: `\`KEYS\` over more than ${count(limits.keysPerSlice)} keys`,
-    file: "src/engine/commands/key-listing.slow.test.ts",
+    file: "src/engine/commands/keys/key-listing.slow.test.ts",
     test: "between the slices of KEYS other commands change what they like",
   },
   {
     title: "`KEYS` of a large database inside MULTI",
-    file: "src/engine/commands/key-listing.slow.test.ts",
+    file: "src/engine/commands/keys/key-listing.slow.test.ts",
     test: "in a transaction KEYS is for small databases",
   },
   {
     title: `\`SCAN\` with a COUNT over ${count(limits.scanCountMax)}`,
-    file: "src/engine/commands/scan.test.ts",
+    file: "src/engine/commands/keys/scan.test.ts",
     test: "COUNT is cut to the limit",
   },
   {
     title: "A pattern with many stars on long keys",
-    file: "src/engine/commands/scan.test.ts",
+    file: "src/engine/commands/keys/scan.test.ts",
     test: "a pattern that costs too much on one key is refused",
   },
   {
     title: "`HLEN` of a hash with fields that have expired",
-    file: "src/engine/commands/field-deadlines.test.ts",
+    file: "src/engine/commands/hash/field-expiry.test.ts",
     test: "from its deadline on a field is absent for every reader, and for every writer",
   },
   {
@@ -515,32 +515,32 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
   },
   {
     title: "`OBJECT ENCODING` of a collection, where `hash-max-listpack-entries` and its like were changed",
-    file: "src/engine/commands/introspect.test.ts",
+    file: "src/engine/commands/keys/introspect.test.ts",
     test: "OBJECT ENCODING goes by the limits of this node, and in a transaction by those that all members share",
   },
   {
     title: "`OBJECT FREQ` and `OBJECT IDLETIME` in a transaction",
-    file: "src/engine/commands/introspect.test.ts",
+    file: "src/engine/commands/keys/introspect.test.ts",
     test: "in a transaction no answer depends on what one member knows",
   },
   {
     title: `A message over ${count(limits.elementBytesMax)} bytes (8 MiB)`,
-    file: "test/messages/delivery.test.ts",
+    file: "test/pubsub/delivery.test.ts",
     test: "a message over the limit, and more subscriptions than there may be, are refused",
   },
   {
     title: `More than ${count(limits.subscriptionsMax)} subscriptions of all clients`,
-    file: "test/messages/delivery.test.ts",
+    file: "test/pubsub/delivery.test.ts",
     test: "a message over the limit, and more subscriptions than there may be, are refused",
   },
   {
     title: "`PUBLISH` and `PUBSUB` at a member of a cluster",
-    file: "test/messages/cluster.slow.test.ts",
+    file: "test/pubsub/cluster.slow.test.ts",
     test: "messages reach the subscribers of all members, and go on when the leader is killed",
   },
   {
     title: "A message to the client that publishes it",
-    file: "test/messages/pubsub.test.ts",
+    file: "test/pubsub/pubsub.test.ts",
     test: "a message to the client itself follows the reply, also that of a transaction",
   },
   {

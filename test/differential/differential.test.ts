@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { redis } from "../redis-server.ts";
+import { redis } from "../support/redis-server.ts";
 import { compare } from "./compare.ts";
 import { generate } from "./generator.ts";
 import { corruptedSketches } from "./hyperloglog-commands.ts";

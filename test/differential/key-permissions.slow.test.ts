@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { test } from "node:test";
+import { keySpecsOf } from "../../src/protocol/commands/keys.ts";
+import { parseSyntax, type SyntaxArgument } from "../../src/protocol/commands/syntax.ts";
+import { arityFits, commands } from "../../src/protocol/commands/table.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
-import { keySpecsOf } from "../../src/protocol/spec/keys.ts";
-import { parseSyntax, type SyntaxArgument } from "../../src/protocol/spec/syntax.ts";
-import { arityFits, commands } from "../../src/protocol/spec/table.ts";
-import { requireRight } from "../programs.ts";
-import { redis, startRedisFrom } from "../redis-server.ts";
 import { LiveServer } from "../server/live-server.ts";
 import { RawClient } from "../server/raw-client.ts";
+import { requireRight } from "../support/programs.ts";
+import { redis, startRedisFrom } from "../support/redis-server.ts";
 
 const program8 = process.env.KVORUM_TESTS_REDIS_8 ?? "";
 const redis8 = requireRight(

@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
 import { encodeArguments } from "../../src/engine/transaction.ts";
+import { arityFits, findCommand } from "../../src/protocol/commands/table.ts";
 import { ReplyWriter } from "../../src/protocol/reply-writer.ts";
-import { arityFits, findCommand } from "../../src/protocol/spec/table.ts";
-import { newestClient } from "../engine-harness.ts";
+import { newestClient } from "../support/engine/harness.ts";
 import { step } from "./conversation.ts";
 import { generate } from "./generator.ts";
 

@@ -1,4 +1,4 @@
-import { commandNamed } from "../../src/protocol/spec/table.ts";
+import { commandNamed } from "../../src/protocol/commands/table.ts";
 import { lower } from "./conversation.ts";
 import type { ReplyTree } from "./reply-tree.ts";
 

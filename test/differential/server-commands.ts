@@ -1,4 +1,4 @@
-import { commandRows } from "../../src/protocol/spec/rows.ts";
+import { commandRows } from "../../src/protocol/commands/rows.ts";
 import type { Word } from "./conversation.ts";
 import { keyCommands } from "./key-commands.ts";
 import { stringCommands } from "./string-commands.ts";

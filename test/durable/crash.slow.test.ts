@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { test } from "node:test";
 import { crashKinds } from "../../sim/disk/crash.ts";
 import { SimDisk } from "../../sim/disk/disk.ts";
-import { dump } from "../engine-dump.ts";
+import { dump } from "../support/engine/dump.ts";
 import { DurableRun } from "./durable-run.ts";
 
 /**

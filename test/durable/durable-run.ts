@@ -8,8 +8,8 @@ import { type Clock, systemClock, type Timer } from "../../src/platform/clock.ts
 import type { Disk } from "../../src/platform/disk/disk.ts";
 import { type Logger, silentLogger } from "../../src/platform/logger.ts";
 import type { Random } from "../../src/platform/random.ts";
+import { commandOf } from "../../src/protocol/commands/table.ts";
 import { ReplyWriter } from "../../src/protocol/reply-writer.ts";
-import { commandOf } from "../../src/protocol/spec/table.ts";
 import {
   DONE,
   FULL,

@@ -9,7 +9,7 @@ import { Image } from "../../src/engine/snapshot/image.ts";
 import { Rows, tables as tableNumbers } from "../../src/engine/tables/tables.ts";
 import { engineVersionMax } from "../../src/engine/version.ts";
 import { readSnapshotFile } from "../../src/log/snapshots/snapshot-file.ts";
-import { dump } from "../engine-dump.ts";
+import { dump } from "../support/engine/dump.ts";
 import { DurableRun, MortalClock } from "./durable-run.ts";
 
 /**

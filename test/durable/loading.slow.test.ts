@@ -3,11 +3,11 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { SimDisk } from "../../sim/disk/disk.ts";
 import type { Logger } from "../../src/platform/logger.ts";
-import { startKvorum } from "../command-line.ts";
-import { freePort } from "../redis-server.ts";
 import { RawClient } from "../server/raw-client.ts";
 import { SpawnedNode } from "../server/spawned-node.ts";
-import { TemporaryFolder } from "../temporary-folder.ts";
+import { startKvorum } from "../support/command-line.ts";
+import { freePort } from "../support/redis-server.ts";
+import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { DurableRun, MortalClock } from "./durable-run.ts";
 import { batchOf, batchOfMany, manyCommands, writeLog } from "./write-log.ts";
 

@@ -7,7 +7,7 @@ import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { Chance } from "../differential/chance.ts";
 import { RawClient } from "../server/raw-client.ts";
 import { SpawnedNode } from "../server/spawned-node.ts";
-import { TemporaryFolder } from "../temporary-folder.ts";
+import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { DurableRun, type TestClient } from "./durable-run.ts";
 
 /** A durable node that takes all the pages there are, and one that grows and shrinks: neither loses count. */

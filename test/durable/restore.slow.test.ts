@@ -8,8 +8,8 @@ import { restoreBackup } from "../../src/log/check/restore.ts";
 import type { SnapshotMeta } from "../../src/log/snapshots/snapshot-file.ts";
 import { verifySnapshot } from "../../src/log/snapshots/verify-snapshot.ts";
 import { type Clock, systemClock } from "../../src/platform/clock.ts";
-import { dump } from "../engine-dump.ts";
-import { fixedRandom } from "../log-harness.ts";
+import { dump } from "../support/engine/dump.ts";
+import { fixedRandom } from "../support/log/harness.ts";
 import { DurableRun, MortalClock } from "./durable-run.ts";
 
 const file = "/backup";

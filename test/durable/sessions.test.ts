@@ -17,10 +17,10 @@ import type { EntryKind } from "../../src/raft/types.ts";
 import { Applier } from "../../src/replica/apply/applier.ts";
 import { ApplyLoop } from "../../src/replica/apply/apply-loop.ts";
 import { WriteQueue } from "../../src/replica/write/write-queue.ts";
-import { entry, TestLog } from "../log-harness.ts";
 import { RawClient } from "../server/raw-client.ts";
 import { SpawnedNode } from "../server/spawned-node.ts";
-import { TemporaryFolder } from "../temporary-folder.ts";
+import { entry, TestLog } from "../support/log/harness.ts";
+import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { DurableRun } from "./durable-run.ts";
 
 /** Sessions and the engine version in the log and in snapshots. */

@@ -9,7 +9,7 @@ import { silentLogger } from "../../src/platform/logger.ts";
 import { systemRandom } from "../../src/platform/random.ts";
 import { RawClient } from "../server/raw-client.ts";
 import { SpawnedNode } from "../server/spawned-node.ts";
-import { TemporaryFolder } from "../temporary-folder.ts";
+import { TemporaryFolder } from "../support/temporary-folder.ts";
 
 /** The write-ahead log on a real disk, and nodes that start again from it. */
 

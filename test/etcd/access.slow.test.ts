@@ -4,8 +4,8 @@ import { after, test } from "node:test";
 import { promisify } from "node:util";
 import { limits } from "../../src/base/limits.ts";
 import { hmac } from "../../src/platform/hmac.ts";
-import { requireProgram } from "../programs.ts";
 import { RawClient } from "../server/raw-client.ts";
+import { requireProgram } from "../support/programs.ts";
 import { Front } from "./front.ts";
 import { GrpcClient } from "./grpc.ts";
 

@@ -5,9 +5,9 @@ import type { IncomingMessage } from "node:http";
 import { Agent, request } from "node:https";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { Running } from "../command-line.ts";
-import { findProgram, requireRight } from "../programs.ts";
-import { TemporaryFolder } from "../temporary-folder.ts";
+import { Running } from "../support/command-line.ts";
+import { findProgram, requireRight } from "../support/programs.ts";
+import { TemporaryFolder } from "../support/temporary-folder.ts";
 
 const program = findProgram("kube-apiserver");
 /** Debian has no such package, so a machine may lack the program without anybody's fault. */

@@ -8,11 +8,11 @@ import { decode, encode } from "../../src/etcd/messages/codec.ts";
 import type { Draft, Message } from "../../src/etcd/messages/schema.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { longestTurnMs } from "../durable/longest-turn.ts";
-import { type EngineClient, newestClient } from "../engine-harness.ts";
 import { ClusterRun, patientRaft, until } from "../replica/cluster-run.ts";
 import { RawClient } from "../server/raw-client.ts";
 import { SpawnedNode } from "../server/spawned-node.ts";
-import { slowness } from "../work.ts";
+import { type EngineClient, newestClient } from "../support/engine/harness.ts";
+import { slowness } from "../support/engine/work.ts";
 
 /** While a node does something for one client, all others wait. */
 const pauseMsMax = 10;

@@ -3,7 +3,7 @@ import { Engine } from "../../src/engine/engine.ts";
 import { decode, encode } from "../../src/etcd/messages/codec.ts";
 import type { Draft, Message, MessageName } from "../../src/etcd/messages/schema.ts";
 import { ReplyError } from "../../src/protocol/reply.ts";
-import { EngineClient } from "../engine-harness.ts";
+import { EngineClient } from "../support/engine/harness.ts";
 
 /** A client of a new engine of this version, which an etcd client has called before. */
 export function etcdEngine(version: number): EngineClient {

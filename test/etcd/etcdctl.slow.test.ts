@@ -3,9 +3,9 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { test } from "node:test";
-import { runKvorum } from "../command-line.ts";
-import { requireProgram } from "../programs.ts";
-import { TemporaryFolder } from "../temporary-folder.ts";
+import { runKvorum } from "../support/command-line.ts";
+import { requireProgram } from "../support/programs.ts";
+import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { GrpcClient } from "./grpc.ts";
 import { endpoint, endpoints, etcdPort, ids, startMembers } from "./members.ts";
 

@@ -4,7 +4,7 @@ import net from "node:net";
 import { after, test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
 import { RawClient } from "../server/raw-client.ts";
-import { converse } from "../server-harness.ts";
+import { converse } from "../support/server-harness.ts";
 import { Front } from "./front.ts";
 import { GrpcClient } from "./grpc.ts";
 

@@ -1,6 +1,6 @@
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
-import { converse } from "../server-harness.ts";
+import { converse } from "../support/server-harness.ts";
 import { Front } from "./front.ts";
 import { etcd, startEtcd } from "./real-etcd.ts";
 

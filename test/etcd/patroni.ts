@@ -2,9 +2,9 @@ import { spawnSync } from "node:child_process";
 import { chownSync, existsSync, mkdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { Cluster } from "../cluster/cluster.ts";
-import { Running } from "../command-line.ts";
-import { requireProgram } from "../programs.ts";
-import { TemporaryFolder } from "../temporary-folder.ts";
+import { Running } from "../support/command-line.ts";
+import { requireProgram } from "../support/programs.ts";
+import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { endpoints } from "./members.ts";
 
 const [patroni, pgCtl] = [requireProgram("patroni"), requireProgram("pg_ctl")];

@@ -1,7 +1,7 @@
 import { equal } from "node:assert/strict";
 import { test } from "node:test";
-import { Running } from "../command-line.ts";
-import { requirePythonModule } from "../programs.ts";
+import { Running } from "../support/command-line.ts";
+import { requirePythonModule } from "../support/programs.ts";
 import { etcdPort, ids, startMembers } from "./members.ts";
 
 /** Debian's python3-etcd3 at one of three members, while another one that leads is killed. */

@@ -3,8 +3,8 @@ import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { requireProgram } from "../programs.ts";
-import { freePort } from "../redis-server.ts";
+import { requireProgram } from "../support/programs.ts";
+import { freePort } from "../support/redis-server.ts";
 
 /** Options for the tests that start a real etcd. */
 export const etcd: { readonly path: string; readonly skip: string | false } = requireProgram("etcd");

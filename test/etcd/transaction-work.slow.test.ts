@@ -12,7 +12,7 @@ import { uncounted } from "../../src/engine/work.ts";
 import type { Draft } from "../../src/etcd/messages/schema.ts";
 import { ReplyWriter } from "../../src/protocol/reply-writer.ts";
 import { Chance } from "../differential/chance.ts";
-import { commandOf, type EngineClient } from "../engine-harness.ts";
+import { commandOf, type EngineClient } from "../support/engine/harness.ts";
 import { encoded, etcdEngine, etcdPut, etcdTxn } from "./engine-calls.ts";
 
 type Txn = Draft<"TxnRequest">;

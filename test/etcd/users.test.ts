@@ -1,7 +1,7 @@
 import { deepEqual, match, rejects } from "node:assert/strict";
 import { test } from "node:test";
 import type { Draft, MessageName } from "../../src/etcd/messages/schema.ts";
-import { converse } from "../server-harness.ts";
+import { converse } from "../support/server-harness.ts";
 import { Front } from "./front.ts";
 import { GrpcClient, GrpcError } from "./grpc.ts";
 import { etcd, startEtcd } from "./real-etcd.ts";

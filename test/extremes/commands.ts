@@ -1,8 +1,8 @@
 import type { Prng } from "../../sim/prng.ts";
 import { commandsById } from "../../src/engine/commands/index.ts";
-import type { Command, CommandGroup } from "../../src/protocol/spec/row.ts";
-import { parseSyntax, type SyntaxArgument } from "../../src/protocol/spec/syntax.ts";
-import { commands } from "../../src/protocol/spec/table.ts";
+import type { Command, CommandGroup } from "../../src/protocol/commands/row.ts";
+import { parseSyntax, type SyntaxArgument } from "../../src/protocol/commands/syntax.ts";
+import { commands } from "../../src/protocol/commands/table.ts";
 import { keysOf } from "./datasets.ts";
 import { restorePayload } from "./payloads.ts";
 import { type Step, stepOf, type Words } from "./step.ts";

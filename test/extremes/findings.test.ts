@@ -6,9 +6,9 @@ import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
 import { encodeArguments } from "../../src/engine/transaction.ts";
 import { ReplyWriter } from "../../src/protocol/reply-writer.ts";
 import { encodeFunctions } from "../../src/rdb/functions.ts";
-import { commandOf, EngineClient, newestClient } from "../engine-harness.ts";
 import { payload } from "../rdb/old-forms.ts";
-import { workedMs } from "../work.ts";
+import { commandOf, EngineClient, newestClient } from "../support/engine/harness.ts";
+import { workedMs } from "../support/engine/work.ts";
 import { restored } from "./member.ts";
 import { times } from "./values.ts";
 

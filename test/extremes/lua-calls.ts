@@ -1,5 +1,5 @@
 import type { Prng } from "../../sim/prng.ts";
-import { newestClient } from "../engine-harness.ts";
+import { newestClient } from "../support/engine/harness.ts";
 import { size, times } from "./values.ts";
 
 /** The name of every function that scripts can call, such as "string.rep", as a script finds them in its globals. */

@@ -9,9 +9,9 @@ import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
 import { applyTransaction } from "../../src/engine/transaction.ts";
 import { engineVersionMax } from "../../src/engine/version.ts";
 import type { Arguments } from "../../src/protocol/arguments.ts";
+import type { Command } from "../../src/protocol/commands/row.ts";
+import { asRead, commandOf } from "../../src/protocol/commands/table.ts";
 import { ReplyWriter } from "../../src/protocol/reply-writer.ts";
-import type { Command } from "../../src/protocol/spec/row.ts";
-import { asRead, commandOf } from "../../src/protocol/spec/table.ts";
 import { admit } from "./admission.ts";
 import type { Step } from "./step.ts";
 

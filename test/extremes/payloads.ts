@@ -1,9 +1,9 @@
 import type { Prng } from "../../sim/prng.ts";
 import { denseBytes, headerBytes } from "../../src/engine/hyperloglog/registers.ts";
 import { dumpFootBytes } from "../../src/rdb/dump.ts";
-import { newestClient } from "../engine-harness.ts";
 import { payload } from "../rdb/old-forms.ts";
 import { otherForms } from "../rdb/old-values.ts";
+import { newestClient } from "../support/engine/harness.ts";
 import { filled, size, times } from "./values.ts";
 
 /** Returns a RESTORE payload with a correct checksum: highly compressed, with an extreme count, or a mutated valid one. */

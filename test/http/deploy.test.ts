@@ -3,10 +3,10 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { settings } from "../../src/node/config-schema.ts";
-import { freePort } from "../redis-server.ts";
 import { RawClient } from "../server/raw-client.ts";
 import { SpawnedNode } from "../server/spawned-node.ts";
-import { TemporaryFolder } from "../temporary-folder.ts";
+import { freePort } from "../support/redis-server.ts";
+import { TemporaryFolder } from "../support/temporary-folder.ts";
 
 /** The files of deploy/, by their names. */
 const files = readdirSync("deploy", { recursive: true, withFileTypes: true })

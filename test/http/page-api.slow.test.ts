@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { request } from "node:http";
 import { test } from "node:test";
 import type { CommandsAnswer, Overview, Refusal } from "../../src/http/api.ts";
-import { freePort } from "../redis-server.ts";
 import { RawClient } from "../server/raw-client.ts";
 import { SpawnedNode } from "../server/spawned-node.ts";
+import { freePort } from "../support/redis-server.ts";
 
 class Served {
   readonly node: SpawnedNode;

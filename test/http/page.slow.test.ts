@@ -3,11 +3,11 @@ import { rmSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
 import { type Browser, chromium, type Page } from "playwright-core";
 import { Cluster } from "../cluster/cluster.ts";
-import { runKvorum } from "../command-line.ts";
-import { requireProgram } from "../programs.ts";
-import { freePort } from "../redis-server.ts";
 import { RawClient } from "../server/raw-client.ts";
 import { SpawnedNode } from "../server/spawned-node.ts";
+import { runKvorum } from "../support/command-line.ts";
+import { requireProgram } from "../support/programs.ts";
+import { freePort } from "../support/redis-server.ts";
 
 const program = requireProgram("chromium");
 const httpPort = 8379;

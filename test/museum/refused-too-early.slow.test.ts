@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeArguments } from "../../src/engine/transaction.ts";
+import { commandOf } from "../../src/protocol/commands/table.ts";
 import { ReplyWriter } from "../../src/protocol/reply-writer.ts";
-import { commandOf } from "../../src/protocol/spec/table.ts";
 import { DONE, FULL, type Origin, type Verdict } from "../../src/replica/contract.ts";
 import type { DurableMember } from "../../src/replica/durable-member.ts";
 import { ClusterRun } from "../replica/cluster-run.ts";

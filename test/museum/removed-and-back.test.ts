@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crashKinds } from "../../sim/disk/crash.ts";
 import { SimDisk } from "../../sim/disk/disk.ts";
-import { allEntries, entry, TestLog } from "../log-harness.ts";
+import { allEntries, entry, TestLog } from "../support/log/harness.ts";
 
 /**
  * Compaction removes a segment, and syncs the directory before the next one goes, so that no crash leaves a gap. Where that sync

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { newestClient } from "../engine-harness.ts";
+import { newestClient } from "../support/engine/harness.ts";
 
 // A tree that lost a level took a node that was just removed for its root. The stream lost its entries, and the engine threw.
 test("a stream keeps its entries while XTRIM takes a level from its tree", () => {

@@ -1,7 +1,7 @@
 import { strict as assert } from "node:assert";
 import { test } from "node:test";
 import { broughtBy } from "../../src/engine/version.ts";
-import "../new-command.ts";
+import "../support/new-command.ts";
 
 const { ClusterRun, until } = await import("./cluster-run.ts");
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { newestClient, show } from "../engine-harness.ts";
-import { redis, startRedis } from "../redis-server.ts";
+import { newestClient, show } from "../support/engine/harness.ts";
+import { redis, startRedis } from "../support/redis-server.ts";
 import {
   type Conversation,
   caseFiles,

@@ -4,7 +4,7 @@ import { Engine } from "../../src/engine/engine.ts";
 import { encodeArguments } from "../../src/engine/transaction.ts";
 import { broughtBy } from "../../src/engine/version.ts";
 import { ReplyWriter } from "../../src/protocol/reply-writer.ts";
-import { commandOf, EngineClient, newestClient } from "../engine-harness.ts";
+import { commandOf, EngineClient, newestClient } from "../support/engine/harness.ts";
 import { caseFiles, readCases, type ScriptCase, wordsOf } from "./cases.ts";
 import { list } from "./extremes.ts";
 

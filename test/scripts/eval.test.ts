@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
-import { newestClient as newClient } from "../engine-harness.ts";
+import { newestClient as newClient } from "../support/engine/harness.ts";
 
 const getKey = "return redis.call('get', KEYS[1])";
 const shaOfGetKey = "4e6d8fc8bb01276962cce5371fa795a7763657ae";

@@ -4,10 +4,10 @@ import { test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { Engine } from "../../src/engine/engine.ts";
 import { broughtBy } from "../../src/engine/version.ts";
-import { EngineClient, show } from "../engine-harness.ts";
-import { oldRelease, secondRelease as release, requireRelease } from "../old-release.ts";
 import { SpawnedNode } from "../server/spawned-node.ts";
-import { TemporaryFolder } from "../temporary-folder.ts";
+import { EngineClient, show } from "../support/engine/harness.ts";
+import { oldRelease, secondRelease as release, requireRelease } from "../support/old-release.ts";
+import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { caseFiles, readCases, type ScriptCase, wordsOf } from "./cases.ts";
 import { extremes, list } from "./extremes.ts";
 import { ReplyClient } from "./reply-client.ts";
@@ -25,8 +25,8 @@ test(
   "scripts of old log entries give the replies and take the steps that they did",
   needsRelease,
   async () => {
-    const harness = join(oldRelease(release), "../../dist/test/engine-harness.js");
-    const old = (await import(pathToFileURL(harness).href)) as typeof import("../engine-harness.ts");
+    const harness = join(oldRelease(release), "../../dist/test/support/engine/harness.js");
+    const old = (await import(pathToFileURL(harness).href)) as typeof import("../support/engine/harness.ts");
     const cases = caseFiles
       .flatMap((file) => readCases<ScriptCase>(file))
       .filter(({ script }) => !script.startsWith("#!"));

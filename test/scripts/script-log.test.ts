@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { readConfig } from "../../src/node/config.ts";
 import { startNode } from "../../src/node/node.ts";
 import { RawClient } from "../server/raw-client.ts";
-import { TemporaryFolder } from "../temporary-folder.ts";
+import { TemporaryFolder } from "../support/temporary-folder.ts";
 
 const script =
   "redis.call('set', 'k', 'v') redis.log(redis.LOG_NOTICE, 'gr\u00fcn', 7) redis.log(redis.LOG_DEBUG, 'quiet')";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
 import { reloadFault } from "../../src/engine/snapshot/reload.ts";
-import { type EngineClient, newestClient } from "../engine-harness.ts";
+import { type EngineClient, newestClient } from "../support/engine/harness.ts";
 
 /** Counts as about a millisecond for each thousand of its argument, and takes far less. */
 const busy = "for i = 1, ARGV[1] do string.rep('a', 2000) end return 1";

@@ -6,7 +6,7 @@ import { transferLead } from "../clients/leader.ts";
 import { redisPy } from "../clients/redis-py.ts";
 import { Writing, type WritingClient } from "../clients/writing.ts";
 import type { Cluster } from "../cluster/cluster.ts";
-import { requirePythonModule } from "../programs.ts";
+import { requirePythonModule } from "../support/programs.ts";
 import { ids, sentinelOf, startMember, startSentinels } from "./sentinels.ts";
 
 /** Programs that were written for Redis with Sentinel, and of which only the addresses were changed. */

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
+import { commandNamed } from "../../src/protocol/commands/table.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
-import { commandNamed } from "../../src/protocol/spec/table.ts";
 import { Conversation, late, local, type MakeReplica } from "./conversation.ts";
 
 /** What SLOWLOG, LATENCY and INFO are told of commands, and what that costs. */

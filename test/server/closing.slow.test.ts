@@ -7,7 +7,7 @@ import { limits } from "../../src/base/limits.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { LATER } from "../../src/replica/contract.ts";
 import { Chance } from "../differential/chance.ts";
-import { LateReplica } from "../late-replica.ts";
+import { LateReplica } from "../support/late-replica.ts";
 import { Conversation, late, local, type MakeReplica } from "./conversation.ts";
 import { fill } from "./fill.ts";
 import { LiveServer } from "./live-server.ts";

@@ -9,7 +9,7 @@ import type { Server } from "../../src/server/server.ts";
 import type { ServerSettings } from "../../src/server/settings.ts";
 import { Chance } from "../differential/chance.ts";
 import { DurableRun } from "../durable/durable-run.ts";
-import { LateReplica } from "../late-replica.ts";
+import { LateReplica } from "../support/late-replica.ts";
 import { makeServer } from "./make-server.ts";
 import { type ClientTwin, NetTwin } from "./net-twin.ts";
 import { TurnClock } from "./turn-clock.ts";

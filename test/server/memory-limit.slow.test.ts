@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { commands } from "../../src/protocol/commands/table.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
-import { commands } from "../../src/protocol/spec/table.ts";
 import type { Replica } from "../../src/replica/contract.ts";
-import { redis, startRedis } from "../redis-server.ts";
+import { redis, startRedis } from "../support/redis-server.ts";
 import { Conversation, late, local, type MakeReplica } from "./conversation.ts";
 import { LiveServer } from "./live-server.ts";
 import { RawClient } from "./raw-client.ts";

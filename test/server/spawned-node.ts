@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import { type Running, type RunOptions, startKvorum } from "../command-line.ts";
+import { type Running, type RunOptions, startKvorum } from "../support/command-line.ts";
 
 const lastWordsMax = 4_000;
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
-import { redis, startRedis } from "../redis-server.ts";
+import { redis, startRedis } from "../support/redis-server.ts";
 import { hold, holdDurably, late, local, type MakeReplica, openDurably } from "./conversation.ts";
 import { LiveServer } from "./live-server.ts";
 import { RawClient } from "./raw-client.ts";

@@ -1,6 +1,6 @@
 import { assert } from "../../src/base/assert.ts";
 import type { Clock, Timer } from "../../src/platform/clock.ts";
-import { workedMs } from "../work.ts";
+import { workedMs } from "../support/engine/work.ts";
 
 /** Far more turns than any conversation takes: only a connection that spins gets there. */
 const turnsMax = 200_000;

@@ -8,7 +8,7 @@ export function addExportCommand(program: Command): void {
     .option("--json", "print what the file holds as JSON")
     .addHelpText("after", "\nExample:\n  kvorum export dump.rdb -c 127.0.0.1:6379")
     .action(async (file: string, options: Readonly<Record<string, unknown>>) => {
-      const { runExport } = await import("../import/run-export.ts");
+      const { runExport } = await import("../migrate/run-export.ts");
       await runExport(file, {
         target: targetOf(options),
         isForced: options.force === true,

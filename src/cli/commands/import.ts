@@ -53,7 +53,7 @@ interface ImportCommandOptions extends Readonly<Record<string, unknown>> {
 
 async function importKeys(source: string, options: ImportCommandOptions): Promise<void> {
   if (options.verify && options.delete) throw new UsageError("--verify changes nothing: leave --delete out");
-  const { runImport } = await import("../import/run.ts");
+  const { runImport } = await import("../migrate/run.ts");
   const { sourceUser: username, sourcePassword: password, cacert, cert, key } = options;
   const files = Object.entries({ ca: cacert, cert, key }).filter(([, path]) => path !== undefined);
   const tls = Object.fromEntries(

@@ -1,7 +1,7 @@
 import { type Command, Option } from "commander";
 import { blocks, isAboutKeys } from "../../client/api/call.ts";
+import { commandNamed } from "../../protocol/commands/table.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
-import { commandNamed } from "../../protocol/spec/table.ts";
 import { callCluster, openClient } from "../cluster/cluster-client.ts";
 import { ReportedError, UsageError } from "../failure.ts";
 import { printer, write } from "../print/output.ts";

@@ -1,5 +1,5 @@
-import type { Command } from "../../protocol/spec/row.ts";
-import { commandNamed, topCommands } from "../../protocol/spec/table.ts";
+import type { Command } from "../../protocol/commands/row.ts";
+import { commandNamed, topCommands } from "../../protocol/commands/table.ts";
 
 /** The command at the beginning of a line, and how many words its name has. */
 export interface NamedCommand {

@@ -1,7 +1,7 @@
 import type { Colors } from "picocolors/types.js";
 import { nearestName } from "../../base/nearest-name.ts";
-import type { Command } from "../../protocol/spec/row.ts";
-import { topCommands } from "../../protocol/spec/table.ts";
+import type { Command } from "../../protocol/commands/row.ts";
+import { topCommands } from "../../protocol/commands/table.ts";
 import { findNamed, titleOf, topNames } from "./command-words.ts";
 
 /** The text for `help`, `help SET` or `help CONFIG GET`. */

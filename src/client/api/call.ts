@@ -1,9 +1,9 @@
+import { mayBeNumbered } from "../../protocol/commands/families/session.ts";
+import type { Command as Row } from "../../protocol/commands/row.ts";
+import { commandNamed } from "../../protocol/commands/table.ts";
 import type { Reply } from "../../protocol/reply.ts";
 import type { BulkForm } from "../../protocol/reply-decoder.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
-import type { Command as Row } from "../../protocol/spec/row.ts";
-import { mayBeNumbered } from "../../protocol/spec/session.ts";
-import { commandNamed } from "../../protocol/spec/table.ts";
 import { KvClientError } from "../errors.ts";
 import type { OperationKind } from "../operations/operation.ts";
 import { type Command, numberOr0, revisionSeen } from "./commands.ts";

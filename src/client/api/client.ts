@@ -11,7 +11,6 @@ import { type ConfigOptions, LiveConfig } from "../coordination/live-config.ts";
 import { type QueueOptions, type Turn, takeTurn } from "../coordination/queue.ts";
 import { type Instance, Service } from "../coordination/service.ts";
 import { KeyWatch, type WatchOptions } from "../coordination/watch.ts";
-import { type SubscribeOptions, Subscription } from "../messages/subscription.ts";
 import type { KvClientStats } from "../operations/telemetry.ts";
 import {
   optionsOfConfig,
@@ -23,6 +22,7 @@ import {
   optionsOfWatch,
 } from "../options/operation-options.ts";
 import { type KvClientOptions, settingsOf } from "../options/options.ts";
+import { type SubscribeOptions, Subscription } from "../pubsub/subscription.ts";
 import { anyCommand } from "./call.ts";
 import type { Value } from "./commands.ts";
 import { ClientCore } from "./core.ts";

@@ -7,8 +7,6 @@ import type { ClientEnvironment, Connection } from "../connection/connection.ts"
 import type { Coordinator } from "../coordination/keys.ts";
 import { SharedWatches } from "../coordination/shared-watches.ts";
 import { answeredError, ConnectionError, KvClientError, refusedError } from "../errors.ts";
-import type { Listener, Listening } from "../messages/listening.ts";
-import { ReadCache } from "../messages/read-cache.ts";
 import { aborts } from "../operations/aborts.ts";
 import { ask } from "../operations/ask.ts";
 import { Dispatcher } from "../operations/dispatcher.ts";
@@ -25,6 +23,8 @@ import {
 } from "../options/consistency.ts";
 import { optionsOfAcquire, optionsOfKind } from "../options/operation-options.ts";
 import { addressIn, checkCall, nameOf, type Settings } from "../options/options.ts";
+import type { Listener, Listening } from "../pubsub/listening.ts";
+import { ReadCache } from "../pubsub/read-cache.ts";
 import { type Command, lastRevision, results } from "./commands.ts";
 import { Events } from "./events.ts";
 import type { OperationOptions } from "./keyspace.ts";

@@ -4,12 +4,12 @@ import { type ClientEnvironment, type Connection, dialled } from "../connection/
 import { Lane, type Open } from "../connection/lane.ts";
 import { ConnectionPool } from "../connection/pool.ts";
 import { ConnectionError } from "../errors.ts";
-import type { Listener } from "../messages/listening.ts";
 import { ask } from "../operations/ask.ts";
 import { Breaker } from "../operations/breaker.ts";
 import type { Consistency } from "../options/consistency.ts";
 import { asConfigured, linearizable } from "../options/consistency.ts";
 import type { Settings } from "../options/options.ts";
+import type { Listener } from "../pubsub/listening.ts";
 
 export interface NodeParts {
   readonly settings: Settings;

@@ -4,9 +4,9 @@ import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
 import type { Connection } from "../connection/connection.ts";
 import { answeredError, ConnectionError, KvClientError } from "../errors.ts";
-import type { Listener, Listening } from "../messages/listening.ts";
 import { aborts } from "../operations/aborts.ts";
 import { asConfigured, type Consistency } from "../options/consistency.ts";
+import type { Listener, Listening } from "../pubsub/listening.ts";
 import type { Coordinator, KeyFacts } from "./keys.ts";
 
 export type RawChange = readonly [

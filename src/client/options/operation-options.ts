@@ -10,8 +10,8 @@ import type { KeyRangeOptions } from "../coordination/listing.ts";
 import type { ConfigOptions } from "../coordination/live-config.ts";
 import type { QueueOptions } from "../coordination/queue.ts";
 import type { WatchOptions } from "../coordination/watch.ts";
-import type { SubscribeOptions } from "../messages/subscription.ts";
 import type { OperationKind } from "../operations/operation.ts";
+import type { SubscribeOptions } from "../pubsub/subscription.ts";
 import { OptionNames } from "./option-names.ts";
 import { deleteWords, type RedisSetOptions, setWords } from "./set-options.ts";
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { CommandRow } from "../../protocol/spec/row.ts";
-import { stringRows } from "../../protocol/spec/string.ts";
-import { stringCommands } from "../commands/strings.ts";
+import { stringRows } from "../../protocol/commands/families/string.ts";
+import type { CommandRow } from "../../protocol/commands/row.ts";
+import { stringCommands } from "../commands/string/strings.ts";
 import type { Execution } from "../execution.ts";
 import { Hash } from "./hash.ts";
 import { Span } from "./item.ts";
@@ -22,7 +22,7 @@ const run = (x: Execution): void => {
   x.out.ok();
 };
 Object.assign(stringCommands, { probe: { run, room: "request", changes: "probe" } });
-const { EngineClient } = await import("../../../test/engine-harness.ts");
+const { EngineClient } = await import("../../../test/support/engine/harness.ts");
 const { Engine } = await import("../engine.ts");
 const { Image } = await import("../snapshot/image.ts");
 const { loadChunk } = await import("../snapshot/chunk.ts");

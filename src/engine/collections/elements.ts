@@ -1,5 +1,5 @@
 import { limits } from "../../base/limits.ts";
-import { addWork } from "../commands/added-work.ts";
+import { addWork } from "../commands/shared/added-work.ts";
 import type { Execution } from "../execution.ts";
 import type { Keyspace } from "../keys/keyspace.ts";
 import { bytesOf, isCollection, valueLength, valueStart, viewOfPage } from "../memory/record.ts";

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { decode, EngineClient, type Word } from "../../../test/engine-harness.ts";
+import { decode, EngineClient, type Word } from "../../../test/support/engine/harness.ts";
 import { limits } from "../../base/limits.ts";
+import { commandNamed } from "../../protocol/commands/table.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
-import { commandNamed } from "../../protocol/spec/table.ts";
 import { Engine } from "../engine.ts";
 import { loadChunk } from "../snapshot/chunk.ts";
 import { Image } from "../snapshot/image.ts";

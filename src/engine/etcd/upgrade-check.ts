@@ -1,6 +1,6 @@
 import { ProtobufError, ProtobufReader, ProtobufWriter } from "../../base/protobuf.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
-import type { Command } from "../../protocol/spec/row.ts";
+import type { Command } from "../../protocol/commands/row.ts";
 import type { Engine } from "../engine.ts";
 import { broughtBy } from "../version.ts";
 import { forEachWithin } from "../within.ts";

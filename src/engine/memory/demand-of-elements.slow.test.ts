@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Chance } from "../../../test/differential/chance.ts";
-import { commandOf, EngineClient, type Word } from "../../../test/engine-harness.ts";
+import { commandOf, EngineClient, type Word } from "../../../test/support/engine/harness.ts";
 import { Engine } from "../engine.ts";
 import { Image } from "../snapshot/image.ts";
 import { encodeArguments } from "../transaction.ts";

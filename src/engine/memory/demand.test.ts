@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Chance } from "../../../test/differential/chance.ts";
-import { commandOf, EngineClient, type Word } from "../../../test/engine-harness.ts";
+import { commandOf, EngineClient, type Word } from "../../../test/support/engine/harness.ts";
 import { limits } from "../../base/limits.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
+import type { Command } from "../../protocol/commands/row.ts";
+import { commandNamed, commands } from "../../protocol/commands/table.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
-import type { Command } from "../../protocol/spec/row.ts";
-import { commandNamed, commands } from "../../protocol/spec/table.ts";
 import { commandsById } from "../commands/index.ts";
 import { Engine } from "../engine.ts";
 import type { Room } from "../execution.ts";

@@ -1,6 +1,6 @@
 import { limits } from "../../base/limits.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
-import type { Command } from "../../protocol/spec/row.ts";
+import type { Command } from "../../protocol/commands/row.ts";
 import type { Room } from "../execution.ts";
 import { stepsPerArgument, stepsPerCommand } from "../work.ts";
 import { type PagePool, pageBytes } from "./pages.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { EngineClient } from "../../../test/engine-harness.ts";
+import { EngineClient } from "../../../test/support/engine/harness.ts";
 
 const many = 90_000;
 const batch = 1000;

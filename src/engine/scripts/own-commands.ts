@@ -1,8 +1,8 @@
 import { parseInt64 } from "../../base/int64.ts";
 import { limits } from "../../base/limits.ts";
 import { spend } from "../../lua/budget.ts";
+import type { Command } from "../../protocol/commands/row.ts";
 import { keySlot } from "../../protocol/key-slot.ts";
-import type { Command } from "../../protocol/spec/row.ts";
 import { requestWork } from "../work.ts";
 import type { ScriptClient } from "./script-client.ts";
 

@@ -1,6 +1,6 @@
 import type { Arguments } from "../../protocol/arguments.ts";
-import type { Command } from "../../protocol/spec/row.ts";
-import { commands, findCommand, routed } from "../../protocol/spec/table.ts";
+import type { Command } from "../../protocol/commands/row.ts";
+import { commands, findCommand, routed } from "../../protocol/commands/table.ts";
 import type { Engine } from "../engine.ts";
 import { nameOfScript, scriptPrograms } from "./programs.ts";
 import { rulesOf } from "./rules.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { EngineClient } from "../../../test/engine-harness.ts";
+import { EngineClient } from "../../../test/support/engine/harness.ts";
 import { limits } from "../../base/limits.ts";
 import { encodeTransaction } from "../transaction.ts";
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { dump, firstDifference } from "../../../test/engine-dump.ts";
-import { EngineClient } from "../../../test/engine-harness.ts";
-import { chunksOf, fresh, variety } from "../../../test/snapshot-chunks.ts";
+import { dump, firstDifference } from "../../../test/support/engine/dump.ts";
+import { EngineClient } from "../../../test/support/engine/harness.ts";
+import { chunksOf, fresh, variety } from "../../../test/support/engine/snapshot-chunks.ts";
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { Engine } from "../engine.ts";

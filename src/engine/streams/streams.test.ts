@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { CommandRow } from "../../protocol/spec/row.ts";
-import { stringRows } from "../../protocol/spec/string.ts";
-import { stringCommands } from "../commands/strings.ts";
+import { stringRows } from "../../protocol/commands/families/string.ts";
+import type { CommandRow } from "../../protocol/commands/row.ts";
+import { stringCommands } from "../commands/string/strings.ts";
 import type { Execution } from "../execution.ts";
 
 /** TIRE: takes so much work that the transaction around it is undone. */
@@ -16,7 +16,7 @@ const run = (x: Execution): void => {
 };
 (stringRows as CommandRow[]).push(row);
 Object.assign(stringCommands, { tire: { run, room: "none", changes: "nothing" } });
-const { EngineClient } = await import("../../../test/engine-harness.ts");
+const { EngineClient } = await import("../../../test/support/engine/harness.ts");
 const { Engine } = await import("../engine.ts");
 const { Image } = await import("../snapshot/image.ts");
 const { loadChunk } = await import("../snapshot/chunk.ts");

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { carryOut, itemOf, type Words } from "../../../test/costly-transactions.ts";
 import { Chance } from "../../../test/differential/chance.ts";
-import { EngineClient } from "../../../test/engine-harness.ts";
-import { anyWrite } from "../../../test/random-writes.ts";
+import { carryOut, itemOf, type Words } from "../../../test/support/engine/costly-transactions.ts";
+import { EngineClient } from "../../../test/support/engine/harness.ts";
+import { anyWrite } from "../../../test/support/engine/random-writes.ts";
 import { ProtobufWriter } from "../../base/protobuf.ts";
 import { Engine } from "../engine.ts";
 import { loadChunk } from "../snapshot/chunk.ts";

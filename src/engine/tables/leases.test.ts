@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { EngineClient, newestClient } from "../../../test/engine-harness.ts";
+import { EngineClient, newestClient } from "../../../test/support/engine/harness.ts";
 import { engineVersionMax } from "../version.ts";
 
 test("leases end in their order, wherever their rows lie in memory", () => {

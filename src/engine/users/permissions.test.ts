@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { EngineClient } from "../../../test/engine-harness.ts";
+import { EngineClient } from "../../../test/support/engine/harness.ts";
 import { broughtBy } from "../version.ts";
 
 test("a script of a write-only user may SET from engine version 8 on, and old entries keep their result", () => {

@@ -1,9 +1,9 @@
 import { Glob } from "../../base/glob.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
-import { categories, categoriesOf } from "../../protocol/spec/categories.ts";
-import { keyPositions, keySpecsOf } from "../../protocol/spec/keys.ts";
-import type { Command, KeyUse } from "../../protocol/spec/row.ts";
-import { commandNamed, commands } from "../../protocol/spec/table.ts";
+import { categories, categoriesOf } from "../../protocol/commands/categories.ts";
+import { keyPositions, keySpecsOf } from "../../protocol/commands/keys.ts";
+import type { Command, KeyUse } from "../../protocol/commands/row.ts";
+import { commandNamed, commands } from "../../protocol/commands/table.ts";
 import { broughtBy } from "../version.ts";
 import { KeyPatterns } from "./key-patterns.ts";
 import type { LeasedKeys } from "./leased-keys.ts";

@@ -1,8 +1,8 @@
 import { parseInt64 } from "../../base/int64.ts";
 import { viewOf } from "../../base/words.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
-import type { Command } from "../../protocol/spec/row.ts";
-import { commands } from "../../protocol/spec/table.ts";
+import type { Command } from "../../protocol/commands/row.ts";
+import { commands } from "../../protocol/commands/table.ts";
 import { readRangeWords } from "../tables/range-words.ts";
 import type { KeyPatterns } from "./key-patterns.ts";
 import type { LeasedKeys } from "./leased-keys.ts";

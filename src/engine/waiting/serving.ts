@@ -1,7 +1,7 @@
 import { KeptReplyWriter } from "../../protocol/kept-reply.ts";
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { kindOf } from "../collections/head.ts";
-import { keepReply } from "../commands/sessions.ts";
+import { keepReply } from "../commands/internal/sessions.ts";
 import type { Engine } from "../engine.ts";
 import type { Waiter } from "./waiter.ts";
 import { groupReaders, type ReadyKey } from "./waiters.ts";

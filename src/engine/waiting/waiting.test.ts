@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { WaitingClients } from "../../../test/waiting-clients.ts";
+import { WaitingClients } from "../../../test/support/engine/waiting-clients.ts";
 import { limits } from "../../base/limits.ts";
 import { Engine } from "../engine.ts";
 import { loadChunk } from "../snapshot/chunk.ts";

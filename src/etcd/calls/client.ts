@@ -1,8 +1,8 @@
 import { ProtobufWriter } from "../../base/protobuf.ts";
 import type { Stream } from "../../platform/net/net.ts";
+import type { Command } from "../../protocol/commands/row.ts";
+import { commandNamed } from "../../protocol/commands/table.ts";
 import type { OutputPool } from "../../protocol/reply-writer.ts";
-import type { Command } from "../../protocol/spec/row.ts";
-import { commandNamed } from "../../protocol/spec/table.ts";
 import { decode, encode } from "../messages/codec.ts";
 import type { Draft, Message } from "../messages/schema.ts";
 import { type Asker, RequestLane, type Store } from "./lane.ts";

@@ -1,8 +1,8 @@
 import { Fifo } from "../../base/fifo.ts";
 import { limits } from "../../base/limits.ts";
 import { Arguments } from "../../protocol/arguments.ts";
+import type { Command } from "../../protocol/commands/row.ts";
 import { type OutputPool, ReplyWriter } from "../../protocol/reply-writer.ts";
-import type { Command } from "../../protocol/spec/row.ts";
 import { writeNumber } from "../../protocol/text-bytes.ts";
 import {
   FULL,

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SimDisk } from "../../../sim/disk/disk.ts";
 import { Prng } from "../../../sim/prng.ts";
-import { clusterId, entry, fixedRandom, TestLog } from "../../../test/log-harness.ts";
+import { clusterId, entry, fixedRandom, TestLog } from "../../../test/support/log/harness.ts";
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { systemClock } from "../../platform/clock.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SimDisk } from "../../../sim/disk/disk.ts";
-import { entry, fixedRandom } from "../../../test/log-harness.ts";
+import { entry, fixedRandom } from "../../../test/support/log/harness.ts";
 import { systemClock } from "../../platform/clock.ts";
 import { silentLogger } from "../../platform/logger.ts";
 import { checkDirectory } from "../check/check.ts";

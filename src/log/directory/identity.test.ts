@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crashKinds } from "../../../sim/disk/crash.ts";
 import { SimDisk } from "../../../sim/disk/disk.ts";
-import { fixedRandom } from "../../../test/log-harness.ts";
+import { fixedRandom } from "../../../test/support/log/harness.ts";
 import { type Identity, openIdentity, readIdentity, saveIdentity } from "./identity.ts";
 import { replaceSmallFile } from "./small-file.ts";
 

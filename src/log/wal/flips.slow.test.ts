@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SimDisk } from "../../../sim/disk/disk.ts";
-import { allEntries, assertEntries, entry, scanned, TestLog } from "../../../test/log-harness.ts";
-import { entriesOf, sparse } from "../../../test/log-shapes.ts";
+import { allEntries, assertEntries, entry, scanned, TestLog } from "../../../test/support/log/harness.ts";
+import { entriesOf, sparse } from "../../../test/support/log/shapes.ts";
 import type { Entry } from "../../raft/types.ts";
 
 /** A payload that is only the mark of a record's end. */

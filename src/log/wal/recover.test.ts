@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SimDisk } from "../../../sim/disk/disk.ts";
-import { allEntries, entry, fixedRandom, scanned, TestLog } from "../../../test/log-harness.ts";
-import { sparse } from "../../../test/log-shapes.ts";
+import { allEntries, entry, fixedRandom, scanned, TestLog } from "../../../test/support/log/harness.ts";
+import { sparse } from "../../../test/support/log/shapes.ts";
 import { KvorumError } from "../../base/errors.ts";
 import type { Entry } from "../../raft/types.ts";
 import { entryKinds } from "../entry.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { clusterId } from "../../../test/log-harness.ts";
+import { clusterId } from "../../../test/support/log/harness.ts";
 import {
   decodeSegmentHeader,
   decodeSuccessor,

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SimDisk } from "../../../sim/disk/disk.ts";
 import { Prng } from "../../../sim/prng.ts";
-import { allEntries, assertEntries, entry, scanned, TestLog } from "../../../test/log-harness.ts";
-import { entriesOf, hardPayloads, sparse } from "../../../test/log-shapes.ts";
+import { allEntries, assertEntries, entry, scanned, TestLog } from "../../../test/support/log/harness.ts";
+import { entriesOf, hardPayloads, sparse } from "../../../test/support/log/shapes.ts";
 import type { Entry } from "../../raft/types.ts";
 
 const sector = 512;

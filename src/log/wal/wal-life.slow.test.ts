@@ -3,8 +3,8 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { type CrashKind, crashKinds } from "../../../sim/disk/crash.ts";
 import { SimDisk } from "../../../sim/disk/disk.ts";
-import { Life, type Promised } from "../../../test/log-life.ts";
-import { hardPayloads, sparse } from "../../../test/log-shapes.ts";
+import { Life, type Promised } from "../../../test/support/log/lifecycle.ts";
+import { hardPayloads, sparse } from "../../../test/support/log/shapes.ts";
 import type { DiskCall } from "../../platform/disk/disk.ts";
 import { DiskError } from "../../platform/disk/disk.ts";
 

@@ -1,8 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SimDisk } from "../../../sim/disk/disk.ts";
-import { allEntries, directory, entry, HandClock, scanned, TestLog } from "../../../test/log-harness.ts";
-import { entriesOf, hardPayloads, sparse } from "../../../test/log-shapes.ts";
+import {
+  allEntries,
+  directory,
+  entry,
+  HandClock,
+  scanned,
+  TestLog,
+} from "../../../test/support/log/harness.ts";
+import { entriesOf, hardPayloads, sparse } from "../../../test/support/log/shapes.ts";
 import { limits } from "../../base/limits.ts";
 import { DiskError } from "../../platform/disk/disk.ts";
 import type { Entry } from "../../raft/types.ts";

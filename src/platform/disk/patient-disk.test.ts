@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { SimDisk } from "../../../sim/disk/disk.ts";
-import { synced, written } from "../../../test/disk-calls.ts";
-import { diskSuite } from "../../../test/disk-suite.ts";
-import { HandClock } from "../../../test/log-harness.ts";
+import { synced, written } from "../../../test/support/disk/calls.ts";
+import { diskSuite } from "../../../test/support/disk/suite.ts";
+import { HandClock } from "../../../test/support/log/harness.ts";
 import { limits } from "../../base/limits.ts";
 import { stayAwake } from "../awake.ts";
 import { systemClock } from "../clock.ts";

@@ -4,8 +4,8 @@ import net from "node:net";
 import { test } from "node:test";
 import tls from "node:tls";
 import { certificate, privateKey } from "../../../test/client/certificate.ts";
-import { requireProgram, requireRight } from "../../../test/programs.ts";
-import { serveSockets } from "../../../test/socket-server.ts";
+import { requireProgram, requireRight } from "../../../test/support/programs.ts";
+import { serveSockets } from "../../../test/support/socket-server.ts";
 import type { Stream } from "./net.ts";
 import { type ConnectHandler, plainest, systemDialer } from "./net-connect.ts";
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crashKinds } from "../../../sim/disk/crash.ts";
 import { SimDisk } from "../../../sim/disk/disk.ts";
-import { allEntries, directory, entry, TestLog } from "../../../test/log-harness.ts";
+import { allEntries, directory, entry, TestLog } from "../../../test/support/log/harness.ts";
 import { readHardState, saveHardState } from "../../log/directory/hard-state.ts";
 import type { Write } from "../../raft/ready.ts";
 import type { Entry, HardState, Snapshot } from "../../raft/types.ts";

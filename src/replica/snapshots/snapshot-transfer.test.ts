@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SimDisk } from "../../../sim/disk/disk.ts";
-import { EngineClient } from "../../../test/engine-harness.ts";
-import { directory, fixedRandom, HandClock } from "../../../test/log-harness.ts";
+import { EngineClient } from "../../../test/support/engine/harness.ts";
+import { directory, fixedRandom, HandClock } from "../../../test/support/log/harness.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { Image } from "../../engine/snapshot/image.ts";
 import { broughtBy, engineVersionMax } from "../../engine/version.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { EngineClient } from "../../../test/engine-harness.ts";
+import { EngineClient } from "../../../test/support/engine/harness.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { loadChunk } from "../../engine/snapshot/chunk.ts";
 import { Image } from "../../engine/snapshot/image.ts";

@@ -1,7 +1,7 @@
 import { encodeArguments } from "../../engine/transaction.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
+import { commandOf } from "../../protocol/commands/table.ts";
 import { ReplyDecoder } from "../../protocol/reply-decoder.ts";
-import { commandOf } from "../../protocol/spec/table.ts";
 
 /**
  * The command that puts back what was taken for a client that has disconnected meanwhile. `reply` is the reply that it would have

@@ -3,7 +3,7 @@ import { copyRange, viewOf } from "../../base/words.ts";
 import { batchHeaderBytes, batchNumberBytesMax, encodeBatchNumber } from "../../engine/batch.ts";
 import { isNumbered } from "../../engine/item-words.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
-import { numberArguments } from "../../protocol/spec/session.ts";
+import { numberArguments } from "../../protocol/commands/families/session.ts";
 import type { Origin, ReadMode } from "../contract.ts";
 
 const none: Buffer = Buffer.alloc(0);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../sim/prng.ts";
-import { HandClock } from "../../../test/log-harness.ts";
+import { HandClock } from "../../../test/support/log/harness.ts";
 import { writeBatchTime } from "../../engine/batch.ts";
 import { Engine } from "../../engine/engine.ts";
 import { entryKinds } from "../../log/entry.ts";

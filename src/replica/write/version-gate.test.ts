@@ -4,7 +4,7 @@ import { Engine } from "../../engine/engine.ts";
 import { encodeArguments } from "../../engine/transaction.ts";
 import { engineVersionMax } from "../../engine/version.ts";
 import type { Clock } from "../../platform/clock.ts";
-import { commandOf } from "../../protocol/spec/table.ts";
+import { commandOf } from "../../protocol/commands/table.ts";
 import type { Consensus } from "../consensus/consensus.ts";
 import { VersionGate } from "./version-gate.ts";
 

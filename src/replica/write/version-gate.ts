@@ -2,7 +2,7 @@ import type { Engine } from "../../engine/engine.ts";
 import { newestWithin, sinceOf } from "../../engine/within.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
-import type { Command } from "../../protocol/spec/row.ts";
+import type { Command } from "../../protocol/commands/row.ts";
 import type { Consensus } from "../consensus/consensus.ts";
 import { olderMember, releaseUnknown, versionNotRaised } from "../trouble.ts";
 

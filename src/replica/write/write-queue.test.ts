@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { HandClock } from "../../../test/log-harness.ts";
+import { HandClock } from "../../../test/support/log/harness.ts";
 import { encodeArguments } from "../../engine/transaction.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";

@@ -3,7 +3,7 @@ import { encodeArguments } from "../../engine/transaction.ts";
 import { denialOf } from "../../engine/users/rights.ts";
 import { defaultUser } from "../../engine/users/users.ts";
 import type { Stream } from "../../platform/net/net.ts";
-import { commandNamed } from "../../protocol/spec/table.ts";
+import { commandNamed } from "../../protocol/commands/table.ts";
 import type { ServerContext } from "../context.ts";
 
 /** A name with its password, as HTTP's Basic authentication brings them. */

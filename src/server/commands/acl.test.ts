@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { redis, startRedis } from "../../../test/redis-server.ts";
 import { LiveServer } from "../../../test/server/live-server.ts";
 import { RawClient } from "../../../test/server/raw-client.ts";
-import { converse, testBesideRedis } from "../../../test/server-harness.ts";
+import { redis, startRedis } from "../../../test/support/redis-server.ts";
+import { converse, testBesideRedis } from "../../../test/support/server-harness.ts";
 
 testBesideRedis({
   "ACL refuses": [

@@ -6,9 +6,15 @@ import { hasSpace, type SelectorRules } from "../../engine/users/selector-rules.
 import { noSuchPassword, UserRules } from "../../engine/users/user-rules.ts";
 import { defaultRules, defaultUser } from "../../engine/users/users.ts";
 import { Arguments } from "../../protocol/arguments.ts";
+import { categories, categoriesOf } from "../../protocol/commands/categories.ts";
+import {
+  arityFits,
+  commandNamed,
+  commands,
+  findCommand,
+  findSubcommand,
+} from "../../protocol/commands/table.ts";
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
-import { categories, categoriesOf } from "../../protocol/spec/categories.ts";
-import { arityFits, commandNamed, commands, findCommand, findSubcommand } from "../../protocol/spec/table.ts";
 import { carryOut } from "../carry-out.ts";
 import type { ClientContext, LocalHandler, ServerContext } from "../context.ts";
 import { errorOf, integerAt, notAnInteger } from "./reading.ts";

@@ -1,6 +1,6 @@
 import { limits } from "../../base/limits.ts";
-import { Tracker } from "../../messages/tracker.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
+import { Tracker } from "../../pubsub/tracker.ts";
 import type { ClientContext, LocalHandler } from "../context.ts";
 import { integerAt, notAnInteger, syntaxError } from "./reading.ts";
 

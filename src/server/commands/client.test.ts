@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LiveServer } from "../../../test/server/live-server.ts";
 import { RawClient } from "../../../test/server/raw-client.ts";
-import { converse, testBesideRedis } from "../../../test/server-harness.ts";
+import { converse, testBesideRedis } from "../../../test/support/server-harness.ts";
 
 testBesideRedis({
   "names of clients": [

@@ -1,6 +1,6 @@
+import { commandNamed } from "../../protocol/commands/table.ts";
 import { keySlot, slotCount } from "../../protocol/key-slot.ts";
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
-import { commandNamed } from "../../protocol/spec/table.ts";
 import { type MemberStanding, type Standing, standingOf } from "../cluster/standing.ts";
 import type { ClientContext, LocalHandler } from "../context.ts";
 import { writeHelp } from "./help.ts";

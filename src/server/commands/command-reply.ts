@@ -1,8 +1,8 @@
+import { categoriesOf } from "../../protocol/commands/categories.ts";
+import { type KeySpec, keySpecsOf } from "../../protocol/commands/keys.ts";
+import type { Command } from "../../protocol/commands/row.ts";
+import { parseSyntax, type SyntaxArgument } from "../../protocol/commands/syntax.ts";
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
-import { categoriesOf } from "../../protocol/spec/categories.ts";
-import { type KeySpec, keySpecsOf } from "../../protocol/spec/keys.ts";
-import type { Command } from "../../protocol/spec/row.ts";
-import { parseSyntax, type SyntaxArgument } from "../../protocol/spec/syntax.ts";
 
 /**
  * Writes a command as COMMAND INFO shows it, in the form of Redis 7:

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { connect, type Socket } from "node:net";
 import { after, before, describe, test } from "node:test";
-import { type RedisServer, redis, startRedis } from "../../../test/redis-server.ts";
+import { type RedisServer, redis, startRedis } from "../../../test/support/redis-server.ts";
 import { limits } from "../../base/limits.ts";
+import { commandNamed, commands, topCommands } from "../../protocol/commands/table.ts";
 import type { Reply } from "../../protocol/reply.ts";
 import { REPLY, ReplyDecoder } from "../../protocol/reply-decoder.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { COMMAND, RequestDecoder } from "../../protocol/request-decoder.ts";
 import { encodeRequest } from "../../protocol/request-encoder.ts";
-import { commandNamed, commands, topCommands } from "../../protocol/spec/table.ts";
 import { commandHandlers } from "./command.ts";
 import { writeHelp } from "./help.ts";
 

@@ -1,11 +1,11 @@
 import { Glob, patternTooLong } from "../../base/glob.ts";
 import { limits } from "../../base/limits.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
+import { categoriesOf } from "../../protocol/commands/categories.ts";
+import { type KeySpec, keyPositions, keySpecsOf } from "../../protocol/commands/keys.ts";
+import type { Command } from "../../protocol/commands/row.ts";
+import { arityFits, commandNamed, commands, topCommands } from "../../protocol/commands/table.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
-import { categoriesOf } from "../../protocol/spec/categories.ts";
-import { type KeySpec, keyPositions, keySpecsOf } from "../../protocol/spec/keys.ts";
-import type { Command } from "../../protocol/spec/row.ts";
-import { arityFits, commandNamed, commands, topCommands } from "../../protocol/spec/table.ts";
 import { writeDocs, writeInfo, writeWords } from "./command-reply.ts";
 
 type Handler = (out: ReplyWriter, args: Arguments) => void;

@@ -1,6 +1,6 @@
 import { limits } from "../../base/limits.ts";
 import { policyNames } from "../../engine/eviction/policy.ts";
-import { readClasses, unknownClass } from "../../messages/notice-classes.ts";
+import { readClasses, unknownClass } from "../../pubsub/notice-classes.ts";
 import { nodeBytesMax, nodeEntriesMax } from "../../rdb/packed/stream-node.ts";
 import type { ServerContext } from "../context.ts";
 import type { Settings } from "../settings.ts";

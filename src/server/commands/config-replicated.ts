@@ -1,7 +1,7 @@
 import { defaultUser } from "../../engine/users/users.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
+import { commandNamed } from "../../protocol/commands/table.ts";
 import { ReplyError } from "../../protocol/reply.ts";
-import { commandNamed } from "../../protocol/spec/table.ts";
 import type { ClientContext } from "../context.ts";
 import { changeUser } from "./acl.ts";
 import { scriptTimeNames } from "./config-scripts.ts";

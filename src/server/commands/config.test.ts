@@ -4,8 +4,8 @@ import { test } from "node:test";
 import { LiveServer } from "../../../test/server/live-server.ts";
 import { RawClient } from "../../../test/server/raw-client.ts";
 import { SpawnedNode } from "../../../test/server/spawned-node.ts";
-import { converse, testBesideRedis } from "../../../test/server-harness.ts";
-import { TemporaryFolder } from "../../../test/temporary-folder.ts";
+import { converse, testBesideRedis } from "../../../test/support/server-harness.ts";
+import { TemporaryFolder } from "../../../test/support/temporary-folder.ts";
 import { limits } from "../../base/limits.ts";
 import { parameters } from "./config-parameters.ts";
 

@@ -1,5 +1,5 @@
+import type { Command } from "../../protocol/commands/row.ts";
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
-import type { Command } from "../../protocol/spec/row.ts";
 
 /** Answers CONFIG HELP, CLIENT HELP and the like: lists the subcommands from their rows, in Redis' layout. */
 export function writeHelp(out: ReplyWriter, container: Command): void {

@@ -1,4 +1,4 @@
-import { topCommands } from "../../protocol/spec/table.ts";
+import { topCommands } from "../../protocol/commands/table.ts";
 import { discard, multi, refuseExec, unwatch, watch } from "../connection/transactions.ts";
 import type { LocalHandler } from "../context.ts";
 import { aboutHandlers } from "./about.ts";

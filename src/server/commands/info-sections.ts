@@ -1,6 +1,6 @@
 import { limits } from "../../base/limits.ts";
 import { version } from "../../base/version.ts";
-import { commands } from "../../protocol/spec/table.ts";
+import { commands } from "../../protocol/commands/table.ts";
 import { isLedBySelf, replicationId, type Standing, standingOf } from "../cluster/standing.ts";
 import type { ClientContext, ServerContext } from "../context.ts";
 import { redisVersion } from "./hello.ts";

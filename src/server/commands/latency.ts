@@ -1,6 +1,6 @@
 import type { Arguments } from "../../protocol/arguments.ts";
-import type { Command } from "../../protocol/spec/row.ts";
-import { commands } from "../../protocol/spec/table.ts";
+import type { Command } from "../../protocol/commands/row.ts";
+import { commands } from "../../protocol/commands/table.ts";
 import type { ClientContext, LocalHandler } from "../context.ts";
 import { diagnosis, drawing } from "./latency-words.ts";
 

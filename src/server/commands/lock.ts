@@ -1,9 +1,9 @@
 import { limits } from "../../base/limits.ts";
-import { wrongLockName } from "../../engine/commands/locks.ts";
+import { wrongLockName } from "../../engine/commands/coordination/locks.ts";
 import type { Timer } from "../../platform/clock.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
+import { commandNamed } from "../../protocol/commands/table.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
-import { commandNamed } from "../../protocol/spec/table.ts";
 import type { WatchEnd, Watcher } from "../../watches/contract.ts";
 import type { ClientContext, LocalHandler } from "../context.ts";
 import { integerAt, notAnInteger, syntaxError, timeoutProblem } from "./reading.ts";

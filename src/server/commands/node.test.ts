@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LiveServer } from "../../../test/server/live-server.ts";
 import { RawClient } from "../../../test/server/raw-client.ts";
-import { converse, testBesideRedis } from "../../../test/server-harness.ts";
-import { commands } from "../../protocol/spec/table.ts";
+import { converse, testBesideRedis } from "../../../test/support/server-harness.ts";
+import { commands } from "../../protocol/commands/table.ts";
 import { localHandlers } from "./index.ts";
 
 testBesideRedis({

@@ -1,9 +1,9 @@
 import { Glob, patternTooLong } from "../../base/glob.ts";
 import { limits } from "../../base/limits.ts";
-import { ChannelMatcher } from "../../messages/channel-matcher.ts";
-import type { TopicKind } from "../../messages/contract.ts";
-import { Subscriptions } from "../../messages/subscriptions.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
+import { ChannelMatcher } from "../../pubsub/channel-matcher.ts";
+import type { TopicKind } from "../../pubsub/contract.ts";
+import { Subscriptions } from "../../pubsub/subscriptions.ts";
 import { wrongSubcommand } from "../connection/dispatch.ts";
 import type { ClientContext, LocalHandler } from "../context.ts";
 

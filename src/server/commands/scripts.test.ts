@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LiveServer } from "../../../test/server/live-server.ts";
-import { converse, testBesideRedis } from "../../../test/server-harness.ts";
+import { converse, testBesideRedis } from "../../../test/support/server-harness.ts";
 
 const setKey = "return redis.call('set', 'k', 'v')";
 

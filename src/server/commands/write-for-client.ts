@@ -1,9 +1,9 @@
 import { encodeArguments } from "../../engine/transaction.ts";
+import type { Command } from "../../protocol/commands/row.ts";
+import { commandNamed } from "../../protocol/commands/table.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import { ReplyDecoder } from "../../protocol/reply-decoder.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
-import type { Command } from "../../protocol/spec/row.ts";
-import { commandNamed } from "../../protocol/spec/table.ts";
 import { DONE, LATER, type Request } from "../../replica/contract.ts";
 import type { ClientContext, ServerContext } from "../context.ts";
 import { isSeenByOthers } from "../pause.ts";

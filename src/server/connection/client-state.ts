@@ -1,11 +1,11 @@
 import { limits } from "../../base/limits.ts";
 import type { Queued } from "../../engine/transaction.ts";
 import { defaultUser } from "../../engine/users/users.ts";
-import type { Subscriptions } from "../../messages/subscriptions.ts";
-import type { Tracker } from "../../messages/tracker.ts";
 import type { Stream } from "../../platform/net/net.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
-import type { Command } from "../../protocol/spec/row.ts";
+import type { Command } from "../../protocol/commands/row.ts";
+import type { Subscriptions } from "../../pubsub/subscriptions.ts";
+import type { Tracker } from "../../pubsub/tracker.ts";
 import type { KeyWatches } from "./key-watches.ts";
 import { slotOf } from "./redirect.ts";
 import { Watches } from "./watches.ts";

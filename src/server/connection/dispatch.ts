@@ -3,9 +3,9 @@ import { overMaxmemory } from "../../engine/scripts/script-client.ts";
 import { denialOf } from "../../engine/users/rights.ts";
 import { requestWork } from "../../engine/work.ts";
 import { Arguments } from "../../protocol/arguments.ts";
-import { keyPositions, keySpecsOf } from "../../protocol/spec/keys.ts";
-import type { Command } from "../../protocol/spec/row.ts";
-import { mayBeNumbered } from "../../protocol/spec/session.ts";
+import { mayBeNumbered } from "../../protocol/commands/families/session.ts";
+import { keyPositions, keySpecsOf } from "../../protocol/commands/keys.ts";
+import type { Command } from "../../protocol/commands/row.ts";
 import {
   arityFits,
   asRead,
@@ -13,7 +13,7 @@ import {
   committing,
   findCommand,
   findSubcommand,
-} from "../../protocol/spec/table.ts";
+} from "../../protocol/commands/table.ts";
 import type { Trouble } from "../../replica/contract.ts";
 import { isSeenByOthers } from "../pause.ts";
 import type { Server } from "../server.ts";

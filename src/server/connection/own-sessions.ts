@@ -1,6 +1,6 @@
 import { encodeArguments } from "../../engine/transaction.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
-import type { Command } from "../../protocol/spec/row.ts";
+import type { Command } from "../../protocol/commands/row.ts";
 import { integerAt } from "../commands/reading.ts";
 import type { ClientContext } from "../context.ts";
 

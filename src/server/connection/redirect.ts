@@ -1,7 +1,7 @@
 import type { Arguments } from "../../protocol/arguments.ts";
+import { firstKeyOf } from "../../protocol/commands/keys.ts";
+import type { Command } from "../../protocol/commands/row.ts";
 import { keySlot } from "../../protocol/key-slot.ts";
-import { firstKeyOf } from "../../protocol/spec/keys.ts";
-import type { Command } from "../../protocol/spec/row.ts";
 import { standingOf } from "../cluster/standing.ts";
 import type { Connection } from "./connection.ts";
 

@@ -1,10 +1,10 @@
 import { limits } from "../../base/limits.ts";
 import { encodeArguments } from "../../engine/transaction.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
+import type { Command } from "../../protocol/commands/row.ts";
+import { committing } from "../../protocol/commands/table.ts";
 import type { PushMessage } from "../../protocol/push-message.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
-import type { Command } from "../../protocol/spec/row.ts";
-import { committing } from "../../protocol/spec/table.ts";
 import type { Monitors } from "../monitors.ts";
 import type { Server } from "../server.ts";
 import type { Stats } from "../stats/stats.ts";

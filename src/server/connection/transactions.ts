@@ -1,10 +1,10 @@
 import { limits } from "../../base/limits.ts";
 import { encodeTransaction, type Queued } from "../../engine/transaction.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
+import { numberArguments } from "../../protocol/commands/families/session.ts";
+import type { Command } from "../../protocol/commands/row.ts";
+import { committing } from "../../protocol/commands/table.ts";
 import { readConditions } from "../../protocol/conditions.ts";
-import type { Command } from "../../protocol/spec/row.ts";
-import { numberArguments } from "../../protocol/spec/session.ts";
-import { committing } from "../../protocol/spec/table.ts";
 import { databaseAt } from "../commands/reading.ts";
 import type { ClientContext } from "../context.ts";
 import { isSeenByOthers } from "../pause.ts";

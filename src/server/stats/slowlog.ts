@@ -1,6 +1,6 @@
 import { limits } from "../../base/limits.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
-import type { Command } from "../../protocol/spec/row.ts";
+import type { Command } from "../../protocol/commands/row.ts";
 import type { ClientState } from "../connection/client-state.ts";
 
 /** One slow command. Its texts are latin1: one character for each byte. */

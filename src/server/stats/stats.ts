@@ -1,8 +1,8 @@
 import { Histogram } from "../../base/histogram.ts";
 import { limits } from "../../base/limits.ts";
 import type { Clock } from "../../platform/clock.ts";
-import type { Command } from "../../protocol/spec/row.ts";
-import { commands } from "../../protocol/spec/table.ts";
+import type { Command } from "../../protocol/commands/row.ts";
+import { commands } from "../../protocol/commands/table.ts";
 import type { StoreView } from "../../replica/contract.ts";
 import type { EtcdStats } from "./etcd-stats.ts";
 

@@ -1,0 +1,60 @@
+import { unknownIn } from "../../../engine/users/permissions.ts";
+import { SelectorRules } from "../../../engine/users/selector-rules.ts";
+import { UserRules } from "../../../engine/users/user-rules.ts";
+import { commandNamed } from "../../../protocol/commands/table.ts";
+
+/** The rules of a source's user, as kvorum applies them. */
+export interface Translation {
+  readonly user: UserRules;
+  /** The arguments for ACL SETUSER. */
+  readonly rules: readonly string[];
+  /** Rules that were dropped because kvorum does not have their command or category. */
+  readonly dropped: readonly string[];
+  /** The first rule that kvorum cannot enforce, or "". */
+  readonly unsupported: string;
+}
+
+/** Rules without an effect in kvorum: RESTORE always checks its payload, and each user may access all databases. */
+const withoutEffect: ReadonlySet<string> = new Set(["sanitize-payload", "skip-sanitize-payload", "alldbs"]);
+
+/** Translates the rules of ACL LIST. Never drops a rule that restricts something a kvorum client can do. */
+export function translate(listed: readonly string[]): Translation {
+  const dropped: string[] = [];
+  const isKept = (rule: string): boolean => {
+    if (namesAbsentCommand(rule)) dropped.push(rule);
+    else return !withoutEffect.has(rule);
+    return false;
+  };
+  const rules = listed
+    .filter(isKept)
+    .map((rule) =>
+      rule.startsWith("(") ? `(${rule.slice(1, -1).split(" ").filter(isKept).join(" ")})` : rule,
+    );
+  const user = new UserRules();
+  let unsupported = rules.filter((rule) => user.apply(rule) !== "")[0] ?? "";
+  // The cluster stores a user as text, so the text must parse to the same user.
+  if (unsupported === "" && UserRules.from(user.text).text !== user.text)
+    unsupported = rules.find((rule) => /^\(.*\).*\)$/.test(rule)) ?? user.text;
+  return { user, rules, dropped, unsupported };
+}
+
+/** Everything but the passwords of a user, as text that can be compared. */
+export function permissionsOf({ isOn, selectors, grants }: UserRules): string {
+  const [root, ...others] = selectors.map(({ text }) => text);
+  return [isOn ? "on" : "off", root, ...others.map((text) => `(${text})`), ...[...grants.keys()].sort()].join(
+    " ",
+  );
+}
+
+/** The passwords of a user, as text that can be compared. */
+export function passwordsOf({ needsNoPassword, passwords }: UserRules): string {
+  return needsNoPassword ? "nopass" : [...passwords].sort().join(" ");
+}
+
+function namesAbsentCommand(rule: string): boolean {
+  const selector = new SelectorRules();
+  if (!/^[+-]/.test(rule) || selector.apply(rule) !== "" || unknownIn(selector) === "") return false;
+  // A command that parses its subcommand itself may execute one that has no name in ACL rules.
+  const parent = commandNamed(rule.slice(1).split("|")[0]!.toLowerCase());
+  return rule.startsWith("+") || parent === undefined || (parent.children.length > 0 && !parent.parsesWords);
+}

@@ -1,0 +1,109 @@
+import { countBits, findBit } from "../../../base/bits.ts";
+import type { Int64 } from "../../../base/int64.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { bytesOf, valueLength, valueStart, wordsOf } from "../../memory/record.ts";
+import { bitsPerStep } from "../../work.ts";
+import { readInteger, readString, syntaxError } from "../shared/access.ts";
+
+/** BITCOUNT and BITPOS, which look at all bits of a value or at a range of them. */
+export const bitRangeCommands: EngineCommands = {
+  bitcount: { run: bitcount, room: "none", changes: "nothing" },
+  bitpos: { run: bitpos, room: "none", changes: "nothing" },
+};
+
+/** Redis looks for the key first: where it is absent, wrong arguments are not noticed. */
+function bitcount(x: Execution): void {
+  const { count } = x.args;
+  const handle = readString(x, 1);
+  if (handle === undefined) return;
+  if (handle === 0) {
+    x.out.integer(0);
+    return;
+  }
+  if (count !== 2 && count !== 4 && count !== 5) {
+    x.out.error(syntaxError);
+    return;
+  }
+  const start = count === 2 ? 0 : readInteger(x, 2);
+  if (start === undefined) return;
+  const end = count === 2 ? -1 : readInteger(x, 3);
+  if (end === undefined) return;
+  if (start < 0 && end < 0 && start > end) {
+    x.out.integer(0);
+    return;
+  }
+  const unit = readUnit(x, 4);
+  if (unit === 0) return;
+  const size = valueLength(x.keyspace.arena, handle);
+  const first = firstBit(start, size, unit);
+  const last = lastBit(end, size, unit);
+  x.out.integer(first > last ? 0 : look(x, countBits, handle, first, last, 1));
+}
+
+function bitpos(x: Execution): void {
+  const { count } = x.args;
+  const bit = readInteger(x, 2);
+  if (bit === undefined) return;
+  if (bit !== 0 && bit !== 1) {
+    x.out.error("ERR The bit argument must be 1 or 0.");
+    return;
+  }
+  const handle = readString(x, 1);
+  if (handle === undefined) return;
+  if (handle === 0) {
+    // An absent key is an endless row of zeros.
+    x.out.integer(bit === 1 ? -1 : 0);
+    return;
+  }
+  if (count > 6) {
+    x.out.error(syntaxError);
+    return;
+  }
+  const start = count === 3 ? 0 : readInteger(x, 3);
+  if (start === undefined) return;
+  const unit = readUnit(x, 5);
+  if (unit === 0) return;
+  const end = count < 5 ? -1 : readInteger(x, 4);
+  if (end === undefined) return;
+  const size = valueLength(x.keyspace.arena, handle);
+  const first = firstBit(start, size, unit);
+  const last = lastBit(end, size, unit);
+  const found = first > last ? -1 : look(x, findBit, handle, first, last, Number(bit));
+  // Without an end, zeros follow the value, and the first of them is found.
+  const isBehind = found < 0 && bit === 0 && count < 5 && first <= last;
+  x.out.integer(isBehind ? size * 8 : found);
+}
+
+/** The bits in one unit of a range: 8 for BYTE, which is usual, 1 for BIT. For another word, answers the error and returns 0. */
+function readUnit(x: Execution, index: number): number {
+  const { args } = x;
+  if (index >= args.count || args.is(index, "byte")) return 8;
+  if (args.is(index, "bit")) return 1;
+  x.out.error(syntaxError);
+  return 0;
+}
+
+/** The first bit of a range in a value of `size` bytes. A start below 0 counts from the end. */
+function firstBit(start: Int64, size: number, unit: number): number {
+  return Math.max(0, Number(start) * unit + (start < 0 ? size * 8 : 0));
+}
+
+/** The last bit of a range, as `firstBit` finds the first one. */
+function lastBit(end: Int64, size: number, unit: number): number {
+  const last = Math.max(0, Number(end) * unit + (end < 0 ? size * 8 : 0)) + unit - 1;
+  return Math.min(last, size * 8 - 1);
+}
+
+/** Goes over bits `first` to `last` of a record's value by one of the functions of base/bits.ts. */
+function look(
+  x: Execution,
+  over: typeof countBits | typeof findBit,
+  handle: number,
+  first: number,
+  last: number,
+  bit: number,
+): number {
+  const { arena } = x.keyspace;
+  x.work += Math.ceil((last - first) / bitsPerStep);
+  return over(bytesOf(arena, handle), wordsOf(arena, handle), valueStart(arena, handle), first, last, bit);
+}

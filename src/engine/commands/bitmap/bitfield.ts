@@ -1,0 +1,212 @@
+import { readField, writeField } from "../../../base/bit-field.ts";
+import { type Int64, parseInt64, toInt64 } from "../../../base/int64.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { bytesOf, valueLength, valueStart } from "../../memory/record.ts";
+import {
+  findString,
+  growValue,
+  readInteger,
+  readString,
+  replyInteger,
+  syntaxError,
+} from "../shared/access.ts";
+import { readBitOffset, readBitsMax, writtenBitsMax } from "./bits.ts";
+
+/** BITFIELD and BITFIELD_RO: numbers of any width at any bit of a value. */
+export const bitfieldCommands: EngineCommands = {
+  bitfield: { run: (x) => bitfield(x, true), room: "value", changes: "setbit" },
+  bitfield_ro: {
+    run: (x) => bitfield(x, false),
+    room: "none",
+    changes: "nothing",
+  },
+};
+
+type Overflow = "wrap" | "sat" | "fail";
+
+/** GET, SET or INCRBY of one number. */
+interface Operation {
+  readonly kind: "get" | "set" | "incrby";
+  readonly isSigned: boolean;
+  readonly width: number;
+  readonly offset: number;
+  /** The value of SET, the increment of INCRBY. */
+  readonly given: Int64;
+  readonly overflow: Overflow;
+}
+
+function bitfield(x: Execution, mayWrite: boolean): void {
+  const operations = readOperations(x);
+  if (operations === undefined) return;
+  const end = operations.reduce((most, one) => Math.max(most, one.kind === "get" ? 0 : endOf(one)), 0);
+  if (end > 0 && !mayWrite) {
+    x.out.error("ERR BITFIELD_RO only supports the GET subcommand");
+    return;
+  }
+  const found = end === 0 ? readString(x, 1) : findString(x, 1);
+  if (found === undefined) return;
+  const value = new EditedValue(x, found);
+  if (end > value.size) value.edit(end);
+  x.work += operations.length * stepsPerOperation;
+  x.out.array(operations.length);
+  for (const operation of operations) carryOut(x, operation, value);
+}
+
+/** Steps for one number, beside those of its words: numbers of 64 bits are BigInts. */
+const stepsPerOperation = 800;
+
+/** Bytes that a value needs to hold a number. */
+function endOf({ offset, width }: Operation): number {
+  return Math.ceil((offset + width) / 8);
+}
+
+/** The value of the first key. Its record gets a next version only if a number changes, so that a watched key stays as it was. */
+class EditedValue {
+  readonly #x: Execution;
+  #handle: number;
+  #isEdited = false;
+
+  constructor(x: Execution, handle: number) {
+    this.#x = x;
+    this.#handle = handle;
+  }
+
+  get size(): number {
+    return this.#handle === 0 ? 0 : valueLength(this.#x.keyspace.arena, this.#handle);
+  }
+
+  read({ offset, width, isSigned }: Operation): Int64 {
+    if (this.#handle === 0) return 0;
+    const { arena } = this.#x.keyspace;
+    const start = valueStart(arena, this.#handle);
+    return readField(bytesOf(arena, this.#handle), start, start + this.size, offset, width, isSigned);
+  }
+
+  write({ offset, width }: Operation, number: Int64): void {
+    if (!this.#isEdited) this.edit(0);
+    const { arena } = this.#x.keyspace;
+    writeField(bytesOf(arena, this.#handle), valueStart(arena, this.#handle), offset, width, number);
+  }
+
+  /** Makes the next version of the record, with at least `size` bytes. */
+  edit(size: number): void {
+    this.#handle = growValue(this.#x, this.#handle, size);
+    this.#isEdited = true;
+  }
+}
+
+/** Answers SET by the old number, the others by the one that is there now, and null for what FAIL refuses. */
+function carryOut(x: Execution, operation: Operation, value: EditedValue): void {
+  const old = value.read(operation);
+  if (operation.kind === "get") {
+    replyInteger(x, old);
+    return;
+  }
+  const next = nextNumber(operation, old);
+  if (next === undefined) {
+    x.out.null();
+    return;
+  }
+  if (next !== old) value.write(operation, next);
+  replyInteger(x, operation.kind === "set" ? old : next);
+}
+
+/** The number that SET or INCRBY leaves; undefined where it does not fit and FAIL was given. */
+function nextNumber(operation: Operation, old: Int64): Int64 | undefined {
+  const { kind, isSigned, width, given, overflow } = operation;
+  const wanted = kind === "set" ? given : sumOf(old, given);
+  const most = largest(isSigned ? width - 1 : width);
+  const least = !isSigned ? 0 : typeof most === "number" ? -most - 1 : -most - 1n;
+  if (wanted <= most && wanted >= least) return wanted;
+  if (overflow === "fail") return undefined;
+  if (overflow === "sat") return toInt64(BigInt(isOver(operation, wanted, most) ? most : least));
+  return toInt64((isSigned ? BigInt.asIntN : BigInt.asUintN)(width, BigInt(wanted)));
+}
+
+function sumOf(a: Int64, b: Int64): Int64 {
+  const sum = typeof a === "number" && typeof b === "number" ? a + b : 0.5;
+  return Number.isSafeInteger(sum) ? sum : toInt64(BigInt(a) + BigInt(b));
+}
+
+/** The largest number of so many bits. */
+function largest(bits: number): Int64 {
+  return bits <= 52 ? 2 ** bits - 1 : 2n ** BigInt(bits) - 1n;
+}
+
+/**
+ * Whether a number that does not fit is too large, for SAT. Redis also takes for too large what SET gives below the range of an
+ * unsigned number, or so far below that of a signed one that the distance has more than 63 bits.
+ */
+function isOver({ kind, isSigned, width }: Operation, wanted: Int64, most: Int64): boolean {
+  if (wanted > most) return true;
+  if (kind !== "set") return false;
+  return !isSigned || (width < 64 && BigInt(most) - BigInt(wanted) >= 2n ** 63n);
+}
+
+/** Reads all operations. If one is wrong, answers the error and returns undefined. */
+function readOperations(x: Execution): Operation[] | undefined {
+  const { args } = x;
+  const found: Operation[] = [];
+  let overflow: Overflow = "wrap";
+  for (let i = 2; i < args.count; i++) {
+    const left = args.count - i - 1;
+    if (args.is(i, "overflow") && left >= 1) {
+      i++;
+      const named = overflows.find((name) => args.is(i, name));
+      if (named === undefined) {
+        x.out.error("ERR Invalid OVERFLOW type specified");
+        return undefined;
+      }
+      overflow = named;
+      continue;
+    }
+    const kind = kinds.find((name) => args.is(i, name));
+    if (kind === undefined || left < (kind === "get" ? 2 : 3)) {
+      x.out.error(syntaxError);
+      return undefined;
+    }
+    const operation = readOperation(x, i, kind, overflow);
+    if (operation === undefined) return undefined;
+    found.push(operation);
+    i += kind === "get" ? 2 : 3;
+  }
+  return found;
+}
+
+const overflows: readonly Overflow[] = ["wrap", "sat", "fail"];
+const kinds: readonly Operation["kind"][] = ["get", "set", "incrby"];
+
+function readOperation(
+  x: Execution,
+  i: number,
+  kind: Operation["kind"],
+  overflow: Overflow,
+): Operation | undefined {
+  const width = readWidth(x, i + 1);
+  if (width === 0) return undefined;
+  const bits = Math.abs(width);
+  // A number that is written must lie in the longest value with its last bit.
+  const most = kind === "get" ? readBitsMax : writtenBitsMax(x) - bits + 1;
+  const offset = readBitOffset(x, i + 2, most, bits);
+  if (offset === undefined) return undefined;
+  const given = kind === "get" ? 0 : readInteger(x, i + 3);
+  if (given === undefined) return undefined;
+  return { kind, isSigned: width < 0, width: bits, offset, given, overflow };
+}
+
+const LETTER_I = 105;
+const LETTER_U = 117;
+
+/** Reads the type of a number: 8 for u8, -8 for i8. If it is none, answers the error and returns 0. */
+function readWidth(x: Execution, index: number): number {
+  const { bytes, start, end } = x.args;
+  const first = start[index]!;
+  const letter = first < end[index]! ? bytes[first] : 0;
+  const width = parseInt64(bytes, first + 1, end[index]!) ?? 0;
+  if (letter === LETTER_U && width >= 1 && width <= 63) return Number(width);
+  if (letter === LETTER_I && width >= 1 && width <= 64) return -Number(width);
+  x.out.error(
+    "ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.",
+  );
+  return 0;
+}

@@ -1,0 +1,88 @@
+import { joinBits } from "../../../base/bits.ts";
+import { limits } from "../../../base/limits.ts";
+import { viewOf } from "../../../base/words.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { markRaw, valueLength, valueStart, viewOfPage } from "../../memory/record.ts";
+import { bitsPerStep } from "../../work.ts";
+import { findKey, putBytes, readString, removeRecord, syntaxError } from "../shared/access.ts";
+
+export const bitopCommands: EngineCommands = {
+  bitop: { run: bitop, room: "value", changes: "set" },
+};
+
+/** Where the keys that BITOP reads begin: BITOP operation destination key [key ...]. */
+const firstSource = 3;
+
+/** What BITOP makes of its values, one after the other. */
+interface Operation {
+  /** Every byte of the result before the first value. */
+  readonly before: number;
+  /** A mask of all bits where a 1 beside a 0 gives 1, else 0. */
+  readonly differing: number;
+  /** A mask of all bits where a 1 beside a 1 gives 1, else 0. */
+  readonly common: number;
+}
+
+const and: Operation = { before: 0xff, differing: 0, common: -1 };
+const or: Operation = { before: 0, differing: -1, common: -1 };
+const xor: Operation = { before: 0, differing: -1, common: 0 };
+const not: Operation = { before: 0xff, differing: -1, common: 0 };
+
+/** Joins the bits of several values. Absent keys and shorter values count as filled up with zeros. */
+function bitop(x: Execution): void {
+  const operation = readOperation(x);
+  if (operation === undefined) return;
+  const sources = findSources(x);
+  if (sources === undefined) return;
+  const { arena } = x.keyspace;
+  let size = 0;
+  for (const handle of sources) if (handle !== 0) size = Math.max(size, valueLength(arena, handle));
+  if (size === 0) {
+    const old = findKey(x, 2);
+    if (old !== 0) removeRecord(x, old);
+  } else {
+    const joined = Buffer.allocUnsafe(size).fill(operation.before);
+    for (const handle of sources) join(x, handle, operation, joined);
+    markRaw(arena, putBytes(x, 2, joined, 0, size, 0));
+  }
+  x.out.integer(size);
+}
+
+/** Joins the value of a record, or an empty one for handle 0, to what the values before it gave. */
+function join(x: Execution, handle: number, { differing, common }: Operation, joined: Buffer): void {
+  const { arena } = x.keyspace;
+  const length = handle === 0 ? 0 : valueLength(arena, handle);
+  if (length > 0) {
+    x.work += Math.ceil((length * 8) / bitsPerStep);
+    const from = viewOfPage(arena, handle);
+    joinBits(viewOf(joined), from, valueStart(arena, handle), length, differing, common);
+  }
+  if (differing === 0) joined.fill(0, length);
+}
+
+function readOperation(x: Execution): Operation | undefined {
+  const { args } = x;
+  if (args.is(1, "and")) return and;
+  if (args.is(1, "or")) return or;
+  if (args.is(1, "xor")) return xor;
+  if (!args.is(1, "not")) x.out.error(syntaxError);
+  else if (args.count === firstSource + 1) return not;
+  else x.out.error("ERR BITOP NOT must be called with a single source key.");
+  return undefined;
+}
+
+/** The records that BITOP reads, 0 for absent keys. If one is no string, or all are too long, answers the error. */
+function findSources(x: Execution): number[] | undefined {
+  const { arena } = x.keyspace;
+  const sources: number[] = [];
+  let bytes = 0;
+  for (let i = firstSource; i < x.args.count; i++) {
+    const handle = readString(x, i);
+    if (handle === undefined) return undefined;
+    if (handle !== 0) bytes += valueLength(arena, handle);
+    sources.push(handle);
+  }
+  if (bytes <= limits.bitopBytesMax) return sources;
+  x.out.error(`TOO_LARGE BITOP would join ${bytes} bytes, it may join ${limits.bitopBytesMax}`);
+  return undefined;
+}

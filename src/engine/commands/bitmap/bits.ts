@@ -1,0 +1,75 @@
+import { parseInt64 } from "../../../base/int64.ts";
+import { limits } from "../../../base/limits.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { bytesOf, valueLength, valueStart } from "../../memory/record.ts";
+import { findString, growValue, readString } from "../shared/access.ts";
+
+/** SETBIT and GETBIT. Bit 0 is the highest of a value's first byte. */
+export const bitCommands: EngineCommands = {
+  setbit: { run: setbit, room: "value", changes: "setbit" },
+  getbit: { run: getbit, room: "none", changes: "nothing" },
+};
+
+/** Bits of the longest value that a command may write. */
+export function writtenBitsMax({ engine }: Execution): number {
+  return engine.valueBytesMax * 8;
+}
+
+/** Bits of the longest value in Redis: a command may read there, and finds zeros. */
+export const readBitsMax: number = limits.bulkBytesMax * 8;
+
+const HASH = 35;
+
+/**
+ * Reads the place of a bit from an argument. For fields of `width` bits, "#3" is where the fourth of them begins. If it is no
+ * place before `most`, answers the error and returns undefined.
+ */
+export function readBitOffset(x: Execution, index: number, most: number, width = 0): number | undefined {
+  const { bytes, start, end } = x.args;
+  const first = start[index]!;
+  const countsFields = width > 0 && first < end[index]! && bytes[first] === HASH;
+  const number = parseInt64(bytes, countsFields ? first + 1 : first, end[index]!);
+  const offset = number === undefined ? -1 : Number(number) * (countsFields ? width : 1);
+  if (offset >= 0 && offset < most) return offset;
+  x.out.error("ERR bit offset is not an integer or out of range");
+  return undefined;
+}
+
+function setbit(x: Execution): void {
+  const offset = readBitOffset(x, 2, writtenBitsMax(x));
+  if (offset === undefined) return;
+  const bit = parseInt64(x.args.bytes, x.args.start[3]!, x.args.end[3]!);
+  if (bit !== 0 && bit !== 1) {
+    x.out.error("ERR bit is not an integer or out of range");
+    return;
+  }
+  const handle = findString(x, 1);
+  if (handle === undefined) return;
+  const old = bitAt(x, handle, offset);
+  if (old !== bit) write(x, handle, offset, bit ?? 0);
+  x.out.integer(old === 1 ? 1 : 0);
+}
+
+function write(x: Execution, handle: number, offset: number, bit: number): void {
+  const { arena } = x.keyspace;
+  const target = growValue(x, handle, (offset >>> 3) + 1);
+  const bytes = bytesOf(arena, target);
+  const at = valueStart(arena, target) + (offset >>> 3);
+  const mask = 0x80 >>> (offset & 7);
+  bytes[at] = bit === 1 ? bytes[at]! | mask : bytes[at]! & ~mask;
+}
+
+function getbit(x: Execution): void {
+  const offset = readBitOffset(x, 2, readBitsMax);
+  if (offset === undefined) return;
+  const handle = readString(x, 1);
+  if (handle !== undefined) x.out.integer(bitAt(x, handle, offset) ?? 0);
+}
+
+/** A bit of a record's value; undefined behind its end, and where there is no record. */
+function bitAt(x: Execution, handle: number, offset: number): number | undefined {
+  const { arena } = x.keyspace;
+  const byte = offset >>> 3;
+  if (handle === 0 || byte >= valueLength(arena, handle)) return undefined;
+  return (bytesOf(arena, handle)[valueStart(arena, handle) + byte]! >>> (7 - (offset & 7))) & 1;
+}

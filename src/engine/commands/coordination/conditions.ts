@@ -1,0 +1,80 @@
+import { type Int64, parseInt64 } from "../../../base/int64.ts";
+import { parseDouble } from "../../../base/parse-double.ts";
+import { viewOf } from "../../../base/words.ts";
+import { type Condition, readConditions } from "../../../protocol/conditions.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { KeyVersion } from "../../tables/key-version.ts";
+import { findKey } from "../shared/access.ts";
+
+/** Conditions of a transaction, which decide what of it is carried out. */
+export const conditionCommands: EngineCommands = {
+  if: { run: decide, room: "none", changes: "nothing" },
+  else: { run: turn, room: "none", changes: "nothing" },
+};
+
+/** IF key fact comparison operand [AND …]: answers 1 if all conditions hold, else 0. */
+function decide(x: Execution): void {
+  const { engine, out } = x;
+  if (!engine.isInTransaction) {
+    out.error("ERR IF without MULTI");
+    return;
+  }
+  const conditions = readConditions(x.args);
+  if (typeof conditions === "string") {
+    engine.branch.takeNone();
+    out.error(conditions);
+    return;
+  }
+  const holds = conditions.every((condition) => isFulfilled(x, condition));
+  engine.branch.decide(holds);
+  out.integer(holds ? 1 : 0);
+}
+
+/** ELSE: answers 1 if the commands behind it are carried out, else 0. */
+function turn({ engine, out }: Execution): void {
+  if (!engine.isInTransaction) {
+    out.error("ERR ELSE without MULTI");
+    return;
+  }
+  engine.branch.turn();
+  out.integer(engine.branch.isPassedOver ? 0 : 1);
+}
+
+function isFulfilled(x: Execution, condition: Condition): boolean {
+  version.readRecord(x.keyspace, findKey(x, condition.key));
+  const order = orderOf(x, condition);
+  return order !== undefined && condition.allows(order);
+}
+
+/**
+ * Compares what a key has with the operand: below 0 if the key has less. Undefined if the key has nothing to compare. An absent key has
+ * the number 0, as for INCR, but no value; a collection has neither.
+ */
+function orderOf({ args }: Execution, { fact, operand, number }: Condition): number | undefined {
+  const { exists, value, lease } = version;
+  const from = args.start[operand]!;
+  const to = args.end[operand]!;
+  if (fact === "number") {
+    const operandNumber = numberIn(args.bytes, from, to);
+    const actual = !exists ? 0 : version.kind === 0 ? numberIn(value.bytes, value.from, value.to) : undefined;
+    return actual === undefined || operandNumber === undefined ? undefined : compare(actual, operandNumber);
+  }
+  if (fact === "value")
+    return exists && version.kind === 0
+      ? value.bytes.compare(args.bytes, from, to, value.from, value.to)
+      : undefined;
+  if (!exists) return compare(0, number);
+  if (fact === "lease") return compare(lease === undefined ? 0 : viewOf(lease).getBigInt64(0), number);
+  return compare(fact === "revision" ? version.modified : version[fact], number);
+}
+
+/** Reads a number: exactly if it is whole. */
+function numberIn(bytes: Buffer, from: number, to: number): Int64 | undefined {
+  return parseInt64(bytes, from, to) ?? parseDouble(bytes, from, to);
+}
+
+function compare(a: Int64, b: Int64): number {
+  return a < b ? -1 : a > b ? 1 : 0;
+}
+
+const version: KeyVersion = new KeyVersion();

@@ -1,0 +1,122 @@
+import { limits } from "../../../base/limits.ts";
+import { viewOf } from "../../../base/words.ts";
+import { Span } from "../../collections/item.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { createdOf } from "../../memory/record.ts";
+import type { LeaseId } from "../../tables/leases.ts";
+import { stepsPerWalkedKey } from "../../work.ts";
+import { findKey, putArgument, readArgument, readInteger, syntaxError } from "../shared/access.ts";
+import { addWork } from "../shared/added-work.ts";
+
+/** Owners of keys: the keys end with the lease, which its owner renews. etcd's clients see the same leases. */
+export const leaseCommands: EngineCommands = {
+  "lease|grant": { run: grant, room: "request", changes: "nothing" },
+  "lease|renew": { run: renew, room: "request", changes: "nothing" },
+  "lease|revoke": { run: revoke, room: "none", changes: "nothing" },
+  "lease|set": { run: set, room: "request", changes: "set" },
+  "lease|ttl": { run: ttl, room: "none", changes: "nothing" },
+  "lease|keys": { run: keys, room: "none", changes: "nothing" },
+};
+
+/** LEASE GRANT milliseconds: answers the lease's number. */
+function grant(x: Execution): void {
+  const ttlMs = readInteger(x, 2);
+  if (ttlMs === undefined) return;
+  if (ttlMs < 1 || ttlMs > limits.leaseMsMax) {
+    x.out.error(`ERR a lease may last 1 to ${limits.leaseMsMax} milliseconds`);
+    return;
+  }
+  // The number is the revision of this write, which must take one. A transaction may grant several leases with one revision.
+  const number = x.engine.leases.firstUnused(x.engine.revision + 1);
+  x.engine.leases.grant(idOf(BigInt(number)), Number(ttlMs));
+  x.changed = true;
+  x.out.integer(number);
+}
+
+/** LEASE RENEW lease: gives it its whole life again, and answers that in ms; 0: it has ended. */
+function renew(x: Execution): void {
+  const id = readId(x);
+  if (id === undefined) return;
+  const { leases } = x.engine;
+  const times = leases.read(id);
+  if (times !== undefined) leases.grant(id, times.ttlMs);
+  x.out.integer(times?.ttlMs ?? 0);
+}
+
+/** LEASE REVOKE lease: ends it with its keys. Answers 1; 0: it had ended. */
+function revoke(x: Execution): void {
+  const id = readId(x);
+  if (id === undefined) return;
+  const { leases, keyspaces } = x.engine;
+  const isThere = leases.read(id) !== undefined;
+  if (isThere) {
+    if (leases.keysOf(id, 1).length > 0) x.changed = true;
+    addWork(x, leases.revoke(id, keyspaces) * stepsPerRevokedRow);
+  }
+  x.out.integer(isThere ? 1 : 0);
+}
+
+/**
+ * LEASE SET lease key value [NX]: sets a key that ends with the lease. Answers the revision that created the key, which only grows
+ * for later owners of the same key; with NX null if the key exists.
+ */
+function set(x: Execution): void {
+  const { args, out, engine, db } = x;
+  const isNew = args.count === 6 && args.is(5, "nx");
+  if (args.count > 5 && !isNew) {
+    out.error(syntaxError);
+    return;
+  }
+  const id = readId(x);
+  if (id === undefined) return;
+  if (engine.leases.read(id) === undefined) {
+    out.error("NOLEASE the lease has ended, and its keys with it: grant another one");
+    return;
+  }
+  const handle = findKey(x, 3);
+  if (handle !== 0 && isNew) {
+    out.null();
+    return;
+  }
+  const record = putArgument(x, 3, 4, 0);
+  engine.leases.attach(db, readArgument(x, 3, key), id);
+  out.integer(createdOf(x.keyspace.arena, record));
+}
+
+/** LEASE TTL lease: answers the time that is left in ms; -2: it has ended. */
+function ttl(x: Execution): void {
+  const id = readId(x);
+  if (id === undefined) return;
+  const times = x.engine.leases.read(id);
+  x.out.integer(times === undefined ? -2 : times.deadline - x.now);
+}
+
+/** LEASE KEYS lease: answers its keys in the selected database. */
+function keys(x: Execution): void {
+  const id = readId(x);
+  if (id === undefined) return;
+  const all = x.engine.leases.keysOf(id, Number.POSITIVE_INFINITY);
+  addWork(
+    x,
+    all.reduce((steps, { key: name }) => steps + stepsPerWalkedKey + name.length, 0),
+  );
+  const found = all.filter(({ db }) => db === x.db);
+  x.out.array(found.length);
+  for (const { key: name } of found) x.out.bulk(name, 0, name.length);
+}
+
+/** Reads the number of a lease. If it is none, answers the error and returns undefined. */
+function readId(x: Execution): LeaseId | undefined {
+  const number = readInteger(x, 2);
+  return number === undefined ? undefined : idOf(BigInt(number));
+}
+
+function idOf(number: bigint): LeaseId {
+  const id = Buffer.alloc(8);
+  viewOf(id).setBigInt64(0, number);
+  return id;
+}
+
+/** Steps for each row that LEASE REVOKE removes. The lease and each of its keys have two. */
+const stepsPerRevokedRow = 200;
+const key: Span = new Span();

@@ -1,0 +1,54 @@
+import { limits } from "../../../base/limits.ts";
+import { viewOf } from "../../../base/words.ts";
+import { Span } from "../../collections/item.ts";
+import type { Execution } from "../../execution.ts";
+import { createdOf } from "../../memory/record.ts";
+import { RowKey } from "../../tables/row-key.ts";
+import { Rows, tables } from "../../tables/tables.ts";
+
+/** A lease in the queue of a lock. */
+export interface Place {
+  readonly key: Buffer;
+  readonly lease: bigint;
+  /** The revision that created the key. */
+  readonly token: number;
+}
+
+/** The key with which a lease stands in a queue: NAME/LEASE, in hexadecimal digits. KvClient and etcd's clients make the same one. */
+export function keyOfPlace(name: Buffer, lease: bigint): Buffer {
+  return Buffer.concat([name, Buffer.from(`/${BigInt.asUintN(64, lease).toString(16)}`)]);
+}
+
+/**
+ * Reads the queue of a lock, the holder first. If it is too long, answers the error and returns undefined. The rows of leased keys are in
+ * order already, so the database need not order all its keys.
+ */
+export function readQueue(x: Execution, name: Buffer): Place[] | undefined {
+  const prefix = Buffer.concat([Buffer.from([x.db]), name, Buffer.from("/")]);
+  const rows = new Rows(x.engine.tables);
+  const leased: Omit<Place, "token">[] = [];
+  rows.seek(tables.owners, first.clear().rest(prefix, 0, prefix.length));
+  for (; rows.isAt(tables.owners); rows.next()) {
+    const row = rows.readKey(found).copy();
+    if (!row.subarray(0, prefix.length).equals(prefix)) break;
+    x.work += stepsPerPlace + row.length;
+    if (leased.length === limits.lockPlacesMax) {
+      x.out.error(queueIsFull);
+      return undefined;
+    }
+    leased.push({ key: row.subarray(1), lease: viewOf(rows.readValue(found).copy()).getBigInt64(0) });
+  }
+  // Finding a key that has expired may remove its row, so the walk over the rows comes first.
+  return leased
+    .flatMap(({ key, lease }) => {
+      const handle = key.equals(keyOfPlace(name, lease)) ? x.keyspace.find(key, 0, key.length) : 0;
+      return handle === 0 ? [] : [{ key, lease, token: createdOf(x.keyspace.arena, handle) }];
+    })
+    .sort((a, b) => a.token - b.token);
+}
+
+export const queueIsFull: string = `TOO_LARGE ${limits.lockPlacesMax} keys with a lease may lie below the name of a lock: let fewer wait, or choose another name`;
+
+const stepsPerPlace = 2_000;
+const first: RowKey = new RowKey();
+const found: Span = new Span();

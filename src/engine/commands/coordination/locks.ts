@@ -1,0 +1,137 @@
+import { limits } from "../../../base/limits.ts";
+import { viewOf } from "../../../base/words.ts";
+import { Span } from "../../collections/item.ts";
+import type { EngineCommands, Execution, Handler } from "../../execution.ts";
+import { createdOf } from "../../memory/record.ts";
+import type { LeaseId } from "../../tables/leases.ts";
+import { readInteger } from "../shared/access.ts";
+import { keyOfPlace, type Place, queueIsFull, readQueue } from "./lock-queue.ts";
+
+/** Locks: the oldest key of a queue holds one. A member makes LOCK ACQUIRE of JOIN and LEAVE (server/commands/lock.ts). */
+export const lockCommands: EngineCommands = {
+  "lock|try": { run: withClaim(tryLock), room: "request", changes: "set" },
+  "lock|join": { run: withClaim(join), room: "request", changes: "set" },
+  "lock|leave": { run: withClaim(leave), room: "none", changes: "del" },
+  "lock|release": { run: withClaim(release), room: "none", changes: "del" },
+  "lock|holder": { run: holder, room: "none", changes: "nothing" },
+};
+
+/** How a lease stands to a lock. */
+interface Claim {
+  readonly id: LeaseId;
+  readonly isAlive: boolean;
+  readonly key: Buffer;
+  readonly queue: readonly Place[];
+  /** Position of the lease in the queue; 0: it holds the lock; -1: it has no place. */
+  readonly position: number;
+}
+
+/** LOCK TRY name lease: answers the token, also if the lease held the lock before; null: another one holds it. */
+function tryLock(x: Execution, claim: Claim): void {
+  if (!claim.isAlive) x.out.error(noLease);
+  else if (claim.queue.length === 0 || claim.position === 0) join(x, claim);
+  else x.out.null();
+}
+
+/**
+ * LOCK JOIN name lease: gives the lease a place, unless it has one. Answers the token if the lease holds the lock. Else answers what to
+ * watch: a revision, the own key, and the key in front.
+ */
+function join(x: Execution, claim: Claim): void {
+  const { out } = x;
+  const { queue, position, key } = claim;
+  const token = claim.isAlive ? (queue[position]?.token ?? addPlace(x, claim)) : noLease;
+  const inFront = queue[(position < 0 ? queue.length : position) - 1];
+  if (typeof token === "string") out.error(token);
+  else if (inFront === undefined) out.integer(token);
+  else {
+    out.array(3);
+    out.integer(x.engine.revision);
+    out.bulk(key, 0, key.length);
+    out.bulk(inFront.key, 0, inFront.key.length);
+  }
+}
+
+/**
+ * LOCK LEAVE name lease: ends a wait, and answers null. A lease that holds the lock by now keeps it, and gets its token: its client may
+ * have been told so by another member.
+ */
+function leave(x: Execution, claim: Claim): void {
+  if (claim.position === 0 && claim.isAlive) x.out.integer(claim.queue[0]!.token);
+  else {
+    removePlace(x, claim);
+    x.out.null();
+  }
+}
+
+/** LOCK RELEASE name lease: removes the place of the lease. Answers 1 if that held the lock. */
+function release(x: Execution, claim: Claim): void {
+  removePlace(x, claim);
+  x.out.integer(claim.position === 0 ? 1 : 0);
+}
+
+/** LOCK HOLDER name. */
+function holder(x: Execution): void {
+  const { out } = x;
+  const name = readName(x);
+  const queue = name && readQueue(x, name);
+  if (queue === undefined) return;
+  const [first] = queue;
+  if (first === undefined) {
+    out.null();
+    return;
+  }
+  out.map(4);
+  out.bulkText("lease");
+  out.bigInteger(first.lease);
+  out.bulkText("token");
+  out.integer(first.token);
+  out.bulkText("key");
+  out.bulk(first.key, 0, first.key.length);
+  out.bulkText("waiting");
+  out.integer(queue.length - 1);
+}
+
+/** Returns the token of the new place, or an error. */
+function addPlace(x: Execution, { id, key, queue }: Claim): number | string {
+  const { keyspace } = x;
+  if (queue.length === limits.lockPlacesMax) return queueIsFull;
+  if (keyspace.find(key, 0, key.length) !== 0)
+    return "ERR the key for this lease below the lock's name holds other data: choose a name below which no keys lie";
+  x.changed = true;
+  const token = createdOf(keyspace.arena, keyspace.put(key, 0, key.length, key, 0, 0, 0));
+  x.engine.leases.attach(x.db, new Span().set(key, 0, key.length), id);
+  return token;
+}
+
+function removePlace(x: Execution, { key, position }: Claim): void {
+  if (position < 0) return;
+  x.changed = true;
+  x.keyspace.remove(x.keyspace.find(key, 0, key.length));
+}
+
+function withClaim(run: (x: Execution, claim: Claim) => void): Handler {
+  return (x) => {
+    const name = readName(x);
+    const number = name && readInteger(x, 3);
+    if (name === undefined || number === undefined) return;
+    const queue = readQueue(x, name);
+    if (queue === undefined) return;
+    const lease = BigInt(number);
+    const id = Buffer.alloc(8);
+    viewOf(id).setBigInt64(0, lease);
+    const isAlive = x.engine.leases.read(id) !== undefined;
+    const position = queue.findIndex((place) => place.lease === lease);
+    run(x, { id, isAlive, key: keyOfPlace(name, lease), queue, position });
+  };
+}
+
+/** Reads the name of a lock. If it is none, answers the error and returns undefined. */
+function readName({ args, out }: Execution): Buffer | undefined {
+  if (args.lengthOf(2) > 0 && args.lengthOf(2) <= limits.lockNameBytesMax) return args.copyOf(2);
+  out.error(wrongLockName);
+  return undefined;
+}
+
+export const wrongLockName: string = `ERR the name of a lock may have 1 to ${limits.lockNameBytesMax} bytes`;
+const noLease = "NOLEASE the lease has ended or was never granted: get one with LEASE GRANT, and renew it";

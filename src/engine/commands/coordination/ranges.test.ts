@@ -1,0 +1,75 @@
+import assert from "node:assert/strict";
+import { beforeEach, test } from "node:test";
+import { EngineClient } from "../../../../test/support/engine/harness.ts";
+import { engineVersionMax } from "../../version.ts";
+
+let c: EngineClient;
+
+beforeEach(() => {
+  c = new EngineClient();
+  c.engine.raiseVersion(engineVersionMax);
+});
+
+test("RANGE gives keys in the order of their bytes", () => {
+  c.run("MSET", "b", 2, "a", 1, "ab", 12, "c", 3);
+  c.run("RPUSH", "aa", "x");
+  c.protocol = 3;
+  assert.equal(c.run("RANGE", "PREFIX", "a"), '{"a": "1", "aa": "(list)", "ab": "12"}');
+  c.protocol = 2;
+  assert.equal(c.run("RANGE", "FROM", "aa", "TO", "c", "KEYSONLY"), '["aa", "ab", "b"]');
+  assert.equal(c.run("RANGE", "FROM", "ab", "REV", "LIMIT", 2, "KEYSONLY"), '["c", "b"]');
+  assert.equal(c.run("RANGE", "PREFIX", "", "COUNT"), "5");
+  assert.equal(c.run("RANGE", "PREFIX", "b", "FULL"), '[2, 0, [["b", ["string", "2", 1, 1, 1, 0]]]]');
+  assert.equal(c.run("RANGE", "PREFIX", "", "LIMIT", 1, "FULL").slice(0, 6), "[2, 1,");
+  assert.match(c.run("RANGE", "PREFIX", "a", "LIMIT", 1, "FULL", "TOTAL"), /^\[2, 1, .*\]\]\], 3\]$/);
+  assert.match(c.run("RANGE", "PREFIX", "a", "TOTAL"), /^-ERR TOTAL goes with FULL/);
+  assert.match(c.run("RANGE", "a*", "b"), /^-ERR syntax error: RANGE wants PREFIX/);
+  assert.match(c.run("RANGE", "PREFIX", "a", "LIMIT", 0), /^-ERR LIMIT must be at least 1/);
+});
+
+test("RANGE at an earlier revision", () => {
+  c.run("SET", "a", 1);
+  assert.match(c.run("RANGE", "PREFIX", "", "AT", 5), /^-ERR revision 5 has not come yet/);
+  c.run("ETCD", "KEEP", "");
+  const before = c.engine.revision;
+  c.run("SET", "a", 2);
+  c.run("SET", "b", 1);
+  assert.equal(c.run("RANGE", "PREFIX", "", "AT", before), '["a", "1"]');
+  assert.equal(c.run("RANGE", "PREFIX", "", "AT", before, "COUNT"), "1");
+  c.engine.history.forget(0, before + 1);
+  assert.match(c.run("RANGE", "PREFIX", "", "AT", before), /^-COMPACTED revision 2 is forgotten/);
+});
+
+test("a key keeps its lease under another name and in another database", () => {
+  const lease = c.run("LEASE", "GRANT", 5_000);
+  for (const key of ["a", "b"]) c.run("LEASE", "SET", lease, key, "v");
+  c.run("RENAME", "a", "renamed");
+  c.run("MOVE", "b", 3);
+  c.run("SET", "a", "free");
+  assert.equal(c.run("LEASE", "KEYS", lease), '["renamed"]');
+  c.run("LEASE", "REVOKE", lease);
+  assert.deepEqual([c.run("GET", "a"), c.run("EXISTS", "renamed")], ['"free"', "0"]);
+  c.db = 3;
+  assert.equal(c.run("EXISTS", "b"), "0");
+});
+
+test("keys of a lease end with it", () => {
+  const lease = Number(c.run("LEASE", "GRANT", 5_000));
+  const first = Number(c.run("LEASE", "SET", lease, "lock", "me", "NX"));
+  assert.equal(c.run("LEASE", "SET", lease, "lock", "you", "NX"), "nil");
+  assert.equal(c.run("LEASE", "KEYS", lease), '["lock"]');
+  c.now += 4_000;
+  assert.equal(c.run("LEASE", "TTL", lease), "1000");
+  assert.equal(c.run("LEASE", "RENEW", lease), "5000");
+  c.now += 5_000;
+  c.engine.advance(c.now, 100);
+  assert.equal(c.run("GET", "lock"), "nil");
+  assert.equal(c.run("LEASE", "RENEW", lease), "0");
+  assert.match(c.run("LEASE", "SET", lease, "lock", "me"), /^-NOLEASE /);
+  const next = Number(c.run("LEASE", "GRANT", 5_000));
+  const second = Number(c.run("LEASE", "SET", next, "lock", "you", "NX"));
+  assert.ok(second > first, "a later owner has a higher token");
+  assert.equal(c.run("LEASE", "REVOKE", next), "1");
+  assert.equal(c.run("EXISTS", "lock"), "0");
+  assert.equal(c.run("LEASE", "REVOKE", next), "0");
+});

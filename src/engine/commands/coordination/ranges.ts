@@ -1,0 +1,171 @@
+import { limits } from "../../../base/limits.ts";
+import { writeKeyFacts } from "../../../protocol/key-state.ts";
+import { kindNames } from "../../collections/head.ts";
+import type { Span } from "../../collections/item.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import {
+  countKeys,
+  countKeysAt,
+  forEachKey,
+  forEachKeyAt,
+  type KeyRange,
+  type VisitKey,
+} from "../../tables/key-range.ts";
+import type { KeyVersion } from "../../tables/key-version.ts";
+import { readRangeWords } from "../../tables/range-words.ts";
+import { skipped } from "../../tables/skipped-rows.ts";
+import { stepsPerLookup, stepsPerWalkedKey } from "../../work.ts";
+import { readInteger, syntaxError } from "../shared/access.ts";
+import { addWork } from "../shared/added-work.ts";
+import { inOrder } from "../shared/long-work.ts";
+
+/** Reads keys in the order of their bytes. */
+export const rangeCommands: EngineCommands = {
+  range: { run: inOrder(countedRange), room: "none", changes: "nothing", needsOrder: true },
+};
+
+interface RangeOptions {
+  range: KeyRange;
+  isReversed: boolean;
+  /** 0: now. */
+  revision: number;
+  limit: number;
+  answer: "values" | "keys" | "count" | "full";
+  /** FULL also answers the number of keys in the whole range. */
+  withTotal: boolean;
+}
+
+function countedRange(x: Execution): void {
+  const before = skipped.rows;
+  range(x);
+  addWork(x, (skipped.rows - before) * stepsPerLookup);
+}
+
+/** RANGE PREFIX prefix | FROM key [TO key]  [REV] [AT revision] [LIMIT count] [KEYSONLY | COUNT | FULL [TOTAL]] */
+function range(x: Execution): void {
+  const options = readOptions(x);
+  if (options === undefined) return;
+  const { engine, db, out, scratch } = x;
+  const { revision, answer } = options;
+  const isPast = revision !== 0 && revision < engine.revision;
+  if (revision > engine.revision) {
+    out.error(`ERR revision ${revision} has not come yet: the last one is ${engine.revision}`);
+    return;
+  }
+  if (isPast && (!engine.history.isKept(db) || revision < engine.history.oldest(db))) {
+    const oldest = engine.history.isKept(db) ? engine.history.oldest(db) : engine.revision;
+    out.error(`COMPACTED revision ${revision} is forgotten: the oldest one that can be read is ${oldest}`);
+    return;
+  }
+  if (answer === "count") {
+    out.integer(countOf(x, options, isPast));
+    return;
+  }
+  scratch.truncate(0);
+  scratch.bulkBytes = 0;
+  scratch.protocol = out.protocol;
+  let count = 0;
+  let hasMore = false;
+  visit(x, options, isPast, (key, version) => {
+    hasMore = count === options.limit;
+    if (hasMore || scratch.bulkBytes > limits.listingBytesMax) return false;
+    writeKey(x, answer, key, version);
+    count++;
+    return true;
+  });
+  x.work += count * stepsPerWalkedKey + scratch.bulkBytes;
+  if (scratch.bulkBytes > limits.listingBytesMax) {
+    out.error(`TOO_LARGE RANGE would answer more than ${limits.listingBytesMax} bytes, use LIMIT`);
+    return;
+  }
+  if (answer === "full") {
+    out.array(options.withTotal ? 4 : 3);
+    out.integer(isPast ? revision : engine.revision);
+    out.integer(hasMore ? 1 : 0);
+    out.array(count);
+  } else if (answer === "keys") out.array(count);
+  else out.map(count);
+  out.raw(scratch.cut(0));
+  if (options.withTotal) out.integer(hasMore ? countOf(x, options, isPast) : count);
+}
+
+function countOf({ engine, keyspace }: Execution, options: RangeOptions, isPast: boolean): number {
+  return isPast
+    ? countKeysAt(keyspace, engine.history, options.range, options.revision)
+    : countKeys(keyspace, options.range);
+}
+
+function visit(
+  { engine, keyspace }: Execution,
+  { range: wanted, isReversed, revision }: RangeOptions,
+  isPast: boolean,
+  visitKey: VisitKey,
+): void {
+  if (isPast) forEachKeyAt(keyspace, engine.history, wanted, revision, visitKey);
+  else forEachKey(keyspace, wanted, isReversed, visitKey);
+}
+
+/** Writes a key in the form that was asked for. A collection has its type as value. */
+function writeKey(
+  { scratch }: Execution,
+  answer: RangeOptions["answer"],
+  key: Span,
+  version: KeyVersion,
+): void {
+  if (answer === "full") scratch.array(2);
+  scratch.bulk(key.bytes, key.from, key.to, key.view);
+  if (answer === "full") writeKeyFacts(scratch, kindNames[version.kind]!, version.value, version);
+  else if (answer === "values") {
+    const { value } = version;
+    if (version.kind === 0) scratch.bulk(value.bytes, value.from, value.to, value.view);
+    else scratch.bulkText(`(${kindNames[version.kind]})`);
+  }
+}
+
+function readOptions(x: Execution): RangeOptions | undefined {
+  const { args, out } = x;
+  const words = readRangeWords(args, 1);
+  if (words === undefined) {
+    out.error("ERR syntax error: RANGE wants PREFIX prefix, or FROM key TO key");
+    return undefined;
+  }
+  const options: RangeOptions = {
+    range: words.range,
+    isReversed: false,
+    revision: 0,
+    limit: Number.POSITIVE_INFINITY,
+    answer: "values",
+    withTotal: false,
+  };
+  for (let i = words.next; i < args.count; i++) {
+    const hasNext = i + 1 < args.count;
+    if (args.is(i, "rev")) options.isReversed = true;
+    else if (args.is(i, "keysonly")) options.answer = "keys";
+    else if (args.is(i, "count")) options.answer = "count";
+    else if (args.is(i, "full")) options.answer = "full";
+    else if (args.is(i, "total")) options.withTotal = true;
+    else if (hasNext && (args.is(i, "at") || args.is(i, "limit"))) {
+      const isLimit = args.is(i, "limit");
+      const number = readInteger(x, ++i);
+      if (number === undefined) return undefined;
+      if (number < 1) {
+        out.error(`ERR ${isLimit ? "LIMIT" : "AT"} must be at least 1`);
+        return undefined;
+      }
+      if (isLimit) options.limit = Number(number);
+      else options.revision = Number(number);
+    } else {
+      out.error(syntaxError);
+      return undefined;
+    }
+  }
+  if (options.withTotal && options.answer !== "full") {
+    out.error("ERR TOTAL goes with FULL: COUNT gives the number alone");
+    return undefined;
+  }
+  if (options.isReversed && options.revision !== 0) {
+    out.error("ERR REV and AT do not go together: earlier revisions are read forwards");
+    return undefined;
+  }
+  return options;
+}

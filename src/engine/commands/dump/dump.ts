@@ -1,0 +1,240 @@
+import { KvorumError } from "../../../base/errors.ts";
+import { limits } from "../../../base/limits.ts";
+import { decodeDump, dumpFootBytes, encodeDump, finishDump, isStreamDump } from "../../../rdb/dump.ts";
+import { RdbInput } from "../../../rdb/input.ts";
+import { Output } from "../../../rdb/output.ts";
+import { kindOf, kinds } from "../../collections/head.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { calendarDeadline } from "../../keys/deadline.ts";
+import { broughtBy } from "../../version.ts";
+import { stepsPerChange, stepsPerHashedByte } from "../../work.ts";
+import { findKey, hasPassed, readInteger, readKey, removeRecord, syntaxError } from "../shared/access.ts";
+import { KeptExecution, type Steps } from "../shared/long-work.ts";
+import { givesUp, needsSlices } from "../shared/pace.ts";
+import { refuseTime } from "../string/options.ts";
+import { continueStream, putStream, takeStream, writeStream } from "./dumped-stream.ts";
+import { DumpSize, dumpBytesMaxOf, giveValue, hasFieldDeadlines } from "./dumped-value.ts";
+import { GatheredValue } from "./gathered-value.ts";
+import { RestoredValue, ValueCheck } from "./restored-value.ts";
+
+/** Commands that give a value in Redis' own format, and take one. */
+export const dumpCommands: EngineCommands = {
+  dump: { run: dump, room: "none", changes: "nothing" },
+  restore: { run: restore, room: "result", changes: "restore" },
+  xrestore: { run: xrestore, room: "result", changes: "xadd", since: broughtBy.applications },
+};
+
+/**
+ * Redis refuses payloads of a later version than its own. Version 9 suits every Redis from 5 on. It has no deadlines for fields of
+ * hashes, which version 12 has. A session may keep the reply to a transaction, and sessions are state. So a change of these
+ * versions, or of the forms that `rdb` chooses for values, needs a new engine version.
+ */
+const usualVersion = 9;
+const versionWithDeadlines = 12;
+/** DUMP writes streams in the format of Redis 7.0, the first one that tells how many entries a group has read. */
+const versionOfStreams = 10;
+
+function dump(x: Execution): void {
+  const handle = readKey(x, 1);
+  if (handle === 0) {
+    x.out.null();
+    return;
+  }
+  if (kindOf(x.keyspace.arena, handle) === kinds.stream) {
+    dumpStream(x);
+    return;
+  }
+  const version = hasFieldDeadlines(x, handle) ? versionWithDeadlines : usualVersion;
+  try {
+    const payload = encodeDump(version, (value) => {
+      // Only in a transaction or a script can the reply become part of the state.
+      value.roundsLargeIntegers = x.engine.isInTransaction && roundsIntegers(x);
+      giveValue(x, handle, value);
+    });
+    x.out.bulk(payload, 0, payload.length);
+  } catch (error) {
+    answer(x, error);
+  }
+}
+
+function dumpStream(x: Execution): void {
+  const out = new Output();
+  size.begins(x);
+  try {
+    writeStream(x, out, size);
+  } catch (error) {
+    answer(x, error);
+    return;
+  }
+  const payload = finishDump(out, versionOfStreams);
+  x.out.bulk(payload, 0, payload.length);
+}
+
+const size = new DumpSize();
+const check = new ValueCheck();
+const restored = new RestoredValue();
+
+function restore(x: Execution): void {
+  if (!parseOptions(x)) return;
+  const old = findKey(x, 1);
+  if (old !== 0 && !options.replaces) {
+    x.out.error("BUSYKEY Target key name already exists.");
+    return;
+  }
+  const deadline = readDeadline(x);
+  if (deadline === undefined) return;
+  const { args } = x;
+  const [from, to] = [args.start[3]!, args.end[3]!];
+  try {
+    // The payload may be damaged at its very end. So all of it is read once before the first change.
+    check.begins(x);
+    if (x.engine.version >= broughtBy.applications && isStreamDump(args.bytes, from, to)) {
+      const value = streamAt(x, 3);
+      if (deadline === 0 || !hasPassed(x, deadline)) putStream(x, value, deadline);
+      else if (old !== 0) removeRecord(x, old);
+      if (x.changed) noteUse(x);
+      x.out.ok();
+      return;
+    }
+    decodeDump(args.bytes, from, to, check, dumpBytesMaxOf(x), roundsIntegers(x));
+  } catch (error) {
+    answer(x, error);
+    return;
+  } finally {
+    check.forget();
+  }
+  putChecked(x, old, deadline);
+}
+
+/** XRESTORE key payload: brings one more part of a stream that is too large for one RESTORE. */
+function xrestore(x: Execution): void {
+  const { args } = x;
+  try {
+    if (isStreamDump(args.bytes, args.start[2]!, args.end[2]!)) continueStream(x, streamAt(x, 2));
+    else x.out.error("ERR the payload is no DUMP of a stream, or its version or checksum are wrong");
+  } catch (error) {
+    answer(x, error);
+  }
+}
+
+/** Reads the stream in the payload that an argument is. Throws KvorumError if it is damaged or too large. */
+function streamAt(x: Execution, index: number): ReturnType<typeof takeStream> {
+  const { bytes, start, end } = x.args;
+  size.begins(x);
+  const input = new RdbInput(bytes, start[index]! + 1, end[index]! - dumpFootBytes, dumpBytesMaxOf(x));
+  input.setRounding(roundsIntegers(x));
+  return takeStream(input, bytes[start[index]!]!, size);
+}
+
+/** Whether DUMP and RESTORE must change integers near 2^53 as members of release 0.1.0 do: see `Text.roundsLargeIntegers`. */
+function roundsIntegers({ engine }: Execution): boolean {
+  return engine.version < broughtBy.containment;
+}
+
+/** Puts the value that was just checked in the place of the record `old`; 0: the key is absent. */
+function putChecked(x: Execution, old: number, deadline: number): void {
+  const { args } = x;
+  if (deadline === 0 || !hasPassed(x, deadline)) {
+    if (x.maySlice && needsSlices(check.elements, check.bytes) && !check.hasDeadlines) {
+      const own = new KeptExecution(x);
+      const steps = putInSlices(own, deadline, { ...options });
+      x.slice = x.engine.sliceOfWrite(own, () => steps.next().done === true);
+      return;
+    }
+    x.work += check.elements * stepsPerChange + check.bytes * stepsPerHashedByte;
+    if (givesUp(x)) return;
+    restored.begins(x, deadline);
+    decodeDump(args.bytes, args.start[3]!, args.end[3]!, restored, undefined, roundsIntegers(x));
+  }
+  // No value has come where the time to live is over already, or that of all fields of a hash.
+  if (!x.changed && old !== 0) removeRecord(x, old);
+  if (x.changed) noteUse(x);
+  x.out.ok();
+}
+
+function* putInSlices(x: Execution, deadline: number, given: typeof options): Steps {
+  const { args } = x;
+  // The first slice shares its turn with the check of the payload.
+  yield "reading";
+  const value = new GatheredValue(x);
+  decodeDump(args.bytes, args.start[3]!, args.end[3]!, value, undefined, roundsIntegers(x));
+  yield* value.store(deadline);
+  noteUse(x, given);
+  x.out.ok();
+}
+
+/** The options of the running RESTORE. */
+const options = {
+  replaces: false,
+  /** The time to live is a point of the calendar. */
+  isPoint: false,
+  /** -1: not given. */
+  idleSeconds: -1,
+  frequency: -1,
+};
+
+/** Reads the options into `options`. If one is wrong, answers the error and returns false. */
+function parseOptions(x: Execution): boolean {
+  const { args } = x;
+  options.replaces = false;
+  options.isPoint = false;
+  options.idleSeconds = -1;
+  options.frequency = -1;
+  for (let i = 4; i < args.count; i++) {
+    const hasNext = i + 1 < args.count;
+    if (args.is(i, "replace")) options.replaces = true;
+    else if (args.is(i, "absttl")) options.isPoint = true;
+    else if (args.is(i, "idletime") && hasNext && options.frequency < 0) {
+      const seconds = readInteger(x, ++i);
+      if (seconds === undefined) return false;
+      if (seconds < 0) return refuse(x, "ERR Invalid IDLETIME value, must be >= 0");
+      options.idleSeconds = Number(seconds);
+    } else if (args.is(i, "freq") && hasNext && options.idleSeconds < 0) {
+      const frequency = readInteger(x, ++i);
+      if (frequency === undefined) return false;
+      if (frequency < 0 || frequency > 255)
+        return refuse(x, "ERR Invalid FREQ value, must be >= 0 and <= 255");
+      options.frequency = Number(frequency);
+    } else return refuse(x, syntaxError);
+  }
+  return true;
+}
+
+function refuse(x: Execution, text: string): false {
+  x.out.error(text);
+  return false;
+}
+
+/** Reads the time to live as a deadline; 0: none. If it is wrong, answers the error and returns undefined. */
+function readDeadline(x: Execution): number | undefined {
+  const time = readInteger(x, 2);
+  if (time === undefined) return undefined;
+  if (time < 0) {
+    x.out.error("ERR Invalid TTL value, must be >= 0");
+    return undefined;
+  }
+  if (time === 0) return 0;
+  const endMs = Number(time) + (options.isPoint ? 0 : x.now);
+  if (endMs > limits.deadlineMsMax) {
+    refuseTime(x);
+    return undefined;
+  }
+  return options.isPoint ? calendarDeadline(endMs, x.engine.version) : endMs;
+}
+
+/** Remembers how the key was used where it comes from, for a policy that evicts by that. */
+function noteUse(x: Execution, { idleSeconds, frequency }: typeof options = options): void {
+  const { accesses } = x.engine;
+  if (accesses.kind === undefined || (idleSeconds < 0 && frequency < 0)) return;
+  const handle = findKey(x, 1);
+  if (handle !== 0)
+    accesses.brought(x.keyspace, x.keyspace.hashOf(handle), idleSeconds * 1_000, frequency, x.now);
+}
+
+/** Answers why a value cannot be read or written. Where a payload is damaged, Redis does not say how. */
+function answer(x: Execution, error: unknown): void {
+  if (!(error instanceof KvorumError)) throw error;
+  x.out.error(error.message.startsWith(badFormat) ? `ERR ${badFormat}` : `${error.code} ${error.message}`);
+}
+
+const badFormat = "Bad data format";

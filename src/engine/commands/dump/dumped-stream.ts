@@ -1,0 +1,180 @@
+import { limits } from "../../../base/limits.ts";
+import { StreamId, streamIdBytes } from "../../../base/stream-id.ts";
+import type { RdbInput } from "../../../rdb/input.ts";
+import type { Output } from "../../../rdb/output.ts";
+import { textsOf } from "../../../rdb/packed/stream-node.ts";
+import { readStream } from "../../../rdb/read-stream.ts";
+import { type StreamEntry, type StreamState, valueTypes } from "../../../rdb/value.ts";
+import { writeId, writeInt64 } from "../../../rdb/write-stream.ts";
+import { Span } from "../../collections/item.ts";
+import type { Execution } from "../../execution.ts";
+import { Consumer, never } from "../../streams/consumer.ts";
+import { addEntry } from "../../streams/entries.ts";
+import { Group, pendingOf, readFirstId } from "../../streams/group.ts";
+import { Pending } from "../../streams/pending.ts";
+import { blocksPart, groupsPart } from "../../streams/rows.ts";
+import { Stream } from "../../streams/stream.ts";
+import { stepsPerChange } from "../../work.ts";
+import { wrongType } from "../shared/access.ts";
+import type { DumpSize } from "./dumped-value.ts";
+
+const stream = new Stream();
+const group = new Group();
+const consumer = new Consumer();
+const pending = new Pending();
+const key = new Span();
+const value = new Span();
+
+/** Writes the stream of the first key as Redis 7.0 does, with its type in front. Throws KvorumError if it is too large. */
+export function writeStream(x: Execution, out: Output, size: DumpSize): void {
+  stream.open(x, 1);
+  out.byte(valueTypes.stream2);
+  const { facts, tree } = stream;
+  const { leaf } = tree;
+  for (let i = 0; i < facts.length; i++) size.add(0);
+  out.length(tree.count - stream.rowsBefore(blocksPart));
+  for (let isThere = stream.firstBlock(); isThere; leaf.forward(), isThere = stream.isAt(blocksPart)) {
+    leaf.readKey(leaf.at, key);
+    leaf.readValue(leaf.at, value);
+    size.addBytes(value.length);
+    out.text(key.bytes, key.from, key.to);
+    out.text(value.bytes, value.from, value.to);
+  }
+  out.length(facts.length);
+  writeId(out, facts.lastId);
+  writeId(out, readFirstId(stream, new StreamId()));
+  writeId(out, facts.deletedId);
+  writeInt64(out, facts.added);
+  const names = namesAt(groupsPart);
+  out.length(names.length);
+  for (const name of names) writeGroup(x, out, name, size);
+}
+
+/** The keys of all rows with this number. */
+function namesAt(part: number): Span[] {
+  const names: Span[] = [];
+  const { leaf } = stream.tree;
+  for (stream.seek(part); stream.isAt(part); leaf.forward()) {
+    leaf.readKey(leaf.at, key);
+    const copy = key.copy();
+    names.push(new Span().set(copy, 0, copy.length));
+  }
+  return names;
+}
+
+function writeGroup(x: Execution, out: Output, name: Span, size: DumpSize): void {
+  const { wallAheadMs } = x.engine;
+  const { leaf } = stream.tree;
+  group.find(stream, name);
+  out.text(name.bytes, name.from, name.to);
+  writeId(out, group.lastId);
+  writeInt64(out, group.entriesRead);
+  out.length(pendingOf(stream, group.number));
+  stream.seek(group.number);
+  for (leaf.forward(); stream.isAt(group.number); leaf.forward()) {
+    leaf.readKey(leaf.at, key);
+    pending.read(stream);
+    size.add(streamIdBytes);
+    out.raw(key.bytes, key.from, key.to);
+    out.int64(pending.deliveredAt + wallAheadMs);
+    writeInt64(out, pending.deliveries);
+  }
+  const consumers = namesAt(-group.number);
+  out.length(consumers.length);
+  for (const each of consumers) {
+    consumer.find(stream, group.number, each);
+    size.add(each.length);
+    out.text(each.bytes, each.from, each.to);
+    out.int64(consumer.seenAt + wallAheadMs);
+    out.length(pendingOf(stream, consumer.number));
+    stream.seek(consumer.number);
+    for (leaf.forward(); stream.isAt(consumer.number); leaf.forward()) {
+      leaf.readKey(leaf.at, key);
+      out.raw(key.bytes, key.from, key.to);
+    }
+  }
+}
+
+interface StreamValue extends StreamState {
+  readonly entries: readonly StreamEntry[];
+}
+
+/** Reads the stream that a payload has behind its type, and counts its elements. Throws KvorumError if it is damaged or too large. */
+export function takeStream(input: RdbInput, type: number, size: DumpSize): StreamValue {
+  const entries: StreamEntry[] = [];
+  let taken: StreamValue | undefined;
+  const end = (state: StreamState): void => {
+    taken = { ...state, entries };
+  };
+  readStream(
+    input,
+    type,
+    { entry: (entry) => entries.push(entry), end },
+    { count: (bytes) => size.add(bytes), fieldsMax: limits.dumpElementsMax },
+  ).next();
+  if (taken === undefined) input.refuse("the value is cut off");
+  if (input.hasBytes(1)) input.refuse("more bytes than the value has");
+  return taken;
+}
+
+/** Puts a stream in the place of the first key. */
+export function putStream(x: Execution, from: StreamValue, deadline: number): void {
+  stream.openNew(x, 1, deadline);
+  addTo(x, from);
+}
+
+/** Adds a stream to that of the first key. Answers an error if it does not continue that one. */
+export function continueStream(x: Execution, from: StreamValue): void {
+  if (!stream.open(x, 1)) wrongType(x);
+  else if (!stream.exists) x.out.error("ERR no such key");
+  else if (!isBehind(from, stream.facts.lastId))
+    x.out.error("ERR the payload does not continue the stream: its ids are not behind the last one");
+  else {
+    addTo(x, from);
+    x.out.ok();
+  }
+}
+
+function isBehind({ entries: [first], lastId }: StreamValue, id: StreamId): boolean {
+  return first === undefined ? lastId.compare(id) >= 0 : first.id.compare(id) > 0;
+}
+
+/** Adds entries, groups and consumers to the open stream. Groups, consumers and pending entries that it has already are changed. */
+function addTo(x: Execution, from: StreamValue): void {
+  const { wallAheadMs } = x.engine;
+  const isContinued = stream.exists;
+  stream.touch();
+  const { facts } = stream;
+  for (const { id, texts } of from.entries) {
+    addEntry(stream, { id, texts: textsOf(texts), first: 0, fields: texts.length / 2 });
+    x.work += stepsPerChange;
+  }
+  facts.lastId.assign(from.lastId);
+  if (from.deletedId.compare(facts.deletedId) > 0) facts.deletedId.assign(from.deletedId);
+  if (!isContinued || from.added > facts.added) facts.added = from.added;
+  for (const each of from.groups) {
+    const name = new Span().set(each.name, 0, each.name.length);
+    if (group.find(stream, name)) {
+      group.lastId.assign(each.lastId);
+      group.setEntriesRead(stream, each.read);
+      group.write(stream, name);
+    } else group.add(stream, name, each.lastId, each.read);
+    for (const { name: text, seenAt, activeAt, pending: own } of each.consumers) {
+      const consumerName = new Span().set(text, 0, text.length);
+      if (!consumer.find(stream, group.number, consumerName))
+        consumer.add(stream, group.number, consumerName, 0);
+      consumer.seenAt = seenAt - wallAheadMs;
+      consumer.activeAt = activeAt < 0 ? never : activeAt - wallAheadMs;
+      consumer.write(stream, group.number, consumerName);
+      for (const { id, deliveredAt, deliveries } of own) {
+        const before = pending.find(stream, group.number, id) ? pending.consumer : 0;
+        pending.consumer = consumer.number;
+        pending.deliveredAt = deliveredAt - wallAheadMs;
+        pending.deliveries = deliveries;
+        pending.write(stream, before);
+        x.work += stepsPerChange;
+      }
+    }
+  }
+  stream.keep();
+}

@@ -1,0 +1,137 @@
+import { KvorumError } from "../../../base/errors.ts";
+import { limits } from "../../../base/limits.ts";
+import type { ValueSink } from "../../../rdb/value.ts";
+import { Hash } from "../../collections/hash.ts";
+import { kindOf, kinds, mayExpireInPart } from "../../collections/head.ts";
+import { Span } from "../../collections/item.ts";
+import { List } from "../../collections/list.ts";
+import { MemberSet } from "../../collections/member-set.ts";
+import { SortedSet } from "../../collections/sorted-set.ts";
+import type { Execution } from "../../execution.ts";
+import { wallTimeOf } from "../../keys/deadline.ts";
+import { bytesOf, valueLength, valueStart } from "../../memory/record.ts";
+import { hasNoWorkLeft, takesTooLong } from "../shared/pace.ts";
+
+const list = new List();
+const set = new MemberSet();
+const hash = new Hash();
+const sorted = new SortedSet();
+const element = new Span();
+const value = new Span();
+
+/** Hands the value of the first key, whose record is `handle`, to a sink. Throws KvorumError if it is too large. */
+export function giveValue(x: Execution, handle: number, sink: ValueSink): void {
+  const { arena } = x.keyspace;
+  size.begins(x);
+  switch (kindOf(arena, handle)) {
+    case kinds.list:
+      list.open(x, 1);
+      giveItems(list, "list", sink);
+      break;
+    case kinds.set:
+      set.open(x, 1);
+      giveItems(set, "set", sink);
+      break;
+    case kinds.hash:
+      giveFields(x, handle, sink);
+      break;
+    case kinds.zset:
+      giveMembers(x, sink);
+      break;
+    default: {
+      const start = valueStart(arena, handle);
+      sink.begin("string", 1, false);
+      size.add(valueLength(arena, handle));
+      sink.item(bytesOf(arena, handle), start, start + valueLength(arena, handle));
+    }
+  }
+  sink.end();
+}
+
+function giveItems(from: List | MemberSet, kind: "list" | "set", sink: ValueSink): void {
+  sink.begin(kind, from.count, false);
+  from.elements.seekRank(0);
+  for (let left = from.count; left > 0; left--, from.next()) {
+    from.read(element);
+    size.add(element.length);
+    sink.item(element.bytes, element.from, element.to);
+  }
+}
+
+function giveFields(x: Execution, handle: number, sink: ValueSink): void {
+  const hasDeadlines = hasFieldDeadlines(x, handle);
+  hash.open(x, 1);
+  sink.begin("hash", hash.count, hasDeadlines);
+  for (let isThere = hash.first(); isThere; isThere = hash.next()) {
+    hash.readField(element);
+    hash.readValue(value);
+    size.add(element.length + value.length);
+    const deadline = hash.deadline === 0 ? 0 : wallTimeOf(hash.deadline, x.engine.wallAheadMs);
+    sink.field(element.bytes, element.from, element.to);
+    sink.value(value.bytes, value.from, value.to, deadline);
+  }
+}
+
+/** Whether the first key, whose record is `handle`, holds a hash of which fields will expire. */
+export function hasFieldDeadlines(x: Execution, handle: number): boolean {
+  if (!mayExpireInPart(x.keyspace.arena, handle)) return false;
+  hash.open(x, 1);
+  for (let isThere = hash.first(); isThere; isThere = hash.next()) if (hash.deadline !== 0) return true;
+  return false;
+}
+
+function giveMembers(x: Execution, sink: ValueSink): void {
+  sorted.open(x, 1);
+  sink.begin("zset", sorted.count, false);
+  sorted.forEach(0, sorted.count, false, (member, score) => {
+    size.add(member.length);
+    sink.member(member.bytes, member.from, member.to, score);
+    return true;
+  });
+}
+
+/** Bytes of a value without compression that DUMP writes and RESTORE reads: the largest string at least. */
+export function dumpBytesMaxOf({ engine }: Execution): number {
+  return Math.max(limits.dumpBytesMax, engine.valueBytesMax);
+}
+
+/** Counts what DUMP or RESTORE handles, so that none takes too long. */
+export class DumpSize {
+  #x!: Execution;
+  #elements = 0;
+  #bytes = 0;
+
+  begins(x: Execution): void {
+    this.#x = x;
+    this.#elements = 0;
+    this.#bytes = 0;
+  }
+
+  /** Counts an element with so many bytes. Throws KvorumError for one that is too much. */
+  add(bytes: number): void {
+    this.#elements++;
+    this.#x.work += stepsPerDumped;
+    this.addBytes(bytes);
+  }
+
+  /** Counts bytes of elements that were counted already. */
+  addBytes(bytes: number): void {
+    this.#bytes += bytes;
+    this.#x.work += bytes * stepsPerDumpedByte;
+    if (hasNoWorkLeft(this.#x)) throw new KvorumError("TOO_LARGE", takesTooLong(this.#x));
+    const { dumpElementsMax } = limits;
+    const dumpBytesMax = dumpBytesMaxOf(this.#x);
+    if (this.#elements <= dumpElementsMax && this.#bytes <= dumpBytesMax) return;
+    const name = this.#x.command.name.toUpperCase();
+    throw new KvorumError(
+      "TOO_LARGE",
+      `${name} takes values of up to ${dumpElementsMax} elements and ${dumpBytesMax} bytes: copy this one in parts`,
+    );
+  }
+}
+
+/** Steps for an element that is encoded or decoded, and for each of its bytes, of which a checksum is computed, too. */
+const stepsPerDumped = 200;
+const stepsPerDumpedByte = 4;
+
+const size = new DumpSize();

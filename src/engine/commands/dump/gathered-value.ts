@@ -1,0 +1,56 @@
+import type { ValueKind, ValueSink } from "../../../rdb/value.ts";
+import { Span } from "../../collections/item.ts";
+import type { Execution } from "../../execution.ts";
+import { GatheredMembers } from "../set/gathered-members.ts";
+import type { Steps } from "../shared/long-work.ts";
+import { Pace } from "../shared/pace.ts";
+import { storeHash, storeList, storeSet, storeSortedSet } from "../shared/stored-members.ts";
+import { ScoredMembers } from "../sorted-set/scored-members.ts";
+
+/** Gathers a large collection that RESTORE has checked, and then stores it in slices. Not for hashes with fields that expire. */
+export class GatheredValue implements ValueSink {
+  readonly #x: Execution;
+  readonly #elements = new ScoredMembers();
+  /** The values of a hash. */
+  readonly #values = new GatheredMembers();
+  readonly #span = new Span();
+  #kind: ValueKind = "list";
+
+  constructor(x: Execution) {
+    this.#x = x;
+  }
+
+  begin(kind: ValueKind): void {
+    this.#kind = kind;
+  }
+
+  item(bytes: Buffer, from: number, to: number): void {
+    this.member(bytes, from, to, 0);
+  }
+
+  field(bytes: Buffer, from: number, to: number): void {
+    this.member(bytes, from, to, 0);
+  }
+
+  value(bytes: Buffer, from: number, to: number): void {
+    this.#values.add(this.#span.set(bytes, from, to));
+  }
+
+  member(bytes: Buffer, from: number, to: number, score: number): void {
+    const hash = this.#kind === "list" ? 0 : this.#x.keyspace.hashElement(bytes, from, to);
+    this.#elements.addScored(this.#span.set(bytes, from, to), score, hash);
+  }
+
+  end(): void {}
+
+  unknown(): void {}
+
+  /** Puts the collection in the place of the first key. `deadline` is that of the key; 0: none. */
+  store(deadline: number): Steps {
+    const [x, elements, pace] = [this.#x, this.#elements, new Pace(this.#x)];
+    if (this.#kind === "set") return storeSet(x, 1, elements, pace, deadline);
+    if (this.#kind === "zset") return storeSortedSet(x, 1, elements, pace, deadline);
+    if (this.#kind === "hash") return storeHash(x, 1, elements, this.#values, pace, deadline);
+    return storeList(x, 1, elements.count, (index, into) => elements.read(index, into), pace, deadline);
+  }
+}

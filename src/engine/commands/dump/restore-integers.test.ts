@@ -1,0 +1,28 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { EngineClient } from "../../../../test/support/engine/harness.ts";
+import { encodeDump } from "../../../rdb/dump.ts";
+import { broughtBy } from "../../version.ts";
+
+const integers = ["9007199254740991", "-9007199254740991", "9007199254740947"];
+
+/** Restores a list whose payload has the integers in binary form, and returns its elements. */
+function restored(version: number): string[] {
+  const client = new EngineClient();
+  client.engine.version = version;
+  const payload = encodeDump(11, (value) => {
+    value.begin("list", integers.length, false);
+    for (const text of integers) value.item(Buffer.from(text), 0, text.length);
+    value.end();
+  });
+  client.run("RESTORE", "list", 0, payload);
+  return String(client.reply("LRANGE", "list", 0, -1)).split(",");
+}
+
+test("RESTORE keeps the last digit of integers near 2^53", () => {
+  assert.deepEqual(restored(broughtBy.containment), integers);
+});
+
+test("RESTORE in old log entries rounds them as it did", () => {
+  assert.equal(restored(broughtBy.applications)[0], "9007199254740992");
+});

@@ -1,0 +1,152 @@
+import { KvorumError } from "../../../base/errors.ts";
+import { limits } from "../../../base/limits.ts";
+import type { ValueKind, ValueSink } from "../../../rdb/value.ts";
+import { Hash } from "../../collections/hash.ts";
+import { Span } from "../../collections/item.ts";
+import { List } from "../../collections/list.ts";
+import { MemberSet } from "../../collections/member-set.ts";
+import { SortedSet } from "../../collections/sorted-set.ts";
+import type { Execution } from "../../execution.ts";
+import { calendarDeadline } from "../../keys/deadline.ts";
+import { MemberTable } from "../set/member-table.ts";
+import { hasPassed, putBytes } from "../shared/access.ts";
+import { DumpSize } from "./dumped-value.ts";
+
+/** Checks a value that a client wants restored: its size, and that no field or member comes twice. Throws KvorumError. */
+export class ValueCheck implements ValueSink {
+  /** The number of elements of the value. */
+  elements = 0;
+  /** Their bytes; 0 for a string. */
+  bytes = 0;
+  /** Whether the value is a hash of which fields may expire. */
+  hasDeadlines = false;
+  readonly #size = new DumpSize();
+  readonly #names = new MemberTable();
+  readonly #name = new Span();
+  #x!: Execution;
+  #kind: ValueKind = "string";
+  #fieldBytes = 0;
+
+  begins(x: Execution): void {
+    this.#x = x;
+    this.#size.begins(x);
+  }
+
+  /** Gives back the memory that a large value took. */
+  forget(): void {
+    this.#names.clear();
+  }
+
+  begin(kind: ValueKind, _count: number, hasDeadlines: boolean): void {
+    this.#kind = kind;
+    this.elements = 0;
+    this.bytes = 0;
+    this.hasDeadlines = hasDeadlines;
+  }
+
+  item(bytes: Buffer, from: number, to: number): void {
+    this.#count(to - from);
+    if (this.#kind === "set") this.#enter(bytes, from, to);
+  }
+
+  field(bytes: Buffer, from: number, to: number): void {
+    this.#fieldBytes = to - from;
+    this.#enter(bytes, from, to);
+  }
+
+  value(_bytes: Buffer, from: number, to: number): void {
+    this.#count(to - from, this.#fieldBytes);
+  }
+
+  member(bytes: Buffer, from: number, to: number): void {
+    this.#count(to - from);
+    this.#enter(bytes, from, to);
+  }
+
+  end(): void {}
+
+  unknown(what: string): void {
+    throw new KvorumError("ERR", `kvorum cannot hold ${what}`);
+  }
+
+  /** Counts an element; `more` bytes stand beside it. */
+  #count(bytes: number, more: number = 0): void {
+    const most = this.#kind === "string" ? this.#x.engine.valueBytesMax : limits.elementBytesMax;
+    if (bytes > most)
+      throw new KvorumError("TOO_LARGE", `a value may have ${most} bytes, this one has ${bytes}`);
+    this.#size.add(bytes + more);
+    this.elements++;
+    if (this.#kind !== "string") this.bytes += bytes + more;
+  }
+
+  #enter(bytes: Buffer, from: number, to: number): void {
+    const names = this.#names;
+    const { count } = names;
+    const hash = this.#x.keyspace.hashElement(bytes, from, to);
+    if (names.addNew(this.#name.set(bytes, from, to), hash) < count)
+      throw new KvorumError("ERR", "Bad data format: an element comes twice");
+  }
+}
+
+/** Puts a value that was checked in the place of the first key. */
+export class RestoredValue implements ValueSink {
+  readonly #list = new List();
+  readonly #set = new MemberSet();
+  readonly #hash = new Hash();
+  readonly #sorted = new SortedSet();
+  readonly #element = new Span();
+  readonly #value = new Span();
+  #x!: Execution;
+  #kind: ValueKind = "string";
+  /** The deadline of the key; 0: none. */
+  #deadline = 0;
+
+  /** The value that comes next is for the first key of this command. */
+  begins(x: Execution, deadline: number): void {
+    this.#x = x;
+    this.#deadline = deadline;
+  }
+
+  begin(kind: ValueKind): void {
+    const x = this.#x;
+    this.#kind = kind;
+    if (kind === "list") this.#list.elements.openNew(x, 1, this.#deadline);
+    else if (kind === "set") this.#set.elements.openNew(x, 1, this.#deadline);
+    else if (kind === "zset") this.#sorted.elements.openNew(x, 1, this.#deadline);
+    else if (kind === "hash") {
+      this.#hash.elements.openNew(x, 1, this.#deadline);
+      this.#hash.hold();
+    }
+  }
+
+  item(bytes: Buffer, from: number, to: number): void {
+    if (this.#kind === "string") {
+      putBytes(this.#x, 1, bytes, from, to, this.#deadline);
+      return;
+    }
+    const element = this.#element.set(bytes, from, to);
+    if (this.#kind === "list") this.#list.insert(this.#list.count, element);
+    else this.#set.add(element);
+  }
+
+  field(bytes: Buffer, from: number, to: number): void {
+    this.#element.set(bytes, from, to);
+  }
+
+  value(bytes: Buffer, from: number, to: number, deadlineMs: number): void {
+    const x = this.#x;
+    const deadline = deadlineMs === 0 ? 0 : calendarDeadline(deadlineMs, x.engine.version);
+    if (deadline !== 0 && hasPassed(x, deadline)) return;
+    this.#hash.set(this.#element, this.#value.set(bytes, from, to), deadline);
+  }
+
+  member(bytes: Buffer, from: number, to: number, score: number): void {
+    this.#sorted.set(this.#element.set(bytes, from, to), score);
+  }
+
+  end(): void {
+    if (this.#kind === "hash") this.#hash.release();
+  }
+
+  unknown(): void {}
+}

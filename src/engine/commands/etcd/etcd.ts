@@ -1,0 +1,257 @@
+import { limits } from "../../../base/limits.ts";
+import { writeU48 } from "../../../base/numbers.ts";
+import { ProtobufError, ProtobufReader, ProtobufWriter } from "../../../base/protobuf.ts";
+import { viewOf } from "../../../base/words.ts";
+import { refuseDuplicates } from "../../etcd/duplicate-keys.ts";
+import { compacted, EtcdFault, futureRevision, noLease } from "../../etcd/fault.ts";
+import { answerRange, checkLength, countingOf } from "../../etcd/range.ts";
+import { checkKey, checkTransaction } from "../../etcd/request-limits.ts";
+import { putsKeys, readDelete, readLease, readPut, readRange, readTransaction } from "../../etcd/requests.ts";
+import { EtcdTransaction } from "../../etcd/transaction.ts";
+import { EtcdWrites } from "../../etcd/writes.ts";
+import type { EngineCommands, Execution, Slice } from "../../execution.ts";
+import { inOrder } from "../shared/long-work.ts";
+
+/**
+ * Carries out requests of etcd's API as its clients sent them, in Protocol Buffers. The reply is one bulk: the store's revision in
+ * 6 bytes, then the response without its header, which the node adds that talks to the client.
+ */
+export const etcdCommands: EngineCommands = {
+  "etcd|range": {
+    run: inOrder(answering(range), countedBefore),
+    room: "none",
+    changes: "nothing",
+    needsOrder: true,
+  },
+  "etcd|put": { run: answering(put), room: "value", changes: "set" },
+  "etcd|deleterange": { run: answering(deleteRange), room: "none", changes: "set" },
+  "etcd|txn": { run: answering(transaction), room: "value", changes: "set" },
+  "etcd|txndelete": { run: answering(deletingTransaction), room: "none", changes: "set" },
+  "etcd|compact": { run: answering(compact), room: "none", changes: "nothing" },
+  "etcd|keep": { run: answering(keep), room: "request", changes: "nothing" },
+  "etcd|leasegrant": { run: answering(grantLease), room: "request", changes: "nothing" },
+  "etcd|leasecopy": { run: answering(copyLease), room: "request", changes: "nothing" },
+  "etcd|leaserevoke": { run: answering(revokeLease), room: "none", changes: "nothing" },
+  "etcd|leasekeepalive": { run: answering(keepAlive), room: "request", changes: "nothing" },
+  "etcd|leasetimetolive": { run: answering(timeToLive), room: "none", changes: "nothing" },
+  "etcd|leases": { run: answering(listLeases), room: "none", changes: "nothing" },
+};
+
+/** Reads a request, does what it asks for, and writes the fields of its response. */
+type Service = (x: Execution, request: ProtobufReader, response: ProtobufWriter) => void;
+
+const reader = new ProtobufReader();
+const writer = new ProtobufWriter();
+/** A buffer that one long answer has made is not kept for the next ones. */
+const writerBytesKept = 1 << 20;
+
+function answering(serve: Service): (x: Execution) => void {
+  return (x) => {
+    const { args, out, engine } = x;
+    writer.clear();
+    writer.raw(noRevision);
+    try {
+      serve(x, reader.open(args.bytes, args.start[2]!, args.end[2]!), writer);
+      writeU48(writer.buffer, 0, engine.revision + (x.changed ? 1 : 0));
+      out.bulk(writer.buffer, 0, writer.length);
+    } catch (error) {
+      if (error instanceof EtcdFault) out.error(error.reply);
+      else if (error instanceof ProtobufError)
+        out.error(`ETCD 3 kvorum: the request is damaged: ${error.message}`);
+      else throw error;
+    }
+    if (writer.buffer.length > writerBytesKept) writer.buffer = Buffer.allocUnsafeSlow(1024);
+  };
+}
+
+const noRevision: Buffer = Buffer.alloc(6);
+
+function range(x: Execution, request: ProtobufReader, response: ProtobufWriter): void {
+  // Within a transaction there may be writes before it, which may still be undone.
+  answerRange(x.engine, readRange(request), x.engine.revision, response, { isCommitted: x.maySlice });
+  x.work += response.length;
+}
+
+/** A range of an earlier revision: its keys are counted first, in slices. */
+function countedBefore({ engine, args }: Execution): Slice {
+  try {
+    return countingOf(engine, readRange(reader.open(args.bytes, args.start[2]!, args.end[2]!)));
+  } catch (error) {
+    // The answer will say so.
+    if (error instanceof EtcdFault || error instanceof ProtobufError) return () => true;
+    throw error;
+  }
+}
+
+function put(x: Execution, request: ProtobufReader, response: ProtobufWriter): void {
+  const writes = new EtcdWrites(x.engine, response);
+  const wanted = readPut(request);
+  if (writes.meter.isLimited) checkKey(wanted);
+  writes.checkPut(wanted);
+  writes.put(wanted);
+  finish(x, writes);
+}
+
+function deleteRange(x: Execution, request: ProtobufReader, response: ProtobufWriter): void {
+  const writes = new EtcdWrites(x.engine, response);
+  const wanted = readDelete(request);
+  writes.checkDelete(wanted);
+  x.engine.atomically(() => writes.delete(wanted));
+  finish(x, writes);
+}
+
+function transaction(x: Execution, request: ProtobufReader, response: ProtobufWriter): void {
+  const writes = new EtcdWrites(x.engine, response);
+  const { isLimited } = writes.meter;
+  // Only a Redis client can send more than this, as an ETCD command.
+  if (isLimited && x.args.lengthOf(2) > limits.etcdJsonBytesMax)
+    throw new EtcdFault("invalidArgument", "request is too large");
+  const wanted = readTransaction(request, isLimited ? limits.etcdOperationsMax : oldDepthMax);
+  if (isLimited) checkTransaction(wanted);
+  refuseDuplicates(wanted, writes.meter);
+  new EtcdTransaction(x.engine, response, writes, wanted).execute(x.out.muted);
+  finish(x, writes);
+}
+
+/** A transaction that a full store takes, since it cannot grow. */
+function deletingTransaction(x: Execution, request: ProtobufReader, response: ProtobufWriter): void {
+  const { bytes, start, end } = x.args;
+  if (putsKeys(new ProtobufReader().open(bytes, start[2]!, end[2]!)))
+    throw new EtcdFault("invalidArgument", "the txn request has a put");
+  transaction(x, request, response);
+}
+
+function finish(x: Execution, { changed, meter }: EtcdWrites): void {
+  if (changed) x.changed = true;
+  x.work += meter.steps;
+}
+
+/** Forgets the history before a revision. */
+function compact(x: Execution, request: ProtobufReader): void {
+  const { history, revision } = x.engine;
+  const { db } = x;
+  let wanted = 0;
+  while (request.next()) {
+    if (request.field === 1) wanted = request.number();
+    else request.skip();
+  }
+  if (wanted > revision) throw futureRevision();
+  if (wanted <= history.oldest(db) || !history.isKept(db)) throw compacted();
+  history.forget(db, wanted);
+}
+
+/** Begins the history of the selected database. A node sends this before the first watch, and before the first client of etcd. */
+function keep(x: Execution): void {
+  const { history } = x.engine;
+  if (history.isKept(x.db)) return;
+  x.keyspace.orderKeys();
+  history.keep(x.db);
+  // Clients watch from the revision that they have read, so the history's first one is there before they read.
+  x.changed = true;
+}
+
+function grantLease(x: Execution, request: ProtobufReader, response: ProtobufWriter): void {
+  let seconds = 0;
+  let id: Buffer | undefined;
+  while (request.next()) {
+    if (request.field === 1) seconds = request.number();
+    else if (request.field === 2) id = readLease(request);
+    else request.skip();
+  }
+  const { leases } = x.engine;
+  if (id === undefined) throw noLease();
+  if (seconds > leaseSecondsMax) throw new EtcdFault("outOfRange", "too large lease TTL");
+  if (leases.read(id) !== undefined) throw new EtcdFault("failedPrecondition", "lease already exists");
+  const granted = Math.max(seconds, leaseSecondsMin);
+  leases.grant(id, granted * 1000);
+  writeLease(response, id);
+  response.number(3, granted);
+}
+
+/** Takes a lease over from another store, with the life that it has left there. One that is here already gets that life, too. */
+function copyLease(x: Execution, request: ProtobufReader): void {
+  let seconds = 0;
+  let left = 0;
+  let id: Buffer | undefined;
+  while (request.next()) {
+    if (request.field === 1) seconds = request.number();
+    else if (request.field === 2) id = readLease(request);
+    else if (request.field === 3) left = request.number();
+    else request.skip();
+  }
+  if (id === undefined) throw noLease();
+  if (Math.max(seconds, left) > leaseSecondsMax) throw new EtcdFault("outOfRange", "too large lease TTL");
+  x.engine.leases.grant(id, Math.max(seconds, leaseSecondsMin) * 1000, Math.max(left, 0) * 1000);
+}
+
+function revokeLease(x: Execution, request: ProtobufReader): void {
+  const id = readId(request);
+  const { leases, keyspaces } = x.engine;
+  if (id === undefined || leases.read(id) === undefined) throw noLease();
+  if (leases.keysOf(id, 1).length > 0) x.changed = true;
+  leases.revoke(id, keyspaces);
+}
+
+/** Gives a lease its whole life again. An unknown one is answered with no time left, and without an error. */
+function keepAlive(x: Execution, request: ProtobufReader, response: ProtobufWriter): void {
+  const id = readId(request);
+  const { leases } = x.engine;
+  const times = id === undefined ? undefined : leases.read(id);
+  if (id !== undefined) writeLease(response, id);
+  if (id === undefined || times === undefined) return;
+  leases.grant(id, times.ttlMs);
+  response.number(3, times.ttlMs / 1000);
+}
+
+function timeToLive(x: Execution, request: ProtobufReader, response: ProtobufWriter): void {
+  let id: Buffer | undefined;
+  let wantsKeys = false;
+  while (request.next()) {
+    if (request.field === 1) id = readLease(request);
+    else if (request.field === 2) wantsKeys = request.boolean();
+    else request.skip();
+  }
+  const { leases } = x.engine;
+  const times = id === undefined ? undefined : leases.read(id);
+  if (id !== undefined) writeLease(response, id);
+  if (id === undefined || times === undefined) {
+    response.number(3, -1);
+    return;
+  }
+  response.number(3, Math.ceil((times.deadline - x.now) / 1000));
+  response.number(4, times.ttlMs / 1000);
+  for (const { key } of wantsKeys ? leases.keysOf(id, leasedKeysShown) : []) {
+    response.bytes(5, key);
+    checkLength(response);
+  }
+}
+
+function listLeases(x: Execution, _request: ProtobufReader, response: ProtobufWriter): void {
+  for (const id of x.engine.leases.all()) {
+    const status = response.begin(2);
+    const view = viewOf(id);
+    response.int64(1, view.getInt32(0), view.getInt32(4));
+    response.end(status);
+  }
+}
+
+function readId(request: ProtobufReader): Buffer | undefined {
+  let id: Buffer | undefined;
+  while (request.next()) {
+    if (request.field === 1) id = readLease(request);
+    else request.skip();
+  }
+  return id;
+}
+
+function writeLease(response: ProtobufWriter, id: Buffer): void {
+  const view = viewOf(id);
+  response.int64(2, view.getInt32(0), view.getInt32(4));
+}
+
+/** Levels of nested transactions that engine versions without a work limit accept. */
+const oldDepthMax = 16;
+const leaseSecondsMin = 1;
+/** etcd's own bound. */
+const leaseSecondsMax = 9_000_000_000;
+const leasedKeysShown = 1_000_000;

@@ -1,0 +1,86 @@
+import { limits } from "../../../base/limits.ts";
+import { u48Max } from "../../../base/numbers.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { UserRules } from "../../users/user-rules.ts";
+import { roleMark } from "../../users/users.ts";
+import { broughtBy } from "../../version.ts";
+import { readInteger } from "../shared/access.ts";
+
+const since = broughtBy.containment;
+
+/** Commands that `kvorum import` needs to transfer the revision and the roles of another store. */
+export const etcdImportCommands: EngineCommands = {
+  "etcd|raise": { run: raiseRevision, room: "none", changes: "nothing", since },
+  "etcd|roles": { run: listRoles, room: "none", changes: "nothing", since },
+  "etcd|roleadd": { run: addRole, room: "request", changes: "nothing", since },
+};
+
+/** Half of all revisions remain for later writes. */
+const raisedRevisionMax = Math.floor(u48Max / 2);
+
+/**
+ * ETCD RAISE revision: all later writes get higher revisions, and watches of the selected database that start at or below this
+ * revision end as compacted. Never lowers the revision, so it can be repeated. Replies with the store's revision.
+ */
+function raiseRevision(x: Execution): void {
+  const wanted = readInteger(x, 2);
+  if (wanted === undefined) return;
+  if (wanted < 0 || wanted > raisedRevisionMax) {
+    x.out.error(`ERR the revision must be between 0 and ${raisedRevisionMax}`);
+    return;
+  }
+  const { engine, db } = x;
+  const { history } = engine;
+  const revision = Number(wanted);
+  engine.revision = Math.max(engine.revision, revision);
+  if (history.isKept(db) && history.firstKnown(db) <= revision) {
+    history.forgetUpTo(db, revision);
+    history.wake();
+  }
+  x.out.integer(engine.revision);
+}
+
+/** ETCD ROLES: replies with the name and the key ranges ("range:KEY:END=PERMISSION", separated by spaces) of each role. */
+function listRoles({ engine, out }: Execution): void {
+  const roles = engine.users.all().filter(([name]) => name.startsWith(roleMark));
+  out.array(roles.length);
+  for (const [name, rules] of roles) {
+    out.array(2);
+    out.bulkText(name.slice(roleMark.length));
+    out.bulkText(
+      rules
+        .split(" ")
+        .filter((rule) => rule.startsWith("range:"))
+        .join(" "),
+    );
+  }
+}
+
+/** ETCD ROLEADD name ranges: creates a role with key ranges in the format of ETCD ROLES. Does not change an existing role. */
+function addRole(x: Execution): void {
+  const { args, engine, out } = x;
+  const { users } = engine;
+  // The default rules of a role take less than 64 bytes.
+  const isTooLong = Math.max(args.lengthOf(2), args.lengthOf(3) + 64) > limits.userBytesMax;
+  if (isTooLong || users.all().length >= limits.usersMax) {
+    out.error(
+      `TOO_LARGE a cluster may have ${limits.usersMax} users and roles, each with ${limits.userBytesMax} bytes of rules`,
+    );
+    return;
+  }
+  const name = roleMark + args.text(2);
+  const ranges = args.lengthOf(3) === 0 ? [] : args.text(3).split(" ");
+  if (name === roleMark || !ranges.every((range) => /^range:[0-9a-f]*:[0-9a-f]*=[123]$/.test(range))) {
+    out.error("ERR expected a role name, and key ranges in the format range:KEY:END=PERMISSION");
+    return;
+  }
+  if (users.find(name) !== undefined) {
+    out.error("ERR the role already exists");
+    return;
+  }
+  const rules = new UserRules();
+  for (const range of ranges) rules.apply(range);
+  users.set(name, rules.text);
+  x.changed = true;
+  out.ok();
+}

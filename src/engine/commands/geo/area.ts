@@ -1,0 +1,161 @@
+import { asin, cos, sin } from "../../../base/trigonometry.ts";
+import {
+  type Cell,
+  cellAt,
+  edge,
+  firstScore,
+  latitudeMax,
+  longitudeMax,
+  type Place,
+  stepsMax,
+} from "./geohash.ts";
+
+/** A circle or a box around a place, with sizes in meters. */
+export interface Area {
+  readonly center: Place;
+  /** Undefined for a box. */
+  readonly radius: number | undefined;
+  readonly width: number;
+  readonly height: number;
+}
+
+const earthRadius = 6372797.560856;
+const radians: number = Math.PI / 180;
+
+/**
+ * The distance of two places in meters, along a great circle (haversine formula). What is stored may depend on its last digit, so
+ * it must be the same on all members: see trigonometry.ts.
+ */
+export function distanceOf(from: Place, to: Place): number {
+  const byLongitude = sin((to.longitude * radians - from.longitude * radians) / 2);
+  if (byLongitude === 0) return distanceOfLatitudes(from.latitude, to.latitude);
+  const [south, north] = [from.latitude * radians, to.latitude * radians];
+  const byLatitude = sin((north - south) / 2);
+  const square = byLatitude * byLatitude + cos(south) * cos(north) * byLongitude * byLongitude;
+  return 2 * earthRadius * asin(Math.sqrt(square));
+}
+
+function distanceOfLatitudes(from: number, to: number): number {
+  return earthRadius * Math.abs(to * radians - from * radians);
+}
+
+/** The distance of a place from the center, or -1 if the place is outside. */
+export function distanceWithin({ center, radius, width, height }: Area, place: Place): number {
+  if (radius === undefined) {
+    if (distanceOfLatitudes(place.latitude, center.latitude) > height / 2) return -1;
+    const beside = { longitude: center.longitude, latitude: place.latitude };
+    if (distanceOf(place, beside) > width / 2) return -1;
+  }
+  const distance = distanceOf(center, place);
+  return radius !== undefined && distance > radius ? -1 : distance;
+}
+
+/** Scores from `first` up to, and without, `end`. */
+export interface Scores {
+  readonly first: number;
+  readonly end: number;
+}
+
+/**
+ * The scores that places in an area may have: those of the cell with the center, and of the eight around it as far as the area
+ * reaches into them. Where a client wants no order, places come in the order of these cells.
+ */
+export function scoresWithin(area: Area): Scores[] {
+  const bounds = boundsOf(area);
+  let steps = stepsFor(area);
+  let center = cellAt(area.center, steps);
+  // Near an edge of its cell, the area may reach beyond the neighbours: then larger cells are taken.
+  if (steps > 1 && !areNeighboursEnough(center, bounds)) {
+    steps--;
+    center = cellAt(area.center, steps);
+  }
+  const { west, south } = center;
+  const isFine = steps >= 2;
+  const goes = {
+    south: !isFine || edge(south, steps, latitudeMax) >= bounds.south,
+    north: !isFine || edge(south + 1, steps, latitudeMax) <= bounds.north,
+    west: !isFine || edge(west, steps, longitudeMax) >= bounds.west,
+    east: !isFine || edge(west + 1, steps, longitudeMax) <= bounds.east,
+  };
+  const found: Scores[] = [scoresOf(center)];
+  for (const [east, north] of directions) {
+    if (north !== 0 && !(north > 0 ? goes.north : goes.south)) continue;
+    if (east !== 0 && !(east > 0 ? goes.east : goes.west)) continue;
+    const scores = scoresOf(neighbour(center, east, north));
+    // With a few large cells, the neighbours on two sides are the same.
+    if (found.length === 1 || scores.first !== found.at(-1)!.first) found.push(scores);
+  }
+  return found;
+}
+
+/** Steps to the east and to the north, in the order in which Redis looks at the cells. */
+const directions: readonly (readonly [east: number, north: number])[] = [
+  [0, 1],
+  [0, -1],
+  [1, 0],
+  [-1, 0],
+  [1, 1],
+  [-1, 1],
+  [1, -1],
+  [-1, -1],
+];
+
+function scoresOf(cell: Cell): Scores {
+  return { first: firstScore(cell), end: firstScore(cell, 1) };
+}
+
+/** The cell beside another one. The world is round in both directions. */
+function neighbour({ west, south, steps }: Cell, east: number, north: number): Cell {
+  const mask = 2 ** steps - 1;
+  return {
+    west: east === 0 ? west : (west + east) & mask,
+    south: north === 0 ? south : (south + north) & mask,
+    steps,
+  };
+}
+
+interface Bounds {
+  readonly west: number;
+  readonly south: number;
+  readonly east: number;
+  readonly north: number;
+}
+
+/** The degrees between which an area lies. Its sides towards the poles are the longer ones in degrees. */
+function boundsOf({ center: { longitude, latitude }, radius, width, height }: Area): Bounds {
+  const byLatitude = (radius ?? height / 2) / earthRadius / radians;
+  const widest = latitude < 0 ? latitude - byLatitude : latitude + byLatitude;
+  const byLongitude = (radius ?? width / 2) / earthRadius / Math.cos(widest * radians) / radians;
+  return {
+    west: longitude - byLongitude,
+    south: latitude - byLatitude,
+    east: longitude + byLongitude,
+    north: latitude + byLatitude,
+  };
+}
+
+const mapWidthHalf = 20037726.37;
+
+/** How often the world is to be halved, so that an area is not larger than a few cells. */
+function stepsFor({ center: { latitude }, radius, width, height }: Area): number {
+  let size = radius ?? Math.sqrt((width / 2) * (width / 2) + (height / 2) * (height / 2));
+  if (size === 0) return stepsMax;
+  let steps = -1;
+  for (; size < mapWidthHalf; size *= 2) steps++;
+  // Cells are narrow near the poles.
+  if (Math.abs(latitude) > 66) steps--;
+  if (Math.abs(latitude) > 80) steps--;
+  return Math.max(1, Math.min(steps, stepsMax));
+}
+
+function areNeighboursEnough(center: Cell, bounds: Bounds): boolean {
+  const { steps } = center;
+  const [east, west] = [neighbour(center, 1, 0), neighbour(center, -1, 0)];
+  const [north, south] = [neighbour(center, 0, 1), neighbour(center, 0, -1)];
+  return (
+    edge(north.south + 1, steps, latitudeMax) >= bounds.north &&
+    edge(south.south, steps, latitudeMax) <= bounds.south &&
+    edge(east.west + 1, steps, longitudeMax) >= bounds.east &&
+    edge(west.west, steps, longitudeMax) <= bounds.west
+  );
+}

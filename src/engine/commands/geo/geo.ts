@@ -1,0 +1,99 @@
+import { Span } from "../../collections/item.ts";
+import { SortedSet } from "../../collections/sorted-set.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { openToRead, readArgument, syntaxError } from "../shared/access.ts";
+import { addMembers, addOptionAt, addOptions, scoresFor } from "../sorted-set/sorted-sets.ts";
+import { distanceOf } from "./area.ts";
+import { cellAt, lowerBits, placeOf, scoreOf, stepsMax, upperBits } from "./geohash.ts";
+import { readPlace, readUnit, replyDistance, replyPlace } from "./text.ts";
+
+/** Commands on places that the request names. They are members of a sorted set, whose scores are their places. */
+export const geoCommands: EngineCommands = {
+  geoadd: { run: geoadd, room: "elements", changes: "zadd" },
+  geodist: { run: geodist, room: "none", changes: "nothing" },
+  geohash: { run: geohash, room: "none", changes: "nothing" },
+  geopos: { run: geopos, room: "none", changes: "nothing" },
+};
+
+const zset = new SortedSet();
+const member = new Span();
+const { nx, xx, ch } = addOptions;
+
+/** GEOADD key [NX | XX] [CH] longitude latitude member [longitude latitude member ...]. */
+function geoadd(x: Execution): void {
+  const { args, out } = x;
+  let options = 0;
+  let first = 2;
+  for (; first < args.count; first++) {
+    const option = addOptionAt(args, first) & (nx | xx | ch);
+    if (option === 0) break;
+    options |= option;
+  }
+  const count = (args.count - first) / 3;
+  if (!Number.isInteger(count) || count === 0 || (options & (nx | xx)) === (nx | xx)) {
+    out.error(syntaxError);
+    return;
+  }
+  const scores = scoresFor(count);
+  for (let i = 0; i < count; i++) {
+    const place = readPlace(x, first + i * 3);
+    if (place === undefined) return;
+    scores[i] = scoreOf(place);
+  }
+  addMembers(x, options, scores, first + 2, 3);
+}
+
+/** GEODIST key member1 member2 [M | KM | FT | MI]. */
+function geodist(x: Execution): void {
+  const { args, out } = x;
+  if (args.count > 5) {
+    out.error(syntaxError);
+    return;
+  }
+  const meters = args.count === 5 ? readUnit(x, 4) : 1;
+  if (meters === undefined || !openToRead(x, zset)) return;
+  if (!zset.find(readArgument(x, 2, member))) {
+    out.null();
+    return;
+  }
+  const from = placeOf(zset.score);
+  if (zset.find(readArgument(x, 3, member)))
+    replyDistance(out, distanceOf(from, placeOf(zset.score)) / meters);
+  else out.null();
+}
+
+/** GEOPOS key [member [member ...]]. */
+function geopos(x: Execution): void {
+  const { args, out } = x;
+  if (!openToRead(x, zset)) return;
+  out.array(args.count - 2);
+  for (let i = 2; i < args.count; i++) {
+    if (zset.find(readArgument(x, i, member))) replyPlace(out, placeOf(zset.score));
+    else out.nullArray();
+  }
+}
+
+/** GEOHASH key [member [member ...]]. */
+function geohash(x: Execution): void {
+  const { args, out } = x;
+  if (!openToRead(x, zset)) return;
+  out.array(args.count - 2);
+  for (let i = 2; i < args.count; i++) {
+    if (zset.find(readArgument(x, i, member))) out.bulkText(standardHashOf(zset.score));
+    else out.null();
+  }
+}
+
+const alphabet = "0123456789bcdefghjkmnpqrstuvwxyz";
+
+/** The text that other programs know places by. Its world reaches to the poles, so the cell there is another one. */
+function standardHashOf(score: number): string {
+  const { west, south } = cellAt(placeOf(score), stepsMax, 90);
+  // At the eastern edge there would be a bit too many.
+  const bits = (upperBits(west, south) & 0xfffff) * 2 ** 32 + lowerBits(west, south);
+  let text = "";
+  for (let letter = 0; letter < 10; letter++)
+    text += alphabet[Math.floor(bits / 2 ** (47 - letter * 5)) % 32]!;
+  // The eleventh letter would need 55 bits.
+  return `${text}0`;
+}

@@ -1,0 +1,213 @@
+import { limits } from "../../../base/limits.ts";
+import { Span } from "../../collections/item.ts";
+import type { SortedSet } from "../../collections/sorted-set.ts";
+import type { Execution } from "../../execution.ts";
+import { readArgument, readInteger, syntaxError } from "../shared/access.ts";
+import { readDouble } from "../sorted-set/sorted-sets.ts";
+import type { Area } from "./area.ts";
+import { type Place, placeOf } from "./geohash.ts";
+import { readPlace, readUnit } from "./text.ts";
+
+/**
+ * How a command names its area: GEOSEARCH and GEOSEARCHSTORE by options, GEORADIUS by a place and GEORADIUSBYMEMBER by a member in
+ * front of them.
+ */
+export type SearchForm = "search" | "place" | "member";
+
+/** Reads what a command that searches for places is asked for. */
+export class Search {
+  center: Place | undefined;
+  /** Sizes of a circle or of a box, in `unit`. */
+  radius: number | undefined;
+  width = 0;
+  height = 0;
+  /** The unit of lengths, in meters. */
+  unit = 1;
+  hasDistance = false;
+  hasHash = false;
+  hasPlace = false;
+  /** 1: the nearest places first; -1: the farthest ones; 0: in any order. */
+  direction: 0 | 1 | -1 = 0;
+  count: number = Number.POSITIVE_INFINITY;
+  /** Whether any `count` places will do, and not only the nearest ones. */
+  isAny = false;
+  /** Index of the key for the result; 0: the result is answered. */
+  storeKey = 0;
+  /** Whether distances are stored as scores, and not places. */
+  storesDistance = false;
+
+  readonly #x: Execution;
+  readonly #zset: SortedSet;
+  readonly #isSearch: boolean;
+  /** Whether options have named a center and a shape, also where they cannot be used since the key is absent. */
+  #from: "" | "member" | "place" = "";
+  #by: "" | "radius" | "box" = "";
+
+  /** `zset` has the places, and is open. */
+  constructor(x: Execution, form: SearchForm, zset: SortedSet) {
+    this.#x = x;
+    this.#zset = zset;
+    this.#isSearch = form === "search";
+  }
+
+  get area(): Area {
+    const { center, radius, width, height, unit } = this;
+    return {
+      center: center!,
+      radius: radius === undefined ? undefined : radius * unit,
+      width: width * unit,
+      height: height * unit,
+    };
+  }
+
+  /** Reads the whole request. If something is wrong, answers the error and returns false. */
+  read(form: SearchForm): boolean {
+    const { args, command } = this.#x;
+    if (this.#isSearch && command.isWrite) this.storeKey = 1;
+    let next = this.#isSearch ? 2 + this.storeKey : this.#readCircle(form);
+    while (next > 0 && next < args.count) next = this.#readOption(next);
+    return next > 0 && this.#isWhole();
+  }
+
+  /** Reads the center and the radius of GEORADIUS and GEORADIUSBYMEMBER. Returns the next argument, or 0 after an error. */
+  #readCircle(form: SearchForm): number {
+    const isMember = form === "member";
+    const radius = isMember ? 3 : 4;
+    // Redis does not look at the radius where there are no places.
+    if (isMember && this.#zset.count === 0) return radius + 2;
+    const isRead = isMember ? this.#readMember(2) : this.#readPlace(2);
+    return isRead && this.#readRadius(radius) ? radius + 2 : 0;
+  }
+
+  /** Reads the option at an argument. Returns the argument behind it, or 0 after an error. */
+  #readOption(at: number): number {
+    const { args } = this.#x;
+    if (args.is(at, "withdist")) this.hasDistance = true;
+    else if (args.is(at, "withhash")) this.hasHash = true;
+    else if (args.is(at, "withcoord")) this.hasPlace = true;
+    else if (args.is(at, "any")) this.isAny = true;
+    else if (args.is(at, "asc")) this.direction = 1;
+    else if (args.is(at, "desc")) this.direction = -1;
+    else if (args.is(at, "count") && at + 1 < args.count) return this.#readCount(at + 1) ? at + 2 : 0;
+    else return this.#isSearch ? this.#readOptionOfSearch(at) : this.#readStore(at);
+    return at + 1;
+  }
+
+  #readCount(at: number): boolean {
+    const count = readInteger(this.#x, at);
+    if (count === undefined) return false;
+    if (count <= 0) return this.#refuse("ERR COUNT must be > 0");
+    this.count = Number(count);
+    return true;
+  }
+
+  /** STORE key or STOREDIST key of GEORADIUS. */
+  #readStore(at: number): number {
+    const { args, command } = this.#x;
+    const storesDistance = args.is(at, "storedist");
+    if (!command.isWrite || at + 1 === args.count || !(storesDistance || args.is(at, "store"))) {
+      this.#refuse(syntaxError);
+      return 0;
+    }
+    if (args.lengthOf(at + 1) > limits.keyBytesMax) {
+      this.#refuse(`TOO_LARGE a key may have ${limits.keyBytesMax} bytes`);
+      return 0;
+    }
+    this.storeKey = at + 1;
+    this.storesDistance = storesDistance;
+    return at + 2;
+  }
+
+  #readOptionOfSearch(at: number): number {
+    const { args, command } = this.#x;
+    const left = args.count - 1 - at;
+    if (command.isWrite && args.is(at, "storedist")) {
+      this.storesDistance = true;
+      return at + 1;
+    }
+    if (left >= 1 && this.#from !== "place" && args.is(at, "frommember")) {
+      this.#from = "member";
+      return this.#zset.count === 0 || this.#readMember(at + 1) ? at + 2 : 0;
+    }
+    if (left >= 2 && this.#from !== "member" && args.is(at, "fromlonlat")) {
+      this.#from = "place";
+      return this.#readPlace(at + 1) ? at + 3 : 0;
+    }
+    if (left >= 2 && this.#by !== "box" && args.is(at, "byradius")) {
+      this.#by = "radius";
+      return this.#readRadius(at + 1) ? at + 3 : 0;
+    }
+    if (left >= 3 && this.#by !== "radius" && args.is(at, "bybox")) {
+      this.#by = "box";
+      return this.#readBox(at + 1) ? at + 4 : 0;
+    }
+    this.#refuse(syntaxError);
+    return 0;
+  }
+
+  #readMember(at: number): boolean {
+    const isFound = this.#zset.find(readArgument(this.#x, at, member));
+    if (!isFound) return this.#refuse("ERR could not decode requested zset member");
+    this.center = placeOf(this.#zset.score);
+    return true;
+  }
+
+  #readPlace(at: number): boolean {
+    this.center = readPlace(this.#x, at);
+    return this.center !== undefined;
+  }
+
+  #readRadius(at: number): boolean {
+    const radius = readDouble(this.#x, at, "ERR need numeric radius");
+    if (radius === undefined) return false;
+    if (radius < 0) return this.#refuse("ERR radius cannot be negative");
+    this.radius = radius;
+    return this.#readUnit(at + 1);
+  }
+
+  #readBox(at: number): boolean {
+    const width = readDouble(this.#x, at, "ERR need numeric width");
+    if (width === undefined) return false;
+    const height = readDouble(this.#x, at + 1, "ERR need numeric height");
+    if (height === undefined) return false;
+    if (width < 0 || height < 0) return this.#refuse("ERR height or width cannot be negative");
+    this.width = width;
+    this.height = height;
+    return this.#readUnit(at + 2);
+  }
+
+  #readUnit(at: number): boolean {
+    const unit = readUnit(this.#x, at);
+    this.unit = unit ?? 1;
+    return unit !== undefined;
+  }
+
+  /** Checks what the options say together. */
+  #isWhole(): boolean {
+    const { storeKey, hasDistance, hasHash, hasPlace } = this;
+    const name = this.#x.args.quoted(0);
+    if (storeKey > 0 && (hasDistance || hasHash || hasPlace)) {
+      const what = this.#isSearch ? "GEOSEARCHSTORE" : "STORE option in GEORADIUS";
+      return this.#refuse(`ERR ${what} is not compatible with WITHDIST, WITHHASH and WITHCOORD options`);
+    }
+    if (this.#isSearch && this.#from === "") {
+      return this.#refuse(`ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for ${name}`);
+    }
+    if (this.#isSearch && this.#by === "") {
+      return this.#refuse(`ERR exactly one of BYRADIUS and BYBOX can be specified for ${name}`);
+    }
+    if (this.isAny && this.count === Number.POSITIVE_INFINITY) {
+      return this.#refuse("ERR the ANY argument requires COUNT argument");
+    }
+    // The first ones of several make sense only in an order.
+    if (this.direction === 0 && !this.isAny && this.count < Number.POSITIVE_INFINITY) this.direction = 1;
+    return true;
+  }
+
+  #refuse(error: string): false {
+    this.#x.out.error(error);
+    return false;
+  }
+}
+
+const member = new Span();

@@ -1,0 +1,60 @@
+import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
+import type { Execution } from "../../execution.ts";
+import { readDouble } from "../sorted-set/sorted-sets.ts";
+import { latitudeMax, longitudeMax, type Place } from "./geohash.ts";
+
+/** Reads a longitude and a latitude from argument `first` on. If there is no such place, answers the error and returns undefined. */
+export function readPlace(x: Execution, first: number): Place | undefined {
+  const longitude = readDouble(x, first);
+  if (longitude === undefined) return undefined;
+  const latitude = readDouble(x, first + 1);
+  if (latitude === undefined) return undefined;
+  if (Math.abs(longitude) <= longitudeMax && Math.abs(latitude) <= latitudeMax)
+    return { longitude, latitude };
+  x.out.error(`ERR invalid longitude,latitude pair ${sixPlaces(longitude)},${sixPlaces(latitude)}`);
+  return undefined;
+}
+
+/** Prints a number as `%f` of C does. */
+function sixPlaces(value: number): string {
+  if (!Number.isFinite(value)) return value > 0 ? "inf" : "-inf";
+  if (Math.abs(value) >= 1e21) return `${BigInt(value)}.000000`;
+  // In the middle of two texts, C takes the even digit.
+  return /^-?\d+\.\d{5}[02468](?=50*$)/.exec(value.toFixed(60))?.[0] ?? value.toFixed(6);
+}
+
+const units: ReadonlyMap<string, number> = new Map([
+  ["m", 1],
+  ["km", 1000],
+  ["ft", 0.3048],
+  ["mi", 1609.34],
+]);
+
+/** Reads a unit of length, in meters. If it is none, answers the error and returns undefined. */
+export function readUnit(x: Execution, index: number): number | undefined {
+  const unit = units.get(x.args.text(index).toLowerCase());
+  if (unit === undefined) x.out.error("ERR unsupported unit provided. please use M, KM, FT, MI");
+  return unit;
+}
+
+/** Writes a distance with four places behind the point. */
+export function replyDistance(out: ReplyWriter, distance: number): void {
+  const scaled = distance * 10_000;
+  const below = Math.floor(scaled);
+  const left = scaled - below;
+  const rounded = left > 0.5 || (left === 0.5 && below % 2 === 1) ? below + 1 : below;
+  const digits = String(rounded).padStart(5, "0");
+  out.bulkText(`${digits.slice(0, -4)}.${digits.slice(-4)}`);
+}
+
+export function replyPlace(out: ReplyWriter, { longitude, latitude }: Place): void {
+  out.array(2);
+  out.double(degreesOf(longitude));
+  out.double(degreesOf(latitude));
+}
+
+/** Prints degrees with up to 17 places behind the point. */
+function degreesOf(value: number): string {
+  const text = value.toFixed(17).replace(/\.?0+$/, "");
+  return text === "-0" ? "0" : text;
+}

@@ -1,0 +1,70 @@
+import { parseInt64 } from "../../../base/int64.ts";
+import { type LongDouble, zeroLongDouble } from "../../../base/long-double.ts";
+import { Hash } from "../../collections/hash.ts";
+import { Span } from "../../collections/item.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { openToWrite, readArgument, readInteger, replyInteger } from "../shared/access.ts";
+import {
+  digits,
+  notAFloat,
+  readLongDouble,
+  sumOfFloats,
+  sumOfIntegers,
+  writeInteger,
+} from "../string/counters.ts";
+
+/** Commands that add to a number in a field of a hash. The field keeps its deadline. */
+export const hashCounterCommands: EngineCommands = {
+  hincrby: { run: hincrby, room: "elements", changes: "hincrby" },
+  hincrbyfloat: { run: hincrbyfloat, room: "elements", changes: "hincrbyfloat" },
+};
+
+const hash = new Hash();
+const field = new Span();
+const value = new Span();
+
+function hincrby(x: Execution): void {
+  const step = readInteger(x, 3);
+  if (step === undefined || !openToWrite(x, hash)) return;
+  const isThere = findValue(x);
+  const old = isThere ? parseInt64(value.bytes, value.from, value.to) : 0;
+  if (old === undefined) {
+    x.out.error("ERR hash value is not an integer");
+    return;
+  }
+  const sum = sumOfIntegers(x, old, step);
+  if (sum === undefined) return;
+  hash.set(field, value.set(digits, 0, writeInteger(sum)), isThere ? hash.deadline : 0);
+  replyInteger(x, sum);
+}
+
+function hincrbyfloat(x: Execution): void {
+  const step = readStep(x);
+  if (step === undefined || !openToWrite(x, hash)) return;
+  const isThere = findValue(x);
+  const old = isThere ? readLongDouble(x, value.bytes, value.from, value.to) : zeroLongDouble;
+  if (old === undefined) {
+    x.out.error("ERR hash value is not a float");
+    return;
+  }
+  const text = sumOfFloats(x, old, step);
+  if (text === undefined) return;
+  hash.set(field, value.set(Buffer.from(text, "latin1"), 0, text.length), isThere ? hash.deadline : 0);
+  x.out.bulkText(text);
+}
+
+/** Finds the field that the request names. Returns false if there is none. */
+function findValue(x: Execution): boolean {
+  if (!hash.find(readArgument(x, 2, field))) return false;
+  hash.readValue(value);
+  return true;
+}
+
+/** Reads the increment of HINCRBYFLOAT. If it is no finite number, answers the error and returns undefined. */
+function readStep(x: Execution): LongDouble | undefined {
+  const { args } = x;
+  const step = readLongDouble(x, args.bytes, args.start[3]!, args.end[3]!);
+  if (step !== undefined && Number.isFinite(step.exponent)) return step;
+  x.out.error(step === undefined ? notAFloat : "ERR value is NaN or Infinity");
+  return undefined;
+}

@@ -1,0 +1,63 @@
+import { parseInt64 } from "../../../base/int64.ts";
+import { limits } from "../../../base/limits.ts";
+import type { Execution } from "../../execution.ts";
+import { calendarDeadline } from "../../keys/deadline.ts";
+import { readInteger } from "../shared/access.ts";
+import { refuseTime } from "../string/options.ts";
+
+/** How a time is given in a request: in seconds or ms, as a point of the calendar or as a span from now on. */
+export interface TimeUnit {
+  readonly ms: number;
+  readonly isPoint: boolean;
+}
+
+export const seconds: TimeUnit = { ms: 1000, isPoint: false };
+export const milliseconds: TimeUnit = { ms: 1, isPoint: false };
+export const atSecond: TimeUnit = { ms: 1000, isPoint: true };
+export const atMillisecond: TimeUnit = { ms: 1, isPoint: true };
+
+/** The unit of EX, PX, EXAT or PXAT; undefined for other words. */
+export function unitAt({ args }: Execution, index: number): TimeUnit | undefined {
+  if (args.is(index, "ex")) return seconds;
+  if (args.is(index, "px")) return milliseconds;
+  if (args.is(index, "exat")) return atSecond;
+  return args.is(index, "pxat") ? atMillisecond : undefined;
+}
+
+/** Reads the deadline of a field, which may have passed. If it is not valid, answers the error and returns 0. */
+export function readFieldDeadline(x: Execution, index: number, { ms, isPoint }: TimeUnit): number {
+  const time = readInteger(x, index);
+  if (time === undefined) return 0;
+  if (time < 0) {
+    x.out.error("ERR invalid expire time, must be >= 0");
+    return 0;
+  }
+  const endMs = Number(time) * ms + (isPoint ? 0 : x.now);
+  if (endMs > limits.fieldDeadlineMsMax) {
+    refuseTime(x);
+    return 0;
+  }
+  // The first millisecond of 1970 has passed as well, and 0 would mean that there is no deadline.
+  const end = Math.max(1, endMs);
+  return isPoint ? calendarDeadline(end, x.engine.version) : end;
+}
+
+/**
+ * Reads FIELDS, which must stand at `index`, and the number of fields behind it. Returns the index of the first field. If
+ * something is wrong, answers the error and returns 0.
+ */
+export function readFields(x: Execution, index: number): number {
+  const { args, out } = x;
+  const number = index + 1;
+  if (index >= args.count || !args.is(index, "fields")) {
+    out.error("ERR Mandatory argument FIELDS is missing or not at the right position");
+    return 0;
+  }
+  const fields =
+    number < args.count ? parseInt64(args.bytes, args.start[number]!, args.end[number]!) : undefined;
+  if (fields === undefined || fields < 1) out.error("ERR Number of fields must be a positive integer");
+  else if (fields !== args.count - number - 1) {
+    out.error("ERR The `numfields` parameter must match the number of arguments");
+  } else return number + 1;
+  return 0;
+}

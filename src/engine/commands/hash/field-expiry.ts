@@ -1,0 +1,120 @@
+import { type ChangeNames, usualRemoval } from "../../changes.ts";
+import { Hash } from "../../collections/hash.ts";
+import { Span } from "../../collections/item.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { wallTimeOf } from "../../keys/deadline.ts";
+import { stepsPerDeadline } from "../../work.ts";
+import { isAllowed } from "../keys/expiry.ts";
+import { hasPassed, openToRead, openToWrite, readArgument } from "../shared/access.ts";
+import {
+  atMillisecond,
+  atSecond,
+  milliseconds,
+  readFieldDeadline,
+  readFields,
+  seconds,
+  type TimeUnit,
+} from "./field-arguments.ts";
+import { expireSyntax, readFieldOptions } from "./field-options.ts";
+
+/** Commands that set, read or remove the deadlines of fields in a hash. */
+export const fieldDeadlineCommands: EngineCommands = {
+  hexpire: { run: (x) => expire(x, seconds), room: "elements", changes: "hexpire" },
+  hpexpire: { run: (x) => expire(x, milliseconds), room: "elements", changes: "hexpire" },
+  hexpireat: { run: (x) => expire(x, atSecond), room: "elements", changes: "hexpire" },
+  hpexpireat: { run: (x) => expire(x, atMillisecond), room: "elements", changes: "hexpire" },
+  httl: { run: (x) => replyTimes(x, seconds), room: "none", changes: "nothing" },
+  hpttl: { run: (x) => replyTimes(x, milliseconds), room: "none", changes: "nothing" },
+  hexpiretime: { run: (x) => replyTimes(x, atSecond), room: "none", changes: "nothing" },
+  hpexpiretime: { run: (x) => replyTimes(x, atMillisecond), room: "none", changes: "nothing" },
+  hpersist: { run: persist, room: "elements", changes: "hpersist" },
+};
+
+const hash = new Hash();
+const field = new Span();
+const value = new Span();
+
+/** What Redis answers for a field: it is absent, it never expires, a condition forbids the change, it is done, it is deleted. */
+const absent = -2;
+const endless = -1;
+const forbidden = 0;
+const done = 1;
+const deleted = 2;
+
+function expire(x: Execution, unit: TimeUnit): void {
+  if (!openToWrite(x, hash)) return;
+  const deadline = readFieldDeadline(x, 2, unit);
+  if (deadline === 0) return;
+  const options = readFieldOptions(x, expireSyntax);
+  if (options === undefined) return;
+  const { first, end, condition } = options;
+  const isOver = hasPassed(x, deadline);
+  if (isOver) namesDeletion(x);
+  x.out.array(end - first);
+  x.work += (end - first) * stepsPerDeadline;
+  hash.hold();
+  for (let i = first; i < end; i++) x.out.integer(expireField(x, i, condition, deadline, isOver));
+  hash.release();
+}
+
+/** A deadline that has passed deletes fields, and Redis reports that. */
+export function namesDeletion(x: Execution): void {
+  if (x.engine.changes.isHeard) x.engine.changes.namedBy(deletion);
+}
+
+const deletion: ChangeNames = { set: "hdel", removed: usualRemoval };
+
+function expireField(
+  x: Execution,
+  index: number,
+  condition: number,
+  deadline: number,
+  isOver: boolean,
+): number {
+  if (!hash.find(readArgument(x, index, field))) return absent;
+  if (!isAllowed(x, condition, hash.deadline, deadline)) return forbidden;
+  if (isOver) hash.remove(field);
+  else setDeadline(x, deadline);
+  return isOver ? deleted : done;
+}
+
+/** Gives the field that was found a deadline. The value moves where it gets its first one, or loses it. */
+function setDeadline(x: Execution, deadline: number): void {
+  hash.readValue(value);
+  x.work += value.length;
+  hash.expire(field, deadline);
+}
+
+/** Answers the wall time from now, or from 1970, to the deadline of each field. Begun seconds count whole. */
+function replyTimes(x: Execution, { ms, isPoint }: TimeUnit): void {
+  if (!openToRead(x, hash)) return;
+  const first = readFields(x, 2);
+  if (first === 0) return;
+  const { wallAheadMs } = x.engine;
+  const sinceMs = isPoint ? 0 : x.now + wallAheadMs;
+  x.out.array(x.args.count - first);
+  for (let i = first; i < x.args.count; i++) {
+    const isThere = hash.find(readArgument(x, i, field));
+    const deadline = isThere ? hash.deadline : 0;
+    if (deadline === 0) x.out.integer(isThere ? endless : absent);
+    else x.out.integer(Math.ceil((wallTimeOf(deadline, wallAheadMs) - sinceMs) / ms));
+  }
+}
+
+function persist(x: Execution): void {
+  if (!openToWrite(x, hash)) return;
+  const first = readFields(x, 2);
+  if (first === 0) return;
+  x.out.array(x.args.count - first);
+  x.work += (x.args.count - first) * stepsPerDeadline;
+  hash.hold();
+  for (let i = first; i < x.args.count; i++) x.out.integer(persistField(x, i));
+  hash.release();
+}
+
+function persistField(x: Execution, index: number): number {
+  if (!hash.find(readArgument(x, index, field))) return absent;
+  if (hash.deadline === 0) return endless;
+  setDeadline(x, 0);
+  return done;
+}

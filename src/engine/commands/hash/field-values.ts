@@ -1,0 +1,111 @@
+import { limits } from "../../../base/limits.ts";
+import { Hash } from "../../collections/hash.ts";
+import { Span } from "../../collections/item.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { stepsPerDeadline } from "../../work.ts";
+import { hasPassed, openToWrite, readArgument, replySpan } from "../shared/access.ts";
+import { readFields } from "./field-arguments.ts";
+import { namesDeletion } from "./field-expiry.ts";
+import { type FieldOptions, getSyntax, readFieldOptions, setSyntax } from "./field-options.ts";
+import { refuseLength } from "./listing.ts";
+
+/** Commands that read or write fields of a hash, and set or remove their deadlines or the fields themselves. */
+export const fieldValueCommands: EngineCommands = {
+  hgetdel: { run: hgetdel, room: "elements", changes: "hdel" },
+  hgetex: { run: hgetex, room: "elements", changes: "hexpire" },
+  hsetex: { run: hsetex, room: "elements", changes: "hset" },
+};
+
+const hash = new Hash();
+const field = new Span();
+const value = new Span();
+
+function hgetdel(x: Execution): void {
+  if (!openToWrite(x, hash)) return;
+  const first = readFields(x, 2);
+  const end = x.args.count;
+  if (first !== 0 && !areTooLong(x, first, end)) replyAndChange(x, first, end, () => hash.remove(field));
+}
+
+function hgetex(x: Execution): void {
+  if (!openToWrite(x, hash)) return;
+  const options = readFieldOptions(x, getSyntax);
+  if (options === undefined) return;
+  const { first, end, deadline, hasDeadlineWord: persists } = options;
+  if (areTooLong(x, first, end)) return;
+  const isOver = deadline !== 0 && hasPassed(x, deadline);
+  if (isOver) namesDeletion(x);
+  else if (persists && x.engine.changes.isHeard)
+    x.engine.changes.namedBy({ set: "hpersist", removed: "del" });
+  replyAndChange(x, first, end, () => {
+    if (isOver) hash.remove(field);
+    else if (deadline !== 0 || (persists && hash.deadline !== 0)) hash.expire(field, deadline);
+  });
+}
+
+/** Whether the values of fields are too long for one reply. If so, answers the error, before anything is changed. */
+function areTooLong(x: Execution, first: number, end: number): boolean {
+  if (!hash.elements.isTree) return false;
+  let bytes = 0;
+  for (let i = first; i < end; i++) {
+    if (!hash.find(readArgument(x, i, field))) continue;
+    hash.readValue(value);
+    bytes += value.length;
+  }
+  if (bytes <= limits.listingBytesMax) return false;
+  refuseLength(x, "ask for fewer fields");
+  return true;
+}
+
+/** Answers the values of fields, and changes each field that is there when its value is written. */
+function replyAndChange(x: Execution, first: number, end: number, change: () => void): void {
+  x.out.array(end - first);
+  x.work += (end - first) * stepsPerDeadline;
+  hash.hold();
+  for (let i = first; i < end; i++) {
+    if (!hash.find(readArgument(x, i, field))) {
+      x.out.null();
+      continue;
+    }
+    hash.readValue(value);
+    x.work += value.length;
+    replySpan(x, value);
+    change();
+  }
+  hash.release();
+}
+
+function hsetex(x: Execution): void {
+  const options = readFieldOptions(x, setSyntax);
+  if (options === undefined || !openToWrite(x, hash)) return;
+  const { first, end, deadline } = options;
+  const allowed = isConditionMet(x, options);
+  if (allowed) {
+    hash.expect(x, first, end);
+    const isOver = deadline !== 0 && hasPassed(x, deadline);
+    x.work += (end - first) * stepsPerDeadline;
+    hash.hold();
+    setFields(x, isOver ? { ...options, deadline: 0 } : options);
+    if (deadline !== 0 && x.engine.changes.isHeard) x.engine.changes.also(isOver ? "hdel" : "hexpire");
+    if (isOver) for (let i = first; i < end; i += 2) hash.remove(readArgument(x, i, field));
+    hash.release();
+  }
+  x.out.integer(allowed ? 1 : 0);
+}
+
+function isConditionMet(x: Execution, { existence, first, end }: FieldOptions): boolean {
+  if (existence === undefined) return true;
+  for (let i = first; i < end; i += 2)
+    if (hash.find(readArgument(x, i, field)) !== (existence === "fxx")) return false;
+  return true;
+}
+
+function setFields(
+  x: Execution,
+  { first, end, deadline, hasDeadlineWord: keepsDeadlines }: FieldOptions,
+): void {
+  for (let i = first; i < end; i += 2) {
+    const kept = keepsDeadlines && hash.find(readArgument(x, i, field)) ? hash.deadline : 0;
+    hash.set(readArgument(x, i, field), readArgument(x, i + 1, value), keepsDeadlines ? kept : deadline);
+  }
+}

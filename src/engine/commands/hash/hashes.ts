@@ -1,0 +1,167 @@
+import { copyRange, viewOf } from "../../../base/words.ts";
+import { Hash, listpackBytesMax } from "../../collections/hash.ts";
+import { absent, elsewhere, findInPlace, lengthInPlace } from "../../collections/hash-in-place.ts";
+import { Span } from "../../collections/item.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { bytesOf, valueLength, valueStart, viewOfPage } from "../../memory/record.ts";
+import { stepsOfChanges } from "../../work.ts";
+import {
+  findKey,
+  openToRead,
+  openToWrite,
+  readArgument,
+  readKey,
+  replySpan,
+  wrongType,
+} from "../shared/access.ts";
+import { isTooLong } from "./listing.ts";
+
+/** Commands on fields of a hash that the request names. */
+export const hashCommands: EngineCommands = {
+  hset: { run: hset, room: "elements", changes: "hset" },
+  hsetnx: { run: hsetnx, room: "elements", changes: "hset" },
+  hmset: { run: hmset, room: "elements", changes: "hset" },
+  hget: { run: hget, room: "none", changes: "nothing" },
+  hmget: { run: hmget, room: "none", changes: "nothing" },
+  hdel: { run: hdel, room: "elements", changes: "hdel" },
+  hexists: { run: hexists, room: "none", changes: "nothing" },
+  hlen: { run: hlen, room: "none", changes: "nothing" },
+  hstrlen: { run: hstrlen, room: "none", changes: "nothing" },
+};
+
+const hash = new Hash();
+const field = new Span();
+const value = new Span();
+
+function hset(x: Execution): void {
+  const added = setFields(x);
+  if (added >= 0) x.out.integer(added);
+}
+
+/**
+ * Gives the one field of a request a value of the length that it had, in a small hash. Returns false, and changes nothing, if there is
+ * more to do.
+ */
+function overwrite(x: Execution, handle: number): boolean {
+  const { args, keyspace } = x;
+  const { arena } = keyspace;
+  const place = findInPlace(arena, handle, args.bytes, args.start[2]!, args.end[2]!);
+  const length = args.lengthOf(3);
+  if (place <= 0 || lengthInPlace(arena, handle, place) !== length || length > listpackBytesMax) return false;
+  const offset = place - valueStart(arena, handle);
+  const size = valueLength(arena, handle);
+  const moved = keyspace.touchCollection(handle, size, size);
+  x.changed = true;
+  const [from, to] = [args.start[3]!, args.end[3]!];
+  const at = valueStart(arena, moved) + offset;
+  copyRange(args.bytes, viewOf(args.bytes), from, to, bytesOf(arena, moved), viewOfPage(arena, moved), at);
+  return true;
+}
+
+function hmset(x: Execution): void {
+  if (setFields(x) >= 0) x.out.ok();
+}
+
+/** Sets all fields of a request, and returns how many are new. If the request is wrong, answers the error and returns -1. */
+function setFields(x: Execution): number {
+  const { count } = x.args;
+  if (count % 2 === 1) {
+    x.out.error(`ERR wrong number of arguments for '${x.command.fullName}' command`);
+    return -1;
+  }
+  const handle = findKey(x, 1);
+  if (handle !== 0 && count === 4 && overwrite(x, handle)) return 0;
+  if (!openFound(x, handle)) return -1;
+  hash.expect(x, 2, count);
+  let added = 0;
+  hash.hold();
+  for (let i = 2; i < count; i += 2)
+    if (hash.set(readArgument(x, i, field), readArgument(x, i + 1, value))) added++;
+  hash.release();
+  countChanges(x, (count - 2) / 2);
+  return added;
+}
+
+/** Opens the hash of the first key, whose record was found already. If it is no hash, answers the error and returns false. */
+function openFound(x: Execution, handle: number): boolean {
+  const isOpen = hash.openAt(x, 1, handle);
+  if (!isOpen) wrongType(x);
+  return isOpen;
+}
+
+function hsetnx(x: Execution): void {
+  if (!openToWrite(x, hash)) return;
+  const isFree = !hash.find(readArgument(x, 2, field));
+  if (isFree) hash.set(field, readArgument(x, 3, value));
+  x.out.integer(isFree ? 1 : 0);
+}
+
+function hget(x: Execution): void {
+  const { args, keyspace, out } = x;
+  const { arena } = keyspace;
+  const handle = readKey(x, 1);
+  const place = handle === 0 ? absent : findInPlace(arena, handle, args.bytes, args.start[2]!, args.end[2]!);
+  if (place === elsewhere) {
+    if (openFound(x, handle)) replyValueOf(x, 2);
+    return;
+  }
+  if (place === absent) {
+    out.null();
+    return;
+  }
+  const length = lengthInPlace(arena, handle, place);
+  x.work += length;
+  out.bulk(bytesOf(arena, handle), place, place + length, viewOfPage(arena, handle));
+}
+
+function hmget(x: Execution): void {
+  if (!openToRead(x, hash)) return;
+  const { count } = x.args;
+  const start = x.out.length;
+  x.out.array(count - 2);
+  for (let i = 2; i < count; i++) {
+    replyValueOf(x, i);
+    if (isTooLong(x, start, "ask for fewer fields")) return;
+  }
+}
+
+/** Answers the value of the field that an argument names, or null. */
+function replyValueOf(x: Execution, index: number): void {
+  if (!hash.find(readArgument(x, index, field))) {
+    x.out.null();
+    return;
+  }
+  hash.readValue(value);
+  x.work += value.length;
+  replySpan(x, value);
+}
+
+function hdel(x: Execution): void {
+  if (!openToWrite(x, hash)) return;
+  countChanges(x, x.args.count - 2);
+  let removed = 0;
+  hash.hold();
+  for (let i = 2; i < x.args.count; i++) if (hash.remove(readArgument(x, i, field))) removed++;
+  hash.release();
+  x.out.integer(removed);
+}
+
+/** Counts the work of changes: fields of a large hash lie far apart. */
+function countChanges(x: Execution, fields: number): void {
+  if (hash.elements.isTree) x.work += stepsOfChanges(fields);
+}
+
+function hexists(x: Execution): void {
+  if (openToRead(x, hash)) x.out.integer(hash.find(readArgument(x, 2, field)) ? 1 : 0);
+}
+
+function hlen(x: Execution): void {
+  if (openToRead(x, hash)) x.out.integer(hash.count);
+}
+
+function hstrlen(x: Execution): void {
+  if (!openToRead(x, hash)) return;
+  const isThere = hash.find(readArgument(x, 2, field));
+  if (isThere) hash.readValue(value);
+  x.out.integer(isThere ? value.length : 0);
+}

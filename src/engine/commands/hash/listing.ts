@@ -1,0 +1,149 @@
+import { limits } from "../../../base/limits.ts";
+import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
+import { Hash } from "../../collections/hash.ts";
+import { timedEncoding } from "../../collections/head.ts";
+import { Span } from "../../collections/item.ts";
+import type { Pack } from "../../collections/pack.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { stepsPerElement } from "../../work.ts";
+import { openToRead } from "../shared/access.ts";
+import { scanElements } from "../shared/element-scan.ts";
+import {
+  answerInSlices,
+  isLongListing,
+  type Listing,
+  writeKey,
+  writeValue as writeValueOf,
+} from "../shared/long-listing.ts";
+import { givesUp } from "../shared/pace.ts";
+import { readCursor, readScanOptions } from "../shared/scan-options.ts";
+
+/** Commands that answer fields of a hash which the request does not name. */
+export const hashListingCommands: EngineCommands = {
+  hgetall: { run: hgetall, room: "none", changes: "nothing", isLong: all },
+  hkeys: { run: (x) => list(x, writeField, writeKey), room: "none", changes: "nothing", isLong: all },
+  hvals: { run: (x) => list(x, writeValue, writeValueOf), room: "none", changes: "nothing", isLong: all },
+  hscan: { run: hscan, room: "none", changes: "nothing" },
+};
+
+const hash = new Hash();
+const part = new Span();
+const value = new Span();
+
+type Write = (out: ReplyWriter) => void;
+
+function all([count = 0]: readonly number[]): number {
+  return count;
+}
+
+function writeField(out: ReplyWriter): void {
+  hash.readField(part);
+  out.bulk(part.bytes, part.from, part.to, part.view);
+}
+
+function writeValue(out: ReplyWriter): void {
+  hash.readValue(part);
+  out.bulk(part.bytes, part.from, part.to, part.view);
+}
+
+function hgetall(x: Execution): void {
+  if (!openToRead(x, hash)) return;
+  const { out } = x;
+  const start = out.length;
+  const { count } = hash;
+  if (isLongListing(x, hash.elements, count)) {
+    listInSlices(x, (to) => to.map(count), writePair);
+    return;
+  }
+  out.map(count);
+  x.work += count * stepsPerElement;
+  if (writeAtOnce(out)) x.work += out.bulkBytes;
+  else {
+    for (let isThere = hash.first(); isThere; ) {
+      isThere = hash.take(part, value);
+      out.bulk(part.bytes, part.from, part.to, part.view);
+      out.bulk(value.bytes, value.from, value.to, value.view);
+      x.work += stepsPerElement + part.length + value.length;
+      if (isTooLong(x, start)) return;
+    }
+  }
+}
+
+/** Writes all fields and values of a small hash where they stand as the reply needs them. Returns false, and writes nothing, if not. */
+function writeAtOnce(out: ReplyWriter): boolean {
+  const { isTree, count, encoding, pack } = hash.elements;
+  if (isTree || (encoding & timedEncoding) !== 0) return false;
+  const end = pack.afterShortTexts(pack.first, count * 2);
+  if (end === 0) return false;
+  out.bulks(pack.view, pack.first, end, count * 2);
+  return true;
+}
+
+function writePair(out: ReplyWriter, pack: Pack): void {
+  writeKey(out, pack);
+  writeValueOf(out, pack);
+}
+
+function list(x: Execution, write: Write, writeOf: Listing["write"]): void {
+  if (!openToRead(x, hash)) return;
+  const start = x.out.length;
+  const { count } = hash;
+  if (isLongListing(x, hash.elements, count)) {
+    listInSlices(x, (to) => to.array(count), writeOf);
+    return;
+  }
+  x.out.array(count);
+  writeAll(x, start, write);
+}
+
+/** Answers something of each field in slices. Fields that expire meanwhile are there to the end, as at the beginning. */
+function listInSlices(x: Execution, begin: Listing["begin"], write: Listing["write"]): void {
+  const { elements } = hash;
+  const isOver = x.keyspace.expiredNow();
+  answerInSlices(x, elements, {
+    ...{ from: 0, to: elements.count, advice: "use HSCAN", begin },
+    write: (out, pack) => {
+      if (!isOver(pack.deadlineAt(pack.at))) write(out, pack);
+    },
+  });
+}
+
+/** Writes something of each field, behind a header at `start`. */
+function writeAll(x: Execution, start: number, write: Write): void {
+  x.work += hash.count * stepsPerElement;
+  for (let isThere = hash.first(); isThere; isThere = hash.next()) {
+    write(x.out);
+    x.work += part.length;
+    if (isTooLong(x, start)) return;
+  }
+}
+
+/** Whether the reply that begins at `start` has become too long, or no work is left. If so, puts an error in its place. */
+export function isTooLong(x: Execution, start: number, advice: string = "use HSCAN"): boolean {
+  if (x.out.bulkBytes <= limits.listingBytesMax) return givesUp(x, start);
+  x.out.truncate(start);
+  refuseLength(x, advice);
+  return true;
+}
+
+export function refuseLength({ out, command }: Execution, advice: string): void {
+  const name = command.name.toUpperCase();
+  out.error(`TOO_LARGE ${name} would answer more than ${limits.listingBytesMax} bytes, ${advice}`);
+}
+
+function hscan(x: Execution): void {
+  const cursor = readCursor(x, 2);
+  if (cursor === undefined || !openToRead(x, hash)) return;
+  // Redis looks at the options only where there is a hash.
+  const options = hash.count === 0 ? noOptions : readScanOptions(x, 3, "novalues");
+  if (options === undefined) return;
+  const { hasValues } = options;
+  scanElements(x, hash.elements, cursor, options, (out) => {
+    if (!hash.isLive) return 0;
+    writeField(out);
+    if (hasValues) writeValue(out);
+    return hasValues ? 2 : 1;
+  });
+}
+
+const noOptions = { glob: undefined, count: 1, kind: undefined, hasValues: true };

@@ -1,0 +1,128 @@
+import { limits } from "../../../base/limits.ts";
+import type { Elements } from "../../collections/elements.ts";
+import { Hash } from "../../collections/hash.ts";
+import { Span } from "../../collections/item.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { stepsPerDraw } from "../../work.ts";
+import { openToRead, replySpan } from "../shared/access.ts";
+import { ElementReply } from "../shared/element-reply.ts";
+import { type Paused, pausesAfter, walk } from "../shared/long-walk.ts";
+import { Pace } from "../shared/pace.ts";
+import { drawBelow, drawDifferent, readDraws } from "../shared/random.ts";
+
+/** The command that chooses fields of a hash at random. */
+export const hashDrawCommands: EngineCommands = {
+  hrandfield: { run: hrandfield, room: "none", changes: "nothing" },
+};
+
+const hash = new Hash();
+const field = new Span();
+const value = new Span();
+
+/** Whether a deadline had passed when the command began. Fields that expire between two slices may still be drawn. */
+type IsOver = (deadline: number) => boolean;
+
+interface Draws {
+  readonly drawn: number;
+  readonly areDifferent: boolean;
+  /** The number of fields that have expired and are not removed yet. */
+  readonly expired: number;
+  readonly isOver: IsOver;
+}
+
+function hrandfield(x: Execution): void {
+  if (x.args.count > 2) {
+    drawSeveral(x);
+    return;
+  }
+  if (!openToRead(x, hash)) return;
+  if (hash.count === 0) {
+    x.out.null();
+    return;
+  }
+  goToAny(x, hash.elements, x.keyspace.expiredNow());
+  hash.readField(field);
+  x.work += field.length;
+  replySpan(x, field);
+}
+
+/** HRANDFIELD key count [WITHVALUES]. */
+function drawSeveral(x: Execution): void {
+  const wanted = readDraws(x, "withvalues");
+  if (wanted === undefined || !openToRead(x, hash)) return;
+  const { count } = hash;
+  if (count === 0 || wanted === 0) {
+    x.out.array(0);
+    return;
+  }
+  if (-wanted > limits.drawsMax) {
+    x.out.error(`TOO_LARGE HRANDFIELD draws ${limits.drawsMax} fields at a time, use several calls`);
+    return;
+  }
+  const drawn = wanted < 0 ? -wanted : Math.min(wanted, count);
+  const expired = hash.elements.count - count;
+  const draws = { drawn, areDifferent: wanted > 0, expired, isOver: x.keyspace.expiredNow() };
+  walk(x, hash, {
+    elements: drawn + expired,
+    steps: (own, { elements }) => answerDrawn(own, elements, draws),
+  });
+}
+
+function* answerDrawn(x: Execution, elements: Elements, draws: Draws): Paused {
+  const { drawn, areDifferent, isOver } = draws;
+  const hasValues = x.args.count === 4;
+  const isNested = hasValues && x.out.protocol > 2;
+  const reply = new ElementReply("use HSCAN");
+  reply.begin(x);
+  x.out.array(hasValues && !isNested ? drawn * 2 : drawn);
+  const ranks = areDifferent ? yield* drawRanks(x, elements, draws) : undefined;
+  const pace = new Pace(x);
+  for (let i = 0; i < drawn; i++) {
+    if (pace.isDueAfter(stepsPerDraw)) yield;
+    if (ranks === undefined) goToAny(x, elements, isOver);
+    else elements.seekRank(ranks[i]!);
+    if (isNested) x.out.array(2);
+    elements.pack.take(field, value);
+    if (!reply.write(field) || (hasValues && !reply.write(value))) return;
+  }
+}
+
+/** Goes to the field with so many before it. Returns whether that field lives. */
+function goTo(elements: Elements, rank: number, isOver: IsOver): boolean {
+  elements.seekRank(rank);
+  return !isOver(elements.pack.deadlineAt(elements.pack.at));
+}
+
+/** Goes to a field that is drawn at random. */
+function goToAny(x: Execution, elements: Elements, isOver: IsOver): void {
+  const { count, pack } = elements;
+  for (let tries = 0; tries < triesMax; tries++) if (goTo(elements, drawBelow(x, count), isOver)) return;
+  // Nearly all fields have expired and are about to be removed: take the next one that has not.
+  for (let left = count; left > 0 && isOver(pack.deadlineAt(pack.at)); left--) {
+    elements.forward();
+    if (!elements.isAtElement) elements.seekRank(0);
+  }
+}
+
+const triesMax = 100;
+
+/** Draws different fields at random, and returns their ranks. */
+function* drawRanks(
+  x: Execution,
+  elements: Elements,
+  { drawn, expired, isOver }: Draws,
+): Paused<ArrayLike<number>> {
+  const ranks = yield* drawDifferent(x, drawn + expired, elements.count);
+  if (expired === 0) return ranks;
+  const live: number[] = [];
+  for (const [i, rank] of ranks.entries()) {
+    if (pausesAfter(i)) yield;
+    if (goTo(elements, rank, isOver)) live.push(rank);
+  }
+  while (live.length > drawn) {
+    const last = live.pop()!;
+    const dropped = drawBelow(x, live.length + 1);
+    if (dropped < live.length) live[dropped] = last;
+  }
+  return live;
+}

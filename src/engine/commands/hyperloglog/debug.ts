@@ -1,0 +1,65 @@
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { registerCount, registerOf } from "../../hyperloglog/registers.ts";
+import { Sketch } from "../../hyperloglog/sketch.ts";
+import { eachRun, runZerosMax } from "../../hyperloglog/sparse.ts";
+import { findString } from "../shared/access.ts";
+import { asSketch, loadSketch, refuseCorrupted, storeSketch } from "./hyperloglog.ts";
+
+/** PFDEBUG, with which Redis' tests look into a HyperLogLog. */
+export const hyperloglogDebugCommands: EngineCommands = {
+  pfdebug: { run: pfdebug, room: "value", changes: "pfadd" },
+};
+
+const sketch = new Sketch();
+
+function pfdebug(x: Execution): void {
+  const { args } = x;
+  const handle = asSketch(x, findString(x, 2));
+  if (handle === undefined) return;
+  if (handle === 0) {
+    x.out.error("ERR The specified key does not exist");
+    return;
+  }
+  if (!loadSketch(x, handle, sketch)) return;
+  const wasDense = sketch.isDense;
+  if (args.is(1, "encoding")) x.out.simple(wasDense ? "dense" : "sparse");
+  else if (args.is(1, "decode")) decode(x);
+  else if (args.is(1, "todense")) {
+    if (convert(x, handle)) x.out.integer(wasDense ? 0 : 1);
+  } else if (args.is(1, "getreg")) {
+    if (convert(x, handle)) replyRegisters(x);
+  } else x.out.error(`ERR Unknown PFDEBUG subcommand '${args.quoted(1)}'`);
+}
+
+/** Gives the value its dense form, for good. If it is corrupted, answers the error and returns false. */
+function convert(x: Execution, handle: number): boolean {
+  if (sketch.isDense) return true;
+  if (sketch.makeDense()) {
+    storeSketch(x, handle, sketch);
+    return true;
+  }
+  refuseCorrupted(x);
+  return false;
+}
+
+/** Steps for one number in a reply. */
+const stepsPerNumber = 30;
+
+function replyRegisters(x: Execution): void {
+  x.work += registerCount * stepsPerNumber;
+  x.out.array(registerCount);
+  for (let i = 0; i < registerCount; i++) x.out.integer(registerOf(sketch.bytes, 0, i));
+}
+
+/** Answers the runs of a sparse HyperLogLog: Z:16000 and z:9 are zeros in a long and a short run, v:3,2 is twice rank 3. */
+function decode(x: Execution): void {
+  if (sketch.isDense) {
+    x.out.error("ERR HLL encoding is not sparse");
+    return;
+  }
+  const runs: string[] = [];
+  eachRun(sketch.bytes, 0, sketch.length, (_first, length, rank) => {
+    runs.push(rank > 0 ? `v:${rank},${length}` : `${length > runZerosMax ? "Z" : "z"}:${length}`);
+  });
+  x.out.bulkText(runs.join(" "));
+}

@@ -1,0 +1,228 @@
+import { type Int64, joinInt64 } from "../../../base/int64.ts";
+import { viewOf } from "../../../base/words.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { estimateOf, estimateOfRanks, raiseAll } from "../../hyperloglog/estimate.ts";
+import {
+  indexOf,
+  isDense,
+  isSketch,
+  lastEstimateAt,
+  markChanged,
+  placeOf,
+  rankOf,
+  registerCount,
+  registerOf,
+  setRegister,
+} from "../../hyperloglog/registers.ts";
+import { Sketch } from "../../hyperloglog/sketch.ts";
+import { bytesOf, valueLength, valueStart, viewOfPage } from "../../memory/record.ts";
+import { stepsPerSketch } from "../../work.ts";
+import { findString, growValue, readString, replyInteger } from "../shared/access.ts";
+import { addWork } from "../shared/added-work.ts";
+
+/** Commands that count different elements in a HyperLogLog. */
+export const hyperloglogCommands: EngineCommands = {
+  pfadd: { run: pfadd, room: "value", changes: "pfadd" },
+  pfcount: { run: pfcount, room: "none", changes: "nothing" },
+  pfmerge: { run: pfmerge, room: "value", changes: "pfadd" },
+};
+
+/** The HyperLogLog that the running command changes. */
+const sketch = new Sketch();
+
+/**
+ * Checks what `findString` or `readString` has found: returns it if it is 0 or the record of a HyperLogLog. For another string,
+ * answers the error and returns undefined.
+ */
+export function asSketch(x: Execution, handle: number | undefined): number | undefined {
+  if (handle === undefined || handle === 0) return handle;
+  const { arena } = x.keyspace;
+  const start = valueStart(arena, handle);
+  if (isSketch(bytesOf(arena, handle), start, start + valueLength(arena, handle))) return handle;
+  x.out.error("WRONGTYPE Key is not a valid HyperLogLog string value.");
+  return undefined;
+}
+
+function pfadd(x: Execution): void {
+  const handle = asSketch(x, findString(x, 1));
+  if (handle === undefined) return;
+  const { arena } = x.keyspace;
+  if (handle !== 0 && isDense(bytesOf(arena, handle), valueStart(arena, handle))) {
+    addToDense(x, handle);
+  } else {
+    addToSparse(x, handle);
+  }
+}
+
+/** Changes the record in its place. Its next version is made with the first register that rises. */
+function addToDense(x: Execution, handle: number): void {
+  const { args } = x;
+  const { arena } = x.keyspace;
+  const elements = viewOf(args.bytes);
+  let bytes = bytesOf(arena, handle);
+  let start = valueStart(arena, handle);
+  let isChanged = false;
+  for (let i = 2; i < args.count; i++) {
+    const place = placeOf(elements, args.start[i]!, args.end[i]!);
+    if (rankOf(place) <= registerOf(bytes, start, indexOf(place))) continue;
+    if (!isChanged) {
+      const edited = growValue(x, handle, 0);
+      bytes = bytesOf(arena, edited);
+      start = valueStart(arena, edited);
+      isChanged = true;
+    }
+    setRegister(bytes, start, indexOf(place), rankOf(place));
+  }
+  if (isChanged) markChanged(bytes, start);
+  x.out.integer(isChanged ? 1 : 0);
+}
+
+function addToSparse(x: Execution, handle: number): void {
+  const { args } = x;
+  if (!loadSketch(x, handle, sketch)) return;
+  const elements = viewOf(args.bytes);
+  // To find a register takes as long as to go over all runs before it. With many elements, look into `highest` first.
+  const isMany = args.count > manyElements;
+  if (isMany && !raiseAll(highest.fill(0), sketch.bytes, 0, sketch.length)) {
+    refuseCorrupted(x);
+    return;
+  }
+  let isChanged = handle === 0;
+  for (let i = 2; i < args.count; i++) {
+    const place = placeOf(elements, args.start[i]!, args.end[i]!);
+    const index = indexOf(place);
+    const rank = rankOf(place);
+    if (isMany && rank <= highest[index]!) continue;
+    if (!sketch.isDense) x.work += sketch.length >>> 1;
+    const isRaised = sketch.raise(index, rank);
+    if (isRaised === undefined) {
+      refuseCorrupted(x);
+      return;
+    }
+    if (isMany) highest[index] = rank;
+    isChanged ||= isRaised;
+  }
+  if (isChanged) {
+    markChanged(sketch.bytes, 0);
+    storeSketch(x, handle, sketch);
+  }
+  x.out.integer(isChanged ? 1 : 0);
+}
+
+/** Elements of one PFADD from which on it is quicker to read all registers first. */
+const manyElements = 32;
+
+export function refuseCorrupted({ out }: Execution): void {
+  out.error("INVALIDOBJ Corrupted HLL object detected");
+}
+
+/** Copies the value of a record, or begins a new HyperLogLog for handle 0. If it is corrupted, answers the error. */
+export function loadSketch(x: Execution, handle: number, target: Sketch): boolean {
+  if (handle === 0) {
+    target.clear();
+    return true;
+  }
+  const { arena } = x.keyspace;
+  const start = valueStart(arena, handle);
+  x.work += valueLength(arena, handle) >>> 3;
+  const isWhole = target.load(bytesOf(arena, handle), start, start + valueLength(arena, handle));
+  if (!isWhole) refuseCorrupted(x);
+  return isWhole;
+}
+
+/** Writes a HyperLogLog to the key that `handle` belongs to, or for handle 0 to the first key, which is absent. */
+export function storeSketch(x: Execution, handle: number, source: Sketch): void {
+  const { arena } = x.keyspace;
+  x.changed = true;
+  x.work += source.length >>> 3;
+  const target = handle === 0 ? growValue(x, 0, source.length) : x.keyspace.resize(handle, source.length);
+  source.bytes.copy(bytesOf(arena, target), valueStart(arena, target), 0, source.length);
+}
+
+/**
+ * PFCOUNT is a read here: it uses the last estimate that a value holds, as Redis leaves it, but does not write one. So it may
+ * run on any member, and computes the estimate again each time.
+ */
+function pfcount(x: Execution): void {
+  const { count } = x.args;
+  const result = count === 2 ? countOne(x) : countTogether(x);
+  if (result !== undefined) replyInteger(x, result);
+}
+
+/** The highest rank of each register in several HyperLogLogs. */
+const highest = new Uint8Array(registerCount);
+
+/** The estimate for one key. If its value is none or corrupted, answers the error and returns undefined. */
+function countOne(x: Execution): Int64 | undefined {
+  const handle = asSketch(x, readString(x, 1));
+  if (handle === undefined || handle === 0) return handle;
+  const { arena } = x.keyspace;
+  const bytes = bytesOf(arena, handle);
+  const start = valueStart(arena, handle);
+  const last = lastEstimateAt(bytes, start);
+  if (last >= 0) {
+    const view = viewOfPage(arena, handle);
+    return joinInt64(view.getInt32(last + 4, true), view.getUint32(last, true));
+  }
+  x.work += stepsPerSketch;
+  const elements = estimateOf(bytes, start, start + valueLength(arena, handle));
+  if (elements === undefined) refuseCorrupted(x);
+  return elements;
+}
+
+function countTogether(x: Execution): Int64 | undefined {
+  return gather(x) < 0 ? undefined : estimateOfRanks(highest);
+}
+
+/**
+ * Finds the highest rank of each register in the values of all keys. Returns how many of them are dense. If a value is none or
+ * corrupted, answers the error and returns -1.
+ */
+function gather(x: Execution): number {
+  const { arena } = x.keyspace;
+  let denseOnes = 0;
+  const seen = new Set<number>();
+  highest.fill(0);
+  for (let i = 1; i < x.args.count; i++) {
+    const handle = asSketch(x, readString(x, i));
+    if (handle === undefined) return -1;
+    if (handle === 0) continue;
+    x.work += stepsPerSketch;
+    // A key that is named again cannot raise a register.
+    if (seen.has(handle)) continue;
+    seen.add(handle);
+    const bytes = bytesOf(arena, handle);
+    const start = valueStart(arena, handle);
+    if (!raiseAll(highest, bytes, start, start + valueLength(arena, handle))) {
+      refuseCorrupted(x);
+      return -1;
+    }
+    if (isDense(bytes, start)) denseOnes++;
+  }
+  // Without any value, the caller still passes all registers.
+  if (x.work === 0) addWork(x, stepsPerSketch / 2);
+  return denseOnes;
+}
+
+/** Steps for a register that PFMERGE raises in the sparse form. */
+const stepsPerRegister = 100;
+
+/** Raises the registers of the first key, which is a source itself, to the highest rank among all keys. */
+function pfmerge(x: Execution): void {
+  const denseOnes = gather(x);
+  if (denseOnes < 0) return;
+  const handle = findString(x, 1) ?? 0;
+  if (!loadSketch(x, handle, sketch)) return;
+  if (denseOnes > 0) {
+    sketch.setAll(highest);
+  } else {
+    for (let i = 0; i < registerCount; i++) {
+      if (highest[i] === 0) continue;
+      x.work += stepsPerRegister;
+      sketch.raise(i, highest[i]!);
+    }
+  }
+  markChanged(sketch.bytes, 0);
+  storeSketch(x, handle, sketch);
+  x.out.ok();
+}

@@ -1,0 +1,49 @@
+import { commandOf } from "../../../protocol/commands/table.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { joinWords } from "../../parted/joined-command.ts";
+import { broughtBy } from "../../version.ts";
+import { readCount, syntaxError } from "../shared/access.ts";
+
+/**
+ * Commands that the members write to the log by themselves, for a command with a long argument:
+ *
+ *     KVORUM PART id room total offset bytes       a part of the argument
+ *     KVORUM JOIN id index word word …             carries the command out, with the argument in the place of an empty word
+ */
+export const longArgumentCommands: EngineCommands = {
+  "kvorum|part": { run: part, room: "none", changes: "nothing", since: broughtBy.longArguments },
+  "kvorum|join": { run: join, room: "value", changes: "nothing", since: broughtBy.longArguments },
+};
+
+/** An id has its length in one byte of a snapshot. */
+const idBytesMax = 255;
+
+function part(x: Execution): void {
+  const { args } = x;
+  const numbers = [3, 4, 5].map((index) => readCount(x, index, 0, syntaxError));
+  if (numbers.includes(undefined)) return;
+  if (args.lengthOf(2) > idBytesMax) {
+    x.out.error(syntaxError);
+    return;
+  }
+  const [room, total, offset] = numbers as [number, number, number];
+  const bytes = args.bytes.subarray(args.start[6]!, args.end[6]!);
+  x.work += bytes.length;
+  if (x.engine.longArguments.add(args.text(2), room, total, offset, bytes)) x.out.ok();
+  else x.out.error("BUSY too many long arguments are under way: this was not applied, try again");
+}
+
+function join(x: Execution): void {
+  const index = readCount(x, 3, 0, syntaxError);
+  if (index === undefined) return;
+  const { engine, args } = x;
+  const argument = engine.longArguments.take(args.text(2));
+  const joined = argument && joinWords(args, 4, index, argument);
+  if (argument === undefined || joined === undefined) {
+    x.out.error("CLUSTERDOWN parts of a long argument are missing: this was not applied, try again");
+    return;
+  }
+  engine.gift = argument;
+  x.slice = engine.executeWithin(commandOf(joined), joined, x.out);
+  engine.gift = undefined;
+}

@@ -1,0 +1,172 @@
+import { limits } from "../../../base/limits.ts";
+import { u48Max } from "../../../base/numbers.ts";
+import { reached } from "../../../base/reached.ts";
+import { Arguments } from "../../../protocol/arguments.ts";
+import { mayBeNumbered, numberArguments } from "../../../protocol/commands/families/session.ts";
+import { commandOf } from "../../../protocol/commands/table.ts";
+import { KeptReplyWriter, writeKept } from "../../../protocol/kept-reply.ts";
+import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import type { Session, Sessions } from "../../sessions/session.ts";
+import { broughtBy } from "../../version.ts";
+import { takeOver } from "../../waiting/serving.ts";
+import { notAnInteger, readInteger } from "../shared/access.ts";
+
+/** Commands for writes that are applied exactly once, although a client repeats them: sessions/session.ts. */
+export const sessionCommands: EngineCommands = {
+  "session|open": { run: open, room: "none", changes: "nothing" },
+  "session|id": { run: numbered, room: "value", changes: "nothing" },
+  "session|close": { run: close, room: "none", changes: "nothing" },
+  "kvorum|session": { run: open, room: "request", changes: "nothing", since: broughtBy.applications },
+};
+
+/** SESSION OPEN milliseconds, and KVORUM SESSION milliseconds user for a user with limited rights. */
+function open(x: Execution): void {
+  const ttlMs = readInteger(x, 2);
+  if (ttlMs === undefined) return;
+  if (ttlMs < 1 || ttlMs > limits.sessionTtlMsMax) {
+    x.out.error(`ERR a session may last 1 to ${limits.sessionTtlMsMax} milliseconds`);
+    return;
+  }
+  const { engine } = x;
+  const refusal = engine.sessions.openRefusal;
+  if (refusal !== "") {
+    x.out.error(refusal);
+    return;
+  }
+  const id = engine.revision + 1;
+  engine.sessions.open(id, Number(ttlMs));
+  if (x.args.count > 3) engine.users.sessionOwners.set(id, x.args.copyOf(3));
+  // The id is the revision of this write, so the write must take one.
+  x.changed = true;
+  x.out.integer(id);
+}
+
+function close(x: Execution): void {
+  const id = readCount(x, 2);
+  if (id < 0) return;
+  const { sessions } = x.engine;
+  const session = sessions.find(id);
+  if (session !== undefined) sessions.close(session);
+  x.out.integer(session === undefined ? 0 : 1);
+}
+
+/** SESSION ID id sequence low command …, which docs/sessions.md explains. */
+function numbered(x: Execution): void {
+  const id = readCount(x, 2);
+  const sequence = id < 0 ? -1 : readCount(x, 3);
+  const low = sequence < 0 ? -1 : readCount(x, 4);
+  if (low < 0) return;
+  if (low < 1 || sequence < low) {
+    x.out.error("ERR the sequence of a write is not below the lowest outstanding one, which is 1 at least");
+    return;
+  }
+  const { sessions } = x.engine;
+  const session = sessions.find(id);
+  if (session === undefined) {
+    reached("session-unknown");
+    x.out.error(`NOSESSION session ${id} is unknown or has expired: the write may have been applied before`);
+    return;
+  }
+  sessions.use(session, low);
+  answer(x, session, sequence);
+}
+
+/** Applies a numbered write, or repeats its reply if the write was applied before. */
+function answer(x: Execution, session: Session, sequence: number): void {
+  const { replies } = session;
+  if (replies.has(sequence)) {
+    repeat(x, replies.get(sequence));
+    return;
+  }
+  if (sequence < session.low) {
+    reached("write-given-up-not-applied");
+    x.out.error(
+      `OUTDATED_SEQUENCE the session has done with what is below ${session.low}: write ${sequence} is not applied now, and may have been before`,
+    );
+    return;
+  }
+  const { sessions, waiters } = x.engine;
+  // The client has lost the connection on which the same command waits.
+  const waiter = waiters.findNumbered(session.id, sequence);
+  if (waiter !== undefined) takeOver(x.engine, waiter);
+  const refusal = sessions.writeRefusal(session);
+  if (refusal === "") carryOut(x, session, sequence);
+  else x.out.error(refusal);
+}
+
+/**
+ * Applies a numbered write for the first time and keeps its reply, also an error: another copy of the write may still be on its way.
+ */
+function carryOut(x: Execution, session: Session, sequence: number): void {
+  const { engine, out } = x;
+  inner.takeRest(x.args, numberArguments);
+  const command = commandOf(inner);
+  const { waiters } = engine;
+  if (waiters.caller !== undefined) waiters.caller = { ...waiters.caller, session: session.id, sequence };
+  const slice = mayBeNumbered(command) ? engine.executeWithin(command, inner, kept) : undefined;
+  if (!mayBeNumbered(command)) kept.error(`ERR '${command.fullName}' cannot be numbered`);
+  inner.clear();
+  if (waiters.findNumbered(session.id, sequence) !== undefined) return;
+  if (slice === undefined) {
+    keepReply(engine.sessions, session, sequence, kept, out);
+    return;
+  }
+  x.slice = () => {
+    const isDone = slice();
+    if (isDone) keepReply(engine.sessions, session, sequence, kept, out, writeLong);
+    return isDone;
+  };
+}
+
+/** Keeps the reply of a numbered write that is done, which stands in `from`, and answers it. */
+export function keepReply(
+  sessions: Sessions,
+  session: Session,
+  sequence: number,
+  from: KeptReplyWriter,
+  out: ReplyWriter,
+  write: typeof writeKept = writeKept,
+): void {
+  const { buffer, length, overflowed, hits, misses } = from;
+  const isKept = !overflowed && length <= limits.sessionReplyBytesMax;
+  sessions.keep(session, sequence, isKept ? buffer.toString("latin1", 0, length) : undefined);
+  out.hits += hits;
+  out.misses += misses;
+  // The reply is longer than any client may get: the connection is closed.
+  if (overflowed) out.overflowed = true;
+  else write(out, buffer, length);
+  from.clear();
+}
+
+/** Answers a write that went on in slices. A long reply of such a write has elements alone, whose kept form is plain RESP3. */
+function writeLong(out: ReplyWriter, bytes: Buffer, length: number): void {
+  if (length > limits.sessionReplyBytesMax && (out.muted || out.protocol === 3))
+    out.raw(bytes.subarray(0, length));
+  else writeKept(out, bytes, length);
+}
+
+function repeat(x: Execution, reply: string | undefined): void {
+  reached("retry-answered-from-memory");
+  if (reply !== undefined) writeKept(x.out, Buffer.from(reply, "latin1"), reply.length);
+  else
+    x.out.error(
+      `REPLY_NOT_KEPT the write was applied; its reply was over ${limits.sessionReplyBytesMax} bytes`,
+    );
+}
+
+/** Reads an argument as a number of 48 bits. If it is none, answers the error and returns -1. */
+function readCount(x: Execution, index: number): number {
+  const value = readInteger(x, index);
+  if (value === undefined) return -1;
+  if (value >= 0 && value <= u48Max) return Number(value);
+  x.out.error(notAnInteger);
+  return -1;
+}
+
+/**
+ * Arguments and reply of the numbered write that runs. One of each is enough: SESSION ID cannot be nested, and while a long write
+ * goes on in slices, no other one begins.
+ */
+const inner = new Arguments();
+const kept = new KeptReplyWriter();

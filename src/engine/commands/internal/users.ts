@@ -1,0 +1,47 @@
+import { limits } from "../../../base/limits.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { UserRules } from "../../users/user-rules.ts";
+import { defaultRules, defaultUser } from "../../users/users.ts";
+import { broughtBy } from "../../version.ts";
+
+/**
+ * Users, which a member writes to the log for ACL SETUSER and ACL DELUSER:
+ *
+ *     KVORUM USER name [rule …]      changes a user, or makes it
+ *     KVORUM DROPUSER name …         removes users
+ */
+export const userCommands: EngineCommands = {
+  "kvorum|user": { run: user, room: "request", changes: "nothing", since: broughtBy.applications },
+  "kvorum|dropuser": { run: dropUser, room: "none", changes: "nothing", since: broughtBy.applications },
+};
+
+function user(x: Execution): void {
+  const { args, engine, out } = x;
+  const { users } = engine;
+  const name = args.text(2);
+  const before = users.find(name);
+  const rules = UserRules.from(before ?? (name === defaultUser ? defaultRules : ""));
+  for (let i = 3; i < args.count; i++) {
+    const problem = rules.apply(args.text(i));
+    if (problem === "") continue;
+    out.error(`ERR Error in ACL SETUSER modifier '${args.quoted(i)}': ${problem}`);
+    return;
+  }
+  const { text } = rules;
+  if (text.length > limits.userBytesMax || (before === undefined && users.all().length >= limits.usersMax)) {
+    out.error(
+      `TOO_LARGE a cluster may have ${limits.usersMax} users, each with ${limits.userBytesMax} bytes of rules`,
+    );
+    return;
+  }
+  users.set(name, text);
+  x.changed = true;
+  out.ok();
+}
+
+function dropUser(x: Execution): void {
+  let removed = 0;
+  for (let i = 2; i < x.args.count; i++) if (x.engine.users.remove(x.args.text(i))) removed++;
+  if (removed > 0) x.changed = true;
+  x.out.integer(removed);
+}

@@ -1,0 +1,102 @@
+import { parseInt64 } from "../../../base/int64.ts";
+import { Arguments } from "../../../protocol/arguments.ts";
+import { commandOf } from "../../../protocol/commands/table.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { endWaiter } from "../../waiting/serving.ts";
+import type { Wanted } from "../../waiting/waiters.ts";
+import { readCount, syntaxError } from "../shared/access.ts";
+import { readLongDouble } from "../string/counters.ts";
+
+/**
+ * Commands that the members write to the log by themselves, for clients that wait:
+ *
+ *     KVORUM WAIT member deadline command …        carries out a command that may wait, for a client of this member
+ *     KVORUM UNBLOCK TIMEOUT | ERROR | GONE id …   ends commands that wait
+ *     KVORUM PRESENT member …                      ends those whose clients are connected to any other member
+ */
+export const waitCommands: EngineCommands = {
+  "kvorum|wait": { run: wait, room: "value", changes: "nothing" },
+  "kvorum|unblock": { run: unblock, room: "none", changes: "nothing" },
+  "kvorum|present": { run: present, room: "none", changes: "nothing" },
+};
+
+function wait(x: Execution): void {
+  const { engine, args, out } = x;
+  const deadline = readCount(x, 3, 0, syntaxError);
+  if (deadline === undefined) return;
+  if (args.lengthOf(2) > memberBytesMax) {
+    out.error(syntaxError);
+    return;
+  }
+  inner.takeRest(args, 4);
+  engine.waiters.caller = { member: args.text(2), deadline, session: 0, sequence: 0 };
+  engine.executeWithin(commandOf(inner), inner, out);
+  engine.waiters.caller = undefined;
+  inner.clear();
+}
+
+function unblock(x: Execution): void {
+  const { engine, args, out } = x;
+  const { waiters } = engine;
+  let ended = 0;
+  for (let i = 3; i < args.count; i++) {
+    const id = readCount(x, i, 1, syntaxError);
+    if (id === undefined) return;
+    const waiter = waiters.find(id);
+    if (waiter === undefined) continue;
+    ended++;
+    if (args.is(2, "gone")) {
+      waiters.remove(waiter);
+      waiters.callers.removed(waiter);
+    } else if (args.is(2, "error"))
+      endWaiter(engine, waiter, (to) => to.error("UNBLOCKED client unblocked via CLIENT UNBLOCK"));
+    else endWaiter(engine, waiter, (to) => to.nullArray());
+  }
+  out.integer(ended);
+}
+
+function present({ engine, args, out }: Execution): void {
+  const { waiters } = engine;
+  const members = new Set<string>();
+  for (let i = 2; i < args.count; i++) members.add(args.text(i));
+  const lost = waiters.all().filter(({ member }) => !members.has(member));
+  for (const waiter of lost) {
+    waiters.remove(waiter);
+    waiters.callers.removed(waiter);
+  }
+  out.integer(lost.length);
+}
+
+/** Lets a command wait that has found nothing. Where it must not wait, as in a transaction, answers null at once. */
+export function waitFor(x: Execution, wanted: Wanted): void {
+  if (!x.engine.waiters.begin(x, wanted)) x.out.nullArray();
+}
+
+/**
+ * Reads the timeout of a command that waits, in seconds. Returns it in ms, 0: for ever. If it is wrong, answers the error and returns
+ * undefined.
+ */
+export function readTimeout(x: Execution, index: number): number | undefined {
+  const { args, out, now } = x;
+  // Most clients send whole seconds, which need no long arithmetic.
+  const whole = parseInt64(args.bytes, args.start[index]!, args.end[index]!);
+  if (typeof whole === "number" && whole >= 0 && whole < 2 ** 31) return whole * 1000;
+  const seconds = readLongDouble(x, args.bytes, args.start[index]!, args.end[index]!);
+  if (seconds === undefined) {
+    out.error("ERR timeout is not a float or out of range");
+    return undefined;
+  }
+  // A double is a little off where Redis is exact: 0.07 s would be 71 ms.
+  const ms = Math.ceil(Number(seconds.mantissa) * 1000 * 2 ** seconds.exponent * (1 - 2 ** -50));
+  if (ms > longMax) out.error("ERR timeout is out of range");
+  else if (ms < 0) out.error("ERR timeout is negative");
+  else if (ms > longMax - now) out.error("ERR timeout is out of range");
+  else return ms;
+  return undefined;
+}
+
+const longMax = 2 ** 63;
+/** The length of a member's name has one byte in the state. */
+const memberBytesMax = 255;
+/** The command that waits. One is enough, since KVORUM WAIT carries no other one. */
+const inner = new Arguments();

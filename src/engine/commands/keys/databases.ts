@@ -1,0 +1,187 @@
+import { parseInt64 } from "../../../base/int64.ts";
+import { limits } from "../../../base/limits.ts";
+import { countOf, isTree } from "../../collections/head.ts";
+import { Span } from "../../collections/item.ts";
+import { treeBytesOf } from "../../collections/size.ts";
+import { TreeCopy } from "../../collections/tree-copy.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import type { Keyspace } from "../../keys/keyspace.ts";
+import { stepsPerChange, stepsPerElement } from "../../work.ts";
+import {
+  copyRecord,
+  databaseOutOfRange,
+  findKey,
+  leaseOf,
+  readArgument,
+  readDatabase,
+  readKey,
+  removeRecord,
+  sameArguments,
+  sameObjects,
+  syntaxError,
+} from "../shared/access.ts";
+import { addWork } from "../shared/added-work.ts";
+import { KeptExecution } from "../shared/long-work.ts";
+import { givesUp, needsSlices } from "../shared/pace.ts";
+
+/** Commands on whole databases, or on keys in two of them. */
+export const databaseCommands: EngineCommands = {
+  copy: { run: copy, room: "value", changes: "copy_to" },
+  move: { run: move, room: "value", changes: { set: "move_to", removed: "move_from" } },
+  swapdb: { run: swapdb, room: "none", changes: "swapdb" },
+  dbsize: { run: dbsize, room: "none", changes: "nothing" },
+  flushall: { run: flushall, room: "none", changes: "flushdb" },
+  flushdb: { run: flushdb, room: "none", changes: "flushdb" },
+};
+
+function copy(x: Execution): void {
+  const { args } = x;
+  let target = x.keyspace;
+  let replaces = false;
+  for (let i = 3; i < args.count; i++) {
+    if (args.is(i, "replace")) {
+      replaces = true;
+    } else if (args.is(i, "db") && i + 1 < args.count) {
+      const named = readDatabase(x, ++i);
+      if (named === undefined) return;
+      target = named;
+    } else {
+      x.out.error(syntaxError);
+      return;
+    }
+  }
+  copyTo(x, target, replaces);
+}
+
+function copyTo(x: Execution, target: Keyspace, replaces: boolean): void {
+  if (target === x.keyspace && sameArguments(x, 1, 2)) {
+    x.out.error(sameObjects);
+    return;
+  }
+  const source = readKey(x, 1);
+  const allowed = source !== 0 && (replaces || !holds(x, target, 2));
+  if (allowed) copyTrees(x, source, target, finishCopy);
+  else x.out.integer(0);
+}
+
+function finishCopy(x: Execution, source: number, target: Keyspace, trees: TreeCopy): void {
+  copyRecord(x, source, target, 2, trees);
+  x.out.integer(1);
+}
+
+function move(x: Execution): void {
+  const target = readDatabase(x, 2);
+  if (target === undefined) return;
+  if (target === x.keyspace) {
+    x.out.error(sameObjects);
+    return;
+  }
+  const source = findKey(x, 1);
+  const allowed = source !== 0 && !holds(x, target, 1);
+  if (allowed) copyTrees(x, source, target, finishMove);
+  else x.out.integer(0);
+}
+
+function finishMove(x: Execution, source: number, target: Keyspace, trees: TreeCopy): void {
+  copyRecord(x, source, target, 1, trees);
+  const owner = leaseOf(x);
+  removeRecord(x, source);
+  if (owner !== undefined) target.leases.attach(target.db, readArgument(x, 1, moved), owner);
+  x.out.integer(1);
+}
+
+/** Copies the trees of the first key, large ones in slices. Then `finish` changes the keys and answers. */
+function copyTrees(x: Execution, source: number, target: Keyspace, finish: typeof finishCopy): void {
+  const { keyspace } = x;
+  const count = isTree(keyspace.arena, source) ? countOf(keyspace.arena, source) : 0;
+  const bytes = treeBytesOf(keyspace, source);
+  x.work += count * stepsPerElement + bytes;
+  if (count > 0 && givesUp(x)) return;
+  const trees = new TreeCopy(keyspace, source, target);
+  const steps = trees.steps();
+  if (!x.maySlice || !needsSlices(count, bytes)) {
+    while (steps.next().done !== true);
+    finish(x, source, target, trees);
+    return;
+  }
+  const own = new KeptExecution(x);
+  x.slice = x.engine.sliceOfWrite(own, () => {
+    if (steps.next().done !== true) return false;
+    finish(own, findKey(own, 1), target, trees);
+    return true;
+  });
+}
+
+function holds(x: Execution, keyspace: Keyspace, key: number): boolean {
+  const { args } = x;
+  return keyspace.find(args.bytes, args.start[key]!, args.end[key]!) !== 0;
+}
+
+function swapdb(x: Execution): void {
+  const first = readIndex(x, 1, "first");
+  if (first === undefined) return;
+  const second = readIndex(x, 2, "second");
+  if (second === undefined) return;
+  const { keyspaces } = x.engine;
+  if (keyspaces[first] === undefined || keyspaces[second] === undefined) {
+    x.out.error(databaseOutOfRange);
+    return;
+  }
+  if (first !== second) addWork(x, 2 * (stepsToEmpty(x, first) + stepsToEmpty(x, second)));
+  if (x.engine.databases.swap(first, second)) x.changed = true;
+  x.out.ok();
+}
+
+function readIndex(x: Execution, index: number, which: string): number | undefined {
+  const { args } = x;
+  const value = parseInt64(args.bytes, args.start[index]!, args.end[index]!);
+  if (value !== undefined && value >= -(2 ** 31) && value < 2 ** 31) return Number(value);
+  x.out.error(`ERR invalid ${which} DB index`);
+  return undefined;
+}
+
+function dbsize(x: Execution): void {
+  const count = x.keyspace.count();
+  addWork(x, (x.keyspace.records - count) * stepsPerElement);
+  x.out.integer(count);
+}
+
+function flushall(x: Execution): void {
+  if (!hasFlushMode(x)) return;
+  x.work += flushWork;
+  for (let db = 0; db < limits.databases; db++) clear(x, db);
+  x.out.ok();
+}
+
+function flushdb(x: Execution): void {
+  if (!hasFlushMode(x)) return;
+  x.work += flushWork;
+  clear(x, x.db);
+  x.out.ok();
+}
+
+function clear(x: Execution, db: number): void {
+  const steps = stepsToEmpty(x, db);
+  if (!x.engine.databases.clear(db, x.engine.version)) return;
+  x.changed = true;
+  addWork(x, steps);
+}
+
+/** Steps to detach the keys of a database from their leases, and to check the blocked commands. */
+function stepsToEmpty({ engine }: Execution, db: number): number {
+  return engine.leases.countKeysIn(db) * stepsPerChange + engine.waiters.count * stepsPerElement;
+}
+
+/** Steps of work to give back the pages of a database, however many keys it has. */
+const flushWork = 30_000;
+
+/** Checks the argument ASYNC or SYNC. Both do the same here, since a database is emptied at once and quickly. */
+function hasFlushMode(x: Execution): boolean {
+  const { args } = x;
+  if (args.count === 1 || (args.count === 2 && (args.is(1, "async") || args.is(1, "sync")))) return true;
+  x.out.error(syntaxError);
+  return false;
+}
+
+/** The key that MOVE has moved. */
+const moved: Span = new Span();

@@ -1,0 +1,57 @@
+import { eviction } from "../../changes.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { broughtBy } from "../../version.ts";
+import { removeRecord } from "../shared/access.ts";
+import { peekKey } from "../shared/peek.ts";
+
+/** Commands that members write to the log by themselves, to keep memory within its limits. */
+export const evictionCommands: EngineCommands = {
+  "kvorum|evict": {
+    run: evict,
+    room: "none",
+    changes: { set: "set", removed: eviction },
+    since: broughtBy.collections,
+  },
+  "kvorum|used": { run: used, room: "none", changes: "nothing", since: broughtBy.collections },
+  "kvorum|forget": { run: forget, room: "none", changes: "nothing", since: broughtBy.history },
+};
+
+/**
+ * KVORUM EVICT [ALLKEYS | VOLATILE] key … The keys were chosen before the entries in front of this one were applied. A key stays
+ * that has got a lease or an etcd put since, or with VOLATILE has lost its deadline.
+ */
+function evict(x: Execution): void {
+  const { args, engine, keyspace } = x;
+  const isVolatile = args.is(2, "volatile");
+  let removed = 0;
+  for (let i = isVolatile || args.is(2, "allkeys") ? 3 : 2; i < args.count; i++) {
+    const handle = peekKey(x, i);
+    if (handle === 0 || !engine.eviction.mayGo(keyspace, handle, isVolatile)) continue;
+    engine.eviction.goes(keyspace, handle);
+    removeRecord(x, handle);
+    removed++;
+  }
+  if (!engine.isInTransaction) for (let i = 0; i < removed * tidyStepsPerKey; i++) keyspace.tidy();
+  engine.evictedKeys += removed;
+  x.out.integer(removed);
+}
+
+/** New keys of another size cannot take the gaps that evicted keys leave. Closing one gap in nearly full pages takes many moves. */
+const tidyStepsPerKey = 12;
+
+/** Notes which keys were read at a member. */
+function used({ args, engine, out, now }: Execution): void {
+  engine.accesses.heard(engine.keyspaces, args.bytes.subarray(args.start[2], args.end[2]), now);
+  out.ok();
+}
+
+/** KVORUM FORGET revision: shortens the history of the selected database, and frees changes that are forgotten. */
+function forget({ args, engine: { history, revision }, db, out }: Execution): void {
+  const upTo = Math.min(Number(args.text(2)), revision);
+  if (history.isKept(db) && upTo >= history.firstKnown(db)) history.forgetUpTo(db, upTo);
+  history.tidy(changesFreedAtOnce);
+  out.ok();
+}
+
+/** About 3 ms. */
+const changesFreedAtOnce = 1_500;

@@ -1,0 +1,114 @@
+import { limits } from "../../../base/limits.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { calendarDeadline, isLater, wallTimeOf } from "../../keys/deadline.ts";
+import { deadlineOf } from "../../memory/record.ts";
+import { clearDeadline, findKey, readInteger, setDeadline } from "../shared/access.ts";
+import { inspectKey } from "../shared/peek.ts";
+import { refuseTime } from "../string/options.ts";
+
+/** Commands that set, read or remove the deadline of a key. */
+export const expiryCommands: EngineCommands = {
+  expire: { run: (x) => expire(x, 1000, false), room: "value", changes: "expire" },
+  pexpire: { run: (x) => expire(x, 1, false), room: "value", changes: "expire" },
+  expireat: { run: (x) => expire(x, 1000, true), room: "value", changes: "expire" },
+  pexpireat: { run: (x) => expire(x, 1, true), room: "value", changes: "expire" },
+  ttl: { run: (x) => replyTime(x, x.now + x.engine.wallAheadMs, 1000), room: "none", changes: "nothing" },
+  pttl: { run: (x) => replyTime(x, x.now + x.engine.wallAheadMs, 1), room: "none", changes: "nothing" },
+  expiretime: { run: (x) => replyTime(x, 0, 1000), room: "none", changes: "nothing" },
+  pexpiretime: { run: (x) => replyTime(x, 0, 1), room: "none", changes: "nothing" },
+  persist: { run: persist, room: "value", changes: "persist" },
+};
+
+const NX = 1;
+const XX = 2;
+const GT = 4;
+const LT = 8;
+
+function expire(x: Execution, unitMs: number, isPoint: boolean): void {
+  const conditions = x.args.count === 3 ? 0 : parseConditions(x);
+  if (conditions < 0) return;
+  const deadline = readEnd(x, unitMs, isPoint);
+  if (deadline === undefined) return;
+  const handle = findKey(x, 1);
+  const allowed = handle !== 0 && isAllowed(x, conditions, deadlineOf(x.keyspace.arena, handle), deadline);
+  if (allowed) setDeadline(x, handle, deadline);
+  x.out.integer(allowed ? 1 : 0);
+}
+
+/** The condition that an argument names; 0: it names none. */
+export function conditionAt({ args }: Execution, index: number): number {
+  if (args.is(index, "nx")) return NX;
+  if (args.is(index, "xx")) return XX;
+  if (args.is(index, "gt")) return GT;
+  return args.is(index, "lt") ? LT : 0;
+}
+
+/** Whether NX, XX, GT and LT allow the deadline. `old` 0 means none, which GT and LT take for the latest of all. */
+export function isAllowed(x: Execution, conditions: number, old: number, deadline: number): boolean {
+  if (conditions === 0) return true;
+  const { wallAheadMs } = x.engine;
+  if ((conditions & NX) !== 0 && old !== 0) return false;
+  if ((conditions & XX) !== 0 && old === 0) return false;
+  if ((conditions & GT) !== 0 && (old === 0 || !isLater(deadline, old, wallAheadMs))) return false;
+  return (conditions & LT) === 0 || old === 0 || isLater(old, deadline, wallAheadMs);
+}
+
+/** Reads NX, XX, GT and LT from the third argument on. If they are wrong, answers the error and returns -1. */
+function parseConditions(x: Execution): number {
+  const { args } = x;
+  let found = 0;
+  for (let i = 3; i < args.count; i++) {
+    const condition = conditionAt(x, i);
+    if (condition === 0) return refuse(x, `ERR Unsupported option ${args.quoted(i)}`);
+    found |= condition;
+  }
+  if ((found & NX) !== 0 && found !== NX) {
+    return refuse(x, "ERR NX and XX, GT or LT options at the same time are not compatible");
+  }
+  if ((found & GT) !== 0 && (found & LT) !== 0) {
+    return refuse(x, "ERR GT and LT options at the same time are not compatible");
+  }
+  return found;
+}
+
+function refuse(x: Execution, text: string): number {
+  x.out.error(text);
+  return -1;
+}
+
+/**
+ * Reads the time of EXPIRE, PEXPIRE, EXPIREAT or PEXPIREAT as a deadline, which may be long past. If it is no valid time,
+ * answers the error and returns undefined.
+ */
+function readEnd(x: Execution, unitMs: number, isPoint: boolean): number | undefined {
+  const time = readInteger(x, 2);
+  if (time === undefined) return undefined;
+  const endMs = Number(time) * unitMs + (isPoint ? 0 : x.now);
+  if (endMs > limits.deadlineMsMax || (unitMs !== 1 && time < secondsMin)) {
+    refuseTime(x);
+    return undefined;
+  }
+  // A deadline in or before 1970's first millisecond has passed, and 1 says that as well: 0 would mean no deadline.
+  const pastOrLaterMs = Math.max(1, endMs);
+  return isPoint ? calendarDeadline(pastOrLaterMs, x.engine.version) : pastOrLaterMs;
+}
+
+/** The lowest number of seconds that Redis accepts: as milliseconds, it still fits into 64 bits. */
+const secondsMin = -9_223_372_036_854_775n;
+
+/** Answers the wall time from `sinceMs` to the key's deadline. Seconds are rounded to the nearest. */
+function replyTime(x: Execution, sinceMs: number, unitMs: number): void {
+  const handle = inspectKey(x, 1);
+  const deadline = handle === 0 ? 0 : deadlineOf(x.keyspace.arena, handle);
+  if (handle === 0) x.out.integer(-2);
+  else if (deadline === 0) x.out.integer(-1);
+  else {
+    const leftMs = wallTimeOf(deadline, x.engine.wallAheadMs) - sinceMs;
+    x.out.integer(unitMs === 1 ? leftMs : Math.floor((leftMs + 500) / unitMs));
+  }
+}
+
+function persist(x: Execution): void {
+  const handle = findKey(x, 1);
+  x.out.integer(handle !== 0 && clearDeadline(x, handle) ? 1 : 0);
+}

@@ -1,0 +1,150 @@
+import { parseInt64 } from "../../../base/int64.ts";
+import { type FormLimits, formNameOf, usualForms } from "../../collections/forms.ts";
+import { countOf, kindOf, kinds } from "../../collections/head.ts";
+import { treeBytesOf } from "../../collections/size.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import type { Keyspace } from "../../keys/keyspace.ts";
+import {
+  briefFlag,
+  bytesOf,
+  deadlineOf,
+  firstWord,
+  isCollection,
+  isRaw,
+  keyLength,
+  modifiedOf,
+  recordBytes,
+  valueLength,
+  valueStart,
+  wordsOf,
+} from "../../memory/record.ts";
+import { placeBytes } from "../../memory/size-classes.ts";
+import { stepsPerElement } from "../../work.ts";
+import { readInteger, syntaxError } from "../shared/access.ts";
+import { addWork } from "../shared/added-work.ts";
+import { inspectKey, peekKey } from "../shared/peek.ts";
+
+/** Commands that tell how a value is stored, as Redis would store it. */
+export const introspectCommands: EngineCommands = {
+  "object|encoding": { run: encoding, room: "none", changes: "nothing" },
+  "object|freq": { run: freq, room: "none", changes: "nothing" },
+  "object|idletime": { run: idletime, room: "none", changes: "nothing" },
+  "object|refcount": { run: refcount, room: "none", changes: "nothing" },
+  "memory|usage": { run: memoryUsage, room: "none", changes: "nothing" },
+};
+
+/** The longest value for which Redis answers the encoding "embstr". */
+const embeddedBytesMax = 44;
+/** Redis shares one object for each whole number below this. */
+const sharedIntegers = 10_000;
+/** The reference count that Redis answers for a shared number. */
+const sharedCount = 2 ** 31 - 1;
+
+function encoding(x: Execution): void {
+  const { engine, keyspace } = x;
+  const handle = inspectKey(x, 2);
+  if (handle === 0) {
+    x.out.null();
+    return;
+  }
+  if (kindOf(keyspace.arena, handle) === kinds.list)
+    addWork(x, Math.min(countOf(keyspace.arena, handle), measuredElementsMax) * stepsPerElement);
+  x.out.bulkText(encodingOf(keyspace, handle, engine.isInTransaction ? usualForms : engine.forms));
+}
+
+/** The encoding of a list follows from its first 8 KiB as a listpack, which hold at most this many elements. */
+const measuredElementsMax = 4_096;
+
+/** Redis' name for the form of a value. */
+export function encodingOf(keyspace: Keyspace, handle: number, forms: Readonly<FormLimits>): string {
+  const { arena } = keyspace;
+  if (isCollection(arena, handle)) return formNameOf(keyspace, handle, forms);
+  if (isRaw(arena, handle)) return "raw";
+  const size = valueLength(arena, handle);
+  const start = valueStart(arena, handle);
+  if (parseInt64(bytesOf(arena, handle), start, start + size) !== undefined) return "int";
+  return size <= embeddedBytesMax ? "embstr" : "raw";
+}
+
+/** OBJECT FREQ. Only an LFU policy counts accesses. In a transaction no member may answer by what it alone knows. */
+function freq(x: Execution): void {
+  const { accesses } = x.engine;
+  const handle = inspectKey(x, 2);
+  if (handle === 0) x.out.null();
+  else if (accesses.kind !== "lfu" || x.engine.isInTransaction) x.out.error(notTracked);
+  else x.out.integer(accesses.frequency(x.keyspace, x.keyspace.hashOf(handle), x.now));
+}
+
+const notTracked =
+  "ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when " +
+  "switching between policies at runtime LRU and LFU data will take some time to adjust.";
+
+/** OBJECT IDLETIME. Only an LRU policy notes reads; without one, the last write counts. In a transaction it is 0, as for FREQ. */
+function idletime(x: Execution): void {
+  const { accesses, writeTimes } = x.engine;
+  const handle = inspectKey(x, 2);
+  if (handle === 0) x.out.null();
+  else if (x.engine.isInTransaction) x.out.integer(0);
+  else if (accesses.kind === "lfu") x.out.error(isTracked);
+  else {
+    const idleMs =
+      accesses.kind === "lru"
+        ? accesses.idleMs(x.keyspace, x.keyspace.hashOf(handle), x.now)
+        : x.now - writeTimes.timeOf(modifiedOf(x.keyspace.arena, handle), x.now);
+    x.out.integer(Math.floor(Math.max(0, idleMs) / 1000));
+  }
+}
+
+const isTracked =
+  "ERR An LFU maxmemory policy is selected, idle time not tracked. Please note that when switching between policies " +
+  "at runtime LRU and LFU data will take some time to adjust.";
+
+function refcount(x: Execution): void {
+  const handle = inspectKey(x, 2);
+  if (handle === 0) {
+    x.out.null();
+    return;
+  }
+  const { arena } = x.keyspace;
+  if (isCollection(arena, handle)) {
+    x.out.integer(1);
+    return;
+  }
+  const start = valueStart(arena, handle);
+  const value = parseInt64(bytesOf(arena, handle), start, start + valueLength(arena, handle));
+  const shared = value !== undefined && value >= 0 && value < sharedIntegers && !isRaw(arena, handle);
+  x.out.integer(shared ? sharedCount : 1);
+}
+
+function memoryUsage(x: Execution): void {
+  const { args } = x;
+  for (let i = 3; i < args.count; i += 2) {
+    const isSamples = i + 1 < args.count && args.is(i, "samples");
+    const samples = isSamples ? readInteger(x, i + 1) : -1;
+    if (samples === undefined) return;
+    if (samples < 0) {
+      x.out.error(syntaxError);
+      return;
+    }
+  }
+  const handle = peekKey(x, 2);
+  if (handle === 0) x.out.null();
+  else x.out.integer(bytesTakenBy(x, handle));
+}
+
+/**
+ * Bytes of a record, of its entry in the index, and of its entry in the heap of deadlines. Counts the place that a new
+ * record of this size would get: a record that became shorter may have a larger place on some members and not on others.
+ */
+function bytesTakenBy(x: Execution, handle: number): number {
+  const { arena } = x.keyspace;
+  // Whether a history is brief differs between members, by their release and by the snapshot that they began with.
+  const shape = wordsOf(arena, handle)[firstWord(handle)]! & ~briefFlag;
+  const place = placeBytes(recordBytes(shape, keyLength(arena, handle), valueLength(arena, handle)));
+  const elements = treeBytesOf(x.keyspace, handle);
+  return place + elements + entryBytes + (deadlineOf(arena, handle) === 0 ? 0 : heapEntryBytes);
+}
+
+/** Bytes of the index for one key: a slot of 8 bytes at the usual load. */
+const entryBytes = 10;
+const heapEntryBytes = 4;

@@ -1,0 +1,111 @@
+import type { Glob } from "../../../base/glob.ts";
+import { limits } from "../../../base/limits.ts";
+import { ReplyWriter } from "../../../protocol/reply-writer.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { bytesOf, keyLength, keyStart, viewOfPage } from "../../memory/record.ts";
+import { stepsPerWalkedKey } from "../../work.ts";
+import { findKey } from "../shared/access.ts";
+import { draw, mix } from "../shared/random.ts";
+import { KeyWalk, patternTooCostly, readPattern } from "./key-walk.ts";
+
+/** Commands that answer keys which the request does not name. */
+export const keyListingCommands: EngineCommands = {
+  keys: { run: keys, room: "none", changes: "nothing", isLong: true },
+  randomkey: { run: randomkey, room: "none", changes: "nothing" },
+};
+
+function keys(x: Execution): void {
+  const glob = readPattern(x, 1);
+  if (glob === undefined) return;
+  if (glob.isPlain) {
+    const found = findKey(x, 1) !== 0;
+    x.out.array(found ? 1 : 0);
+    if (found) x.out.bulk(x.args.bytes, x.args.start[1]!, x.args.end[1]!);
+    return;
+  }
+  const walk = new KeyWalk(x.keyspace, 0, glob, new ReplyWriter());
+  const listing = new KeyListing(walk, glob, x.out);
+  const isDone = listing.go();
+  x.work += walk.work;
+  if (isDone) return;
+  if (x.maySlice) {
+    x.slice = (isGone) => isGone === true || listing.go();
+    return;
+  }
+  x.out.error(
+    `ERR KEYS over more than ${limits.keysPerSlice} keys is not allowed in a transaction, use SCAN`,
+  );
+}
+
+/** Answers KEYS in slices. Finds all keys before it writes any, since the array's length comes first. */
+class KeyListing {
+  readonly #walk: KeyWalk;
+  readonly #glob: Glob;
+  readonly #out: ReplyWriter;
+  #walked = false;
+
+  constructor(walk: KeyWalk, glob: Glob, out: ReplyWriter) {
+    this.#walk = walk;
+    this.#glob = glob;
+    this.#out = out;
+  }
+
+  /** Does one slice. Returns true when the reply is written. */
+  go(): boolean {
+    const walk = this.#walk;
+    if (!this.#walked) {
+      const over = walk.go(limits.keysPerSlice);
+      if (this.#glob.gaveUp) return this.#refuse(patternTooCostly);
+      if (walk.bytes + headerBytes > limits.outputBytesMax) return this.#refuse(tooLarge);
+      if (!over) return false;
+      this.#walked = true;
+      this.#out.array(walk.count);
+    }
+    return walk.writeTo(this.#out, writtenBytesMax);
+  }
+
+  #refuse(error: string): true {
+    this.#out.error(error);
+    return true;
+  }
+}
+
+const headerBytes = 32;
+/** Bytes copied into the reply in one slice: about 2 ms, and more than one slice of the walk collects. */
+const writtenBytesMax = 4 * limits.outputHighWaterBytes;
+const tooLarge = `TOO_LARGE KEYS would answer more than ${limits.outputBytesMax} bytes, use SCAN`;
+
+function randomkey(x: Execution): void {
+  const handle = randomRecord(x);
+  if (handle === 0) {
+    x.out.null();
+    return;
+  }
+  const { arena } = x.keyspace;
+  const start = keyStart(arena, handle);
+  x.out.bulk(bytesOf(arena, handle), start, start + keyLength(arena, handle), viewOfPage(arena, handle));
+}
+
+/**
+ * Draws one of the records that follow a random hash. Taking the first one would favour keys behind a wide gap.
+ */
+function randomRecord(x: Execution): number {
+  const { keyspace } = x;
+  const chance = draw(x);
+  x.work += drawWork;
+  const found: number[] = [];
+  const take = (handle: number): void => {
+    if (!found.includes(handle)) found.push(handle);
+  };
+  const next = keyspace.scan(chance >>> 1, sampleKeys, take);
+  if (next === 0) keyspace.scan(0, sampleKeys, take);
+  // All keys of the sample may have expired: look at more.
+  if (found.length === 0) {
+    x.work += Math.min(keyspace.records, limits.keysPerSlice) * stepsPerWalkedKey;
+    keyspace.scan(0, limits.keysPerSlice, (handle) => found.push(handle));
+  }
+  return found.length === 0 ? 0 : found[mix(chance) % found.length]!;
+}
+
+const sampleKeys = 16;
+const drawWork = 8_000;

@@ -1,0 +1,110 @@
+import { Glob, patternTooLong } from "../../../base/glob.ts";
+import { limits } from "../../../base/limits.ts";
+import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
+import { kindOf } from "../../collections/head.ts";
+import type { Execution } from "../../execution.ts";
+import type { Keyspace } from "../../keys/keyspace.ts";
+import { bytesOf, keyLength, keyStart } from "../../memory/record.ts";
+import { stepsPerPatternStep, stepsPerWalkedKey } from "../../work.ts";
+
+/**
+ * Walks over the keys of a database in bounded pieces, and collects matching keys, each as a bulk. Other commands may run
+ * between two pieces.
+ */
+export class KeyWalk {
+  /** The cursor for the next piece; 0 when the walk is over. */
+  cursor: number;
+  /** Number of collected keys. `bytes` is their size as bulks. */
+  count = 0;
+  bytes = 0;
+  /** Collects only keys that hold this kind of value (head.ts): 0 for strings; undefined: any. */
+  kind: number | undefined;
+
+  readonly #keyspace: Keyspace;
+  readonly #glob: Glob | undefined;
+  readonly #writer: ReplyWriter;
+  readonly #chunks: Buffer[] = [];
+  #keysPassed = 0;
+
+  /** Without `glob` every key matches. The walk collects in `writer`, which nothing else may use until the walk ends. */
+  constructor(keyspace: Keyspace, cursor: number, glob: Glob | undefined, writer: ReplyWriter) {
+    this.#keyspace = keyspace;
+    this.cursor = cursor;
+    this.#glob = glob;
+    this.#writer = writer;
+    writer.truncate(0);
+  }
+
+  /**
+   * Looks at about `keys` keys. Stops earlier after limits.globStepsMax steps on the pattern, or once it has collected
+   * limits.outputHighWaterBytes. Returns true when the walk is over.
+   */
+  go(keys: number): boolean {
+    const stepsMax = this.#steps + limits.globStepsMax;
+    const bytesMax = this.bytes + limits.outputHighWaterBytes;
+    const visit = (handle: number): void => this.#visit(handle);
+    let left = keys;
+    do {
+      this.cursor = this.#keyspace.scan(this.cursor, Math.min(left, pieceKeys), visit);
+      left -= pieceKeys;
+      this.#keysPassed += pieceKeys;
+    } while (this.cursor !== 0 && left > 0 && this.bytes < bytesMax && this.#steps < stepsMax);
+    return this.cursor === 0;
+  }
+
+  /** Steps of work of the walk so far: work.ts. */
+  get work(): number {
+    return this.#keysPassed * stepsPerWalkedKey + this.#steps * stepsPerPatternStep;
+  }
+
+  get #steps(): number {
+    return this.#glob?.steps ?? 0;
+  }
+
+  /** Writes collected keys, about `bytesMax` bytes a call. Returns true when all are written. */
+  writeTo(out: ReplyWriter, bytesMax: number): boolean {
+    const writer = this.#writer;
+    for (let written = 0; this.#chunks.length > 0; ) {
+      if (written >= bytesMax) return false;
+      const chunk = this.#chunks.shift()!;
+      out.raw(chunk);
+      written += chunk.length;
+    }
+    out.raw(writer.buffer.subarray(0, writer.length));
+    writer.truncate(0);
+    return true;
+  }
+
+  #visit(handle: number): void {
+    const { arena } = this.#keyspace;
+    if (this.kind !== undefined && kindOf(arena, handle) !== this.kind) return;
+    const start = keyStart(arena, handle);
+    const end = start + keyLength(arena, handle);
+    const bytes = bytesOf(arena, handle);
+    if (this.#glob !== undefined && (this.#glob.gaveUp || !this.#glob.matches(bytes, start, end))) return;
+    const before = this.#writer.length;
+    this.#writer.bulk(bytes, start, end);
+    this.count++;
+    this.bytes += this.#writer.length - before;
+    if (this.#writer.length >= limits.outputHighWaterBytes) this.#endChunk();
+  }
+
+  #endChunk(): void {
+    this.#writer.flush((bytes) => {
+      this.#chunks.push(bytes);
+      return false;
+    });
+  }
+}
+
+/** Reads an argument as a pattern, with a copy of its bytes. If it is too long, answers the error and returns undefined. */
+export function readPattern(x: Execution, index: number): Glob | undefined {
+  if (x.args.lengthOf(index) <= limits.patternBytesMax) return new Glob(x.args.copyOf(index));
+  x.out.error(patternTooLong);
+  return undefined;
+}
+
+export const patternTooCostly: string = `TOO_LARGE the pattern takes more than ${limits.globStepsMax} steps on one key`;
+
+/** Keys between two checks of the limits: under 10 ms, even with the worst pattern on the worst keys. */
+const pieceKeys = 4;

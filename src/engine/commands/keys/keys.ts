@@ -1,0 +1,80 @@
+import { kindNames, kindOf } from "../../collections/head.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { findKey, readKey, removeRecord, renameRecord, sameArguments } from "../shared/access.ts";
+import { inspectKey } from "../shared/peek.ts";
+
+/** Commands on whole keys, whatever the type of their values. */
+export const keyCommands: EngineCommands = {
+  del: { run: del, room: "none", changes: "del" },
+  unlink: { run: del, room: "none", changes: "del" },
+  exists: { run: exists, room: "none", changes: "nothing" },
+  touch: { run: touch, room: "none", changes: "nothing" },
+  type: { run: type, room: "none", changes: "nothing" },
+  rename: { run: rename, room: "value", changes: { set: "rename_to", removed: "rename_from" } },
+  renamenx: { run: renamenx, room: "value", changes: { set: "rename_to", removed: "rename_from" } },
+};
+
+function del(x: Execution): void {
+  const { count } = x.args;
+  let removed = 0;
+  for (let i = 1; i < count; i++) {
+    const handle = findKey(x, i);
+    if (handle === 0) continue;
+    removeRecord(x, handle);
+    removed++;
+  }
+  x.out.integer(removed);
+}
+
+function exists(x: Execution): void {
+  countKeys(x, inspectKey);
+}
+
+/** TOUCH counts as a use also after CLIENT NO-TOUCH. */
+function touch(x: Execution): void {
+  const { accesses } = x.engine;
+  const { isMuted } = accesses;
+  accesses.isMuted = false;
+  countKeys(x, readKey);
+  accesses.isMuted = isMuted;
+}
+
+/** Answers how many of the keys exist. A key that is named twice counts twice. */
+function countKeys(x: Execution, find: typeof readKey): void {
+  const { count } = x.args;
+  let found = 0;
+  for (let i = 1; i < count; i++) if (find(x, i) !== 0) found++;
+  x.out.integer(found);
+}
+
+function type(x: Execution): void {
+  const handle = inspectKey(x, 1);
+  x.out.simple(handle === 0 ? "none" : kindNames[kindOf(x.keyspace.arena, handle)]!);
+}
+
+function rename(x: Execution): void {
+  const source = findKey(x, 1);
+  if (source === 0) {
+    x.out.error(noSuchKey);
+    return;
+  }
+  if (!sameArguments(x, 1, 2)) moveName(x, source);
+  x.out.ok();
+}
+
+function renamenx(x: Execution): void {
+  const source = findKey(x, 1);
+  if (source === 0) {
+    x.out.error(noSuchKey);
+    return;
+  }
+  const free = findKey(x, 2) === 0;
+  if (free) moveName(x, source);
+  x.out.integer(free ? 1 : 0);
+}
+
+function moveName(x: Execution, source: number): void {
+  renameRecord(x, source, 2);
+}
+
+const noSuchKey = "ERR no such key";

@@ -1,0 +1,26 @@
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { readCursor, readScanOptions } from "../shared/scan-options.ts";
+import { KeyWalk, patternTooCostly } from "./key-walk.ts";
+
+export const scanCommands: EngineCommands = {
+  scan: { run: scan, room: "none", changes: "nothing" },
+};
+
+function scan(x: Execution): void {
+  const cursor = readCursor(x, 1);
+  if (cursor === undefined) return;
+  const wanted = readScanOptions(x, 2, "type");
+  if (wanted === undefined) return;
+  const walk = new KeyWalk(x.keyspace, cursor, wanted.glob, x.scratch);
+  walk.kind = wanted.kind;
+  walk.go(wanted.count);
+  x.work += walk.work;
+  if (wanted.glob?.gaveUp) {
+    x.out.error(patternTooCostly);
+    return;
+  }
+  x.out.array(2);
+  x.out.bulkText(String(walk.cursor));
+  x.out.array(walk.count);
+  walk.writeTo(x.out, Number.POSITIVE_INFINITY);
+}

@@ -1,0 +1,328 @@
+import { limits } from "../../../base/limits.ts";
+import { parseTextDouble } from "../../../base/parse-double.ts";
+import { Elements } from "../../collections/elements.ts";
+import { Hash } from "../../collections/hash.ts";
+import { kindOf, kinds } from "../../collections/head.ts";
+import { Span } from "../../collections/item.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { bytesOf, valueLength, valueStart } from "../../memory/record.ts";
+import { client } from "../../scripts/redis-library.ts";
+import { broughtBy } from "../../version.ts";
+import { stepsPerElement, stepsPerHashedByte } from "../../work.ts";
+import { GatheredMembers } from "../set/gathered-members.ts";
+import { sumOf } from "../set/merged-sets.ts";
+import { findKey, readInteger, readKey, replySpan, syntaxError, wrongType } from "../shared/access.ts";
+import { isContained } from "../shared/added-work.ts";
+import { carryOut, forEachBelow, type LongWork, type Steps } from "../shared/long-work.ts";
+import { needsSlices, Pace } from "../shared/pace.ts";
+import { storeList } from "../shared/stored-members.ts";
+import { orderedHalf } from "../sorted-set/scored-members.ts";
+import { sortByWords, unordered, type Worded } from "./sort-by-words.ts";
+
+export const sortCommands: EngineCommands = {
+  sort: { run: sort, room: "result", changes: "sortstore", since: broughtBy.collections, isLong: sumOf },
+  sort_ro: { run: sort, room: "none", changes: "nothing", since: broughtBy.collections, isLong: sumOf },
+};
+
+interface SortOptions {
+  isDescending: boolean;
+  isAlpha: boolean;
+  /** The first element to answer, and the number of elements; negative: all. */
+  offset: number;
+  count: number;
+  by: Pattern | undefined;
+  /** The elements stay in their order, since BY names one key for all of them. */
+  isUnsorted: boolean;
+  readonly gets: Pattern[];
+  /** Index of the argument with the key to store the result in; 0: the result is answered. */
+  store: number;
+}
+
+function sort(x: Execution): void {
+  const options = readOptions(x);
+  if (options === undefined) return;
+  // Not gated by the engine version: earlier releases corrupt their index with such a key.
+  if (options.store > 0 && x.args.lengthOf(options.store) > limits.keyBytesMax) {
+    x.out.error(`TOO_LARGE a key may have ${limits.keyBytesMax} bytes`);
+    return;
+  }
+  const handle = readKey(x, 1);
+  const kind = handle === 0 ? kinds.list : kindOf(x.keyspace.arena, handle);
+  if (kind !== kinds.list && kind !== kinds.set && kind !== kinds.zset) {
+    wrongType(x);
+    return;
+  }
+  // The order of a set differs from Redis', and a stored result or a script must not depend on it.
+  if (kind === kinds.set && options.isUnsorted && (options.store > 0 || x.out === client.out))
+    Object.assign(options, { isUnsorted: false, isAlpha: true, by: undefined });
+  const task = new SortTask(x, kind, handle, options);
+  // Values of other keys must all be read at one moment: beside a read in slices, they could change.
+  if (readsKeys(options) && !x.command.isWrite && x.maySlice) sortAtOnce(task);
+  else carryOut(task, sort);
+}
+
+function readsKeys({ by, gets }: SortOptions): boolean {
+  return [by, ...gets].some((pattern) => pattern?.readsKeys);
+}
+
+/** Sorts without slices, and refuses to go on if others would wait too long. */
+function sortAtOnce(task: SortTask): void {
+  const { x } = task;
+  const start = x.out.length;
+  const steps = task.steps(new Pace(x));
+  while (steps.next().done !== true) {
+    if (x.work <= limits.sortAtOnceWorkMax) continue;
+    x.out.truncate(start);
+    x.out.error("TOO_LARGE SORT_RO would read too many other keys at once: use SORT, which works in slices");
+    return;
+  }
+}
+
+/** One SORT on its way. */
+class SortTask implements LongWork {
+  x: Execution;
+  readonly firstKey = 1;
+  readonly endOfKeys = 2;
+  readonly elements: number;
+  readonly isLong: boolean;
+  readonly #collection: Elements;
+  readonly #options: SortOptions;
+  readonly #found = new GatheredMembers();
+  /** What decides the order: a text for each element, or a number. */
+  readonly #weights = new GatheredMembers();
+  readonly #scores: Float64Array;
+  /** Bytes of the values that BY has read. */
+  #patternBytes = 0;
+
+  constructor(x: Execution, kind: 1 | 2 | 4, handle: number, options: SortOptions) {
+    this.x = x;
+    this.#collection = new Elements(kind);
+    this.#collection.openRecord(x.keyspace, handle);
+    this.elements = this.#collection.count;
+    // Each GET makes one more answer of each element. The values of other keys may have any length.
+    const times = Math.max(1, options.gets.length);
+    this.isLong = readsKeys(options) || needsSlices(this.elements * times, this.#collection.bytes * times);
+    this.#options = options;
+    this.#scores = new Float64Array(options.isAlpha || options.isUnsorted ? 0 : this.elements);
+  }
+
+  reopen(): void {
+    this.#collection.openRecord(this.x.keyspace, findKey(this.x, 1));
+  }
+
+  *steps(pace: Pace): Steps {
+    const { x } = this;
+    const found = this.#found;
+    const { isDescending, offset, count, gets, store: target } = this.#options;
+    if (isContained(x) && hasTooManyLookups(this.elements, this.#options)) {
+      x.out.error(tooManyLookups);
+      return;
+    }
+    while (found.count < this.elements) {
+      if (!this.#weigh(pace)) {
+        x.out.error("ERR One or more scores can't be converted into double");
+        return;
+      }
+      if (this.#patternBytes > limits.sortBytesMax && isContained(x)) {
+        x.out.error(tooManyBytes);
+        return;
+      }
+      if (found.count < this.elements) yield "reading";
+    }
+    const { isUnsorted } = this.#options;
+    const order = yield* sortByWords(found.count, this.#order(), pace, isDescending && !isUnsorted);
+    // A set has no order that could be turned round.
+    if (isUnsorted && isDescending && this.#collection.kind !== kinds.set) order.reverse();
+    const from = Math.min(Math.max(offset, 0), order.length);
+    const chosen = order.subarray(from, count < 0 ? order.length : from + count);
+    const parts = Math.max(1, gets.length);
+    const read = (i: number, into: Span): boolean => {
+      found.read(chosen[Math.floor(i / parts)]!, into);
+      return gets.length === 0 || gets[i % parts]!.read(x, into);
+    };
+    const answers = chosen.length * parts;
+    if (target > 0) {
+      // A list that is being built cannot be abandoned, so it is measured first. In a transaction, the work limit bounds it.
+      if (gets.length > 0 && x.maySlice && isContained(x) && !(yield* fits(answers, read, pace))) {
+        x.out.error(tooManyBytes);
+        return;
+      }
+      yield* storeList(x, target, answers, (i, into) => read(i, into) || into.set(none, 0, 0), pace);
+      x.out.integer(answers);
+      return;
+    }
+    x.out.array(answers);
+    yield* forEachBelow(answers, pace, (i) => {
+      if (read(i, span)) replySpan(x, span);
+      else x.out.null();
+      return stepsPerElement + span.length;
+    });
+  }
+
+  /** Copies and weighs the next elements, up to the next pause. Returns false if a weight is no number. */
+  #weigh(pace: Pace): boolean {
+    const { x } = this;
+    const { isAlpha, isUnsorted, by, store: target } = this.#options;
+    const elements = this.#collection;
+    const found = this.#found;
+    for (elements.seekRank(found.count); elements.isAtElement && !pace.isDue(); elements.forward()) {
+      elements.pack.readKey(elements.pack.at, span);
+      const index = found.count;
+      found.add(span);
+      x.work += stepsPerWeighed + span.length;
+      if (isUnsorted) continue;
+      const isThere = by === undefined || by.read(x, span);
+      if (isThere) x.work += span.length;
+      if (isThere && by !== undefined) this.#patternBytes += span.length;
+      if (isAlpha) {
+        // Redis compares texts that it answers as those of C, which end at a zero byte, and texts that it stores as a whole.
+        if (isThere && target === 0) cutAtZero(span);
+        this.#weights.add(isThere ? span : span.set(none, 0, 0), isThere ? 1 : 0);
+      } else if (isThere) {
+        const score = parseTextDouble(span.bytes, span.from, span.to);
+        if (score === undefined) return false;
+        this.#scores[index] = score;
+      }
+    }
+    return true;
+  }
+
+  #order(): Worded {
+    const { isUnsorted, isAlpha } = this.#options;
+    if (isUnsorted) return unordered;
+    const weights = this.#weights;
+    const found = this.#found;
+    // Elements for which BY names an absent key come first.
+    if (isAlpha)
+      return {
+        leastWords: 1,
+        wordAt: (i, place) => (place === 0 ? weights.hashes[i]! : weights.wordAt(i, place - 1)),
+      };
+    const halves = new Uint32Array(this.#scores.buffer);
+    return {
+      leastWords: 2,
+      wordAt: (i, place) =>
+        place > 1 ? found.wordAt(i, place - 2) : orderedHalf(halves[i * 2 + 1]!, halves[i * 2]!, place),
+    };
+  }
+}
+
+/** Whether the patterns would be applied too often, or would build too many bytes of key names. */
+function hasTooManyLookups(elements: number, { by, gets, count }: SortOptions): boolean {
+  const chosen = count < 0 ? elements : Math.min(elements, count);
+  const nameBytes = elements * (by?.length ?? 0) + chosen * sumOf(gets.map(({ length }) => length));
+  return (
+    (by ? elements : 0) + chosen * gets.length > limits.sortLookupsMax || nameBytes > limits.sortBytesMax
+  );
+}
+
+/** Whether the values that `read` gives for 0 to `count` - 1 fit into limits.sortBytesMax. */
+function* fits(
+  count: number,
+  read: (index: number, into: Span) => boolean,
+  pace: Pace,
+): Generator<"reading", boolean> {
+  for (let i = 0, bytes = 0; i < count; i++) {
+    if (read(i, span)) bytes += span.length;
+    if (bytes > limits.sortBytesMax) return false;
+    if (pace.isDueAfter(stepsPerElement)) yield "reading";
+  }
+  return true;
+}
+
+const tooManyLookups = `TOO_LARGE SORT may apply its patterns ${limits.sortLookupsMax} times, with ${limits.sortBytesMax} bytes in total: use LIMIT, or fewer or shorter patterns`;
+const tooManyBytes = `TOO_LARGE SORT may read ${limits.sortBytesMax} bytes through BY or GET: sort fewer elements`;
+
+function readOptions(x: Execution): SortOptions | undefined {
+  const { args } = x;
+  const options: SortOptions = {
+    ...{ isDescending: false, isAlpha: false, offset: 0, count: -1, by: undefined, isUnsorted: false },
+    ...{ gets: [], store: 0 },
+  };
+  for (let i = 2; i < args.count; i++) {
+    const left = args.count - i - 1;
+    if (args.is(i, "asc")) options.isDescending = false;
+    else if (args.is(i, "desc")) options.isDescending = true;
+    else if (args.is(i, "alpha")) options.isAlpha = true;
+    else if (args.is(i, "limit") && left >= 2) {
+      const offset = readInteger(x, ++i);
+      const count = offset === undefined ? undefined : readInteger(x, ++i);
+      if (offset === undefined || count === undefined) return undefined;
+      options.offset = Number(offset);
+      options.count = Number(count);
+    } else if (args.is(i, "store") && left >= 1 && x.command.isWrite) options.store = ++i;
+    else if (args.is(i, "by") && left >= 1) {
+      options.by = new Pattern(args.copyOf(++i));
+      options.isUnsorted = options.by.isConstant;
+    } else if (args.is(i, "get") && left >= 1) options.gets.push(new Pattern(args.copyOf(++i)));
+    else {
+      x.out.error(syntaxError);
+      return undefined;
+    }
+  }
+  return options;
+}
+
+/** Cuts a text off at its first zero byte. */
+function cutAtZero(text: Span): void {
+  const zero = text.bytes.subarray(text.from, text.to).indexOf(0);
+  if (zero >= 0) text.to = text.from + zero;
+}
+
+/** A pattern of BY or GET: the element takes the place of the first "*". "#" is the element itself. */
+class Pattern {
+  /** No element stands in the pattern: BY then asks for no order. */
+  readonly isConstant: boolean;
+  /** The pattern names other keys. */
+  readonly readsKeys: boolean;
+  /** Length of the pattern in bytes. */
+  readonly length: number;
+  readonly #isElement: boolean;
+  readonly #before: Buffer;
+  readonly #after: Buffer;
+  /** The field of a hash, after "->"; undefined: the key holds a string. */
+  readonly #field: Buffer | undefined;
+
+  constructor(pattern: Buffer) {
+    const star = pattern.indexOf("*");
+    const arrow = star < 0 ? -1 : pattern.indexOf("->", star + 1);
+    const hasField = arrow >= 0 && arrow + 2 < pattern.length;
+    this.length = pattern.length;
+    this.isConstant = star < 0;
+    this.#isElement = pattern.equals(hash);
+    this.readsKeys = !this.#isElement && !this.isConstant;
+    this.#before = pattern.subarray(0, Math.max(star, 0));
+    this.#after = pattern.subarray(star + 1, hasField ? arrow : pattern.length);
+    this.#field = hasField ? pattern.subarray(arrow + 2) : undefined;
+  }
+
+  /** Reads the value that the pattern names for an element, in the place of the element. Returns false if there is none. */
+  read(x: Execution, element: Span): boolean {
+    if (this.#isElement) return true;
+    if (this.isConstant) return false;
+    const key = Buffer.concat([this.#before, element.bytes.subarray(element.from, element.to), this.#after]);
+    const { keyspace } = x;
+    x.work += stepsPerNamedKey + key.length * (1 + stepsPerHashedByte);
+    const handle = keyspace.find(key, 0, key.length);
+    if (handle === 0) return false;
+    const { arena } = keyspace;
+    if (this.#field !== undefined) {
+      if (!fields.elements.openRecord(keyspace, handle)) return false;
+      if (!fields.find(element.set(this.#field, 0, this.#field.length))) return false;
+      fields.readValue(element);
+      return true;
+    }
+    if (kindOf(arena, handle) !== 0) return false;
+    const start = valueStart(arena, handle);
+    element.set(bytesOf(arena, handle), start, start + valueLength(arena, handle));
+    return true;
+  }
+}
+
+/** Steps for one element that is copied and weighed, and for a key that a pattern names. */
+const stepsPerWeighed = 250;
+const stepsPerNamedKey = 1_000;
+const hash: Buffer = Buffer.from("#");
+const none: Buffer = Buffer.alloc(0);
+const span: Span = new Span();
+const fields: Hash = new Hash();

@@ -1,0 +1,86 @@
+import { kinds } from "../../collections/head.ts";
+import { Span } from "../../collections/item.ts";
+import { List } from "../../collections/list.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { readTimeout, waitFor } from "../internal/waits.ts";
+import { readArgument, replySpan, wrongType } from "../shared/access.ts";
+import { type End, move, popFirst, readEnd, readListPop } from "./push-pop.ts";
+
+/** Commands that take an element out of a list, and wait for one if there is none. */
+export const listWaitCommands: EngineCommands = {
+  blpop: { ...popping("left"), room: "elements", changes: "lpop" },
+  brpop: { ...popping("right"), room: "elements", changes: "rpop" },
+  blmpop: {
+    run: blmpop,
+    serve: (x, key) => popFirst(x, { ...readListPop(x, 2)!, firstKey: key, endKey: key + 1 }),
+    room: "elements",
+    changes: "lpop",
+  },
+  blmove: {
+    run: blmove,
+    serve: (x) => move(x, readEnd(x, 3)!, readEnd(x, 4)!),
+    room: "elements",
+    changes: "lpush",
+  },
+  brpoplpush: {
+    run: (x) => moveOrWait(x, "right", "left"),
+    serve: (x) => move(x, "right", "left"),
+    room: "elements",
+    changes: "lpush",
+  },
+};
+
+const list = new List();
+const element = new Span();
+
+/** BLPOP and BRPOP key [key ...] timeout. */
+function popping(end: End): Pick<EngineCommands[string], "run" | "serve"> {
+  return {
+    run: (x) => {
+      const endKey = x.args.count - 1;
+      const timeoutMs = readTimeout(x, endKey);
+      if (timeoutMs === undefined) return;
+      for (let key = 1; key < endKey; key++) if (popOne(x, key, end)) return;
+      waitFor(x, { kind: kinds.list, firstKey: 1, endKey, timeoutMs });
+    },
+    serve: (x, key) => popOne(x, key, end),
+  };
+}
+
+/** Takes an element out of a list, and answers the key with it. Returns false, and answers nothing, if the list is empty. */
+function popOne(x: Execution, key: number, end: End): boolean {
+  if (!list.open(x, key)) {
+    wrongType(x);
+    return true;
+  }
+  if (list.count === 0) return false;
+  const rank = end === "left" ? 0 : list.count - 1;
+  x.out.array(2);
+  replySpan(x, readArgument(x, key, element));
+  replySpan(x, list.readAt(rank, element));
+  x.work += element.length;
+  list.remove(rank, 1);
+  return true;
+}
+
+/** BLMPOP timeout numkeys key [key ...] <LEFT | RIGHT> [COUNT count]. */
+function blmpop(x: Execution): void {
+  const wanted = readListPop(x, 2);
+  const timeoutMs = wanted && readTimeout(x, 1);
+  if (timeoutMs !== undefined && !popFirst(x, wanted!))
+    waitFor(x, { ...wanted!, kind: kinds.list, timeoutMs });
+}
+
+/** BLMOVE source destination <LEFT | RIGHT> <LEFT | RIGHT> timeout. */
+function blmove(x: Execution): void {
+  const from = readEnd(x, 3);
+  const to = from && readEnd(x, 4);
+  if (from !== undefined && to !== undefined) moveOrWait(x, from, to);
+}
+
+function moveOrWait(x: Execution, from: End, to: End): void {
+  const timeoutMs = readTimeout(x, x.args.count - 1);
+  if (timeoutMs === undefined || move(x, from, to)) return;
+  const wanted = { kind: kinds.list, firstKey: 1, endKey: 2, timeoutMs };
+  if (!x.engine.waiters.begin(x, wanted)) x.out.null();
+}

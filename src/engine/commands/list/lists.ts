@@ -1,0 +1,124 @@
+import type { Int64 } from "../../../base/int64.ts";
+import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
+import { Span } from "../../collections/item.ts";
+import { List } from "../../collections/list.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { stepsPerElement } from "../../work.ts";
+import { openToRead, openToWrite, readArgument, readInteger, replySpan } from "../shared/access.ts";
+import { ElementReply } from "../shared/element-reply.ts";
+import { answerInSlices, countBetweenRanks, isLongListing, writeKey } from "../shared/long-listing.ts";
+import { type Paused, walk } from "../shared/long-walk.ts";
+import { removeElements } from "../sorted-set/range-removal.ts";
+
+/** Commands that read or change a list by indexes. See also list-ends.ts and list-searches.ts. */
+export const listCommands: EngineCommands = {
+  llen: { run: llen, room: "none", changes: "nothing" },
+  lindex: { run: lindex, room: "none", changes: "nothing" },
+  lrange: { run: lrange, room: "none", changes: "nothing", isLong: countBetweenRanks },
+  lset: { run: lset, room: "elements", changes: "lset" },
+  ltrim: { run: ltrim, room: "elements", changes: "ltrim" },
+};
+
+const list = new List();
+const element = new Span();
+const advice = "ask for fewer elements at a time";
+const reply = new ElementReply(advice);
+
+function llen(x: Execution): void {
+  if (openToRead(x, list)) x.out.integer(list.count);
+}
+
+function lindex(x: Execution): void {
+  if (!openToRead(x, list)) return;
+  // Redis looks at the index only where there is a list.
+  const index = list.count === 0 ? 0 : readInteger(x, 2);
+  if (index === undefined) return;
+  const rank = placeOf(index);
+  if (rank < 0 || rank >= list.count) {
+    x.out.null();
+    return;
+  }
+  list.readAt(rank, element);
+  x.work += element.length;
+  replySpan(x, element);
+}
+
+/** The number of elements before an index, which counts from the end where it is negative. */
+function placeOf(index: Int64): number {
+  return Number(index) + (index < 0 ? list.count : 0);
+}
+
+function lrange(x: Execution): void {
+  if (!readRange(x) || !openToRead(x, list)) return;
+  cutRange();
+  const { from, to } = range;
+  if (isLongListing(x, list.elements, to - from, from)) {
+    const begin = (out: ReplyWriter): void => out.array(to - from);
+    answerInSlices(x, list.elements, { from, to, advice, begin, write: writeKey });
+    return;
+  }
+  reply.begin(x);
+  x.out.array(to - from);
+  if (from === to) return;
+  list.elements.seekRank(from);
+  reply.writeMany(list.elements, to - from);
+}
+
+function ltrim(x: Execution): void {
+  if (!readRange(x) || !openToWrite(x, list)) return;
+  cutRange();
+  const { from, to } = range;
+  if (from < to) {
+    walk(x, list, { elements: list.count - to + from, steps: (own, opened) => keep(own, opened, from, to) });
+    return;
+  }
+  if (list.count > 0) list.elements.empty();
+  x.out.ok();
+}
+
+/** Removes all elements but [from, to). */
+function* keep(x: Execution, opened: List, from: number, to: number): Paused {
+  x.work += (opened.count - to + from) * stepsPerElement;
+  // Redis tells of a change, and WATCH sees one, even if all elements stay.
+  opened.elements.touch();
+  if (to < opened.count) yield* removeElements(opened, to, opened.count - to);
+  if (from > 0) yield* removeElements(opened, 0, from);
+  x.out.ok();
+}
+
+/** The elements [from, to) that LRANGE or LTRIM names. `first` and `last` are as the client gave them. */
+const range: { first: Int64; last: Int64; from: number; to: number } = { first: 0, last: 0, from: 0, to: 0 };
+
+/** Reads two indexes. If one is no whole number, answers the error and returns false. */
+function readRange(x: Execution): boolean {
+  const first = readInteger(x, 2);
+  const last = first === undefined ? undefined : readInteger(x, 3);
+  if (first === undefined || last === undefined) return false;
+  range.first = first;
+  range.last = last;
+  return true;
+}
+
+/** Cuts the range to the elements that the list has: none where `from` equals `to`. */
+function cutRange(): void {
+  range.from = Math.max(0, placeOf(range.first));
+  range.to = Math.min(list.count, placeOf(range.last) + 1);
+  if (range.from >= range.to) range.from = range.to = 0;
+}
+
+function lset(x: Execution): void {
+  if (!openToWrite(x, list)) return;
+  if (list.count === 0) {
+    x.out.error("ERR no such key");
+    return;
+  }
+  const index = readInteger(x, 2);
+  if (index === undefined) return;
+  const rank = placeOf(index);
+  if (rank < 0 || rank >= list.count) {
+    x.out.error("ERR index out of range");
+    return;
+  }
+  list.set(rank, readArgument(x, 3, element));
+  x.out.ok();
+}

@@ -1,0 +1,207 @@
+import { Span } from "../../collections/item.ts";
+import { List } from "../../collections/list.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import {
+  nameChanges,
+  openToWrite,
+  readArgument,
+  readCount,
+  replySpan,
+  sameArguments,
+  syntaxError,
+  wrongType,
+} from "../shared/access.ts";
+import { ElementReply } from "../shared/element-reply.ts";
+import { mostToPop, type Paused, walk } from "../shared/long-walk.ts";
+import { Pace } from "../shared/pace.ts";
+import { removeElements } from "../sorted-set/range-removal.ts";
+
+/** Commands that add elements at an end of a list, take them out there, or both. */
+export const listEndCommands: EngineCommands = {
+  lpush: { run: (x) => push(x, "left", true), room: "elements", changes: "lpush" },
+  rpush: { run: (x) => push(x, "right", true), room: "elements", changes: "rpush" },
+  lpushx: { run: (x) => push(x, "left", false), room: "elements", changes: "lpush" },
+  rpushx: { run: (x) => push(x, "right", false), room: "elements", changes: "rpush" },
+  lpop: { run: (x) => pop(x, "left"), room: "elements", changes: "lpop" },
+  rpop: { run: (x) => pop(x, "right"), room: "elements", changes: "rpop" },
+  lmpop: { run: lmpop, room: "elements", changes: "lpop" },
+  lmove: { run: lmove, room: "elements", changes: "lpush" },
+  rpoplpush: { run: (x) => moveOrNull(x, "right", "left"), room: "elements", changes: "lpush" },
+};
+
+export type End = "left" | "right";
+
+const list = new List();
+/** The list that LMOVE adds to. */
+const target = new List();
+const element = new Span();
+
+/** Adds the elements of a request one after the other, so that LPUSH turns their order round. */
+function push(x: Execution, end: End, creates: boolean): void {
+  if (!openToWrite(x, list)) return;
+  const { args } = x;
+  if (creates || list.count > 0) {
+    if (args.count > 3) list.elements.expect(args.to - args.start[2]!);
+    for (let i = 2; i < args.count; i++)
+      list.insert(end === "left" ? 0 : list.count, readArgument(x, i, element));
+  }
+  x.out.integer(list.count);
+}
+
+function pop(x: Execution, end: End): void {
+  const { args, out } = x;
+  if (args.count > 3) {
+    out.error(`ERR wrong number of arguments for '${x.command.fullName}' command`);
+    return;
+  }
+  const isOne = args.count === 2;
+  const most = isOne ? 1 : readCount(x, 2, 0, "ERR value is out of range, must be positive");
+  if (most === undefined || !openToWrite(x, list)) return;
+  if (list.count === 0) {
+    if (isOne) out.null();
+    else out.nullArray();
+  } else if (isOne) {
+    const rank = rankAt(end);
+    replySpan(x, list.readAt(rank, element));
+    x.work += element.length;
+    list.remove(rank, 1);
+  } else take(x, end, most, 0);
+}
+
+/** The number of elements before the one at an end of the open list. */
+function rankAt(end: End): number {
+  return end === "left" ? 0 : list.count - 1;
+}
+
+/**
+ * Takes up to `most` elements out of the open list, and answers them as an array, beginning with the one at the end. Unless `key` is
+ * 0, that argument stands in front of them. If the reply would be too long, an error takes its place, and the elements stay.
+ */
+function take(x: Execution, end: End, most: number, key: number): void {
+  const count = Math.min(most, list.count);
+  walk(x, list, {
+    elements: count,
+    from: end === "left" ? 0 : list.count - count,
+    event: end === "left" ? "lpop" : "rpop",
+    steps: (own, opened) => answerAndRemove(own, opened, end, count, key),
+  });
+}
+
+function* answerAndRemove(x: Execution, opened: List, end: End, count: number, key: number): Paused {
+  const reply = new ElementReply("take fewer elements at a time");
+  reply.begin(x);
+  if (key > 0) {
+    x.out.array(2);
+    replySpan(x, readArgument(x, key, element));
+  }
+  x.out.array(count);
+  opened.elements.seekRank(end === "left" ? 0 : opened.count - 1);
+  const pace = new Pace(x);
+  for (let done = 0; done < count; done++) {
+    if (pace.isDue()) yield;
+    if (!reply.write(opened.read(element))) return;
+    if (end === "left") opened.next();
+    else opened.elements.back();
+  }
+  yield* removeElements(opened, end === "left" ? 0 : opened.count - count, count);
+}
+
+function lmpop(x: Execution): void {
+  const wanted = readListPop(x, 1);
+  if (wanted !== undefined && !popFirst(x, wanted)) x.out.nullArray();
+}
+
+/** Which elements LMPOP takes, and from which lists: those that the arguments [firstKey, endKey) name. */
+export interface ListPop {
+  readonly firstKey: number;
+  readonly endKey: number;
+  readonly end: End;
+  readonly most: number;
+}
+
+/**
+ * Reads the arguments of LMPOP, of which the number of keys stands at `at`. If something is wrong, answers the error and returns
+ * undefined.
+ */
+export function readListPop(x: Execution, at: number): ListPop | undefined {
+  const keys = readCount(x, at, 1, "ERR numkeys should be greater than 0");
+  if (keys === undefined) return undefined;
+  const firstKey = at + 1;
+  const endKey = firstKey + keys;
+  const end = endKey < x.args.count ? readEnd(x, endKey) : refuse(x);
+  const most = end && readMost(x, endKey + 1);
+  return most === undefined || end === undefined ? undefined : { firstKey, endKey, end, most };
+}
+
+/** Reads COUNT of LMPOP, which may be left out. If something is wrong, answers the error and returns undefined. */
+function readMost(x: Execution, at: number): number | undefined {
+  const { args } = x;
+  if (at === args.count) return 1;
+  if (at + 1 === args.count || !args.is(at, "count")) return refuse(x);
+  const most = readCount(x, at + 1, 1, "ERR count should be greater than 0");
+  return most === undefined || at + 2 === args.count ? most : refuse(x);
+}
+
+/**
+ * Takes elements out of the first of several lists that has any, and answers the key and the elements. Returns false, and
+ * answers nothing, if no list has any.
+ */
+export function popFirst(x: Execution, { firstKey, endKey, end, most }: ListPop): boolean {
+  for (let key = firstKey; key < endKey; key++) {
+    if (!list.open(x, key)) {
+      wrongType(x);
+      return true;
+    }
+    if (list.count === 0) continue;
+    take(x, end, mostToPop(x, most), key);
+    return true;
+  }
+  return false;
+}
+
+function lmove(x: Execution): void {
+  const from = readEnd(x, 3);
+  const to = from && readEnd(x, 4);
+  if (from !== undefined && to !== undefined) moveOrNull(x, from, to);
+}
+
+function moveOrNull(x: Execution, from: End, to: End): void {
+  if (!move(x, from, to)) x.out.null();
+}
+
+/** Reads LEFT or RIGHT. If it is neither, answers the error and returns undefined. */
+export function readEnd(x: Execution, index: number): End | undefined {
+  if (x.args.is(index, "left")) return "left";
+  return x.args.is(index, "right") ? "right" : refuse(x);
+}
+
+/**
+ * Moves an element from an end of the list at the first key to an end of the list at the second key, and answers it. Returns false,
+ * and answers nothing, if the first list is empty.
+ */
+export function move(x: Execution, from: End, to: End): boolean {
+  if (!openToWrite(x, list)) return true;
+  if (list.count === 0) return false;
+  if (!target.open(x, 2)) {
+    wrongType(x);
+    return true;
+  }
+  list.readAt(rankAt(from), element);
+  x.work += element.length;
+  const isSame = sameArguments(x, 1, 2);
+  // The new place may be where the element stands now.
+  if (isSame) element.set(element.copy(), 0, element.length);
+  replySpan(x, element);
+  // The element is added first: a list of one that turns round keeps its key and its deadline. Redis tells of it in this order.
+  nameChanges(x, to === "left" ? "lpush" : "rpush");
+  target.insert(to === "left" ? 0 : target.count, element);
+  nameChanges(x, from === "left" ? "lpop" : "rpop");
+  if (isSame) list.open(x, 1);
+  list.remove(rankAt(from), 1);
+  return true;
+}
+
+function refuse(x: Execution): undefined {
+  x.out.error(syntaxError);
+  return undefined;
+}

@@ -1,0 +1,207 @@
+import { limits } from "../../../base/limits.ts";
+import { Span } from "../../collections/item.ts";
+import { List } from "../../collections/list.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { stepsPerElement } from "../../work.ts";
+import {
+  openToRead,
+  openToWrite,
+  readArgument,
+  readCount,
+  readInteger,
+  syntaxError,
+} from "../shared/access.ts";
+import { tooLong } from "../shared/element-reply.ts";
+import { type Paused, pausesAfter, walk } from "../shared/long-walk.ts";
+import { Pace } from "../shared/pace.ts";
+
+/** Commands that go through a list in search of an element. */
+export const listSearchCommands: EngineCommands = {
+  lpos: { run: lpos, room: "none", changes: "nothing" },
+  linsert: { run: linsert, room: "elements", changes: "linsert" },
+  lrem: { run: lrem, room: "result", changes: "lrem" },
+};
+
+const list = new List();
+const element = new Span();
+
+/**
+ * How many elements of the open list a search passes at most, until so many are equal to an argument. Queues mostly find theirs
+ * near an end, and are spared the slices then.
+ */
+function reachOf(x: Execution, index: number, matches: number, isFromEnd: boolean): number {
+  const { count } = list;
+  if (count <= limits.elementsAtOnce || matches > limits.elementsPerSlice || !x.maySlice) return count;
+  readArgument(x, index, element);
+  for (let passed = 0, found = 0; passed < limits.elementsPerSlice; passed++) {
+    step(list, passed, isFromEnd);
+    if (list.isAt(element) && ++found === matches) return passed + 1;
+  }
+  return count;
+}
+
+/** Goes to the next element of a search that has passed so many. */
+function step(opened: List, passed: number, isFromEnd: boolean): void {
+  if (passed === 0) opened.elements.seekRank(isFromEnd ? opened.count - 1 : 0);
+  else if (isFromEnd) opened.elements.back();
+  else opened.next();
+}
+
+/** Steps to compare an element with the one that is sought. Most differ in their length or in their first bytes. */
+function stepsToCompare({ length }: Span): number {
+  return stepsPerElement + (length >>> 5);
+}
+
+function linsert(x: Execution): void {
+  if (!x.args.is(2, "after") && !x.args.is(2, "before")) {
+    x.out.error(syntaxError);
+    return;
+  }
+  if (!openToWrite(x, list)) return;
+  if (list.count === 0) x.out.integer(0);
+  else walk(x, list, { elements: reachOf(x, 3, 1, false), steps: insertAtPivot });
+}
+
+function* insertAtPivot(x: Execution, opened: List): Paused {
+  const pivot = readArgument(x, 3, new Span());
+  const pace = new Pace(x);
+  for (let rank = 0; rank < opened.count; rank++) {
+    if (pace.isDueAfter(stepsToCompare(pivot)) || pausesAfter(rank)) yield;
+    step(opened, rank, false);
+    if (!opened.isAt(pivot)) continue;
+    opened.insert(x.args.is(2, "after") ? rank + 1 : rank, readArgument(x, 4, element));
+    x.out.integer(opened.count);
+    return;
+  }
+  x.out.integer(-1);
+}
+
+function lrem(x: Execution): void {
+  const wanted = readInteger(x, 2);
+  if (wanted === undefined || !openToWrite(x, list)) return;
+  const most = wanted === 0 ? list.count : Math.min(list.count, Math.abs(Number(wanted)));
+  walk(x, list, {
+    elements: reachOf(x, 3, most, wanted < 0),
+    steps: (own, opened) => removeEqual(own, opened, most, wanted < 0),
+  });
+}
+
+/** Removes up to `most` elements that are equal to that of the request, from the front or from the end. */
+function* removeEqual(x: Execution, opened: List, most: number, isFromEnd: boolean): Paused {
+  const { elements } = opened;
+  const sought = readArgument(x, 3, new Span());
+  const pace = new Pace(x);
+  let removed = 0;
+  elements.seekRank(isFromEnd ? opened.count : 0);
+  for (let passed = 0; removed < most && (isFromEnd ? elements.back() : elements.isAtElement); passed++) {
+    if (pace.isDueAfter(stepsToCompare(sought)) || pausesAfter(passed)) yield;
+    if (opened.isAt(sought)) {
+      const { rank } = elements;
+      elements.remove();
+      removed++;
+      x.work += stepsPerRemoval;
+      elements.seekRank(rank);
+    } else if (!isFromEnd) elements.forward();
+  }
+  x.out.integer(removed);
+}
+
+/** Steps for an element that LREM removes, with the way back to its place. */
+const stepsPerRemoval = 5 * stepsPerElement;
+
+/** What LPOS is asked for. */
+interface Search {
+  /** The first match that counts, from 1 on; negative: from the end. */
+  rank: number;
+  /** How many matches are answered as an array, 0 for all; undefined: one, without an array. */
+  count: number | undefined;
+  /** How many elements are compared; 0: all. */
+  most: number;
+}
+
+function lpos(x: Execution): void {
+  const search = readSearch(x);
+  if (search === undefined || !openToRead(x, list)) return;
+  const { rank, count = 1, most } = search;
+  const reach = reachOf(x, 2, Math.abs(rank) - 1 + (count || list.count), rank < 0);
+  walk(x, list, {
+    elements: Math.min(reach, most || reach),
+    steps: (own, opened) => answerMatches(own, opened, search),
+  });
+}
+
+function* answerMatches(x: Execution, opened: List, search: Search): Paused {
+  const { out } = x;
+  const found = yield* findMatches(x, opened, search);
+  // An index has a colon in front and a line end behind.
+  if (found.length * (String(opened.count).length + 3) > limits.listingBytesMax) {
+    out.error(tooLong("lpos", "use COUNT"));
+    return;
+  }
+  if (search.count !== undefined) out.array(found.length);
+  else if (found.length === 0) out.null();
+  for (let i = 0; i < found.length; i++) {
+    if (pausesAfter(i)) yield;
+    out.integer(found[i]!);
+  }
+}
+
+/** Finds the indexes of matches. */
+function* findMatches(x: Execution, opened: List, { rank, count = 1, most }: Search): Paused<number[]> {
+  const isFromEnd = rank < 0;
+  const compared = Math.min(most || opened.count, opened.count);
+  // More matches fit into no reply: an index takes 4 bytes there at least.
+  const wanted = Math.min(count || opened.count, limits.listingBytesMax / 4 + 1);
+  const sought = readArgument(x, 2, new Span());
+  const found: number[] = [];
+  const pace = new Pace(x);
+  let skipped = Math.abs(rank) - 1;
+  for (let passed = 0; passed < compared && found.length < wanted; passed++) {
+    if (pace.isDueAfter(stepsToCompare(sought)) || pausesAfter(passed)) yield;
+    step(opened, passed, isFromEnd);
+    if (opened.isAt(sought) && skipped-- <= 0) found.push(isFromEnd ? opened.count - passed - 1 : passed);
+  }
+  return found;
+}
+
+/** Reads the options of LPOS. If one is wrong, answers the error and returns undefined. */
+function readSearch(x: Execution): Search | undefined {
+  const { args } = x;
+  const search: Search = { rank: 1, count: undefined, most: 0 };
+  for (let i = 3; i < args.count; i += 2) {
+    if (i + 1 === args.count) return refuse(x);
+    if (args.is(i, "rank")) {
+      const rank = readRank(x, i + 1);
+      if (rank === undefined) return undefined;
+      search.rank = rank;
+    } else if (args.is(i, "count")) {
+      search.count = readCount(x, i + 1, 0, "ERR COUNT can't be negative");
+      if (search.count === undefined) return undefined;
+    } else if (args.is(i, "maxlen")) {
+      const most = readCount(x, i + 1, 0, "ERR MAXLEN can't be negative");
+      if (most === undefined) return undefined;
+      search.most = most;
+    } else return refuse(x);
+  }
+  return search;
+}
+
+/** Reads which match LPOS wants. If that is wrong, answers the error and returns undefined. */
+function readRank(x: Execution, index: number): number | undefined {
+  const rank = readInteger(x, index);
+  if (rank === undefined) return undefined;
+  if (rank !== 0 && rank >= -longMax) return Number(rank);
+  x.out.error(
+    rank === 0
+      ? "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or use negative to start from the end of the list"
+      : `ERR value is out of range, value must between ${-longMax} and ${longMax}`,
+  );
+  return undefined;
+}
+
+const longMax = 2n ** 63n - 1n;
+
+function refuse(x: Execution): undefined {
+  x.out.error(syntaxError);
+  return undefined;
+}

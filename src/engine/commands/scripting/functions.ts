@@ -1,0 +1,327 @@
+import { KvorumError } from "../../../base/errors.ts";
+import type { Glob } from "../../../base/glob.ts";
+import { limits } from "../../../base/limits.ts";
+import { budget, Exhausted, OutOfMemory } from "../../../lua/budget.ts";
+import { LuaError } from "../../../lua/error.ts";
+import { finish, start } from "../../../lua/start.ts";
+import { decodeFunctions, encodeFunctions } from "../../../rdb/functions.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import type { FunctionFacts, Library } from "../../scripts/functions.ts";
+import { readLibraryName } from "../../scripts/library-head.ts";
+import { LibraryProgram } from "../../scripts/library-program.ts";
+import { client } from "../../scripts/redis-library.ts";
+import { rulesOf } from "../../scripts/rules.ts";
+import { messageOf, runScript } from "../../scripts/run-script.ts";
+import { stepsPerCompiledByte, stepsPerLookup, stepsPerPatternStep } from "../../work.ts";
+import { readPattern } from "../keys/key-walk.ts";
+import { addWork, isContained } from "../shared/added-work.ts";
+import { readKeyCount } from "../shared/key-count.ts";
+import { payToCompile } from "./scripts.ts";
+
+/** Functions that clients have loaded, and that they call by name: scripts/README.md. */
+export const functionCommands: EngineCommands = {
+  fcall: { run: (x) => call(x, true), room: "script", changes: "nothing", isTransaction: true },
+  fcall_ro: { run: (x) => call(x, false), room: "none", changes: "nothing", isTransaction: true },
+  "function|load": { run: load, room: "request", changes: "nothing" },
+  "function|delete": { run: remove, room: "none", changes: "nothing" },
+  "function|flush": { run: flush, room: "none", changes: "nothing" },
+  "function|restore": { run: restore, room: "request", changes: "nothing" },
+  "function|list": { run: list, room: "none", changes: "nothing" },
+  "function|dump": { run: dump, room: "none", changes: "nothing" },
+  "function|stats": { run: stats, room: "none", changes: "nothing" },
+};
+
+function call(x: Execution, mayWrite: boolean): void {
+  const { args, engine } = x;
+  const known = engine.functions.find(args.text(1));
+  if (known === undefined) {
+    x.out.error("ERR Function not found");
+    return;
+  }
+  const count = readKeyCount(x, "ERR Bad number of keys provided");
+  if (count < 0) return;
+  const isReadOnly = known.facts.flags.includes("no-writes");
+  if (!mayWrite && !isReadOnly) {
+    x.out.error("ERR Can not execute a script with write flag using *_ro command.");
+    return;
+  }
+  // The call was taken as a read, and then an entry replaced the function. A write outside the log would change this member alone.
+  if (!isReadOnly && !engine.isInTransaction) {
+    x.out.error("TRYAGAIN the function was just replaced by one that writes, and was not run: call it again");
+    return;
+  }
+  const keys: string[] = [];
+  const argv: string[] = [];
+  for (let i = 3; i < args.count; i++) (i < 3 + count ? keys : argv).push(args.text(i));
+  const name = known.facts.name;
+  const program = engine.functions.programOf(known.library, rulesOf(engine));
+  payToCompile(x, `#${known.library.name}`, known.library.bytes);
+  // Also in a read, Lua needs the reply of each command at once.
+  x.maySlice = false;
+  const allowsFullMemory = known.facts.flags.includes("allow-oom");
+  runScript(x, {
+    name,
+    keys,
+    argv,
+    mayWrite: !isReadOnly,
+    allowsFullMemory,
+    body: () => program.call(name.toLowerCase()),
+  });
+}
+
+// ---- loading
+
+/** A library that can be added. */
+interface Loaded {
+  readonly name: string;
+  readonly functions: readonly FunctionFacts[];
+  readonly code: string;
+  readonly program: LibraryProgram;
+}
+
+function load(x: Execution): void {
+  const { args, engine, out } = x;
+  let replaces = false;
+  for (let i = 2; i < args.count - 1; i++) {
+    if (!args.is(i, "replace")) {
+      out.error(`ERR Unknown option given: ${args.text(i)}`);
+      return;
+    }
+    replaces = true;
+  }
+  const loaded = prepare(x, args.text(args.count - 1));
+  if (typeof loaded === "string") {
+    out.error(loaded);
+    return;
+  }
+  const old = engine.functions.libraries.get(loaded.name);
+  if (old !== undefined && !replaces) {
+    out.error(`ERR Library '${loaded.name}' already exists`);
+    return;
+  }
+  const refusal = engine.functions.refusalOf(loaded.functions, loaded.code.length, old);
+  if (refusal !== "") {
+    out.error(refusal);
+    return;
+  }
+  engine.functions.add(loaded.name, loaded.functions, loaded.code, loaded.program);
+  out.bulkText(loaded.name);
+}
+
+/** Compiles a library and lets it register its functions. A text is the error for the client. */
+function prepare(x: Execution, code: string): Loaded | string {
+  if (code.length > limits.scriptBytesMax)
+    return `TOO_LARGE a library may have ${limits.scriptBytesMax} bytes`;
+  const head = readLibraryName(code);
+  if ("error" in head) return `ERR ${head.error}`;
+  x.work += stepsPerCompiledByte * code.length;
+  const rules = rulesOf(x.engine);
+  let program: LibraryProgram;
+  try {
+    program = new LibraryProgram(code, rules);
+  } catch (error) {
+    if (error instanceof LuaError) return `ERR Error compiling function: ${String(error.value)}`;
+    throw error;
+  }
+  start({ rules, keys: [], argv: [], steps: x.workLeft, seed: 0 });
+  client.beginLoading(x.engine);
+  try {
+    const functions = [...program.load().values()].map(({ name, description, flags }) => {
+      return { name, ...(description !== undefined && { description }), flags };
+    });
+    if (
+      metadataBytesOf(functions) > (rules.isLegacy ? legacyMetadataBytesMax : limits.functionMetadataBytesMax)
+    )
+      return `TOO_LARGE the names and descriptions of a library's functions may have ${limits.functionMetadataBytesMax} bytes`;
+    return functions.length === 0
+      ? "ERR No functions registered"
+      : { name: head.name, functions, code, program };
+  } catch (error) {
+    if (error instanceof OutOfMemory)
+      return `TOO_LARGE the library allocates more than ${error.message} while it is loaded`;
+    if (error instanceof Exhausted) return "ERR Error registering functions: FUNCTION LOAD timeout";
+    if (error instanceof LuaError) return `ERR Error registering functions: ${messageOf(error)}`;
+    throw error;
+  } finally {
+    if (!rules.isLegacy) x.work += x.workLeft - Math.max(budget.steps || 0, 0);
+    finish();
+  }
+}
+
+/** Release 0.1.0 had no limit, but could not have written a larger row into a snapshot. */
+const legacyMetadataBytesMax = limits.snapshotFrameBytesMax;
+
+function metadataBytesOf(functions: readonly FunctionFacts[]): number {
+  return functions.reduce(
+    (sum, { name, description = "", flags }) => sum + name.length + description.length + 16 * flags.length,
+    0,
+  );
+}
+
+function remove({ args, engine, out }: Execution): void {
+  if (engine.functions.delete(args.text(2))) out.ok();
+  else out.error("ERR Library not found");
+}
+
+function flush({ args, engine, out }: Execution): void {
+  if (args.count > 3) {
+    out.error(
+      `ERR unknown subcommand or wrong number of arguments for '${args.text(1)}'. Try FUNCTION HELP.`,
+    );
+    return;
+  }
+  if (args.count === 3 && !args.is(2, "sync") && !args.is(2, "async")) {
+    out.error("ERR FUNCTION FLUSH only supports SYNC|ASYNC option");
+    return;
+  }
+  engine.functions.flush();
+  out.ok();
+}
+
+// ---- listing, copying
+
+function list(x: Execution): void {
+  const { args, engine, out } = x;
+  let glob: Glob | undefined;
+  let hasCode = false;
+  for (let i = 2; i < args.count; i++) {
+    if (args.is(i, "withcode") && !hasCode) hasCode = true;
+    else if (args.is(i, "libraryname") && glob === undefined) {
+      if (++i === args.count) {
+        out.error("ERR library name argument was not given");
+        return;
+      }
+      glob = readPattern(x, i);
+      if (glob === undefined) return;
+    } else {
+      out.error(`ERR Unknown argument ${args.text(i)}`);
+      return;
+    }
+  }
+  const wanted = engine.functions.sorted.filter(({ name }) => glob === undefined || matches(glob, name));
+  out.array(wanted.length);
+  for (const library of wanted) writeLibrary(x, library, hasCode);
+  const { libraries, functionCount, bytes } = engine.functions;
+  const matching = (glob?.steps ?? 0) * stepsPerPatternStep;
+  addWork(x, (libraries.size + functionCount) * stepsPerLookup + matching + (hasCode ? bytes : 0));
+}
+
+function matches(glob: Glob, name: string): boolean {
+  const bytes = Buffer.from(name, "latin1");
+  return glob.matches(bytes, 0, bytes.length);
+}
+
+function writeLibrary({ engine, out }: Execution, library: Library, hasCode: boolean): void {
+  out.map(hasCode ? 4 : 3);
+  for (const word of ["library_name", library.name, "engine", "LUA", "functions"]) out.bulkText(word);
+  out.array(library.functions.length);
+  for (const { name, description, flags } of library.functions) {
+    out.map(3);
+    for (const word of ["name", name, "description"]) out.bulkText(word);
+    if (description === undefined) out.null();
+    else out.bulkText(description);
+    out.bulkText("flags");
+    out.set(flags.length);
+    for (const flag of flags) out.simple(flag);
+  }
+  if (!hasCode) return;
+  out.bulkText("library_code");
+  out.bulkText(engine.functions.codeOf(library));
+}
+
+function stats({ engine, out }: Execution): void {
+  out.map(2);
+  out.bulkText("running_script");
+  // Scripts end before any other command is read.
+  out.null();
+  out.bulkText("engines");
+  out.map(1);
+  out.bulkText("LUA");
+  out.map(2);
+  out.bulkText("libraries_count");
+  out.integer(engine.functions.libraries.size);
+  out.bulkText("functions_count");
+  out.integer(engine.functions.functionCount);
+}
+
+/** Steps for one byte of a library that is compressed or decompressed. */
+const stepsPerPackedByte = 4;
+
+function dump(x: Execution): void {
+  const { engine, out } = x;
+  addWork(x, engine.functions.bytes * stepsPerPackedByte);
+  const { functions } = engine;
+  const payload = encodeFunctions(
+    functions.sorted.map((library) => Buffer.from(functions.codeOf(library), "latin1")),
+  );
+  out.bulk(payload, 0, payload.length);
+}
+
+/** Adds all libraries of a payload, or none. */
+function restore(x: Execution): void {
+  const { args, out } = x;
+  const policy = args.count > 3 ? args.text(3).toLowerCase() : "append";
+  if (args.count > 4) {
+    out.error(
+      `ERR unknown subcommand or wrong number of arguments for '${args.text(1)}'. Try FUNCTION HELP.`,
+    );
+    return;
+  }
+  if (!["flush", "append", "replace"].includes(policy)) {
+    out.error("ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.");
+    return;
+  }
+  let codes: Buffer[];
+  try {
+    const bytesMax = isContained(x) ? limits.scriptsBytesMax : undefined;
+    codes = decodeFunctions(args.bytes, args.start[2]!, args.end[2]!, bytesMax);
+  } catch (error) {
+    if (!(error instanceof KvorumError)) throw error;
+    addWork(x, args.lengthOf(2) * stepsPerCompiledByte);
+    out.error(`${error.code} ${error.message}`);
+    return;
+  }
+  for (const { length } of codes) addWork(x, length * stepsPerPackedByte + stepsPerLookup);
+  const error = add(
+    x,
+    codes.map((code) => code.toString("latin1")),
+    policy,
+  );
+  if (error === "") out.ok();
+  else out.error(error);
+}
+
+function add(x: Execution, codes: readonly string[], policy: string): string {
+  const { functions } = x.engine;
+  const added: Loaded[] = [];
+  for (const code of codes) {
+    if (x.work > x.workLeft) return tooMuchToLoad;
+    const loaded = prepare(x, code);
+    if (typeof loaded === "string") return loaded;
+    added.push(loaded);
+  }
+  const kept = policy === "flush" ? [] : functions.sorted;
+  const replaced = new Set(added.map(({ name }) => name));
+  const clash = policy === "append" && kept.find(({ name }) => replaced.has(name));
+  if (clash) return `ERR Library ${clash.name} already exists`;
+  const names = new Set(
+    kept.filter(({ name }) => !replaced.has(name)).flatMap((library) => namesOf(library)),
+  );
+  for (const library of added) {
+    const taken = namesOf(library).find((name) => names.has(name));
+    if (taken !== undefined) return `ERR Function ${taken} already exists`;
+    for (const name of namesOf(library)) names.add(name);
+  }
+  const bytes = added.reduce((sum, { code }) => sum + code.length, 0);
+  if (bytes + (policy === "flush" ? 0 : functions.bytes) > limits.scriptsBytesMax)
+    return `TOO_LARGE all libraries of functions may have ${limits.scriptsBytesMax} bytes`;
+  if (policy === "flush") functions.flush();
+  for (const { name, functions: facts, code, program } of added) functions.add(name, facts, code, program);
+  return "";
+}
+
+const tooMuchToLoad = `TOO_LARGE the libraries take longer than ${limits.transactionWorkMax / 1e6} ms to load: restore fewer at a time`;
+
+function namesOf({ functions }: { readonly functions: readonly FunctionFacts[] }): string[] {
+  return functions.map(({ name }) => name.toLowerCase());
+}

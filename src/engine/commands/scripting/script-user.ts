@@ -1,0 +1,39 @@
+import { Arguments } from "../../../protocol/arguments.ts";
+import { commandNamed } from "../../../protocol/commands/table.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { client } from "../../scripts/redis-library.ts";
+import { runsScript } from "../../scripts/route.ts";
+
+/**
+ * Scripts of users who may not do everything. The member to which the client is connected puts the user's name in front:
+ *
+ *     KVORUM AS joe EVAL script 1 key
+ *
+ * Users are state, so all members allow and deny the same commands in the script. KVORUM FULL does the same for a member whose memory is
+ * over maxmemory: the word in the log lets all members refuse the same commands with OOM.
+ */
+export const scriptUserCommands: EngineCommands = {
+  "kvorum|as": { run: runAs, room: "script", changes: "nothing", isTransaction: true },
+  "kvorum|full": { run: runAs, room: "script", changes: "nothing", isTransaction: true },
+};
+
+function runAs(x: Execution): void {
+  const { args, db, engine, out } = x;
+  inner.takeRest(args, x.command.scriptAt!);
+  const command = commandNamed(inner.text(0).toLowerCase());
+  if (command === undefined || !runsScript(command)) {
+    out.error("ERR KVORUM AS runs scripts and functions only");
+    return;
+  }
+  client.user = engine.users.rightsOf(args.text(2));
+  client.isMemoryFull = args.is(1, "full");
+  try {
+    x.work += engine.executeInside(command, inner, db, out);
+  } finally {
+    client.user = undefined;
+    client.isMemoryFull = false;
+    inner.clear();
+  }
+}
+
+const inner: Arguments = new Arguments();

@@ -1,0 +1,133 @@
+import { limits } from "../../../base/limits.ts";
+import { LuaError } from "../../../lua/error.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { nameOfScript, type Program, scriptPrograms } from "../../scripts/programs.ts";
+import { rulesOf } from "../../scripts/rules.ts";
+import { runScript } from "../../scripts/run-script.ts";
+import { stepsPerCompiledByte } from "../../work.ts";
+import { readKeyCount } from "../shared/key-count.ts";
+
+/** Scripts that clients send, and those that the cluster keeps for them: scripts/README.md. */
+export const scriptCommands: EngineCommands = {
+  eval: { run: (x) => evaluate(x, true), room: "script", changes: "nothing", isTransaction: true },
+  eval_ro: { run: (x) => evaluate(x, false), room: "script", changes: "nothing", isTransaction: true },
+  evalsha: { run: (x) => evaluateKnown(x, true), room: "script", changes: "nothing", isTransaction: true },
+  evalsha_ro: { run: (x) => evaluateKnown(x, false), room: "none", changes: "nothing", isTransaction: true },
+  "script|load": { run: load, room: "request", changes: "nothing" },
+  "kvorum|scripttime": { run: setTime, room: "request", changes: "nothing" },
+  "script|exists": { run: exists, room: "none", changes: "nothing" },
+  "script|flush": { run: flush, room: "none", changes: "nothing" },
+};
+
+function evaluate(x: Execution, mayWrite: boolean): void {
+  const keys = readKeyCount(x);
+  if (keys < 0) return;
+  const text = x.args.text(1);
+  const name = nameOfScript(text);
+  const { scripts, isInTransaction } = x.engine;
+  const program = compile(x, name, text);
+  if (program === undefined) return;
+  // A read cannot change the state. It runs scripts that are known already, but for a script that was just flushed.
+  if (isInTransaction) {
+    if (!scripts.has(name)) x.work += stepsPerCompiledByte * text.length;
+    scripts.add(name, text, false);
+  }
+  run(x, name, program, keys, mayWrite);
+}
+
+function evaluateKnown(x: Execution, mayWrite: boolean): void {
+  const keys = readKeyCount(x);
+  if (keys < 0) return;
+  const name = x.args.text(1).toLowerCase();
+  const { scripts, isInTransaction } = x.engine;
+  if (!scripts.has(name)) {
+    x.out.error("NOSCRIPT No matching script. Please use EVAL.");
+    return;
+  }
+  const rules = rulesOf(x.engine);
+  const program = scriptPrograms.find(name, rules) ?? scriptPrograms.make(name, scripts.textOf(name)!, rules);
+  payToCompile(x, name, program.bytes);
+  if (isInTransaction) scripts.use(name);
+  run(x, name, program, keys, mayWrite);
+}
+
+function run(x: Execution, name: string, program: Program, keyCount: number, mayWrite: boolean): void {
+  const { args } = x;
+  if (!mayWrite && program.hasFlags && !program.flags.has("no-writes")) {
+    x.out.error("ERR Can not execute a script with write flag using *_ro command.");
+    return;
+  }
+  const keys: string[] = [];
+  const argv: string[] = [];
+  for (let i = 3; i < args.count; i++) (i < 3 + keyCount ? keys : argv).push(args.text(i));
+  const isReadOnly = !mayWrite || program.flags.has("no-writes");
+  // Also in a read, Lua needs the reply of each command at once.
+  x.maySlice = false;
+  const allowsFullMemory = program.hasFlags ? program.flags.has("allow-oom") : undefined;
+  runScript(x, { name, keys, argv, mayWrite: !isReadOnly, allowsFullMemory, body: program.run });
+}
+
+/** Counts the work of compiling a script or a library, so that a transaction cannot compile any number of them. */
+export function payToCompile(x: Execution, name: string, bytes: number): void {
+  const { engine } = x;
+  if (engine.isInTransaction && !rulesOf(engine).isLegacy)
+    x.work += engine.scriptTime.stepsToCompile(name, bytes);
+}
+
+/** Compiles a script, or finds it in the cache. Undefined: it is wrong, and the client has got the error. */
+function compile(x: Execution, name: string, text: string): Program | undefined {
+  if (text.length > limits.scriptBytesMax) {
+    x.out.error(`TOO_LARGE a script may have ${limits.scriptBytesMax} bytes`);
+    return undefined;
+  }
+  const rules = rulesOf(x.engine);
+  try {
+    const program = scriptPrograms.find(name, rules) ?? scriptPrograms.make(name, text, rules);
+    payToCompile(x, name, program.bytes);
+    return program;
+  } catch (error) {
+    if (!(error instanceof LuaError)) throw error;
+    // A script with an error is not cached, so each attempt is work.
+    if (!rules.isLegacy) x.work += (stepsPerCompiledByte / 2) * text.length;
+    const isShebang = !String(error.value).startsWith("user_script:");
+    x.out.error(`ERR ${isShebang ? "" : "Error compiling script (new function): "}${error.value}`);
+    return undefined;
+  }
+}
+
+function load(x: Execution): void {
+  const text = x.args.text(2);
+  const name = nameOfScript(text);
+  const { scripts } = x.engine;
+  if (compile(x, name, text) === undefined) return;
+  if (!scripts.hasRoomFor(text.length)) {
+    x.out.error(
+      `TOO_LARGE the loaded scripts have ${limits.scriptsBytesMax} bytes: use SCRIPT FLUSH, and pass what changes as arguments`,
+    );
+    return;
+  }
+  scripts.add(name, text, true);
+  x.out.bulkText(name);
+}
+
+/** KVORUM SCRIPTTIME ms, which a member writes to the log for CONFIG SET busy-reply-threshold. */
+function setTime({ args, engine, out }: Execution): void {
+  engine.scriptTime.setLimit(Number(args.text(2)));
+  out.ok();
+}
+
+function exists(x: Execution): void {
+  const { args, out, engine } = x;
+  out.array(args.count - 2);
+  for (let i = 2; i < args.count; i++) out.integer(engine.scripts.has(args.text(i).toLowerCase()) ? 1 : 0);
+}
+
+function flush(x: Execution): void {
+  const { args, out, engine } = x;
+  if (args.count > 3 || (args.count === 3 && !args.is(2, "sync") && !args.is(2, "async"))) {
+    out.error("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
+    return;
+  }
+  engine.scripts.flush();
+  out.ok();
+}

@@ -1,0 +1,298 @@
+import { limits } from "../../../base/limits.ts";
+import type { HashMerge } from "../../collections/hash-merge.ts";
+import { Span } from "../../collections/item.ts";
+import { MemberSet } from "../../collections/member-set.ts";
+import type { EngineCommands, Execution, Handler } from "../../execution.ts";
+import { stepsPerElement } from "../../work.ts";
+import { readCount, replySpan, syntaxError, wrongType } from "../shared/access.ts";
+import { bulkBytes, tooLong } from "../shared/element-reply.ts";
+import { carryOut, forEachBelow, type LongWork, type Steps } from "../shared/long-work.ts";
+import type { Pace } from "../shared/pace.ts";
+import { storeSet } from "../shared/stored-members.ts";
+import { MemberTable } from "./member-table.ts";
+import {
+  eachMerged,
+  fewMembers,
+  isLongWork,
+  isQuicker,
+  stepsToLookUp,
+  sumOf,
+  workOfDifference,
+  workOfIntersection,
+  workOfMerge,
+} from "./merged-sets.ts";
+
+/** Makes one set of several: merged-sets.ts. */
+interface Operation {
+  /** The work in sets of these sizes, counted in members that are looked for. */
+  readonly elements: (counts: readonly number[]) => number;
+  /** Gathers the members of the result in `task.result`. The result is false after an error, which is answered then. */
+  readonly gather: (task: SetTask, pace: Pace) => Gathering;
+}
+
+type Gathering = Generator<"reading", boolean>;
+
+const intersection: Operation = { elements: workOfIntersection, gather: intersect };
+const union: Operation = { elements: workOfMerge, gather: unite };
+const difference: Operation = { elements: workOfDifference, gather: subtract };
+
+/** Commands that make one set of several. */
+export const setAlgebraCommands: EngineCommands = {
+  sinter: { run: answering(intersection), room: "none", changes: "nothing", isLong: workOfIntersection },
+  sunion: { run: answering(union), room: "none", changes: "nothing", isLong: workOfMerge },
+  sdiff: { run: answering(difference), room: "none", changes: "nothing", isLong: workOfDifference },
+  sinterstore: { run: storing(intersection), room: "result", changes: "sinterstore" },
+  sunionstore: { run: storing(union), room: "result", changes: "sunionstore" },
+  sdiffstore: { run: storing(difference), room: "result", changes: "sdiffstore" },
+  sintercard: { run: sintercard, room: "none", changes: "nothing", isLong: workOfIntersection },
+};
+
+/** The task of the last command that is over, for the next one. */
+let spare: SetTask | undefined;
+const member = new Span();
+
+function answering(operation: Operation): Handler {
+  return function run(x) {
+    begin(x, run, 1, x.args.count - 1, operation);
+  };
+}
+
+function storing(operation: Operation): Handler {
+  return function run(x) {
+    begin(x, run, 2, x.args.count - 2, operation, store);
+  };
+}
+
+/** What a command does with the result in place of answering its members. */
+type Ending = (task: SetTask, pace: Pace) => Steps | [];
+
+/** Opens the sets of several keys and carries out the command. If a key holds something else, answers the error. */
+function begin(
+  x: Execution,
+  run: Handler,
+  firstKey: number,
+  keys: number,
+  operation: Operation,
+  ending?: Ending,
+): void {
+  const task = spare ?? new SetTask();
+  spare = undefined;
+  if (task.open(x, firstKey, keys, operation, ending)) carryOut(task, run);
+  if (x.slice === undefined) {
+    task.close();
+    spare = task;
+  }
+}
+
+/** One command on its way through its sets. */
+class SetTask implements LongWork {
+  x!: Execution;
+  firstKey = 0;
+  endOfKeys = 0;
+  elements = 0;
+  isLong = false;
+  /** In the order of their keys, absent ones as empty sets. */
+  readonly sets: MemberSet[] = [];
+  counts: readonly number[] = [];
+  readonly result: MemberTable = new MemberTable();
+  /** Objects for the sets of later commands. */
+  readonly #spares: MemberSet[] = [];
+  #operation!: Operation;
+  #ending: Ending | undefined;
+
+  /** Opens the sets. If a key holds something else, answers the error and returns false. */
+  open(x: Execution, firstKey: number, keys: number, operation: Operation, ending?: Ending): boolean {
+    const { sets } = this;
+    this.x = x;
+    this.firstKey = firstKey;
+    this.endOfKeys = firstKey + keys;
+    this.#operation = operation;
+    this.#ending = ending;
+    for (let key = firstKey; key < firstKey + keys; key++) {
+      const set = this.#spares.pop() ?? new MemberSet();
+      sets.push(set);
+      if (!set.open(x, key)) {
+        wrongType(x);
+        return false;
+      }
+      if (set.count === 0) x.out.misses++;
+      else x.out.hits++;
+    }
+    this.counts = sets.map(({ count }) => count);
+    this.elements = operation.elements(this.counts);
+    this.isLong = isLongWork(
+      x,
+      sets.map(({ elements }) => elements.handle),
+      this.elements,
+    );
+    return true;
+  }
+
+  reopen(): void {
+    for (const [i, set] of this.sets.entries()) set.open(this.x, this.firstKey + i);
+  }
+
+  /** Makes the task ready for another command. */
+  close(): void {
+    for (let set = this.sets.pop(); set !== undefined; set = this.sets.pop())
+      if (this.#spares.length < sparesMax) this.#spares.push(set);
+    this.result.clear();
+  }
+
+  *steps(pace: Pace): Steps {
+    if (!(yield* this.#operation.gather(this, pace))) return;
+    if (this.#ending !== undefined) {
+      yield* this.#ending(this, pace);
+      return;
+    }
+    const { x, result } = this;
+    x.out.set(result.count);
+    yield* forEachBelow(result.count, pace, (i) => {
+      replySpan(x, result.read(i, member));
+      return stepsPerElement + member.length;
+    });
+  }
+
+  /** Adds `member` to the result. Returns false, and answers the error, if the result becomes too long. */
+  gather(hash: number): boolean {
+    this.result.add(member, hash);
+    return !this.isTooLong();
+  }
+
+  isTooLong(): boolean {
+    const { x, result } = this;
+    if (result.bytes + result.count * bulkBytes <= limits.listingBytesMax) return false;
+    x.out.error(tooLong(x.command.name, "use smaller sets"));
+    return true;
+  }
+}
+
+/** Gives the first key the members of the result, whatever it held. */
+function* store({ x, result }: SetTask, pace: Pace): Steps {
+  yield "replying";
+  yield* storeSet(x, 1, result, pace);
+  x.out.integer(result.count);
+}
+
+function sintercard(x: Execution): void {
+  const { args, out } = x;
+  const keys = readCount(x, 1, 1, "ERR numkeys should be greater than 0");
+  if (keys === undefined) return;
+  if (keys > args.count - 2) {
+    out.error("ERR Number of keys can't be greater than number of args");
+    return;
+  }
+  const limit = readLimit(x, 2 + keys);
+  if (limit === undefined) return;
+  let found = 0;
+  const counting: Operation = {
+    elements: workOfIntersection,
+    *gather(task, pace) {
+      yield* eachCommon(task, pace, () => ++found < limit);
+      return true;
+    },
+  };
+  begin(x, sintercard, 2, keys, counting, ({ x: own }) => {
+    own.out.integer(found);
+    return [];
+  });
+}
+
+/** Reads LIMIT; 0 or absent: none. If something is wrong, answers the error and returns undefined. */
+function readLimit(x: Execution, first: number): number | undefined {
+  const { args } = x;
+  let most = 0;
+  for (let i = first; i < args.count; i += 2) {
+    if (i + 1 === args.count || !args.is(i, "limit")) {
+      x.out.error(syntaxError);
+      return undefined;
+    }
+    const given = readCount(x, i + 1, 0, "ERR LIMIT can't be negative");
+    if (given === undefined) return undefined;
+    most = given;
+  }
+  return most === 0 ? Number.POSITIVE_INFINITY : most;
+}
+
+/** Visits the members of a set until `visit` returns false; then the result is false. It looks for each in `lookups` other sets. */
+function* eachMember(set: MemberSet, lookups: number, pace: Pace, visit: () => boolean): Gathering {
+  set.elements.seekRank(0);
+  for (let rank = 1; set.elements.isAtElement; rank++) {
+    set.read(member);
+    if (!visit()) return false;
+    set.elements.forward();
+    if (!pace.isDueAfter(stepsToLookUp(member, lookups))) continue;
+    yield "reading";
+    set.elements.seekRank(rank);
+  }
+  return true;
+}
+
+/** Visits the members of all sets, each once, in the order of their hashes: `eachMerged`. */
+function merged({ x, sets }: SetTask, pace: Pace, visit: (merge: HashMerge) => boolean): Gathering {
+  return eachMerged(x, sets.length, (i) => sets[i]!.elements.handle, pace, visit);
+}
+
+function* unite(task: SetTask, pace: Pace): Gathering {
+  const { sets, counts, result } = task;
+  if (sumOf(counts) > fewMembers) {
+    return yield* merged(task, pace, (merge) => {
+      merge.read(member);
+      return task.gather(merge.hash);
+    });
+  }
+  for (const set of sets) {
+    yield* eachMember(set, 1, pace, () => {
+      result.addNew(member, set.hash);
+      return true;
+    });
+  }
+  return !task.isTooLong();
+}
+
+function intersect(task: SetTask, pace: Pace): Gathering {
+  return eachCommon(task, pace, (hash) => task.gather(hash));
+}
+
+/** Calls `take` for each member that all sets have, with its hash, until it returns false; then the result is false. */
+function eachCommon(task: SetTask, pace: Pace, take: (hash: number) => boolean): Gathering {
+  const { sets, counts } = task;
+  // The smallest set leads. A member is missed soonest in the next smallest ones.
+  const [smallest, ...others] = sets.toSorted((a, b) => a.count - b.count);
+  const lookups = Math.max(1, others.length);
+  if (isQuicker(smallest!.count * lookups, counts)) {
+    return eachMember(
+      smallest!,
+      lookups,
+      pace,
+      () => !others.every((set) => set.has(member)) || take(smallest!.hash),
+    );
+  }
+  return merged(task, pace, (merge) => {
+    if (merge.found < sets.length) return true;
+    merge.read(member);
+    return take(merge.hash);
+  });
+}
+
+/** Gathers the members of the first set that no other one has. */
+function subtract(task: SetTask, pace: Pace): Gathering {
+  const { sets, counts } = task;
+  const [first, ...others] = sets;
+  if (isQuicker(counts[0]! * others.length, counts)) {
+    return eachMember(
+      first!,
+      Math.max(1, others.length),
+      pace,
+      () => others.some((set) => set.has(member)) || task.gather(first!.hash),
+    );
+  }
+  return merged(task, pace, (merge) => {
+    if (merge.found > 1 || merge.having[0]!.index > 0) return true;
+    merge.read(member);
+    return task.gather(merge.hash);
+  });
+}
+
+/** Objects that are kept for later commands. */
+const sparesMax = 16;

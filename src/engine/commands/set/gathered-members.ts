@@ -1,0 +1,139 @@
+import { copyRange, viewOf } from "../../../base/words.ts";
+import type { Span } from "../../collections/item.ts";
+import { stepsPerElement, stepsPerHashedByte } from "../../work.ts";
+import { sortByWords, type Worded } from "../keys/sort-by-words.ts";
+import type { Pace } from "../shared/pace.ts";
+
+/**
+ * Members on their way from collections into a reply or into a new collection. They stand side by side in a few buffers, so that
+ * there is no object for a member.
+ */
+export class GatheredMembers {
+  count = 0;
+  /** Bytes of all members. */
+  bytes = 0;
+  /** The hash of each member, if its caller has given one. */
+  hashes: Int32Array = new Int32Array(64);
+  /** Members do not cross from one chunk to the next, which thereby is never copied. A longer member has one of its own. */
+  readonly #chunks: Buffer[] = [];
+  readonly #views: DataView[] = [];
+  /** Bytes of the last chunk that are taken. */
+  #taken = 0;
+  /** The chunk of each member, its first byte there, and the byte behind it. */
+  #chunkOf = new Uint16Array(64);
+  #starts = new Uint32Array(64);
+  #ends = new Uint32Array(64);
+
+  /** Forgets all members, and gives the memory of many back. */
+  clear(): void {
+    this.count = 0;
+    this.bytes = 0;
+    this.#taken = 0;
+    if (this.#chunks.length > 1 || (this.#chunks[0]?.length ?? 0) > keptBytes) {
+      this.#chunks.length = 0;
+      this.#views.length = 0;
+    }
+    if (this.#starts.length <= membersKept) return;
+    this.hashes = new Int32Array(64);
+    this.#chunkOf = new Uint16Array(64);
+    this.#starts = new Uint32Array(64);
+    this.#ends = new Uint32Array(64);
+  }
+
+  add({ bytes, view, from, to }: Span, hash: number = 0): void {
+    const length = to - from;
+    const { count } = this;
+    if (count === this.#starts.length) this.#grow();
+    let last = this.#chunks.length - 1;
+    if (last < 0 || this.#taken + length > this.#chunks[last]!.length) {
+      this.#addChunk(length);
+      last++;
+    }
+    const start = this.#taken;
+    copyRange(bytes, view, from, to, this.#chunks[last]!, this.#views[last]!, start);
+    this.#taken = start + length;
+    this.#chunkOf[count] = last;
+    this.#starts[count] = start;
+    this.#ends[count] = start + length;
+    this.hashes[count] = hash;
+    this.count++;
+    this.bytes += length;
+  }
+
+  read(index: number, into: Span): Span {
+    const chunk = this.#chunkOf[index]!;
+    return into.set(this.#chunks[chunk]!, this.#starts[index]!, this.#ends[index]!, this.#views[chunk]!);
+  }
+
+  /** Whether a member is this one. */
+  is(index: number, { bytes, from, to }: Span): boolean {
+    const start = this.#starts[index]!;
+    const end = this.#ends[index]!;
+    return (
+      end - start === to - from &&
+      this.#chunks[this.#chunkOf[index]!]!.compare(bytes, from, to, start, end) === 0
+    );
+  }
+
+  /** The next three bytes of a member, and in the lowest byte how many there are. So the numbers have the order of the members. */
+  wordAt(index: number, place: number): number {
+    const at = this.#starts[index]! + place * 3;
+    const left = this.#ends[index]! - at;
+    const view = this.#views[this.#chunkOf[index]!]!;
+    if (left > 3) return ((view.getUint32(at) & 0xffffff00) | 3) >>> 0;
+    if (left <= 0) return 0;
+    let word = left;
+    for (let i = 0; i < left; i++) word |= view.getUint8(at + i) << (24 - 8 * i);
+    return word >>> 0;
+  }
+
+  /** The indexes of all members in the order of their hashes. */
+  orderByHash(pace: Pace): Generator<"replying", Uint32Array> {
+    return sortByWords(this.count, new ByHash(this), pace);
+  }
+
+  #addChunk(length: number): void {
+    const bytes = Math.max(length, this.#chunks.length === 0 ? firstChunkBytes : chunkBytes);
+    const chunk = Buffer.allocUnsafeSlow(bytes);
+    this.#chunks.push(chunk);
+    this.#views.push(viewOf(chunk));
+    this.#taken = 0;
+  }
+
+  #grow(): void {
+    const { count } = this;
+    const grown = <T extends Int32Array | Uint32Array | Uint16Array>(into: T, from: T): T => {
+      into.set(from);
+      return into;
+    };
+    this.hashes = grown(new Int32Array(count * 2), this.hashes);
+    this.#chunkOf = grown(new Uint16Array(count * 2), this.#chunkOf);
+    this.#starts = grown(new Uint32Array(count * 2), this.#starts);
+    this.#ends = grown(new Uint32Array(count * 2), this.#ends);
+  }
+}
+
+/** Steps to read a member, to compute its hash, and to gather it. */
+export function stepsToGather({ length }: Span): number {
+  return 3 * stepsPerElement + length * (1 + stepsPerHashedByte);
+}
+
+/** Orders members by their hashes, and by their bytes where those are equal. */
+class ByHash implements Worded {
+  readonly leastWords = 1;
+  readonly #members: GatheredMembers;
+
+  constructor(members: GatheredMembers) {
+    this.#members = members;
+  }
+
+  wordAt(index: number, place: number): number {
+    return place === 0 ? this.#members.hashes[index]! >>> 0 : this.#members.wordAt(index, place - 1);
+  }
+}
+
+const firstChunkBytes = 16_384;
+const chunkBytes = 1_048_576;
+/** More memory than this is not kept for the next command. */
+const keptBytes = 65_536;
+const membersKept = 4_096;

@@ -1,0 +1,54 @@
+import type { Span } from "../../collections/item.ts";
+import { GatheredMembers } from "./gathered-members.ts";
+
+/** Gathered members, each of which is there once. A table finds them by their hashes. */
+export class MemberTable extends GatheredMembers {
+  /** Numbers of members plus 1, from the slot on where their hash leads; 0: free. */
+  #slots = new Int32Array(0);
+
+  override clear(): void {
+    super.clear();
+    if (this.#slots.length > slotsKept) this.#slots = new Int32Array(0);
+    else this.#slots.fill(0);
+  }
+
+  /** Adds a member if it is not here yet, and returns its index. All members must come in this way. */
+  addNew(member: Span, hash: number): number {
+    if (this.count * 2 >= this.#slots.length) this.#growTable();
+    const slot = this.#slotOf(member, hash);
+    if (this.#slots[slot] === 0) {
+      this.add(member, hash);
+      this.#slots[slot] = this.count;
+    }
+    return this.#slots[slot]! - 1;
+  }
+
+  /** Whether a member is here, where all came by `addNew`. */
+  has(member: Span, hash: number): boolean {
+    return this.count > 0 && this.#slots[this.#slotOf(member, hash)] !== 0;
+  }
+
+  /** The slot of a member, or the free one where it belongs. */
+  #slotOf(member: Span, hash: number): number {
+    const mask = this.#slots.length - 1;
+    let slot = hash & mask;
+    for (;;) {
+      const number = this.#slots[slot]!;
+      if (number === 0 || (this.hashes[number - 1] === hash && this.is(number - 1, member))) return slot;
+      slot = (slot + 1) & mask;
+    }
+  }
+
+  #growTable(): void {
+    this.#slots = new Int32Array(Math.max(64, this.#slots.length * 2));
+    const mask = this.#slots.length - 1;
+    for (let index = 0; index < this.count; index++) {
+      let slot = this.hashes[index]! & mask;
+      while (this.#slots[slot] !== 0) slot = (slot + 1) & mask;
+      this.#slots[slot] = index + 1;
+    }
+  }
+}
+
+/** A larger table is not kept for the next command. */
+const slotsKept = 16_384;

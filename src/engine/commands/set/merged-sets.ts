@@ -1,0 +1,92 @@
+import { HashMerge } from "../../collections/hash-merge.ts";
+import { HashWalk } from "../../collections/hash-walk.ts";
+import { countOf, isTree, itemBytesOf } from "../../collections/head.ts";
+import { Span } from "../../collections/item.ts";
+import type { Execution } from "../../execution.ts";
+import { stepsPerElement, stepsPerHashedByte, stepsPerLookup } from "../../work.ts";
+import { needsSlices, type Pace } from "../shared/pace.ts";
+
+/**
+ * Commands that make one set of several have two ways. They look for the members of one set in the others, or they go through all
+ * sets side by side (hash-merge.ts). Here is what each way costs, counted in members that are looked for.
+ */
+
+/** The work to go through sets of these sizes side by side. */
+export function workOfMerge(counts: readonly number[]): number {
+  return Math.ceil(sumOf(counts) / mergedPerLookup);
+}
+
+/** The least work to find what all sets have: the members of the smallest one can be looked for in the others. */
+export function workOfIntersection(counts: readonly number[]): number {
+  const smallest = counts.reduce((least, count) => Math.min(least, count), Number.POSITIVE_INFINITY);
+  return Math.min(smallest * Math.max(1, counts.length - 1), workOfMerge(counts));
+}
+
+/** The least work to find what only the first set has: its members can be looked for in the others. */
+export function workOfDifference(counts: readonly number[]): number {
+  return Math.min(counts[0]! * Math.max(1, counts.length - 1), workOfMerge(counts));
+}
+
+/** Whether work for so many lookups in the sets of these records is too much for one turn; 0: a key is absent. */
+export function isLongWork(
+  { keyspace: { arena }, command }: Execution,
+  handles: readonly number[],
+  lookups: number,
+): boolean {
+  let bytes = 0;
+  for (const handle of handles)
+    if (handle !== 0)
+      bytes += itemBytesOf(arena, handle) * Math.min(1, (lookups * mergedPerLookup) / countOf(arena, handle));
+  // To store a result takes several times as long as to find it.
+  return needsSlices(command.isWrite ? 4 * lookups : lookups, bytes);
+}
+
+/** Steps to read a member, and to look for it in so many sets. */
+export function stepsToLookUp({ length }: Span, sets: number): number {
+  return sets * (stepsPerLookup + length * stepsPerHashedByte) + length;
+}
+
+/** Whether so many lookups are the better way. */
+export function isQuicker(lookups: number, counts: readonly number[]): boolean {
+  return sumOf(counts) <= fewMembers || lookups <= workOfMerge(counts);
+}
+
+export function sumOf(counts: readonly number[]): number {
+  return counts.reduce((sum, count) => sum + count, 0);
+}
+
+/**
+ * Visits the members of all sets or sorted sets, each once, until `visit` returns false; then the result is false. `handleOf` gives
+ * the present record of a set by its number; 0: its key is absent.
+ */
+export function* eachMerged(
+  { keyspace }: Execution,
+  sets: number,
+  handleOf: (index: number) => number,
+  pace: Pace,
+  visit: (merge: HashMerge) => boolean,
+): Generator<"reading", boolean> {
+  const merge = new HashMerge();
+  for (let i = 0; i < sets; i++) {
+    const handle = handleOf(i);
+    if (handle === 0) continue;
+    const walk = new HashWalk(keyspace, handle, i);
+    merge.add(walk);
+    // The members of a small set have been brought into the order of their hashes.
+    const ordered = isTree(keyspace.arena, handle) ? 1 : walk.pack.count;
+    if (pace.isDueAfter(ordered * stepsPerLookup)) yield "reading";
+  }
+  const stepsPerMerged = stepsPerElement * (1 + Math.ceil(Math.log2(sets)));
+  while (merge.next()) {
+    if (!visit(merge)) return false;
+    if (pace.isDueAfter(merge.found * (stepsPerMerged + merge.read(member).length))) yield "reading";
+  }
+  return true;
+}
+
+const member: Span = new Span();
+
+/** How many members a merge goes through in the time in which one member is looked for in a large set. */
+export const mergedPerLookup = 8;
+/** Up to so many members, it does not pay to bring small sets into the order of hashes. */
+export const fewMembers = 1_000;

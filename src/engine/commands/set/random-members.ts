@@ -1,0 +1,142 @@
+import { limits } from "../../../base/limits.ts";
+import { Span } from "../../collections/item.ts";
+import { MemberSet } from "../../collections/member-set.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { stepsPerElement, stepsPerLookup } from "../../work.ts";
+import { openToRead, openToWrite, readCount, readInteger, replySpan, syntaxError } from "../shared/access.ts";
+import { ElementReply } from "../shared/element-reply.ts";
+import { type Paused, pausesAfter, walk } from "../shared/long-walk.ts";
+import { Pace } from "../shared/pace.ts";
+import { drawBelow, drawDifferent, seedWrite } from "../shared/random.ts";
+
+/** Commands that choose members of a set at random. */
+export const setDrawCommands: EngineCommands = {
+  spop: { run: spop, room: "result", changes: "spop" },
+  srandmember: { run: srandmember, room: "none", changes: "nothing" },
+};
+
+const set = new MemberSet();
+const member = new Span();
+
+function spop(x: Execution): void {
+  const { args, out } = x;
+  if (args.count > 3) {
+    out.error(syntaxError);
+    return;
+  }
+  const isOne = args.count === 2;
+  const wanted = isOne ? 1 : readCount(x, 2, 0, "ERR value is out of range, must be positive");
+  if (wanted === undefined || !openToWrite(x, set)) return;
+  const { count } = set;
+  if (isOne && count === 0) {
+    out.null();
+    return;
+  }
+  const drawn = Math.min(wanted, count);
+  if (drawn < count && isTooMany(x, drawn)) return;
+  walk(x, set, { elements: drawn, steps: (own, opened) => answerAndRemove(own, opened, drawn) });
+}
+
+function* answerAndRemove(x: Execution, opened: MemberSet, drawn: number): Paused {
+  const { elements, count } = opened;
+  seedWrite(x);
+  const reply = beginReply(x);
+  if (x.args.count > 2) x.out.set(drawn);
+  if (drawn === count) {
+    if ((yield* replyAll(x, opened, reply)) && count > 0) elements.empty();
+    return;
+  }
+  const ranks = yield* drawDifferent(x, drawn, count);
+  const pace = new Pace(x);
+  for (let i = 0; i < drawn; i++) {
+    if (pausesAfter(i) || pace.isDue()) yield;
+    if (!reply.write(opened.readAt(ranks[i]!, member))) return;
+  }
+  // From the last to the first, so that the others keep their ranks.
+  for (let i = drawn - 1; i >= 0; i--) {
+    if (i > 0 && pace.isDueAfter(stepsPerLookup)) yield;
+    elements.seekRank(ranks[i]!);
+    elements.remove();
+  }
+}
+
+function beginReply(x: Execution): ElementReply {
+  const reply = new ElementReply("use a smaller count");
+  reply.begin(x);
+  return reply;
+}
+
+function srandmember(x: Execution): void {
+  const { args, out } = x;
+  if (args.count > 3) {
+    out.error(syntaxError);
+    return;
+  }
+  if (args.count === 3) {
+    drawSeveral(x);
+    return;
+  }
+  if (!openToRead(x, set)) return;
+  if (set.count === 0) out.null();
+  else {
+    set.readAt(drawBelow(x, set.count), member);
+    x.work += member.length;
+    replySpan(x, member);
+  }
+}
+
+function drawSeveral(x: Execution): void {
+  const given = readInteger(x, 2);
+  if (given === undefined) return;
+  if (given < -longMax) {
+    x.out.error(`ERR value is out of range, value must between ${-longMax} and ${longMax}`);
+    return;
+  }
+  if (!openToRead(x, set)) return;
+  const { count } = set;
+  const wanted = Math.abs(Number(given));
+  const drawn = count === 0 ? 0 : given < 0 ? wanted : Math.min(wanted, count);
+  const isAll = given > 0 && drawn === count;
+  if (!isAll && isTooMany(x, drawn)) return;
+  walk(x, set, { elements: drawn, steps: (own, opened) => answerDrawn(own, opened, drawn, given > 0) });
+}
+
+function* answerDrawn(x: Execution, opened: MemberSet, drawn: number, areDifferent: boolean): Paused {
+  const { count } = opened;
+  const reply = beginReply(x);
+  x.out.array(drawn);
+  if (areDifferent && drawn === count) {
+    yield* replyAll(x, opened, reply);
+    return;
+  }
+  const ranks = areDifferent ? yield* drawDifferent(x, drawn, count) : undefined;
+  const pace = new Pace(x);
+  for (let i = 0; i < drawn; i++) {
+    if (pausesAfter(i) || pace.isDue()) yield;
+    if (!reply.write(opened.readAt(ranks?.[i] ?? drawBelow(x, count), member))) return;
+  }
+}
+
+/** Writes all members. Returns false if they are too long for a reply. */
+function* replyAll(x: Execution, opened: MemberSet, reply: ElementReply): Paused<boolean> {
+  const pace = new Pace(x);
+  for (let isThere = opened.first(), passed = 0; isThere; isThere = opened.next(), passed++) {
+    if (pausesAfter(passed) || pace.isDue()) yield;
+    if (!reply.write(opened.read(member))) return false;
+  }
+  return true;
+}
+
+/** Whether a command would draw so many members that others wait too long. If so, answers the error. */
+function isTooMany(x: Execution, drawn: number): boolean {
+  if (drawn > 1) x.work += Math.min(drawn, limits.drawsMax) * stepsPerDraw;
+  if (drawn <= limits.drawsMax) return false;
+  x.out.error(
+    `TOO_LARGE ${x.command.name.toUpperCase()} draws ${limits.drawsMax} members at a time, use several calls`,
+  );
+  return true;
+}
+
+/** Steps for a random number and the way to the member with that rank, beside those for each element. */
+const stepsPerDraw = 5 * stepsPerElement;
+const longMax = 2n ** 63n - 1n;

@@ -1,0 +1,114 @@
+import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
+import { Span } from "../../collections/item.ts";
+import { MemberSet } from "../../collections/member-set.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import {
+  nameChanges,
+  openToRead,
+  openToWrite,
+  readArgument,
+  sameArguments,
+  wrongType,
+} from "../shared/access.ts";
+import { ElementReply } from "../shared/element-reply.ts";
+import { scanElements } from "../shared/element-scan.ts";
+import { answerInSlices, isLongListing, writeKey } from "../shared/long-listing.ts";
+import { readCursor, readScanOptions } from "../shared/scan-options.ts";
+
+/** Commands on one set, and SMOVE. */
+export const memberSetCommands: EngineCommands = {
+  sadd: { run: sadd, room: "elements", changes: "sadd" },
+  srem: { run: srem, room: "elements", changes: "srem" },
+  sismember: { run: sismember, room: "none", changes: "nothing" },
+  smismember: { run: smismember, room: "none", changes: "nothing" },
+  scard: { run: scard, room: "none", changes: "nothing" },
+  smembers: { run: smembers, room: "none", changes: "nothing", isLong: ([count = 0]) => count },
+  smove: { run: smove, room: "elements", changes: "srem" },
+  sscan: { run: sscan, room: "none", changes: "nothing" },
+};
+
+const set = new MemberSet();
+/** The set that SMOVE adds to. */
+const target = new MemberSet();
+const member = new Span();
+const reply = new ElementReply("use SSCAN");
+
+function sadd(x: Execution): void {
+  if (!openToWrite(x, set)) return;
+  set.expect(x, 2);
+  let added = 0;
+  for (let i = 2; i < x.args.count; i++) if (set.add(readArgument(x, i, member))) added++;
+  x.out.integer(added);
+}
+
+function srem(x: Execution): void {
+  if (!openToWrite(x, set)) return;
+  let removed = 0;
+  for (let i = 2; i < x.args.count && set.count > 0; i++)
+    if (set.remove(readArgument(x, i, member))) removed++;
+  x.out.integer(removed);
+}
+
+function sismember(x: Execution): void {
+  if (openToRead(x, set)) x.out.integer(set.has(readArgument(x, 2, member)) ? 1 : 0);
+}
+
+function smismember(x: Execution): void {
+  if (!openToRead(x, set)) return;
+  x.out.array(x.args.count - 2);
+  for (let i = 2; i < x.args.count; i++) x.out.integer(set.has(readArgument(x, i, member)) ? 1 : 0);
+}
+
+function scard(x: Execution): void {
+  if (openToRead(x, set)) x.out.integer(set.count);
+}
+
+function smembers(x: Execution): void {
+  if (!openToRead(x, set)) return;
+  const { elements, count } = set;
+  if (isLongListing(x, elements, count)) {
+    const begin = (out: ReplyWriter): void => out.set(count);
+    answerInSlices(x, elements, { from: 0, to: count, advice: "use SSCAN", begin, write: writeKey });
+    return;
+  }
+  reply.begin(x);
+  x.out.set(count);
+  if (set.first()) reply.writeMany(elements, count);
+}
+
+function smove(x: Execution): void {
+  if (!openToWrite(x, set)) return;
+  if (set.count === 0) {
+    x.out.integer(0);
+    return;
+  }
+  if (!target.open(x, 2)) {
+    wrongType(x);
+    return;
+  }
+  const isThere = set.has(readArgument(x, 3, member));
+  x.out.integer(isThere ? 1 : 0);
+  if (!isThere || sameArguments(x, 1, 2)) return;
+  set.elements.remove();
+  nameChanges(x, "sadd");
+  target.add(member);
+}
+
+function sscan(x: Execution): void {
+  const cursor = readCursor(x, 2);
+  if (cursor === undefined || !openToRead(x, set)) return;
+  if (set.count === 0) {
+    // Redis looks at the options only where there is a set.
+    x.out.array(2);
+    x.out.bulkText("0");
+    x.out.array(0);
+    return;
+  }
+  const options = readScanOptions(x, 3, undefined);
+  if (options === undefined) return;
+  scanElements(x, set.elements, cursor, options, (out) => {
+    set.read(member);
+    out.bulk(member.bytes, member.from, member.to, member.view);
+    return 1;
+  });
+}

@@ -1,0 +1,16 @@
+import { limits } from "../../../base/limits.ts";
+import type { Execution } from "../../execution.ts";
+import { broughtBy } from "../../version.ts";
+
+/** Whether the command is subject to the limits and the work accounting of engine version 8. */
+export function isContained({ engine }: Pick<Execution, "engine">): boolean {
+  return engine.version >= broughtBy.containment;
+}
+
+/**
+ * Counts steps of work that engine versions before 8 did not count. One call counts at most a quarter of a transaction's limit,
+ * so a transaction may still contain such a command at any data size, but cannot repeat it without bound.
+ */
+export function addWork(x: Pick<Execution, "engine" | "work">, steps: number): void {
+  if (isContained(x)) x.work += Math.min(steps, limits.transactionWorkMax / 4);
+}

@@ -1,0 +1,92 @@
+import { limits } from "../../../base/limits.ts";
+import type { Elements } from "../../collections/elements.ts";
+import { Span } from "../../collections/item.ts";
+import type { Pack } from "../../collections/pack.ts";
+import type { Execution } from "../../execution.ts";
+import { stepsPerElement } from "../../work.ts";
+import { replySpan } from "./access.ts";
+import { givesUp } from "./pace.ts";
+
+/**
+ * Writes the elements of a reply, and refuses a reply that becomes too long. Counts the bytes itself: on members that only
+ * apply a write, the reply is dropped as it is written, and all members must come to the same result.
+ */
+export class ElementReply {
+  /** What a client can do instead, for the error. */
+  readonly #advice: string;
+  #x!: Execution;
+  #start = 0;
+  #bytes = 0;
+
+  constructor(advice: string) {
+    this.#advice = advice;
+  }
+
+  /** Begins a reply. The caller then writes its header, and `write` the elements. */
+  begin(x: Execution): void {
+    this.#x = x;
+    this.#start = x.out.length;
+    this.#bytes = 0;
+  }
+
+  /** Writes an element. If the reply would be too long, or no work is left, an error takes its place and the result is false. */
+  write(element: Span): boolean {
+    const x = this.#x;
+    const bytes = element.to - element.from + bulkBytes;
+    this.#bytes += bytes;
+    if (this.#bytes > limits.listingBytesMax) return this.#refuse();
+    x.work += stepsPerElement + bytes;
+    if (givesUp(x, this.#start)) return false;
+    replySpan(x, element);
+    return true;
+  }
+
+  /** Writes `count` elements of a list or a set, from the present one on, or ends with an error as `write` does. */
+  writeMany(elements: Elements, count: number): void {
+    for (let left = count; left > 0 && elements.isAtElement; ) {
+      const { pack } = elements;
+      const near = Math.min(left, pack.count - pack.slot);
+      left -= near;
+      if (this.#writeAtOnce(pack, near)) continue;
+      for (let i = 0; i < near; i++, pack.forward()) {
+        pack.readKey(pack.at, present);
+        if (!this.write(present)) return;
+      }
+    }
+  }
+
+  /**
+   * Writes elements of a pack as they stand, if they are short. Returns false, and writes nothing, if not, or if they would pass a bound:
+   * members have different leaves, and must all stop at the same element.
+   */
+  #writeAtOnce(pack: Pack, count: number): boolean {
+    const end = pack.prefixBytes === 0 ? pack.afterShortTexts(pack.at, count) : 0;
+    if (end === 0) return false;
+    const x = this.#x;
+    const bytes = end - pack.at - count + count * bulkBytes;
+    const work = x.work + count * stepsPerElement + bytes;
+    if (this.#bytes + bytes > limits.listingBytesMax || work > x.workLeft) return false;
+    this.#bytes += bytes;
+    x.work = work;
+    x.out.bulks(pack.view, pack.at, end, count);
+    pack.at = end;
+    pack.slot += count;
+    return true;
+  }
+
+  #refuse(): false {
+    const { out, command } = this.#x;
+    out.truncate(this.#start);
+    out.error(tooLong(command.name, this.#advice));
+    return false;
+  }
+}
+
+const present = new Span();
+
+export function tooLong(name: string, advice: string): string {
+  return `TOO_LARGE ${name.toUpperCase()} would answer more than ${limits.listingBytesMax} bytes, ${advice}`;
+}
+
+/** At least as many bytes as stand around an element in a reply. */
+export const bulkBytes = 16;

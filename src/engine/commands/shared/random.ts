@@ -1,0 +1,90 @@
+import { limits } from "../../../base/limits.ts";
+import type { Execution } from "../../execution.ts";
+import { stepsPerDraw } from "../../work.ts";
+import { readInteger, syntaxError } from "./access.ts";
+import { type Paused, pausesAfter } from "./long-walk.ts";
+
+/**
+ * Random choices of commands. A number comes from the time and the count of draws, so that a transaction draws the same on
+ * every member.
+ */
+export function draw(x: Execution): number {
+  x.draws = (x.draws + 1) | 0;
+  return mix(x.draws ^ (x.now | 0));
+}
+
+/**
+ * Makes the draws of a write the same on every member: outside a transaction, too, they then come from the revision. Call this
+ * before the first draw.
+ */
+export function seedWrite(x: Execution): void {
+  if (x.maySlice) x.draws = Math.imul(x.engine.revision, 0x9e3779b1);
+}
+
+/** Draws a whole number from 0 up to, and without, `end`. */
+export function drawBelow(x: Execution, end: number): number {
+  x.draws = (x.draws + 1) | 0;
+  x.work += stepsPerDraw;
+  // The count is mixed first: else a draw would meet the number of an earlier one whenever both change together.
+  return Math.floor((mix(mix(x.draws) + (x.now | 0)) / 2 ** 32) * end);
+}
+
+/** Draws `count` different numbers below `end`, each set of them equally likely (Floyd). Answers them in rising order. */
+export function* drawDifferent(x: Execution, count: number, end: number): Paused<Float64Array> {
+  if (count > limits.elementsPerSlice) return yield* drawMany(x, count, end);
+  const drawn = new Set<number>();
+  for (let last = end - count; last < end; last++) {
+    const number = drawBelow(x, last + 1);
+    drawn.add(drawn.has(number) ? last : number);
+  }
+  return Float64Array.from(drawn).sort();
+}
+
+/** Draws the same numbers as `drawDifferent`, and notes them as bits: a large Set cannot grow or be sorted in slices. */
+function* drawMany(x: Execution, count: number, end: number): Paused<Float64Array> {
+  const bits = new Int32Array(Math.ceil(end / 32));
+  for (let last = end - count; last < end; last++) {
+    if (pausesAfter(last)) yield;
+    const number = drawBelow(x, last + 1);
+    const chosen = (bits[number >>> 5]! & (1 << number)) === 0 ? number : last;
+    bits[chosen >>> 5]! |= 1 << chosen;
+  }
+  const drawn = new Float64Array(count);
+  for (let word = 0, found = 0; found < count; word++) {
+    if (pausesAfter(word)) yield;
+    for (let rest = bits[word]!; rest !== 0; rest &= rest - 1)
+      drawn[found++] = word * 32 + 31 - Math.clz32(rest & -rest);
+  }
+  return drawn;
+}
+
+/**
+ * Reads `count [option]` from argument 2 on as HRANDFIELD and ZRANDMEMBER do: how many elements to draw, negative if one may come
+ * several times. If something is wrong, answers the error and returns undefined.
+ */
+export function readDraws(x: Execution, option: "withvalues" | "withscores"): number | undefined {
+  const { args } = x;
+  const count = readInteger(x, 2);
+  if (count === undefined) return undefined;
+  const hasOption = args.count === 4 && args.is(3, option);
+  if (count < -longMax) {
+    x.out.error(`ERR value is out of range, value must between ${-longMax} and ${longMax}`);
+  } else if (args.count > 3 && !hasOption) {
+    x.out.error(syntaxError);
+  } else if (hasOption && (count < -longMax / 2n || count > longMax / 2n)) {
+    x.out.error("ERR value is out of range");
+  } else {
+    return Number(count);
+  }
+  return undefined;
+}
+
+const longMax = 2n ** 63n - 1n;
+
+/** The last step of MurmurHash3 (Appleby): every bit of the result depends on every bit of the seed. */
+export function mix(seed: number): number {
+  let hash = seed;
+  hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
+  hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
+  return (hash ^ (hash >>> 16)) >>> 0;
+}

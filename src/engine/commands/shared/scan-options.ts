@@ -1,0 +1,71 @@
+import type { Glob } from "../../../base/glob.ts";
+import { limits } from "../../../base/limits.ts";
+import { kindNames } from "../../collections/head.ts";
+import type { Execution } from "../../execution.ts";
+import { readPattern } from "../keys/key-walk.ts";
+import { readInteger, syntaxError } from "./access.ts";
+
+/** What SCAN, HSCAN, SSCAN and ZSCAN are asked for. */
+export interface ScanOptions {
+  glob: Glob | undefined;
+  count: number;
+  /** The kind of value that TYPE of SCAN asks for; undefined: any. */
+  kind: number | undefined;
+  /** Whether HSCAN answers values, too. */
+  hasValues: boolean;
+}
+
+/** Reads a cursor as `strtoul` of C does: a sign is allowed, and an empty argument is 0. If it is none, answers the error. */
+export function readCursor(x: Execution, index: number): number | undefined {
+  const cursor = parseCursor(x.args.text(index));
+  if (cursor === undefined) x.out.error("ERR invalid cursor");
+  return cursor;
+}
+
+function parseCursor(text: string): number | undefined {
+  const match = /^([+-]?)(\d*)$/.exec(text);
+  if (match === null) return undefined;
+  const [, sign, digits = ""] = match;
+  const significant = digits.replace(/^0+/, "");
+  if (significant.length > 20 || (sign !== "" && digits === "")) return undefined;
+  const size = BigInt(significant);
+  if (size >= 2n ** 64n) return undefined;
+  return Number(BigInt.asUintN(64, sign === "-" ? -size : size));
+}
+
+/**
+ * Reads MATCH and COUNT from argument `first` on, and the option that only one command has. If an option is wrong, answers
+ * the error and returns undefined.
+ */
+export function readScanOptions(
+  x: Execution,
+  first: number,
+  own: "type" | "novalues" | undefined,
+): ScanOptions | undefined {
+  const { args } = x;
+  const found: ScanOptions = { glob: undefined, count: 10, kind: undefined, hasValues: true };
+  for (let i = first; i < args.count; i++) {
+    const hasNext = i + 1 < args.count;
+    if (hasNext && args.is(i, "count")) {
+      const count = readInteger(x, ++i);
+      if (count === undefined) return undefined;
+      if (count < 1) return refuse(x);
+      found.count = Math.min(Number(count), limits.scanCountMax);
+    } else if (hasNext && args.is(i, "match")) {
+      found.glob = readPattern(x, ++i);
+      if (found.glob === undefined) return undefined;
+    } else if (hasNext && own === "type" && args.is(i, "type")) {
+      found.kind = kindNames.indexOf(args.text(++i).toLowerCase());
+    } else if (own === "novalues" && args.is(i, "novalues")) {
+      found.hasValues = false;
+    } else {
+      return refuse(x);
+    }
+  }
+  return found;
+}
+
+function refuse(x: Execution): undefined {
+  x.out.error(syntaxError);
+  return undefined;
+}

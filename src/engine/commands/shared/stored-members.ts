@@ -1,0 +1,177 @@
+import { viewOf } from "../../../base/words.ts";
+import { kinds } from "../../collections/head.ts";
+import { Item, Span } from "../../collections/item.ts";
+import { List } from "../../collections/list.ts";
+import { MemberSet } from "../../collections/member-set.ts";
+import { NewCollection } from "../../collections/new-collection.ts";
+import { setScore } from "../../collections/scores.ts";
+import { SortedSet } from "../../collections/sorted-set.ts";
+import type { TreeBuilder } from "../../collections/tree-builder.ts";
+import type { Execution } from "../../execution.ts";
+import { stepsPerChange } from "../../work.ts";
+import type { GatheredMembers } from "../set/gathered-members.ts";
+import type { ScoredMembers } from "../sorted-set/scored-members.ts";
+import { findKey, removeRecord } from "./access.ts";
+import { forEachBelow, type Steps } from "./long-work.ts";
+import type { Pace } from "./pace.ts";
+
+/**
+ * Stores gathered elements as a new collection, in the place of whatever the key holds that an argument names. Without elements the
+ * key goes. A few short ones are added one by one. Others are built up aside, with pauses, and take their place at the end.
+ */
+
+export function* storeSet(
+  x: Execution,
+  key: number,
+  members: GatheredMembers,
+  pace: Pace,
+  deadline: number = 0,
+): Steps {
+  const { count, hashes } = members;
+  if (isLarge(count, members.bytes)) {
+    const order = yield* members.orderByHash(pace);
+    const made = new NewCollection(x.keyspace, kinds.set);
+    yield* forEachBelow(count, pace, (i) => {
+      const index = order[i]!;
+      members.read(index, item.key);
+      item.high = hashes[index]!;
+      return add(made.elements, item);
+    });
+    made.put(x, key, encodings.set, deadline);
+  } else if (begins(x, key, set, count, deadline)) {
+    set.elements.expect(members.bytes + count);
+    for (let i = 0; i < count; i++) set.add(members.read(i, member));
+  }
+}
+
+export function* storeSortedSet(
+  x: Execution,
+  key: number,
+  members: ScoredMembers,
+  pace: Pace,
+  deadline: number = 0,
+): Steps {
+  const { count, scores, hashes } = members;
+  const order = yield* members.order(pace);
+  if (isLarge(count, members.bytes)) {
+    const made = new NewCollection(x.keyspace, kinds.zset);
+    yield* forEachBelow(count, pace, (i) => {
+      const index = order[i]!;
+      members.read(index, item.key);
+      setScore(item, scores[index]!);
+      return add(made.elements, item);
+    });
+    yield "replying";
+    const byHash = yield* members.orderByHash(pace);
+    yield* forEachBelow(count, pace, (i) => {
+      const index = byHash[i]!;
+      members.read(index, item.key);
+      setScore(item, scores[index]!);
+      scoreView.setInt32(0, item.high, true);
+      scoreView.setInt32(4, item.low, true);
+      item.high = hashes[index]!;
+      return add(made.members, item);
+    });
+    made.put(x, key, encodings.zset, deadline);
+  } else if (begins(x, key, sorted, count, deadline)) {
+    sorted.elements.expect(members.bytes + count * 9);
+    for (const i of order) sorted.append(members.read(i, member), scores[i]!);
+  }
+}
+
+/** Stores a hash that is too large for the small form. */
+export function* storeHash(
+  x: Execution,
+  key: number,
+  fields: GatheredMembers,
+  values: GatheredMembers,
+  pace: Pace,
+  deadline: number,
+): Steps {
+  const order = yield* fields.orderByHash(pace);
+  const made = new NewCollection(x.keyspace, kinds.hash);
+  const pair = new Item();
+  yield* forEachBelow(fields.count, pace, (i) => {
+    const index = order[i]!;
+    fields.read(index, pair.key);
+    values.read(index, pair.value);
+    pair.high = fields.hashes[index]!;
+    return add(made.elements, pair) + pair.value.length;
+  });
+  made.put(x, key, encodings.hash, deadline);
+}
+
+/** `read` gives the element with so many before it. */
+export function* storeList(
+  x: Execution,
+  key: number,
+  count: number,
+  read: (index: number, into: Span) => void,
+  pace: Pace,
+  deadline: number = 0,
+): Steps {
+  let bytes = 0;
+  for (let i = 0; i < count && !isLarge(count, bytes); i++) {
+    read(i, member);
+    bytes += member.length;
+  }
+  if (isLarge(count, bytes)) {
+    const made = new NewCollection(x.keyspace, kinds.list);
+    yield* forEachBelow(count, pace, (i) => {
+      read(i, item.key);
+      return add(made.elements, item);
+    });
+    made.put(x, key, encodings.list, deadline);
+  } else if (begins(x, key, list, count, deadline)) {
+    for (let i = 0; i < count; i++) {
+      read(i, member);
+      list.insert(i, member);
+    }
+  }
+}
+
+/** Adds an item to a tree that is being built, and returns the steps of work for that. */
+function add(tree: TreeBuilder, added: Item): number {
+  tree.add(added);
+  return stepsPerBuilt + added.key.length * stepsPerBuiltByte;
+}
+
+/** Whether a result has too many elements for Redis' small forms, or one that is too long for them. */
+function isLarge(count: number, bytes: number): boolean {
+  return count > few || bytes > few * shortBytes;
+}
+
+/** Opens a new collection for elements that are added next. Without elements, removes the key and returns false. */
+function begins(
+  x: Execution,
+  key: number,
+  { elements }: List | MemberSet | SortedSet,
+  count: number,
+  deadline: number,
+): boolean {
+  x.work += count * stepsPerChange;
+  const old = count === 0 ? findKey(x, key) : 0;
+  if (old !== 0) removeRecord(x, old);
+  if (count > 0) elements.openNew(x, key, deadline);
+  return count > 0;
+}
+
+/** Up to so many elements a result may have a small form, as Redis keeps sets of numbers. */
+const few = 512;
+/** Redis keeps no longer element in a small form. */
+const shortBytes = 64;
+const stepsPerBuilt = 150;
+/** A byte goes into memory that is new to the process, and those that neighbours share go into upper nodes, too. */
+const stepsPerBuiltByte = 2;
+/** What OBJECT ENCODING answers for collections with more elements: head.ts. */
+const encodings = { list: 0, set: 2, hash: 1, zset: 1 } as const;
+
+// Used within one step each.
+const set: MemberSet = new MemberSet();
+const sorted: SortedSet = new SortedSet();
+const list: List = new List();
+const member: Span = new Span();
+const item: Item = new Item();
+const score: Buffer = Buffer.alloc(8);
+const scoreView: DataView = viewOf(score);
+item.value.set(score, 0, 8, scoreView);

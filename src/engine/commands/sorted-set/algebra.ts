@@ -1,0 +1,380 @@
+import type { HashMerge } from "../../collections/hash-merge.ts";
+import { Span } from "../../collections/item.ts";
+import type { EngineCommands, Execution, Handler } from "../../execution.ts";
+import {
+  eachMerged,
+  fewMembers,
+  isLongWork,
+  isQuicker,
+  stepsToLookUp,
+  sumOf,
+  workOfDifference,
+  workOfIntersection,
+  workOfMerge,
+} from "../set/merged-sets.ts";
+import { findKey, readCount, readInteger, readKey, syntaxError, wrongType } from "../shared/access.ts";
+import { carryOut, forEachBelow, type LongWork, type Steps } from "../shared/long-work.ts";
+import type { Pace } from "../shared/pace.ts";
+import { storeSortedSet } from "../shared/stored-members.ts";
+import { isTooLong, MemberReply } from "./member-reply.ts";
+import { ScoredMembers } from "./scored-members.ts";
+import { ScoredSet } from "./scored-set.ts";
+import { readDouble } from "./sorted-sets.ts";
+
+/** Makes one sorted set of several. */
+interface Operation {
+  /** How many members it looks at, in sets of these sizes. */
+  readonly elements: (counts: readonly number[]) => number;
+  /** Puts the members into the task's result. */
+  readonly gather: (task: UnionTask, pace: Pace) => Gathering;
+  readonly isWeighed: boolean;
+}
+
+type Gathering = Generator<"reading", void>;
+
+const union: Operation = { elements: workOfMerge, gather: unite, isWeighed: true };
+const intersection: Operation = { elements: workOfIntersection, gather: intersect, isWeighed: true };
+const difference: Operation = { elements: workOfDifference, gather: subtract, isWeighed: false };
+
+/** Commands that put several sorted sets together, or compare them. Sets count as sorted sets whose scores are all 1. */
+export const sortedSetUnionCommands: EngineCommands = {
+  zunion: { run: combining(union), room: "none", changes: "nothing", isLong: workOfMerge },
+  zinter: { run: combining(intersection), room: "none", changes: "nothing", isLong: workOfIntersection },
+  zdiff: { run: combining(difference), room: "none", changes: "nothing", isLong: workOfDifference },
+  zunionstore: { run: combining(union), room: "result", changes: "zunionstore" },
+  zinterstore: { run: combining(intersection), room: "result", changes: "zinterstore" },
+  zdiffstore: { run: combining(difference), room: "result", changes: "zdiffstore" },
+  zintercard: { run: zintercard, room: "none", changes: "nothing", isLong: workOfIntersection },
+};
+
+/** A set that takes part: its key, its record (0: the key is absent), its size, and the factor for its scores. */
+interface Source {
+  /** The argument that names the key. */
+  readonly key: number;
+  handle: number;
+  readonly count: number;
+  weight: number;
+}
+
+/** Makes one score of two, in the order in which Redis adds and compares them. */
+type Aggregate = (score: number, other: number) => number;
+
+/** A product of infinity and zero, which is no number, does not count for the least and the highest score. */
+const aggregates: ReadonlyMap<string, Aggregate> = new Map([
+  ["sum", (score, other) => orZero(score + other)],
+  ["min", (score, other) => (score <= other || Number.isNaN(other) ? score : other)],
+  ["max", (score, other) => (score >= other || Number.isNaN(other) ? score : other)],
+]);
+
+const walked = new ScoredSet();
+const searched = new ScoredSet();
+const member = new Span();
+/** The result of the last command that is over, for the next one. */
+let spare: ScoredMembers | undefined;
+
+function combining(operation: Operation): Handler {
+  return function run(x) {
+    const isStored = x.command.isWrite;
+    const first = isStored ? 2 : 1;
+    const sources = readSources(x, first);
+    if (sources === undefined) return;
+    const options = readOptions(x, first + 1 + sources.length, sources, operation.isWeighed);
+    if (options === undefined) return;
+    begin(x, run, new UnionTask(x, sources, operation, options));
+  };
+}
+
+function begin(x: Execution, run: Handler, task: UnionTask): void {
+  carryOut(task, run);
+  if (x.slice !== undefined) return;
+  task.result.clear();
+  spare = task.result;
+}
+
+/** One command on its way through its sets. */
+class UnionTask implements LongWork {
+  x: Execution;
+  readonly sources: readonly Source[];
+  readonly elements: number;
+  readonly isLong: boolean;
+  readonly result: ScoredMembers = spare ?? new ScoredMembers();
+  readonly options: Options;
+  readonly #operation: Operation;
+
+  constructor(x: Execution, sources: readonly Source[], operation: Operation, options: Options) {
+    spare = undefined;
+    this.x = x;
+    this.sources = sources;
+    this.elements = operation.elements(sources.map(({ count }) => count));
+    this.isLong = isLongWork(
+      x,
+      sources.map(({ handle }) => handle),
+      this.elements,
+    );
+    this.options = options;
+    this.#operation = operation;
+  }
+
+  get firstKey(): number {
+    return this.sources[0]!.key;
+  }
+
+  get endOfKeys(): number {
+    return this.firstKey + this.sources.length;
+  }
+
+  reopen(): void {
+    for (const source of this.sources) source.handle = findKey(this.x, source.key);
+  }
+
+  *steps(pace: Pace): Steps {
+    const { result, options } = this;
+    yield* this.#operation.gather(this, pace);
+    const { x } = this;
+    if (options.ending !== undefined) options.ending(x);
+    else if (x.command.isWrite) {
+      yield* storeSortedSet(x, 1, result, pace);
+      x.out.integer(result.count);
+    } else if (!isTooLong(x, result.bytes, result.count)) {
+      const order = yield* result.order(pace);
+      const reply = new MemberReply();
+      reply.begin(x, result.count, options.hasScores);
+      yield* forEachBelow(order.length, pace, (i) => {
+        reply.write(result.read(order[i]!, member), result.scores[order[i]!]!);
+        return 0;
+      });
+    }
+  }
+}
+
+interface Options {
+  readonly aggregate: Aggregate;
+  readonly hasScores: boolean;
+  /** Writes the reply, where that is not the members. */
+  readonly ending?: (x: Execution) => void;
+}
+
+/**
+ * Reads `[WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>] [WITHSCORES]` from argument `first` on. If something is wrong,
+ * answers the error and returns undefined.
+ */
+function readOptions(
+  x: Execution,
+  first: number,
+  sources: readonly Source[],
+  isWeighed: boolean,
+): Options | undefined {
+  const { args } = x;
+  let aggregate = aggregates.get("sum");
+  let hasScores = false;
+  for (let i = first; i < args.count; i++) {
+    const left = args.count - i;
+    if (isWeighed && left > sources.length && args.is(i, "weights")) {
+      for (const source of sources) {
+        const weight = readDouble(x, ++i, "ERR weight value is not a float");
+        if (weight === undefined) return undefined;
+        source.weight = weight;
+      }
+    } else if (isWeighed && left > 1 && args.is(i, "aggregate")) {
+      aggregate = aggregates.get(args.text(++i).toLowerCase());
+    } else if (!x.command.isWrite && args.is(i, "withscores")) hasScores = true;
+    else aggregate = undefined;
+    if (aggregate === undefined) {
+      x.out.error(syntaxError);
+      return undefined;
+    }
+  }
+  return aggregate && { aggregate, hasScores };
+}
+
+/** Reads the number of keys at an argument, and finds the keys. If something is wrong, answers the error and returns undefined. */
+function readSources(x: Execution, at: number): Source[] | undefined {
+  const { args, out, command } = x;
+  const count = readInteger(x, at);
+  if (count === undefined) return undefined;
+  if (count < 1) {
+    out.error(`ERR at least 1 input key is needed for '${command.fullName}' command`);
+    return undefined;
+  }
+  if (at + Number(count) >= args.count) {
+    out.error(syntaxError);
+    return undefined;
+  }
+  const sources: Source[] = [];
+  for (let i = at + 1; i <= at + Number(count); i++) {
+    const handle = readKey(x, i);
+    if (!walked.open(x.keyspace, handle)) {
+      wrongType(x);
+      return undefined;
+    }
+    sources.push({ key: i, handle, count: walked.count, weight: 1 });
+  }
+  return sources;
+}
+
+/** The sets from the smallest to the largest. Redis adds scores in this order, on which the last digits of a sum depend. */
+function bySize(sources: readonly Source[]): Source[] {
+  return sources.toSorted((a, b) => a.count - b.count);
+}
+
+/** Opposite infinities add up to zero, and infinity times zero is zero. */
+function orZero(score: number): number {
+  return Number.isNaN(score) ? 0 : score;
+}
+
+function countsOf(sources: readonly Source[]): number[] {
+  return sources.map(({ count }) => count);
+}
+
+function unite({ x, sources, result, options }: UnionTask, pace: Pace): Gathering {
+  const { aggregate } = options;
+  const ordered = bySize(sources);
+  if (sumOf(countsOf(sources)) > fewMembers) {
+    return merged(x, ordered, pace, (merge) => {
+      const sum = aggregateOf(merge, ordered, aggregate, orZero);
+      return result.addScored(merge.read(member), sum, merge.hash);
+    });
+  }
+  return eachMember(x, ordered, 1, pace, (found, score, { weight }) => {
+    result.merge(found, hashOf(x, found), orZero(score * weight), aggregate);
+    return true;
+  });
+}
+
+/** Makes one score of those that a member has in several sets. `clean` is applied to each but the first. */
+function aggregateOf(
+  { having, found }: HashMerge,
+  sources: readonly Source[],
+  aggregate: Aggregate,
+  clean: (score: number) => number,
+): number {
+  let sum = orZero(having[0]!.score * sources[having[0]!.index]!.weight);
+  for (let i = 1; i < found; i++) {
+    const { score, index } = having[i]!;
+    sum = aggregate(sum, clean(score * sources[index]!.weight));
+  }
+  return sum;
+}
+
+function intersect({ x, sources, result, options }: UnionTask, pace: Pace): Gathering {
+  const { aggregate } = options;
+  const ordered = bySize(sources);
+  const [smallest, ...others] = ordered;
+  const lookups = Math.max(1, others.length);
+  if (!isQuicker(smallest!.count * lookups, countsOf(sources))) {
+    return merged(x, ordered, pace, (merge) => {
+      if (merge.found < ordered.length) return true;
+      const sum = aggregateOf(merge, ordered, aggregate, (score) => score);
+      return result.addScored(merge.read(member), sum, merge.hash);
+    });
+  }
+  return eachMember(x, [smallest!], lookups, pace, (found, score) => {
+    let sum = orZero(score * smallest!.weight);
+    for (const { handle, weight } of others) {
+      const other = scoreIn(x, handle, found);
+      if (other === undefined) return true;
+      sum = aggregate(sum, other * weight);
+    }
+    return result.addScored(found, sum, hashOf(x, found));
+  });
+}
+
+function subtract({ x, sources, result }: UnionTask, pace: Pace): Gathering {
+  const [first, ...others] = sources;
+  if (!isQuicker(first!.count * others.length, countsOf(sources))) {
+    return merged(x, sources, pace, (merge) => {
+      const { score, index } = merge.having[0]!;
+      if (merge.found > 1 || index > 0) return true;
+      return result.addScored(merge.read(member), score, merge.hash);
+    });
+  }
+  return eachMember(x, [first!], Math.max(1, others.length), pace, (found, score) => {
+    const isElsewhere = others.some(({ handle }) => scoreIn(x, handle, found) !== undefined);
+    return isElsewhere || result.addScored(found, score, hashOf(x, found));
+  });
+}
+
+function hashOf({ keyspace }: Execution, { bytes, from, to }: Span): number {
+  return keyspace.hashElement(bytes, from, to);
+}
+
+/** Visits the members of all sets, each once, in the order of their hashes: `eachMerged`. */
+function* merged(
+  x: Execution,
+  sources: readonly Source[],
+  pace: Pace,
+  visit: (merge: HashMerge) => boolean,
+): Gathering {
+  yield* eachMerged(x, sources.length, (i) => sources[i]!.handle, pace, visit);
+}
+
+/** Visits the members of some sets until `visit` returns false. It looks for each in `lookups` other sets. */
+function* eachMember(
+  { keyspace }: Execution,
+  sources: readonly Source[],
+  lookups: number,
+  pace: Pace,
+  visit: (found: Span, score: number, source: Source) => boolean,
+): Gathering {
+  for (const source of sources) {
+    for (let rank = 0; rank < source.count; ) {
+      let goesOn = true;
+      walked.open(keyspace, source.handle);
+      const isAtEnd = walked.forEach(rank, source.count, (found, score) => {
+        rank++;
+        goesOn = visit(found, score, source);
+        return goesOn && !pace.isDueAfter(stepsToLookUp(found, lookups));
+      });
+      if (!goesOn) return;
+      if (!isAtEnd) yield "reading";
+    }
+  }
+}
+
+/** The score of a member in a set; undefined if the set has no such member. */
+function scoreIn(x: Execution, handle: number, found: Span): number | undefined {
+  searched.open(x.keyspace, handle);
+  return searched.scoreOf(found);
+}
+
+/** ZINTERCARD numkeys key [key ...] [LIMIT limit]. */
+function zintercard(x: Execution): void {
+  const sources = readSources(x, 1);
+  if (sources === undefined) return;
+  const limit = readLimit(x, 2 + sources.length);
+  if (limit === undefined) return;
+  let count = 0;
+  const counting: Operation = {
+    ...intersection,
+    gather({ x: own, sources: all }, pace) {
+      const [smallest, ...others] = bySize(all);
+      const lookups = Math.max(1, others.length);
+      const take = (isCommon: boolean): boolean => {
+        if (isCommon) count++;
+        return count !== limit || limit === 0;
+      };
+      if (!isQuicker(smallest!.count * lookups, countsOf(all)))
+        return merged(own, all, pace, ({ found }) => take(found === all.length));
+      return eachMember(own, [smallest!], lookups, pace, (found) =>
+        take(others.every(({ handle }) => scoreIn(own, handle, found) !== undefined)),
+      );
+    },
+  };
+  const options: Options = { aggregate: Math.max, hasScores: false, ending: ({ out }) => out.integer(count) };
+  begin(x, zintercard, new UnionTask(x, sources, counting, options));
+}
+
+/** Reads `[LIMIT limit]`; 0: none. If something is wrong, answers the error and returns undefined. */
+function readLimit(x: Execution, first: number): number | undefined {
+  const { args } = x;
+  let limit: number | undefined = 0;
+  for (let i = first; i < args.count && limit !== undefined; i += 2) {
+    if (args.is(i, "limit") && i + 1 < args.count) {
+      limit = readCount(x, i + 1, 0, "ERR LIMIT can't be negative");
+    } else {
+      x.out.error(syntaxError);
+      return undefined;
+    }
+  }
+  return limit;
+}

@@ -1,0 +1,66 @@
+import { formatDouble } from "../../../base/double.ts";
+import { kinds } from "../../collections/head.ts";
+import { Span } from "../../collections/item.ts";
+import { SortedSet } from "../../collections/sorted-set.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { stepsPerHashedByte } from "../../work.ts";
+import { readTimeout, waitFor } from "../internal/waits.ts";
+import { readArgument, replySpan, wrongType } from "../shared/access.ts";
+import { popMembers, readMemberPop } from "./pops.ts";
+
+/** Commands that take members with the lowest or the highest score out of a sorted set, and wait for one if there is none. */
+export const sortedSetWaitCommands: EngineCommands = {
+  bzpopmin: { ...popping(false), room: "elements", changes: "zpopmin" },
+  bzpopmax: { ...popping(true), room: "elements", changes: "zpopmax" },
+  bzmpop: {
+    run: bzmpop,
+    serve: (x, key) => popMembers(x, { ...readMemberPop(x, 2)!, firstKey: key, endKey: key + 1 }),
+    room: "elements",
+    changes: "zpopmin",
+  },
+};
+
+const zset = new SortedSet();
+const member = new Span();
+
+/** BZPOPMIN and BZPOPMAX key [key ...] timeout. */
+function popping(isMax: boolean): Pick<EngineCommands[string], "run" | "serve"> {
+  return {
+    run: (x) => {
+      const endKey = x.args.count - 1;
+      const timeoutMs = readTimeout(x, endKey);
+      if (timeoutMs === undefined) return;
+      for (let key = 1; key < endKey; key++) if (popOne(x, key, isMax)) return;
+      waitFor(x, { kind: kinds.zset, firstKey: 1, endKey, timeoutMs });
+    },
+    serve: (x, key) => popOne(x, key, isMax),
+  };
+}
+
+/** Takes a member out of a sorted set, and answers key, member and score. Returns false, and answers nothing, if the set is empty. */
+function popOne(x: Execution, key: number, isMax: boolean): boolean {
+  if (!zset.open(x, key)) {
+    wrongType(x);
+    return true;
+  }
+  if (zset.count === 0) return false;
+  const first = isMax ? zset.count - 1 : 0;
+  x.out.array(3);
+  replySpan(x, readArgument(x, key, member));
+  zset.forEach(first, first + 1, false, (popped, score) => {
+    x.work += popped.length * (1 + stepsPerHashedByte);
+    replySpan(x, popped);
+    x.out.double(formatDouble(score));
+    return true;
+  });
+  zset.removeRange(first, 1);
+  return true;
+}
+
+/** BZMPOP timeout numkeys key [key ...] <MIN | MAX> [COUNT count]. */
+function bzmpop(x: Execution): void {
+  const wanted = readMemberPop(x, 2);
+  const timeoutMs = wanted && readTimeout(x, 1);
+  if (timeoutMs !== undefined && !popMembers(x, wanted!))
+    waitFor(x, { ...wanted!, kind: kinds.zset, timeoutMs });
+}

@@ -1,0 +1,77 @@
+import assert from "node:assert/strict";
+import { beforeEach, test } from "node:test";
+import { EngineClient } from "../../../../test/support/engine/harness.ts";
+import { limits } from "../../../base/limits.ts";
+
+let c: EngineClient;
+
+beforeEach(() => {
+  c = new EngineClient();
+});
+
+const members = Array.from({ length: 3_000 }, (_, i) => `m${i}`);
+
+function fill(client: EngineClient): void {
+  client.run("ZADD", "z", ...members.flatMap((member, i) => [i / 2, member]));
+}
+
+function textsOf(reply: unknown): string[] {
+  return (reply as Buffer[]).map(String);
+}
+
+test("ZSCAN finds every member that stays, while others come and go", () => {
+  fill(c);
+  const found = new Map<string, string>();
+  let cursor = "0";
+  let calls = 0;
+  do {
+    const [next, part] = c.reply("ZSCAN", "z", cursor, "COUNT", 50) as [Buffer, Buffer[]];
+    const texts = textsOf(part);
+    for (let i = 0; i < texts.length; i += 2) found.set(texts[i]!, texts[i + 1]!);
+    cursor = String(next);
+    // Odd members go, and new ones come.
+    c.run("ZREM", "z", `m${calls * 2 + 1}`);
+    c.run("ZADD", "z", calls, `new${calls++}`);
+  } while (cursor !== "0");
+  assert.ok(calls > 20, `${calls} calls`);
+  for (let i = 0; i < members.length; i += 2) assert.equal(found.get(`m${i}`), String(i / 2));
+  assert.equal(c.run("ZSCAN", "z", 0, "COUNT", 10_000, "MATCH", "m200"), '["0", ["m200", "100"]]');
+});
+
+test("ZRANDMEMBER draws different members, or with a negative count any", () => {
+  fill(c);
+  const drawn = textsOf(c.reply("ZRANDMEMBER", "z", 100));
+  assert.equal(new Set(drawn).size, 100);
+  assert.ok(drawn.every((member) => members.includes(member)));
+  assert.equal(new Set(textsOf(c.reply("ZRANDMEMBER", "z", 9_000))).size, members.length);
+  assert.equal(textsOf(c.reply("ZRANDMEMBER", "z", -9_000)).length, 9_000);
+  const [member, score] = textsOf(c.reply("ZRANDMEMBER", "z", 1, "WITHSCORES"));
+  assert.equal(Number(score), members.indexOf(member!) / 2);
+  assert.equal(
+    c.run("ZRANDMEMBER", "z", -limits.drawsMax - 1),
+    `-TOO_LARGE ZRANDMEMBER draws ${limits.drawsMax} members at a time, use several calls`,
+  );
+});
+
+test("in a transaction ZRANDMEMBER draws the same on every member", () => {
+  const other = new EngineClient();
+  const draws = [c, other].map((client) => {
+    fill(client);
+    if (client === other) client.run("ZRANDMEMBER", "z");
+    return client.transaction(["ZRANDMEMBER", "z", -20], ["ZRANDMEMBER", "z", 20], ["ZRANDMEMBER", "z"]);
+  });
+  assert.deepEqual(draws[0], draws[1]);
+});
+
+test("a reply that would be too long is refused, and takes no members out", () => {
+  Object.assign(limits, { listingBytesMax: 1_000_000 });
+  const long = "x".repeat(100_000);
+  const count = Math.ceil(limits.listingBytesMax / long.length) + 1;
+  for (let i = 0; i < count; i++) c.run("ZADD", "z", 0, `${long}${String.fromCharCode(97 + i)}`);
+  const refused = (name: string): string =>
+    `-TOO_LARGE ${name} would answer more than ${limits.listingBytesMax} bytes, ask for fewer members`;
+  assert.equal(c.run("ZRANGE", "z", 0, -1), refused("ZRANGE"));
+  assert.equal(c.run("ZPOPMIN", "z", 100), refused("ZPOPMIN"));
+  assert.equal(c.run("ZMPOP", 2, "absent", "z", "MIN", "COUNT", 100), refused("ZMPOP"));
+  assert.equal(c.run("ZCARD", "z"), String(count));
+});

@@ -1,0 +1,111 @@
+import { formatDigits, formatDouble } from "../../../base/double.ts";
+import { limits } from "../../../base/limits.ts";
+import { Item, Span } from "../../collections/item.ts";
+import { SortedSet } from "../../collections/sorted-set.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { stepsPerDraw } from "../../work.ts";
+import { openToRead, replySpan } from "../shared/access.ts";
+import { type Scanned, scanElements } from "../shared/element-scan.ts";
+import { type Paused, walk } from "../shared/long-walk.ts";
+import { Pace } from "../shared/pace.ts";
+import { drawBelow, drawDifferent, readDraws } from "../shared/random.ts";
+import { readCursor, readScanOptions, type ScanOptions } from "../shared/scan-options.ts";
+import { MemberReply } from "./member-reply.ts";
+
+/** Commands that answer members of a sorted set which the request does not name. */
+export const sortedSetListingCommands: EngineCommands = {
+  zrandmember: { run: zrandmember, room: "none", changes: "nothing" },
+  zscan: { run: zscan, room: "none", changes: "nothing" },
+};
+
+const zset = new SortedSet();
+const member = new Span();
+
+/** ZRANDMEMBER key [count [WITHSCORES]]. */
+function zrandmember(x: Execution): void {
+  if (x.args.count > 2) {
+    drawSeveral(x);
+    return;
+  }
+  if (!openToRead(x, zset)) return;
+  if (zset.count === 0) x.out.null();
+  else {
+    zset.elements.seekRank(drawBelow(x, zset.count));
+    zset.readMember(member);
+    x.work += member.length;
+    replySpan(x, member);
+  }
+}
+
+function drawSeveral(x: Execution): void {
+  const count = readDraws(x, "withscores");
+  if (count === undefined || !openToRead(x, zset)) return;
+  if (zset.count > 0 && -count > limits.drawsMax) {
+    x.out.error(`TOO_LARGE ZRANDMEMBER draws ${limits.drawsMax} members at a time, use several calls`);
+    return;
+  }
+  const drawn = zset.count === 0 ? 0 : count < 0 ? -count : Math.min(count, zset.count);
+  walk(x, zset, { elements: drawn, steps: (own, opened) => answerDrawn(own, opened, drawn, count > 0) });
+}
+
+function* answerDrawn(x: Execution, opened: SortedSet, drawn: number, areDifferent: boolean): Paused {
+  const reply = new MemberReply();
+  reply.begin(x, drawn, x.args.count === 4);
+  const ranks = areDifferent ? yield* drawDifferent(x, drawn, opened.count) : undefined;
+  const pace = new Pace(x);
+  for (let i = 0; i < drawn; i++) {
+    if (pace.isDueAfter(stepsPerDraw)) yield;
+    opened.elements.seekRank(ranks?.[i] ?? drawBelow(x, opened.count));
+    opened.readMember(member);
+    opened.readScore();
+    if (!reply.write(member, opened.score)) return;
+  }
+}
+
+/** ZSCAN key cursor [MATCH pattern] [COUNT count]. */
+function zscan(x: Execution): void {
+  const cursor = readCursor(x, 2);
+  if (cursor === undefined || !openToRead(x, zset)) return;
+  // Redis looks at the options only where there is a sorted set.
+  const options = zset.count === 0 ? noOptions : readScanOptions(x, 3, undefined);
+  if (options === undefined) return;
+  const { elements } = zset;
+  // Redis writes scores in another way where it keeps them as doubles.
+  const format = elements.encoding > 0 ? formatDigits : formatDouble;
+  const scanned = elements.isTree ? membersByHash : elements;
+  scanElements(x, scanned, cursor, options, (out) => {
+    scanned.pack.readKey(scanned.pack.at, member);
+    out.bulk(member.bytes, member.from, member.to, member.view);
+    if (elements.isTree) zset.readScoreOfMember();
+    else zset.readScore();
+    out.bulkText(format(zset.score));
+    return 2;
+  });
+}
+
+const noOptions: ScanOptions = { glob: undefined, count: 1, kind: undefined, hasValues: true };
+
+/** The members of a large sorted set in the order of their hashes. */
+const membersByHash: Scanned = {
+  isTree: true,
+  seekRank(): void {},
+  seekHash(hash): void {
+    lowest.high = hash;
+    zset.elements.members.seek(lowest);
+  },
+  get isAtElement() {
+    return zset.elements.members.settle();
+  },
+  get hash() {
+    return this.pack.view.getInt32(this.pack.at, true);
+  },
+  get pack() {
+    return zset.elements.members.leaf;
+  },
+  forward(): void {
+    this.pack.forward();
+  },
+};
+
+/** Comes before all members with the same hash. */
+const lowest = new Item();

@@ -1,0 +1,104 @@
+import { formatDouble } from "../../../base/double.ts";
+import { limits } from "../../../base/limits.ts";
+import type { Elements } from "../../collections/elements.ts";
+import type { Span } from "../../collections/item.ts";
+import { scoreOf } from "../../collections/scores.ts";
+import type { Execution } from "../../execution.ts";
+import { stepsPerElement } from "../../work.ts";
+import { answerInSlices, writeKey } from "../shared/long-listing.ts";
+import { givesUp } from "../shared/pace.ts";
+import type { Part } from "./bounds.ts";
+
+/**
+ * Answers members of a sorted set, with or without their scores, and refuses a reply that becomes too long. Counts the bytes
+ * itself: on members that only apply a write, the reply is dropped as it is written, and all must come to the same result.
+ */
+export class MemberReply {
+  #x!: Execution;
+  #hasScores = false;
+  /** Whether each member is an array with its score. RESP2 has a flat array. */
+  #isNested = false;
+  #start = 0;
+  #bytes = 0;
+
+  /** Begins a reply with so many members. It ends the command's whole reply, which begins at `start`. */
+  begin(
+    x: Execution,
+    count: number,
+    hasScores: boolean,
+    isNested: boolean = x.out.protocol > 2,
+    start: number = x.out.length,
+  ): void {
+    this.#x = x;
+    this.#hasScores = hasScores;
+    this.#isNested = hasScores && isNested;
+    this.#start = start;
+    this.#bytes = 0;
+    x.out.array(hasScores && !isNested ? count * 2 : count);
+  }
+
+  /** Writes a member. If the reply would be too long, or no work is left, an error takes its place and the result is false. */
+  write({ bytes, from, to, view }: Span, score: number): boolean {
+    const x = this.#x;
+    const { out } = x;
+    this.#bytes += to - from + bytesBeside;
+    if (this.#bytes > limits.listingBytesMax) return this.#refuse();
+    x.work += stepsPerElement + to - from + (this.#hasScores ? stepsPerScore : 0);
+    if (givesUp(x, this.#start)) return false;
+    if (this.#isNested) out.array(2);
+    out.bulk(bytes, from, to, view);
+    if (this.#hasScores) out.double(formatDouble(score));
+    return true;
+  }
+
+  #refuse(): false {
+    const { out, command } = this.#x;
+    out.truncate(this.#start);
+    out.error(tooLong(command.name));
+    return false;
+  }
+}
+
+/** Answers many members of a large sorted set in slices, as `MemberReply` answers a few. */
+export function answerMembersInSlices(
+  x: Execution,
+  elements: Elements,
+  { from, to }: Part,
+  isReversed: boolean,
+  hasScores: boolean,
+): void {
+  const isNested = hasScores && x.out.protocol > 2;
+  answerInSlices(x, elements, {
+    from,
+    to,
+    isReversed,
+    advice,
+    begin: (out) => out.array(hasScores && !isNested ? (to - from) * 2 : to - from),
+    write: (out, pack) => {
+      if (isNested) out.array(2);
+      writeKey(out, pack);
+      if (hasScores)
+        out.double(
+          formatDouble(scoreOf(pack.view.getInt32(pack.at, true), pack.view.getInt32(pack.at + 4, true))),
+        );
+    },
+  });
+}
+
+/** Whether a reply with all these members would be too long. If so, answers the error: for a reply that is written in slices. */
+export function isTooLong({ out, command }: Execution, bytes: number, count: number): boolean {
+  if (bytes + count * bytesBeside <= limits.listingBytesMax) return false;
+  out.error(tooLong(command.name));
+  return true;
+}
+
+function tooLong(name: string): string {
+  return `TOO_LARGE ${name.toUpperCase()} would answer more than ${limits.listingBytesMax} bytes, ${advice}`;
+}
+
+/** Steps for a score that is written as text. */
+const stepsPerScore = 200;
+const advice = "ask for fewer members";
+
+/** At least as many bytes as stand around a member, with its score. */
+const bytesBeside = 50;

@@ -1,0 +1,129 @@
+import { Span } from "../../collections/item.ts";
+import { SortedSet } from "../../collections/sorted-set.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { openToWrite, readArgument, readCount, replySpan, syntaxError, wrongType } from "../shared/access.ts";
+import { mostToPop, type Paused, walk } from "../shared/long-walk.ts";
+import { Pace } from "../shared/pace.ts";
+import { MemberReply } from "./member-reply.ts";
+import { removeMembers } from "./range-removal.ts";
+
+/** Commands that take members with the lowest or the highest scores out of a sorted set. */
+export const sortedSetPopCommands: EngineCommands = {
+  zpopmin: { run: (x) => pop(x, false), room: "result", changes: "zpopmin" },
+  zpopmax: { run: (x) => pop(x, true), room: "result", changes: "zpopmax" },
+  zmpop: { run: zmpop, room: "result", changes: "zpopmin" },
+};
+
+const zset = new SortedSet();
+const member = new Span();
+
+/** ZPOPMIN and ZPOPMAX key [count]. */
+function pop(x: Execution, isMax: boolean): void {
+  const { args, out } = x;
+  if (args.count > 3) {
+    out.error(syntaxError);
+    return;
+  }
+  const hasCount = args.count === 3;
+  const count = hasCount ? readCount(x, 2, 0, "ERR value is out of range, must be positive") : 1;
+  if (count !== undefined && openToWrite(x, zset))
+    take(x, { most: count, isMax, isNested: hasCount && out.protocol > 2, key: 0 });
+}
+
+/** ZMPOP numkeys key [key ...] <MIN | MAX> [COUNT count]. */
+function zmpop(x: Execution): void {
+  const wanted = readMemberPop(x, 1);
+  if (wanted !== undefined && !popMembers(x, wanted)) x.out.nullArray();
+}
+
+/** Which members ZMPOP takes, and from which sorted sets: those that the arguments [firstKey, endKey) name. */
+export interface MemberPop {
+  readonly firstKey: number;
+  readonly endKey: number;
+  readonly isMax: boolean;
+  readonly most: number;
+}
+
+/**
+ * Reads the arguments of ZMPOP, of which the number of keys stands at `at`. If something is wrong, answers the error and returns
+ * undefined.
+ */
+export function readMemberPop(x: Execution, at: number): MemberPop | undefined {
+  const { args } = x;
+  const keys = readCount(x, at, 1, "ERR numkeys should be greater than 0");
+  if (keys === undefined) return undefined;
+  const firstKey = at + 1;
+  const endKey = firstKey + keys;
+  const isMax = endKey < args.count && args.is(endKey, "max");
+  if (endKey >= args.count || !(isMax || args.is(endKey, "min"))) return refuse(x);
+  let most: number | undefined;
+  for (let i = endKey + 1; i < args.count; i++) {
+    if (most !== undefined || !args.is(i, "count") || i + 1 === args.count) return refuse(x);
+    most = readCount(x, ++i, 1, "ERR count should be greater than 0");
+    if (most === undefined) return undefined;
+  }
+  return { firstKey, endKey, isMax, most: most ?? 1 };
+}
+
+function refuse({ out }: Execution): undefined {
+  out.error(syntaxError);
+  return undefined;
+}
+
+/**
+ * Takes members out of the first of several sorted sets that has any, and answers the key with them. Returns false, and answers
+ * nothing, if none has members.
+ */
+export function popMembers(x: Execution, { firstKey, endKey, isMax, most }: MemberPop): boolean {
+  for (let key = firstKey; key < endKey; key++) {
+    if (!zset.open(x, key)) {
+      wrongType(x);
+      return true;
+    }
+    if (zset.count === 0) continue;
+    take(x, { most: mostToPop(x, most), isMax, isNested: true, key });
+    return true;
+  }
+  return false;
+}
+
+/** What is taken out of one sorted set, and how it is answered. */
+interface Taking extends Pick<MemberPop, "most" | "isMax"> {
+  /** Each member is an array with its score. */
+  readonly isNested: boolean;
+  /** The argument with the key, which stands in front of the members; 0: the members stand alone. */
+  readonly key: number;
+}
+
+/** Takes members out of the sorted set that is open, and answers them with their scores. */
+function take(x: Execution, taking: Taking): void {
+  const elements = Math.min(taking.most, zset.count);
+  walk(x, zset, {
+    elements,
+    from: taking.isMax ? zset.count - elements : 0,
+    event: taking.isMax ? "zpopmax" : "zpopmin",
+    steps: (own, opened) => answerAndRemove(own, opened, taking),
+  });
+}
+
+function* answerAndRemove(x: Execution, opened: SortedSet, { most, isMax, isNested, key }: Taking): Paused {
+  const count = Math.min(most, opened.count);
+  const start = x.out.length;
+  if (key > 0) {
+    x.out.array(2);
+    replySpan(x, readArgument(x, key, member));
+  }
+  const reply = new MemberReply();
+  reply.begin(x, count, true, isNested, start);
+  const pace = new Pace(x);
+  opened.elements.seekRank(isMax ? opened.count - 1 : 0);
+  for (let done = 0; done < count && opened.elements.isAtElement; done++) {
+    if (pace.isDue()) yield;
+    opened.readMember(member);
+    opened.readScore();
+    if (!reply.write(member, opened.score)) return;
+    if (isMax) opened.elements.back();
+    else opened.elements.forward();
+  }
+  yield* removeMembers(x, opened, isMax ? opened.count - count : 0, count);
+}

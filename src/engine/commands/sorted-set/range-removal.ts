@@ -1,0 +1,39 @@
+import { limits } from "../../../base/limits.ts";
+import type { List } from "../../collections/list.ts";
+import type { SortedSet } from "../../collections/sorted-set.ts";
+import type { Execution } from "../../execution.ts";
+import { stepsOfChanges, stepsPerHashedByte } from "../../work.ts";
+import type { Paused } from "../shared/long-walk.ts";
+
+/** Removes members of a sorted set from one rank on. All members go at once, with the key: no pause may follow then. */
+export function* removeMembers(x: Execution, zset: SortedSet, rank: number, count: number): Paused {
+  if (count > 0 && count === zset.count) {
+    zset.elements.empty();
+    return;
+  }
+  const { elements } = zset;
+  for (let left = count; left > 0; ) {
+    if (left < count) yield;
+    const some = Math.max(
+      1,
+      elements.countWithin(rank, Math.min(left, limits.elementsPerSlice), bytesPerSlice),
+    );
+    const { bytes } = elements;
+    zset.removeRange(rank, some);
+    // Each member is looked for by its hash.
+    x.work += stepsOfChanges(some) + (bytes - elements.bytes) * stepsPerHashedByte;
+    left -= some;
+  }
+}
+
+/** Bytes of members whose hashes are computed in half a millisecond. */
+const bytesPerSlice = 262_144;
+
+/** Removes elements of a list, as `removeMembers` does those of a sorted set. */
+export function* removeElements(list: List, rank: number, count: number): Paused {
+  const most = count === list.count ? count : limits.elementsPerSlice;
+  for (let left = count; left > 0; left -= most) {
+    if (left < count) yield;
+    list.remove(rank, Math.min(left, most));
+  }
+}

@@ -1,0 +1,212 @@
+import type { Int64 } from "../../../base/int64.ts";
+import type { Span } from "../../collections/item.ts";
+import { SortedSet } from "../../collections/sorted-set.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { stepsToGather } from "../set/gathered-members.ts";
+import { openToRead, openToWrite, readInteger, syntaxError, wrongType } from "../shared/access.ts";
+import { countBetweenRanks, isLongListing } from "../shared/long-listing.ts";
+import { type Paused, walk } from "../shared/long-walk.ts";
+import { carryOut, type LongWork, type Steps } from "../shared/long-work.ts";
+import { isLongRange, type Pace } from "../shared/pace.ts";
+import { storeSortedSet } from "../shared/stored-members.ts";
+import { type Bounds, type Part, readMembers, readRanks, readScores } from "./bounds.ts";
+import { answerMembersInSlices, MemberReply } from "./member-reply.ts";
+import { removeMembers } from "./range-removal.ts";
+import { ScoredMembers } from "./scored-members.ts";
+
+/** Commands on the members of a sorted set between two ranks, two scores or two members. */
+export const sortedSetRangeCommands: EngineCommands = {
+  zrange: {
+    run: (x) => range(x, undefined, false),
+    room: "none",
+    changes: "nothing",
+    isLong: countBetweenRanks,
+  },
+  zrevrange: {
+    run: (x) => range(x, "rank", true),
+    room: "none",
+    changes: "nothing",
+    isLong: countBetweenRanks,
+  },
+  zrangebyscore: { run: (x) => range(x, "score", false), room: "none", changes: "nothing" },
+  zrevrangebyscore: { run: (x) => range(x, "score", true), room: "none", changes: "nothing" },
+  zrangebylex: { run: (x) => range(x, "member", false), room: "none", changes: "nothing" },
+  zrevrangebylex: { run: (x) => range(x, "member", true), room: "none", changes: "nothing" },
+  zrangestore: { run: zrangestore, room: "result", changes: "zrangestore" },
+  zcount: { run: (x) => count(x, readScores(x, 2, 3)), room: "none", changes: "nothing" },
+  zlexcount: { run: (x) => count(x, readMembers(x, 2, 3)), room: "none", changes: "nothing" },
+  zremrangebyrank: {
+    run: (x) => remove(x, readRanks(x, 2, false)),
+    room: "result",
+    changes: "zremrangebyrank",
+  },
+  zremrangebyscore: {
+    run: (x) => remove(x, readScores(x, 2, 3)),
+    room: "result",
+    changes: "zremrangebyscore",
+  },
+  zremrangebylex: {
+    run: (x) => remove(x, readMembers(x, 2, 3)),
+    room: "result",
+    changes: "zremrangebylex",
+  },
+};
+
+const zset = new SortedSet();
+const reply = new MemberReply();
+
+function count(x: Execution, bounds: Bounds | undefined): void {
+  if (bounds === undefined || !openToRead(x, zset)) return;
+  const { from, to } = bounds(zset);
+  x.out.integer(to - from);
+}
+
+function remove(x: Execution, bounds: Bounds | undefined): void {
+  if (bounds === undefined || !openToWrite(x, zset)) return;
+  const { from, to } = bounds(zset);
+  const elements = to - from === zset.count ? 0 : to - from;
+  walk(x, zset, { elements, from, steps: (own, opened) => removeBetween(own, opened, from, to) });
+}
+
+function* removeBetween(x: Execution, opened: SortedSet, from: number, to: number): Paused {
+  yield* removeMembers(x, opened, from, to - from);
+  x.out.integer(to - from);
+}
+
+function range(x: Execution, order: Order | undefined, isReversed: boolean): void {
+  const asked = readRange(x, 1, order, isReversed, false);
+  if (asked === undefined || !openToRead(x, zset)) return;
+  const { from, to } = partOf(asked);
+  if (isLongListing(x, zset.elements, to - from, from)) {
+    answerMembersInSlices(x, zset.elements, { from, to }, asked.isReversed, asked.hasScores);
+    return;
+  }
+  reply.begin(x, to - from, asked.hasScores);
+  zset.forEach(from, to, asked.isReversed, (member, score) => reply.write(member, score));
+}
+
+/** The elements that a request asks for, without those that LIMIT leaves out. */
+function partOf({ bounds, isReversed, offset, limit }: Range): Part {
+  const { from, to } = bounds(zset);
+  const length = to - from;
+  const skipped = offset < 0 ? length : Math.min(offset, length);
+  const taken = limit < 0 ? length - skipped : Math.min(limit, length - skipped);
+  const first = isReversed ? to - skipped - taken : from + skipped;
+  return { from: first, to: first + taken };
+}
+
+function zrangestore(x: Execution): void {
+  const asked = readRange(x, 2, undefined, false, true);
+  if (asked === undefined) return;
+  if (!zset.open(x, 2)) {
+    wrongType(x);
+    return;
+  }
+  if (zset.count === 0) x.out.misses++;
+  else x.out.hits++;
+  const part = partOf(asked);
+  carryOut(new StoringTask(x, part), zrangestore);
+}
+
+/** One ZRANGESTORE on its way. */
+class StoringTask implements LongWork {
+  x: Execution;
+  readonly firstKey = 2;
+  readonly endOfKeys = 3;
+  readonly elements: number;
+  readonly isLong: boolean;
+  readonly #part: Part;
+  readonly #zset = new SortedSet();
+
+  constructor(x: Execution, part: Part) {
+    this.x = x;
+    this.#part = part;
+    this.elements = part.to - part.from;
+    this.reopen();
+    this.isLong = isLongRange(this.#zset.elements, part.from, this.elements);
+  }
+
+  reopen(): void {
+    this.#zset.open(this.x, this.firstKey);
+  }
+
+  *steps(pace: Pace): Steps {
+    const { x } = this;
+    const { from, to } = this.#part;
+    const { keyspace } = x;
+    const result = new ScoredMembers();
+    const copy = (member: Span, score: number): boolean => {
+      result.addScored(member, score, keyspace.hashElement(member.bytes, member.from, member.to));
+      return !pace.isDueAfter(stepsToGather(member));
+    };
+    while (!this.#zset.forEach(from + result.count, to, false, copy)) yield "reading";
+    yield* storeSortedSet(x, 1, result, pace);
+    x.out.integer(result.count);
+  }
+}
+
+/** What the bounds of a range are. */
+type Order = "rank" | "score" | "member";
+
+/** What ZRANGE and its relatives are asked for. */
+interface Range {
+  readonly bounds: Bounds;
+  readonly isReversed: boolean;
+  readonly hasScores: boolean;
+  /** LIMIT. A negative offset leaves out all elements, a negative limit none. */
+  readonly offset: number;
+  readonly limit: number;
+}
+
+/**
+ * Reads `key start stop [BYSCORE | BYLEX] [REV] [LIMIT offset count] [WITHSCORES]` from argument `key` on. The old commands say
+ * the order and the direction by their names. If something is wrong, answers the error and returns undefined.
+ */
+function readRange(
+  x: Execution,
+  key: number,
+  named: Order | undefined,
+  isNamedReversed: boolean,
+  isStored: boolean,
+): Range | undefined {
+  const { args } = x;
+  let order = named;
+  let isReversed = isNamedReversed;
+  let hasScores = false;
+  let offset: Int64 | undefined = 0;
+  let limit: Int64 | undefined = -1;
+  for (let i = key + 3; i < args.count; i++) {
+    if (!isStored && args.is(i, "withscores")) hasScores = true;
+    else if (args.is(i, "limit") && i + 2 < args.count) {
+      offset = readInteger(x, ++i);
+      if (offset === undefined) return undefined;
+      limit = readInteger(x, ++i);
+      if (limit === undefined) return undefined;
+    } else if (named === undefined && !isReversed && args.is(i, "rev")) isReversed = true;
+    else if (order === undefined && args.is(i, "bylex")) order = "member";
+    else if (order === undefined && args.is(i, "byscore")) order = "score";
+    else return refuse(x, syntaxError);
+  }
+  order ??= "rank";
+  if (limit !== -1 && order === "rank") return refuse(x, limitOfRanks);
+  if (hasScores && order === "member") return refuse(x, scoresByMember);
+  // LIMIT 0 -1 may stand beside ranks, and means nothing.
+  if (order === "rank") offset = 0;
+  const bounds = readBounds(x, key + 1, order, isReversed);
+  return bounds && { bounds, isReversed, hasScores, offset: Number(offset), limit: Number(limit) };
+}
+
+const limitOfRanks = "ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX";
+const scoresByMember = "ERR syntax error, WITHSCORES not supported in combination with BYLEX";
+
+function readBounds(x: Execution, first: number, order: Order, isReversed: boolean): Bounds | undefined {
+  if (order === "rank") return readRanks(x, first, isReversed);
+  // A reversed range begins with its higher end.
+  const [low, high] = isReversed ? [first + 1, first] : [first, first + 1];
+  return order === "score" ? readScores(x, low, high) : readMembers(x, low, high);
+}
+
+function refuse({ out }: Execution, error: string): undefined {
+  out.error(error);
+  return undefined;
+}

@@ -1,0 +1,72 @@
+import type { Span } from "../../collections/item.ts";
+import { sortByWords, type Worded } from "../keys/sort-by-words.ts";
+import { MemberTable } from "../set/member-table.ts";
+import type { Pace } from "../shared/pace.ts";
+
+/** Members with scores on their way into a reply or into a new sorted set. */
+export class ScoredMembers extends MemberTable {
+  scores: Float64Array = new Float64Array(64);
+
+  override clear(): void {
+    super.clear();
+    if (this.scores.length > scoresKept) this.scores = new Float64Array(64);
+  }
+
+  /** Adds a member that is not here yet. Returns true, for callers that go on while there is room. */
+  addScored(member: Span, score: number, hash: number = 0): true {
+    this.#makeRoom();
+    this.scores[this.count] = score;
+    this.add(member, hash);
+    return true;
+  }
+
+  /** Adds a member with a score. If the member is here already, makes one score of its old and its new one. */
+  merge(member: Span, hash: number, score: number, aggregate: (old: number, other: number) => number): void {
+    this.#makeRoom();
+    const before = this.count;
+    const index = this.addNew(member, hash);
+    this.scores[index] = index < before ? aggregate(this.scores[index]!, score) : score;
+  }
+
+  /** The indexes of all members in the order of a sorted set. */
+  order(pace: Pace): Generator<"replying", Uint32Array> {
+    return sortByWords(this.count, new ByScore(this), pace);
+  }
+
+  #makeRoom(): void {
+    if (this.count < this.scores.length) return;
+    const grown = new Float64Array(this.count * 2);
+    grown.set(this.scores);
+    this.scores = grown;
+  }
+}
+
+/** Orders members by scores, and by their bytes where scores are equal. */
+class ByScore implements Worded {
+  readonly leastWords = 2;
+  readonly #members: ScoredMembers;
+  /** The halves of the scores: the lower one first, since all platforms of Node.js are little-endian. */
+  readonly #halves: Uint32Array;
+
+  constructor(members: ScoredMembers) {
+    this.#members = members;
+    this.#halves = new Uint32Array(members.scores.buffer);
+  }
+
+  wordAt(index: number, place: number): number {
+    if (place > 1) return this.#members.wordAt(index, place - 2);
+    return orderedHalf(this.#halves[index * 2 + 1]!, this.#halves[index * 2]!, place);
+  }
+}
+
+/** A half of a double (place 0: the upper one), changed so that the halves of doubles have the order of the doubles. */
+export function orderedHalf(high: number, low: number, place: number): number {
+  const isNegative = high >= signBit && !(high === signBit && low === 0);
+  if (place === 1) return (isNegative ? ~low : low) >>> 0;
+  return (isNegative ? ~high : high | signBit) >>> 0;
+}
+
+const signBit = 0x80000000;
+
+/** More scores than this are not kept for the next command. */
+const scoresKept = 16_384;

@@ -1,0 +1,42 @@
+import { kindOf, kinds } from "../../collections/head.ts";
+import { Span } from "../../collections/item.ts";
+import { MemberSet } from "../../collections/member-set.ts";
+import { SortedSet } from "../../collections/sorted-set.ts";
+import type { Keyspace } from "../../keys/keyspace.ts";
+
+/** Reads a sorted set, or a set as a sorted set whose scores are all 1. */
+export class ScoredSet {
+  readonly #zset = new SortedSet();
+  readonly #set = new MemberSet();
+  readonly #member = new Span();
+  #isSorted = true;
+
+  get count(): number {
+    return this.#isSorted ? this.#zset.count : this.#set.count;
+  }
+
+  /** Opens the set of a record; 0: the key is absent. Returns false if the record holds something else. */
+  open(keyspace: Keyspace, handle: number): boolean {
+    this.#isSorted = handle === 0 || kindOf(keyspace.arena, handle) !== kinds.set;
+    return (this.#isSorted ? this.#zset : this.#set).elements.openRecord(keyspace, handle);
+  }
+
+  /** Visits the members between two ranks until `visit` returns false; then the result is false. */
+  forEach(from: number, to: number, visit: (member: Span, score: number) => boolean): boolean {
+    if (this.#isSorted) return this.#zset.forEach(from, to, false, visit);
+    const { elements } = this.#set;
+    elements.seekRank(from);
+    for (let left = to - from; left > 0 && elements.isAtElement; left--) {
+      this.#set.read(this.#member);
+      if (!visit(this.#member, 1)) return false;
+      elements.forward();
+    }
+    return true;
+  }
+
+  /** The score of a member; undefined if it is none. */
+  scoreOf(member: Span): number | undefined {
+    if (!this.#isSorted) return this.#set.has(member) ? 1 : undefined;
+    return this.#zset.find(member) ? this.#zset.score : undefined;
+  }
+}

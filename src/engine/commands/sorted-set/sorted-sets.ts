@@ -1,0 +1,196 @@
+import { formatDouble } from "../../../base/double.ts";
+import { parseDouble } from "../../../base/parse-double.ts";
+import type { Arguments } from "../../../protocol/arguments.ts";
+import { type ChangeNames, usualRemoval } from "../../changes.ts";
+import { Span } from "../../collections/item.ts";
+import { SortedSet } from "../../collections/sorted-set.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { stepsOfChanges } from "../../work.ts";
+import { openToRead, openToWrite, readArgument, syntaxError } from "../shared/access.ts";
+
+/** Commands on members of a sorted set that the request names. */
+export const sortedSetCommands: EngineCommands = {
+  zadd: { run: zadd, room: "elements", changes: "zadd" },
+  zincrby: { run: zincrby, room: "elements", changes: "zincr" },
+  zrem: { run: zrem, room: "elements", changes: "zrem" },
+  zscore: { run: zscore, room: "none", changes: "nothing" },
+  zmscore: { run: zmscore, room: "none", changes: "nothing" },
+  zcard: { run: zcard, room: "none", changes: "nothing" },
+  zrank: { run: (x) => rank(x, false), room: "none", changes: "nothing" },
+  zrevrank: { run: (x) => rank(x, true), room: "none", changes: "nothing" },
+};
+
+const zset = new SortedSet();
+const member = new Span();
+
+/** Options of ZADD, as bits. */
+export const addOptions = { nx: 1, xx: 2, gt: 4, lt: 8, ch: 16, incr: 32 } as const;
+const { nx, xx, gt, lt, ch, incr } = addOptions;
+const optionNames = Object.entries(addOptions);
+
+/** The option of ZADD that an argument is; 0: none. */
+export function addOptionAt(args: Arguments, index: number): number {
+  // Most often a score stands there, which begins with no letter.
+  if (args.bytes[args.start[index]!]! < firstLetter) return 0;
+  return optionNames.find(([name]) => args.is(index, name))?.[1] ?? 0;
+}
+
+const firstLetter = 65;
+
+function zadd(x: Execution): void {
+  const { args } = x;
+  let options = 0;
+  let first = 2;
+  for (; first < args.count; first++) {
+    const option = addOptionAt(args, first);
+    if (option === 0) break;
+    options |= option;
+  }
+  addPairs(x, first, options);
+}
+
+function zincrby(x: Execution): void {
+  addPairs(x, 2, incr);
+}
+
+/** Adds the scores and members that stand in turn from argument `first` on. */
+function addPairs(x: Execution, first: number, options: number): void {
+  const { args, out } = x;
+  const count = args.count - first;
+  const pairs = count / 2;
+  if (count % 2 === 1 || count === 0) out.error(syntaxError);
+  else if ((options & nx) > 0 && (options & xx) > 0) {
+    out.error("ERR XX and NX options at the same time are not compatible");
+  } else if (((options & nx) > 0 && (options & (gt | lt)) > 0) || (options & (gt | lt)) === (gt | lt)) {
+    out.error("ERR GT, LT, and/or NX options at the same time are not compatible");
+  } else if ((options & incr) > 0 && pairs > 1) {
+    out.error("ERR INCR option supports a single increment-element pair");
+  } else {
+    const scores = scoresFor(pairs);
+    for (let i = 0; i < pairs; i++) {
+      const score = readDouble(x, first + i * 2);
+      if (score === undefined) return;
+      scores[i] = score;
+    }
+    addMembers(x, options, scores, first + 1, 2);
+  }
+}
+
+/** Holds the scores of the running command. */
+let kept = new Float64Array(64);
+
+/** Gives an array for so many scores. It is good until the next command. */
+export function scoresFor(count: number): Float64Array {
+  if (count > kept.length) kept = new Float64Array(count);
+  return kept;
+}
+
+/** Reads an argument as a double. If it is none, answers the error and returns undefined. */
+export function readDouble(x: Execution, index: number, error: string = notAFloat): number | undefined {
+  const { args } = x;
+  const value = parseDouble(args.bytes, args.start[index]!, args.end[index]!);
+  if (value === undefined) x.out.error(error);
+  return value;
+}
+
+const notAFloat = "ERR value is not a valid float";
+
+/** Gives members their scores as the options tell, and answers. Every `step` arguments from `first` on there is a member. */
+export function addMembers(
+  x: Execution,
+  options: number,
+  scores: Float64Array,
+  first: number,
+  step: number,
+): void {
+  const { args, out } = x;
+  if (!openToWrite(x, zset)) return;
+  if ((options & incr) > 0 && x.engine.changes.isHeard) x.engine.changes.namedBy(increment);
+  if (args.count - first > step) zset.expect(x, first, step);
+  let added = 0;
+  let updated = 0;
+  /** What ZINCRBY answers. */
+  let result: number | undefined;
+  for (let i = 0, at = first; at < args.count; i++, at += step) {
+    readArgument(x, at, member);
+    const isNew = !zset.find(member);
+    if ((options & (isNew ? xx : nx)) > 0) continue;
+    let score = scores[i]!;
+    if (!isNew) {
+      if ((options & incr) > 0) score += zset.score;
+      if (Number.isNaN(score)) {
+        out.error("ERR resulting score is not a number (NaN)");
+        return;
+      }
+      if ((options & gt) > 0 && score <= zset.score) continue;
+      if ((options & lt) > 0 && score >= zset.score) continue;
+    }
+    result = score;
+    if (isNew) added++;
+    else if (score === zset.score) continue;
+    else updated++;
+    zset.put(member, score);
+  }
+  x.work += stepsOfChanges(added + updated);
+  if ((options & incr) === 0) out.integer((options & ch) > 0 ? added + updated : added);
+  else if (result === undefined) out.null();
+  else replyScore(x, result);
+}
+
+const increment: ChangeNames = { set: "zincr", removed: usualRemoval };
+
+/** Writes a score as Redis does. */
+function replyScore({ out }: Execution, score: number): void {
+  out.double(formatDouble(score));
+}
+
+function zrem(x: Execution): void {
+  const { args, out } = x;
+  if (!openToWrite(x, zset)) return;
+  let removed = 0;
+  for (let i = 2; i < args.count && zset.count > 0; i++) {
+    if (zset.remove(readArgument(x, i, member))) removed++;
+  }
+  x.work += stepsOfChanges(removed);
+  out.integer(removed);
+}
+
+function zscore(x: Execution): void {
+  if (openToRead(x, zset)) replyScoreOf(x, 2);
+}
+
+function zmscore(x: Execution): void {
+  const { args, out } = x;
+  if (!openToRead(x, zset)) return;
+  out.array(args.count - 2);
+  for (let i = 2; i < args.count; i++) replyScoreOf(x, i);
+}
+
+/** Writes the score of the member that an argument names, or null. */
+function replyScoreOf(x: Execution, index: number): void {
+  if (zset.find(readArgument(x, index, member))) replyScore(x, zset.score);
+  else x.out.null();
+}
+
+function zcard(x: Execution): void {
+  if (openToRead(x, zset)) x.out.integer(zset.count);
+}
+
+/** ZRANK and ZREVRANK key member [WITHSCORE]. */
+function rank(x: Execution, isReversed: boolean): void {
+  const { args, out, command } = x;
+  const hasScore = args.count > 3;
+  if (args.count > 4) out.error(`ERR wrong number of arguments for '${command.fullName}' command`);
+  else if (hasScore && !args.is(3, "withscore")) out.error(syntaxError);
+  else if (openToRead(x, zset)) {
+    if (!zset.find(readArgument(x, 2, member))) {
+      if (hasScore) out.nullArray();
+      else out.null();
+      return;
+    }
+    const before = zset.rankOf(member);
+    if (hasScore) out.array(2);
+    out.integer(isReversed ? zset.count - 1 - before : before);
+    if (hasScore) replyScore(x, zset.score);
+  }
+}

@@ -1,0 +1,176 @@
+import { StreamId } from "../../../base/stream-id.ts";
+import type { Execution } from "../../execution.ts";
+import { type References, references, type Trim } from "../../streams/trim.ts";
+import { readInteger } from "../shared/access.ts";
+
+const invalidId = "ERR Invalid stream ID specified as stream command argument";
+
+/**
+ * Reads an argument as the id of an entry. Where only the time is given, the sequence gets the bits of `missing`. If it is no id, answers
+ * the error and returns false.
+ */
+export function readId(x: Execution, index: number, into: StreamId, missing: 0 | -1 = 0): boolean {
+  const { bytes, start, end } = x.args;
+  if (into.parse(bytes, start[index]!, end[index]!, missing)) return true;
+  x.out.error(invalidId);
+  return false;
+}
+
+/** Reads several ids. If one is wrong, answers the error and returns undefined. */
+export function readIds(x: Execution, from: number, to: number = x.args.count): StreamId[] | undefined {
+  const ids: StreamId[] = [];
+  for (let i = from; i < to; i++) {
+    const id = new StreamId();
+    if (!readId(x, i, id)) return undefined;
+    ids.push(id);
+  }
+  return ids;
+}
+
+/**
+ * Reads one end of a range: an id, `-` or `+` for the least and the greatest one, or `(` in front of an id that does not belong to the
+ * range any more. If it is none of them, answers the error and returns false.
+ */
+export function readEnd(x: Execution, index: number, into: StreamId, end: "start" | "end"): boolean {
+  const { bytes, start, end: ends } = x.args;
+  const [from, to] = [start[index]!, ends[index]!];
+  const missing = end === "start" ? 0 : -1;
+  if (to - from === 1 && (bytes[from] === minus || bytes[from] === plus)) {
+    into.fill(bytes[from] === minus ? 0 : -1);
+    return true;
+  }
+  const isOpen = to - from > 1 && bytes[from] === bracket;
+  if (!into.parse(bytes, isOpen ? from + 1 : from, to, missing)) {
+    x.out.error(invalidId);
+    return false;
+  }
+  if (!isOpen || (end === "start" ? into.forward() : into.back())) return true;
+  x.out.error(`ERR invalid ${end} ID for the interval`);
+  return false;
+}
+
+const minus = 45;
+const plus = 43;
+const bracket = 40;
+
+/** What XADD is asked for beside the entry itself. */
+export interface Addition {
+  readonly id: StreamId;
+  /** Which part of the id the client leaves to the server: all of it, the sequence, or nothing. */
+  open: "id" | "sequence" | "nothing";
+  /** Whether an absent stream stays absent. */
+  mustExist: boolean;
+}
+
+/** Reads the options of XTRIM. If one is wrong, answers the error and returns false. */
+export function readTrim(x: Execution, trim: Trim): boolean {
+  return readOptions(x, trim, undefined) > 0;
+}
+
+/** Reads options and id of XADD. Returns the index behind the id, or 0 after answering an error. */
+export function readAddition(x: Execution, trim: Trim, addition: Addition): number {
+  addition.open = "nothing";
+  addition.mustExist = false;
+  return readOptions(x, trim, addition);
+}
+
+/** Reads the options of XTRIM, or with `addition` those of XADD. Returns the index behind them, or 0 after answering an error. */
+function readOptions(x: Execution, trim: Trim, addition: Addition | undefined): number {
+  const { args } = x;
+  trim.by = "nothing";
+  trim.isRough = false;
+  trim.limit = 0;
+  trim.references = "keepref";
+  let hasLimit = false;
+  let hasReferences = false;
+  let i = 2;
+  for (; i < args.count; i++) {
+    const hasNext = i + 1 < args.count;
+    if (addition !== undefined && args.is(i, "*")) {
+      addition.open = "id";
+      break;
+    }
+    const found: References | undefined = hasReferences
+      ? undefined
+      : references.find((word) => args.is(i, word));
+    if (found !== undefined) {
+      trim.references = found;
+      hasReferences = true;
+    } else if (hasNext && (args.is(i, "maxlen") || args.is(i, "minid"))) {
+      i = readBound(x, i, trim);
+      if (i === 0) return 0;
+    } else if (hasNext && args.is(i, "limit")) {
+      const limit = readInteger(x, ++i);
+      if (limit === undefined) return 0;
+      if (limit < 0) return refuse(x, "The LIMIT argument must be >= 0.");
+      trim.limit = Number(limit);
+      hasLimit = true;
+    } else if (addition === undefined) return refuse(x, "syntax error");
+    else if (args.is(i, "nomkstream")) addition.mustExist = true;
+    else if (readNewId(x, i, addition)) break;
+    else return 0;
+  }
+  return checkTrim(x, trim, hasLimit, addition !== undefined) ? i + 1 : 0;
+}
+
+/** Reads MAXLEN or MINID with what follows. Returns the index of its last argument, or 0 after answering an error. */
+function readBound(x: Execution, index: number, trim: Trim): number {
+  const { args } = x;
+  if (trim.by !== "nothing")
+    return refuse(x, "syntax error, MAXLEN and MINID options at the same time are not compatible");
+  const isMark = index + 2 < args.count && (args.is(index + 1, "~") || args.is(index + 1, "="));
+  const at = index + (isMark ? 2 : 1);
+  trim.isRough = isMark && args.is(index + 1, "~");
+  if (args.is(index, "minid")) {
+    trim.by = "id";
+    return readId(x, at, trim.id) ? at : 0;
+  }
+  trim.by = "length";
+  const length = readInteger(x, at);
+  if (length === undefined) return 0;
+  if (length < 0) return refuse(x, "The MAXLEN argument must be >= 0.");
+  trim.length = Number(length);
+  return at;
+}
+
+/** Reads the id of a new entry, which may be `ms-*`. */
+function readNewId(x: Execution, index: number, addition: Addition): boolean {
+  const { bytes, start, end } = x.args;
+  const [from, to] = [start[index]!, end[index]!];
+  const isOpen = bytes[to - 1] === star && bytes[to - 2] === minus && to - from > 2;
+  if (!isOpen) return readId(x, index, addition.id);
+  addition.open = "sequence";
+  // A second dash would be one too many.
+  if (bytes.indexOf(minus, from) === to - 2 && addition.id.parse(bytes, from, to - 2, 0)) return true;
+  x.out.error(invalidId);
+  return false;
+}
+
+const star = 42;
+
+/** Checks options that depend on each other. If something is wrong, answers the error and returns false. */
+function checkTrim(x: Execution, trim: Trim, hasLimit: boolean, isAddition: boolean): boolean {
+  if (trim.by === "nothing") {
+    if (trim.limit !== 0)
+      refuse(x, "syntax error, LIMIT cannot be used without specifying a trimming strategy");
+    else if (!isAddition) refuse(x, "syntax error, XTRIM must be called with a trimming strategy");
+    else if (hasLimit) refuse(x, withoutMark);
+    else return true;
+    return false;
+  }
+  if (hasLimit && !trim.isRough) {
+    refuse(x, withoutMark);
+    return false;
+  }
+  if (!hasLimit && trim.isRough) trim.limit = usualLimit;
+  return true;
+}
+
+const withoutMark = "syntax error, LIMIT cannot be used without the special ~ option";
+/** Entries of a hundred full blocks. */
+const usualLimit = 10_000;
+
+function refuse({ out }: Execution, problem: string): 0 {
+  out.error(`ERR ${problem}`);
+  return 0;
+}

@@ -1,0 +1,264 @@
+import { addInt64, type Int64, parseInt64 } from "../../../base/int64.ts";
+import { limits } from "../../../base/limits.ts";
+import { StreamId } from "../../../base/stream-id.ts";
+import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
+import { Span } from "../../collections/item.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { Consumer } from "../../streams/consumer.ts";
+import { EntryWalk } from "../../streams/entry-walk.ts";
+import { Group } from "../../streams/group.ts";
+import { Pending } from "../../streams/pending.ts";
+import { IdKey } from "../../streams/rows.ts";
+import { Stream } from "../../streams/stream.ts";
+import { stepsPerChange } from "../../work.ts";
+import { openToWrite, readArgument, syntaxError } from "../shared/access.ts";
+import { readEnd, readId } from "./arguments.ts";
+import { replyEntry, replyId } from "./reply.ts";
+import { isOutOfWork } from "./work.ts";
+
+/** Commands by which a consumer takes over what others have pending. */
+export const streamClaimCommands: EngineCommands = {
+  xclaim: { run: xclaim, room: "result", changes: "xclaim" },
+  xautoclaim: { run: xautoclaim, room: "result", changes: "xautoclaim" },
+};
+
+const stream = new Stream();
+const group = new Group();
+const consumer = new Consumer();
+const pending = new Pending();
+const walk = new EntryWalk();
+const groupName = new Span();
+const consumerName = new Span();
+const key = new Span();
+const idKey = new IdKey();
+
+/** What XCLAIM and XAUTOCLAIM do with an entry that they take over. */
+interface Claim {
+  /** Entries that were delivered later than so many ms ago are left alone. */
+  minIdle: number;
+  /** Cluster time that counts as that of the delivery. */
+  deliveredAt: number;
+  /** How often it was delivered; -1: once more than before. */
+  deliveries: Int64;
+  /** Only ids are answered, which counts as no delivery. */
+  isIdOnly: boolean;
+  /** FORCE: takes entries that nobody has pending, too. */
+  isForced: boolean;
+}
+
+const claim: Claim = { minIdle: 0, deliveredAt: 0, deliveries: -1, isIdOnly: false, isForced: false };
+
+function xclaim(x: Execution): void {
+  if (!openGroup(x) || !readIdle(x)) return;
+  const ids: StreamId[] = [];
+  let at = 5;
+  const { args, out } = x;
+  for (; at < args.count; at++) {
+    const id = new StreamId();
+    if (!id.parse(args.bytes, args.start[at]!, args.end[at]!, 0)) break;
+    ids.push(id);
+  }
+  if (!readOptions(x, at)) return;
+  beginClaim(x);
+  if (lastId.compare(group.lastId) > 0) {
+    group.lastId.assign(lastId);
+    group.write(stream, groupName);
+  }
+  const start = out.length;
+  let count = 0;
+  for (const id of ids) {
+    if (isOutOfWork(x)) break;
+    if (!walk.find(stream, id)) {
+      if (pending.find(stream, group.number, id)) pending.remove(stream);
+      continue;
+    }
+    const taken = take(x, id, out);
+    if (taken > 0) count++;
+    x.work += taken;
+  }
+  out.enclose(start, count);
+  x.work += ids.length * stepsPerChange;
+  endClaim();
+}
+
+const lastId = new StreamId();
+
+/** Reads the options of XCLAIM, from an argument on. If one is wrong, answers the error and returns false. */
+function readOptions(x: Execution, first: number): boolean {
+  const { args, engine, now } = x;
+  lastId.fill(0);
+  claim.deliveredAt = now;
+  claim.deliveries = -1;
+  claim.isIdOnly = false;
+  claim.isForced = false;
+  for (let i = first; i < args.count; i++) {
+    const hasNext = i + 1 < args.count;
+    if (args.is(i, "force")) claim.isForced = true;
+    else if (args.is(i, "justid")) claim.isIdOnly = true;
+    else if (hasNext && (args.is(i, "idle") || args.is(i, "time"))) {
+      const value = readNumber(x, i + 1, args.text(i).toUpperCase());
+      if (value === undefined) return false;
+      claim.deliveredAt = args.is(i, "idle") ? now - Number(value) : Number(value) - engine.wallAheadMs;
+      i++;
+    } else if (hasNext && args.is(i, "retrycount")) {
+      const value = readNumber(x, ++i, "RETRYCOUNT");
+      if (value === undefined) return false;
+      claim.deliveries = value;
+    } else if (hasNext && args.is(i, "lastid")) {
+      if (!readId(x, ++i, lastId)) return false;
+    } else {
+      x.out.error(`ERR Unrecognized XCLAIM option '${args.quoted(i)}'`);
+      return false;
+    }
+  }
+  // A time that makes no sense comes from a client whose clock is ahead.
+  if (claim.deliveredAt < 0 || claim.deliveredAt > now) claim.deliveredAt = now;
+  return true;
+}
+
+function readNumber(x: Execution, index: number, option: string): Int64 | undefined {
+  const { args } = x;
+  const value = parseInt64(args.bytes, args.start[index]!, args.end[index]!);
+  if (value === undefined) x.out.error(`ERR Invalid ${option} option argument for XCLAIM`);
+  return value;
+}
+
+/** Reads how long an entry must have been left alone. If that is no number, answers the error and returns false. */
+function readIdle(x: Execution): boolean {
+  const { args, out, command } = x;
+  const value = parseInt64(args.bytes, args.start[4]!, args.end[4]!);
+  claim.minIdle = Math.max(0, Number(value ?? 0));
+  if (value !== undefined) return true;
+  out.error(`ERR Invalid min-idle-time argument for ${command.name.toUpperCase()}`);
+  return false;
+}
+
+/** Opens stream and group. If one is missing, answers the error and returns false. */
+function openGroup(x: Execution): boolean {
+  if (!openToWrite(x, stream)) return false;
+  if (group.find(stream, readArgument(x, 2, groupName))) return true;
+  const { args } = x;
+  x.out.error(`NOGROUP No such key '${args.quoted(1)}' or consumer group '${args.quoted(2)}'`);
+  return false;
+}
+
+/** Finds the consumer that takes over, or makes it. */
+function beginClaim(x: Execution): void {
+  stream.touch();
+  if (!consumer.find(stream, group.number, readArgument(x, 3, consumerName))) {
+    consumer.add(stream, group.number, consumerName, x.now);
+    if (x.engine.changes.isHeard) x.engine.changes.also("xgroup-createconsumer");
+  }
+  consumer.seenAt = x.now;
+}
+
+function endClaim(): void {
+  consumer.write(stream, group.number, consumerName);
+  stream.keep();
+}
+
+/** Gives the consumer an entry, and answers it. Returns the bytes of the reply; 0: the entry stays where it is. */
+function take(x: Execution, id: StreamId, out: ReplyWriter): number {
+  const { now } = x;
+  const isPending = pending.find(stream, group.number, id);
+  if (!isPending && !claim.isForced) return 0;
+  const before = isPending ? pending.consumer : 0;
+  if (isPending && claim.minIdle > 0 && now - pending.deliveredAt < claim.minIdle) return 0;
+  if (!isPending) pending.deliveries = 1;
+  pending.consumer = consumer.number;
+  pending.deliveredAt = claim.deliveredAt;
+  if (claim.deliveries >= 0) pending.deliveries = claim.deliveries;
+  else if (!claim.isIdOnly) pending.deliveries = addInt64(pending.deliveries, 1) ?? pending.deliveries;
+  pending.write(stream, before);
+  consumer.activeAt = now;
+  if (claim.isIdOnly) {
+    replyId(out, id);
+    return 1;
+  }
+  // XCLAIM may name one large entry many times. Such a reply closes the connection anyway, so the rest of it is not built.
+  if (x.maySlice && out === x.out && out.bulkBytes > replyBulkBytesMax) {
+    if (!out.muted) out.overflowed = true;
+    return 1;
+  }
+  walk.find(stream, id);
+  return replyEntry(out, walk.block);
+}
+
+/** `bulkBytes` counts 8 bytes for an empty bulk, which has 6: above this, a reply certainly exceeds limits.outputBytesMax. */
+const replyBulkBytesMax: number = (limits.outputBytesMax * 8) / 6;
+
+function xautoclaim(x: Execution): void {
+  const { out, now, scratch } = x;
+  if (!readIdle(x) || !readEnd(x, 5, next, "start")) return;
+  const most = readMost(x);
+  if (most === undefined || !openGroup(x)) return;
+  Object.assign(claim, { deliveredAt: now, deliveries: -1, isForced: false });
+  beginClaim(x);
+  const deleted: StreamId[] = [];
+  const lookedMax = Math.min(most * 10, limits.claimedMax);
+  const countMax = Math.min(most, limits.deliveredMax);
+  let [count, looked, bytes] = [0, 0, 0];
+  // The reply begins with what is known at the end: where to go on.
+  scratch.truncate(0);
+  let isThere = seekPending();
+  for (; isThere && looked < lookedMax && count + deleted.length < countMax; looked++) {
+    if (bytes > limits.deliveredBytesMax || isOutOfWork(x)) break;
+    x.work += stepsPerChange;
+    if (!walk.find(stream, next)) {
+      if (pending.find(stream, group.number, next)) pending.remove(stream);
+      deleted.push(new StreamId().assign(next));
+    } else {
+      const taken = take(x, next, scratch);
+      if (taken > 0) count++;
+      bytes += taken;
+      x.work += taken;
+    }
+    isThere = next.forward() && seekPending();
+  }
+  out.array(3);
+  replyId(out, isThere ? next : next.fill(0));
+  out.array(count);
+  out.raw(scratch.buffer.subarray(0, scratch.length));
+  scratch.truncate(0);
+  out.array(deleted.length);
+  for (const id of deleted) replyId(out, id);
+  endClaim();
+}
+
+/** The pending entry that XAUTOCLAIM looks at. */
+const next = new StreamId();
+
+/** Goes to the first pending entry of the group with the id `next` or a later one. Returns false if there is none. */
+function seekPending(): boolean {
+  stream.seek(group.number, idKey.of(next));
+  if (!stream.isAt(group.number)) return false;
+  const { leaf } = stream.tree;
+  leaf.readKey(leaf.at, key);
+  next.read(key.view, key.from);
+  return true;
+}
+
+/** Reads COUNT and JUSTID of XAUTOCLAIM. If something is wrong, answers the error and returns undefined. */
+function readMost(x: Execution): number | undefined {
+  const { args, out } = x;
+  let most = 100;
+  claim.isIdOnly = false;
+  for (let i = 6; i < args.count; i++) {
+    if (i + 1 < args.count && args.is(i, "count")) {
+      const value = parseInt64(args.bytes, args.start[++i]!, args.end[i]!);
+      if (value === undefined || value < 1 || value > countLargest) {
+        out.error("ERR COUNT must be > 0");
+        return undefined;
+      }
+      most = Number(value);
+    } else if (args.is(i, "justid")) claim.isIdOnly = true;
+    else {
+      out.error(syntaxError);
+      return undefined;
+    }
+  }
+  return most;
+}
+
+/** Redis' own bound. */
+const countLargest: number = 2 ** 59 - 1;

@@ -1,0 +1,128 @@
+import { parseInt64 } from "../../../base/int64.ts";
+import type { StreamId } from "../../../base/stream-id.ts";
+import { Span } from "../../collections/item.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { deleteEntry } from "../../streams/entries.ts";
+import { Group } from "../../streams/group.ts";
+import { Pending } from "../../streams/pending.ts";
+import { isNeeded, type Reader, readGroups } from "../../streams/references.ts";
+import { Stream } from "../../streams/stream.ts";
+import { type References, references } from "../../streams/trim.ts";
+import { stepsPerChange } from "../../work.ts";
+import { nameChanges, openToWrite, readArgument, syntaxError } from "../shared/access.ts";
+import { mayTake } from "../shared/long-work.ts";
+import { readIds } from "./arguments.ts";
+
+/** Commands that delete entries with regard to the groups of the stream, as Redis 8.6 does. */
+export const streamDeletionCommands: EngineCommands = {
+  xdelex: { run: xdelex, room: "result", changes: "xdel" },
+  xackdel: { run: xackdel, room: "result", changes: "xdel" },
+};
+
+const stream = new Stream();
+const group = new Group();
+const pending = new Pending();
+const name = new Span();
+
+/** What becomes of an id, as the reply says it. */
+const outcomes = { absent: -1, deleted: 1, kept: 2 } as const;
+type Outcome = (typeof outcomes)[keyof typeof outcomes];
+
+/** What the options say. */
+const request = {
+  references: "keepref" as References,
+  firstId: 0,
+  ids: 0,
+};
+
+/** What the command has reported so far. Subscribers are told "xdel" only where an entry is deleted. */
+let lastEvent: "xack" | "xdel" | undefined;
+
+function xdelex(x: Execution): void {
+  if (!openToWrite(x, stream) || !readOptions(x, 2)) return;
+  answerEach(x, (id, groups) =>
+    request.references === "acked" && isNeeded(stream, id, groups) ? outcomes.kept : remove(x, id, groups),
+  );
+}
+
+function xackdel(x: Execution): void {
+  if (!openToWrite(x, stream) || !readOptions(x, 3)) return;
+  readArgument(x, 2, name);
+  answerEach(x, (id, groups) => {
+    if (!acknowledge(x, group.number, id)) return outcomes.absent;
+    if (request.references === "acked" && isNeeded(stream, id, groups)) return outcomes.kept;
+    remove(x, id, groups);
+    return outcomes.deleted;
+  });
+}
+
+/** Reads `[KEEPREF | DELREF | ACKED] IDS numids id …`, in any order. If something is wrong, answers the error and returns false. */
+function readOptions(x: Execution, first: number): boolean {
+  const { args, out } = x;
+  request.references = "keepref";
+  request.ids = 0;
+  let isChosen = false;
+  for (let i = first; i < args.count; i++) {
+    const found = references.find((word) => args.is(i, word));
+    if (found !== undefined && !isChosen) {
+      request.references = found;
+      isChosen = true;
+    } else if (args.is(i, "ids") && i + 1 < args.count) {
+      const count = parseInt64(args.bytes, args.start[i + 1]!, args.end[i + 1]!) ?? 0;
+      if (count <= 0) {
+        out.error("ERR Number of IDs must be a positive integer");
+        return false;
+      }
+      request.firstId = i + 2;
+      request.ids = Number(count);
+      i += 1 + request.ids;
+      if (i < args.count) continue;
+      out.error("ERR The `numids` parameter must match the number of arguments");
+      return false;
+    } else {
+      out.error(syntaxError);
+      return false;
+    }
+  }
+  if (request.ids > 0) return true;
+  out.error("ERR IDS option is required");
+  return false;
+}
+
+/** Answers what becomes of each id. */
+function answerEach(x: Execution, each: (id: StreamId, groups: readonly Reader[]) => Outcome): void {
+  const { out } = x;
+  const { firstId, ids: count } = request;
+  // Without the stream, or without the group of XACKDEL, Redis looks at no id.
+  const isThere = stream.exists && (x.command.name === "xdelex" || group.find(stream, name));
+  const ids = isThere ? readIds(x, firstId, firstId + count) : [];
+  if (ids === undefined) return;
+  const groups = request.references === "keepref" ? [] : readGroups(stream);
+  if (groups.length > 0 && !mayTake(x, groups.length * count)) return;
+  lastEvent = undefined;
+  out.array(count);
+  for (const id of ids) out.integer(each(id, groups));
+  for (let left = count - ids.length; left > 0; left--) out.integer(outcomes.absent);
+  x.work += count * stepsPerChange;
+  if (x.changed) stream.keep();
+}
+
+/** Deletes an entry, and with DELREF what is pending of it. */
+function remove(x: Execution, id: StreamId, groups: readonly Reader[]): Outcome {
+  if (request.references === "delref") for (const { number } of groups) acknowledge(x, number, id);
+  if (!deleteEntry(stream, id)) return outcomes.absent;
+  if (lastEvent === "xack" && x.engine.changes.isHeard) x.engine.changes.also("xdel");
+  lastEvent = "xdel";
+  return outcomes.deleted;
+}
+
+/** Takes an id from the pending entries of a group. Returns whether the id was there. */
+function acknowledge(x: Execution, groupNumber: number, id: StreamId): boolean {
+  if (!pending.find(stream, groupNumber, id)) return false;
+  lastEvent ??= "xack";
+  nameChanges(x, lastEvent);
+  stream.touch();
+  pending.find(stream, groupNumber, id);
+  pending.remove(stream);
+  return true;
+}

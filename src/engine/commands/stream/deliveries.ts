@@ -1,0 +1,332 @@
+import { addInt64 } from "../../../base/int64.ts";
+import { limits } from "../../../base/limits.ts";
+import { StreamId, streamIdBytes } from "../../../base/stream-id.ts";
+import { viewOf } from "../../../base/words.ts";
+import type { Arguments } from "../../../protocol/arguments.ts";
+import { ReplyWriter } from "../../../protocol/reply-writer.ts";
+import { Span } from "../../collections/item.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { Consumer } from "../../streams/consumer.ts";
+import { EntryWalk } from "../../streams/entry-walk.ts";
+import { Group, readFirstId } from "../../streams/group.ts";
+import { Pending } from "../../streams/pending.ts";
+import { IdKey } from "../../streams/rows.ts";
+import { Stream } from "../../streams/stream.ts";
+import { encodeArguments } from "../../transaction.ts";
+import { groupAt, groupReaders } from "../../waiting/waiters.ts";
+import { stepsPerChange } from "../../work.ts";
+import { waitFor } from "../internal/waits.ts";
+import { openToWrite, readArgument, replySpan, wrongType } from "../shared/access.ts";
+import { addWork, isContained } from "../shared/added-work.ts";
+import { readId, readIds } from "./arguments.ts";
+import { type ReadOptions, readReadOptions } from "./read-options.ts";
+import { replyEntry, replyId } from "./reply.ts";
+import { isOutOfWork } from "./work.ts";
+
+/** Commands by which consumers get entries of their group, and acknowledge them. */
+export const streamDeliveryCommands: EngineCommands = {
+  xreadgroup: { run: xreadgroup, serve, room: "result", changes: "xreadgroup" },
+  xack: { run: xack, room: "elements", changes: "xack" },
+};
+
+const stream = new Stream();
+const group = new Group();
+const consumer = new Consumer();
+const pending = new Pending();
+const walk = new EntryWalk();
+const groupName = new Span();
+const consumerName = new Span();
+const keyName = new Span();
+const pendingKey = new Span();
+const id = new StreamId();
+const firstId = new StreamId();
+const idKey = new IdKey();
+
+function xreadgroup(x: Execution): void {
+  const options = readReadOptions(x);
+  const after = options && hasShortNames(x, options) ? readAfter(x, options) : undefined;
+  if (after === undefined || options === undefined) return;
+  const { out } = x;
+  const start = out.length;
+  const isMap = out.protocol > 2;
+  readArgument(x, options.group + 1, consumerName);
+  if (!mayRepeat(x, options, after)) return;
+  let served = 0;
+  for (const [i, from] of after.entries()) {
+    openConsumer(x, options.firstKey + i);
+    if (from === undefined ? seekNew() : true) {
+      served++;
+      if (!isMap) out.array(2);
+      replySpan(x, readArgument(x, options.firstKey + i, keyName));
+      const most = options.most || Number.POSITIVE_INFINITY;
+      const share = Math.ceil(limits.deliveredMax / after.length);
+      if (from === undefined) deliver(x, Math.min(most, share), options.isAcknowledged);
+      else repeat(x, from, most);
+    }
+    consumer.write(stream, group.number, consumerName);
+    stream.keep();
+  }
+  if (served > 0) out.enclose(start, served, isMap);
+  else if (options.blockMs < 0) out.nullArray();
+  else {
+    const { firstKey, keys, blockMs } = options;
+    const args = withGroupFirst(x, options.group);
+    waitFor(x, { kind: groupReaders, firstKey, endKey: firstKey + keys, timeoutMs: blockMs, args });
+  }
+}
+
+/** Whether the group and consumer names, which are written to every stream, are short enough. If not, replies with an error. */
+function hasShortNames(x: Execution, { group: at, keys }: Readonly<ReadOptions>): boolean {
+  const bytes = (keys - 1) * (x.args.lengthOf(at) + x.args.lengthOf(at + 1));
+  if (bytes <= limits.itemBytesMax || !isContained(x)) {
+    addWork(x, bytes);
+    return true;
+  }
+  x.out.error(
+    `TOO_LARGE the group and consumer names may have ${limits.itemBytesMax} bytes in all streams together: use shorter names or fewer streams`,
+  );
+  return false;
+}
+
+/** The command with GROUP as its first option, where `Waiters` looks for the name of the group. */
+function withGroupFirst({ args }: Execution, group: number): Arguments {
+  if (group === groupAt) return args;
+  const words = args.copiesOf();
+  const option = words.splice(group - 1, 3);
+  return encodeArguments([words[0]!, ...option, ...words.slice(1)]);
+}
+
+/** Answers an XREADGROUP that has waited with what one of its streams has got, or that there is no such stream or group any more. */
+function serve(x: Execution, key: number): boolean {
+  const { most, group: nameAt, isAcknowledged } = readReadOptions(x)!;
+  const { out } = x;
+  if (!stream.open(x, key) || !stream.exists) {
+    out.error("UNBLOCKED the stream key no longer exists");
+    return true;
+  }
+  if (!group.find(stream, readArgument(x, nameAt, groupName))) {
+    out.error("NOGROUP the consumer group this client was blocked on no longer exists");
+    return true;
+  }
+  if (!hasNew()) return false;
+  const start = out.length;
+  const isMap = out.protocol > 2;
+  readArgument(x, nameAt + 1, consumerName);
+  openConsumer(x, key);
+  seekNew();
+  if (!isMap) out.array(2);
+  replySpan(x, readArgument(x, key, keyName));
+  deliver(x, Math.min(most || Number.POSITIVE_INFINITY, limits.deliveredMax), isAcknowledged);
+  consumer.write(stream, group.number, consumerName);
+  stream.keep();
+  out.enclose(start, 1, isMap);
+  return true;
+}
+
+/**
+ * Reads the ids behind which a consumer wants to have once more what it has pending; undefined stands for new entries. If one is wrong,
+ * or a group is missing, answers the error and returns undefined.
+ */
+function readAfter(x: Execution, options: Readonly<ReadOptions>): (StreamId | undefined)[] | undefined {
+  const { args, out } = x;
+  const { firstKey, keys } = options;
+  const after: (StreamId | undefined)[] = [];
+  readArgument(x, options.group, groupName);
+  for (let i = firstKey; i < firstKey + keys; i++) {
+    if (!stream.open(x, i)) {
+      wrongType(x);
+      return undefined;
+    }
+    if (!group.find(stream, groupName)) {
+      const names = `'${args.quoted(i)}' or consumer group '${args.quoted(options.group)}'`;
+      out.error(`NOGROUP No such key ${names} in XREADGROUP with GROUP option`);
+      return undefined;
+    }
+    if (args.is(i + keys, "$")) {
+      out.error(
+        "ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by " +
+          "specifying a proper ID, or use the > ID to get new messages. The $ ID would just return an empty result set.",
+      );
+      return undefined;
+    }
+    const from = new StreamId().fill(-1);
+    if (!args.is(i + keys, ">") && !readId(x, i + keys, from)) return undefined;
+    // As in Redis, the greatest id means new entries, too.
+    after.push(from.isGreatest ? undefined : from);
+  }
+  return after;
+}
+
+/** Opens a stream with its group, and notes that the consumer has asked for entries. Makes the consumer if there is none. */
+function openConsumer(x: Execution, key: number): void {
+  stream.open(x, key);
+  group.find(stream, groupName);
+  stream.touch();
+  findConsumer(x);
+}
+
+/** Finds the consumer of the open group, or makes it, and notes that it was seen. */
+function findConsumer(x: Execution): void {
+  if (!consumer.find(stream, group.number, consumerName)) {
+    consumer.add(stream, group.number, consumerName, x.now);
+    if (x.engine.changes.isHeard) x.engine.changes.also("xgroup-createconsumer");
+  }
+  consumer.seenAt = x.now;
+}
+
+/** Goes to the first entry that no consumer of the group has got. Returns false if there is none. */
+function seekNew(): boolean {
+  if (stream.facts.lastId.compare(group.lastId) <= 0) return false;
+  readFirstId(stream, firstId);
+  return hasNew();
+}
+
+/** Whether the stream has an entry that no consumer of the group has got. */
+function hasNew(): boolean {
+  if (stream.facts.lastId.compare(group.lastId) <= 0) return false;
+  return id.assign(group.lastId).forward() && walk.seek(stream, id);
+}
+
+/** Gives the consumer up to `most` new entries, from the present one on. */
+function deliver(x: Execution, most: number, isAcknowledged: boolean): void {
+  const { out } = x;
+  const start = out.length;
+  let count = 0;
+  let bytes = 0;
+  do {
+    group.advance(stream, walk.id, firstId);
+    keepId(count++, walk.id);
+    const size = replyEntry(out, walk.block);
+    bytes += size;
+    x.work += size + stepsPerChange;
+  } while (count < most && bytes < limits.deliveredBytesMax && !isOutOfWork(x) && walk.next());
+  out.enclose(start, count);
+  group.write(stream, groupName);
+  if (isAcknowledged) return;
+  consumer.activeAt = x.now;
+  for (let i = 0; i < count; i++) {
+    // After XGROUP SETID, another consumer may have the entry already.
+    const before = pending.find(stream, group.number, id.read(idsView, i * streamIdBytes))
+      ? pending.consumer
+      : 0;
+    pending.consumer = consumer.number;
+    pending.deliveredAt = x.now;
+    pending.deliveries = 1;
+    pending.write(stream, before);
+  }
+}
+
+/**
+ * Whether all pending entries that the consumer asks for fit into one reply. If not, answers the error: a consumer that got a part of
+ * them would take it for the whole.
+ */
+function mayRepeat(
+  x: Execution,
+  options: Readonly<ReadOptions>,
+  after: readonly (StreamId | undefined)[],
+): boolean {
+  const { streamListingMax, listingBytesMax } = limits;
+  let entries = 0;
+  let bytes = 0;
+  for (const [i, from] of after.entries()) {
+    if (from === undefined) continue;
+    stream.open(x, options.firstKey + i);
+    group.find(stream, groupName);
+    if (!consumer.find(stream, group.number, consumerName)) continue;
+    const count = keepPending(from, Math.min(options.most || Number.POSITIVE_INFINITY, streamListingMax + 1));
+    entries += count;
+    x.work += count * stepsPerChange;
+    if (entries <= streamListingMax && !isOutOfWork(x)) {
+      const size = replyKept(nowhere, count, () => {});
+      bytes += size;
+      x.work += size;
+    }
+    if (entries > streamListingMax || bytes > listingBytesMax || isOutOfWork(x)) {
+      const most = `${streamListingMax} pending entries or ${listingBytesMax} bytes`;
+      x.out.error(`TOO_LARGE XREADGROUP would answer more than ${most}, use COUNT`);
+      return false;
+    }
+  }
+  return true;
+}
+
+/** Takes entries that are only measured. */
+const nowhere = new ReplyWriter();
+nowhere.muted = true;
+
+/** Gives the consumer up to `most` entries once more that it has pending, behind an id. `mayRepeat` has counted the work. */
+function repeat(x: Execution, from: StreamId, most: number): void {
+  const present: number[] = [];
+  replyKept(x.out, keepPending(from, most), (place) => present.push(place));
+  for (const place of present) {
+    pending.find(stream, group.number, id.read(idsView, place * streamIdBytes));
+    pending.deliveredAt = x.now;
+    pending.deliveries = addInt64(pending.deliveries, 1) ?? pending.deliveries;
+    pending.write(stream, consumer.number);
+  }
+}
+
+/** Keeps up to `most` ids that the consumer has pending behind an id. Returns how many. */
+function keepPending(from: StreamId, most: number): number {
+  let count = 0;
+  id.assign(from).forward();
+  stream.seek(consumer.number, idKey.of(id));
+  for (; count < most && stream.isAt(consumer.number); stream.tree.leaf.forward()) {
+    const { leaf } = stream.tree;
+    leaf.readKey(leaf.at, pendingKey);
+    keepId(count++, id.read(pendingKey.view, pendingKey.from));
+  }
+  return count;
+}
+
+/** Answers the entries whose ids are kept, and returns their bytes. Calls `found` with the place of each that is not deleted. */
+function replyKept(out: ReplyWriter, count: number, found: (place: number) => void): number {
+  let bytes = 0;
+  let isThere = false;
+  out.array(count);
+  for (let i = 0; i < count; i++) {
+    id.read(idsView, i * streamIdBytes);
+    // Pending entries often follow each other.
+    isThere = (isThere && walk.next() && walk.id.compare(id) === 0) || walk.find(stream, id);
+    if (isThere) {
+      bytes += replyEntry(out, walk.block);
+      found(i);
+    } else {
+      out.array(2);
+      replyId(out, id);
+      out.nullArray();
+    }
+  }
+  return bytes;
+}
+
+/** Ids that a command gathers before it changes rows. */
+let ids: Buffer = Buffer.alloc(100 * streamIdBytes);
+let idsView: DataView = viewOf(ids);
+
+function keepId(place: number, which: StreamId): void {
+  if (place * streamIdBytes === ids.length) {
+    ids = Buffer.concat([ids, ids]);
+    idsView = viewOf(ids);
+  }
+  which.write(idsView, place * streamIdBytes);
+}
+
+function xack(x: Execution): void {
+  if (!openToWrite(x, stream)) return;
+  const isThere = group.find(stream, readArgument(x, 2, groupName));
+  const acknowledged = isThere ? readIds(x, 3) : [];
+  if (acknowledged === undefined) return;
+  let count = 0;
+  for (const each of acknowledged) {
+    if (!pending.find(stream, group.number, each)) continue;
+    if (count++ === 0) {
+      stream.touch();
+      pending.find(stream, group.number, each);
+    }
+    pending.remove(stream);
+  }
+  x.work += count * stepsPerChange;
+  if (count > 0) stream.keep();
+  x.out.integer(count);
+}

@@ -1,0 +1,154 @@
+import type { Int64 } from "../../../base/int64.ts";
+import { StreamId } from "../../../base/stream-id.ts";
+import { Span } from "../../collections/item.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { Consumer } from "../../streams/consumer.ts";
+import { Group, unknown } from "../../streams/group.ts";
+import { removeConsumer, removeGroup } from "../../streams/removal.ts";
+import { Stream } from "../../streams/stream.ts";
+import { stepsPerChange } from "../../work.ts";
+import { readArgument, readInteger, wrongType } from "../shared/access.ts";
+import { readEnd, readId } from "./arguments.ts";
+
+/** Commands that make and remove groups and their consumers. */
+export const streamGroupCommands: EngineCommands = {
+  "xgroup|create": { run: create, room: "elements", changes: "xgroup-create" },
+  "xgroup|setid": { run: setId, room: "elements", changes: "xgroup-setid" },
+  "xgroup|destroy": { run: destroy, room: "elements", changes: "xgroup-destroy" },
+  "xgroup|createconsumer": { run: createConsumer, room: "elements", changes: "xgroup-createconsumer" },
+  "xgroup|delconsumer": { run: deleteConsumer, room: "result", changes: "xgroup-delconsumer" },
+};
+
+const stream = new Stream();
+const group = new Group();
+const consumer = new Consumer();
+const name = new Span();
+const consumerName = new Span();
+const id = new StreamId();
+
+/** The options of XGROUP CREATE and SETID. */
+const options = { makesStream: false, entriesRead: unknown as Int64 };
+
+function create(x: Execution): void {
+  if (!readOptions(x, true) || !openStream(x, options.makesStream) || !readStart(x, true)) return;
+  if (group.find(stream, name)) {
+    x.out.error("BUSYGROUP Consumer Group name already exists");
+    return;
+  }
+  stream.touch();
+  group.add(stream, name, id, options.entriesRead);
+  stream.keep();
+  x.out.ok();
+}
+
+function setId(x: Execution): void {
+  if (!readOptions(x, false) || !openGroup(x) || !readStart(x, false)) return;
+  stream.touch();
+  group.lastId.assign(id);
+  group.setEntriesRead(stream, options.entriesRead);
+  group.write(stream, name);
+  stream.keep();
+  x.out.ok();
+}
+
+function destroy(x: Execution): void {
+  if (!openStream(x, false)) return;
+  const isThere = group.find(stream, name);
+  if (isThere) {
+    stream.touch();
+    x.work += removeGroup(stream, group, name) * stepsPerChange;
+    stream.keep();
+    stream.tellWaiters();
+  }
+  x.out.integer(isThere ? 1 : 0);
+}
+
+function createConsumer(x: Execution): void {
+  if (!openGroup(x)) return;
+  const isNew = !consumer.find(stream, group.number, readArgument(x, 4, consumerName));
+  if (isNew) {
+    stream.touch();
+    consumer.add(stream, group.number, consumerName, x.now);
+    stream.keep();
+  }
+  x.out.integer(isNew ? 1 : 0);
+}
+
+function deleteConsumer(x: Execution): void {
+  if (!openGroup(x)) return;
+  let pending = 0;
+  if (consumer.find(stream, group.number, readArgument(x, 4, consumerName))) {
+    stream.touch();
+    pending = removeConsumer(stream, group, consumer, consumerName);
+    x.work += pending * stepsPerChange;
+    stream.keep();
+  }
+  x.out.integer(pending);
+}
+
+/** Reads what follows the id. If it is wrong, answers the error and returns false. */
+function readOptions(x: Execution, isCreation: boolean): boolean {
+  const { args } = x;
+  options.makesStream = false;
+  options.entriesRead = unknown;
+  for (let i = 5; i < args.count; i++) {
+    if (isCreation && args.is(i, "mkstream")) options.makesStream = true;
+    else if (i + 1 < args.count && args.is(i, "entriesread")) {
+      const read = readInteger(x, ++i);
+      if (read === undefined) return false;
+      if (read < 0 && read !== unknown) {
+        x.out.error("ERR value for ENTRIESREAD must be positive or -1");
+        return false;
+      }
+      options.entriesRead = read;
+    } else return refuseSyntax(x);
+  }
+  return true;
+}
+
+/** Opens the stream of XGROUP and reads the name of the group. If there is none, answers the error and returns false. */
+function openStream(x: Execution, mayBeAbsent: boolean): boolean {
+  readArgument(x, 3, name);
+  if (!stream.open(x, 2)) {
+    wrongType(x);
+    return false;
+  }
+  if (stream.exists || mayBeAbsent) return true;
+  x.out.error(
+    "ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use the MKSTREAM " +
+      "option to create an empty stream automatically.",
+  );
+  return false;
+}
+
+function openGroup(x: Execution): boolean {
+  if (!openStream(x, false)) return false;
+  if (group.find(stream, name)) return true;
+  x.out.error(noGroupOf(x, 3, 2));
+  return false;
+}
+
+/** The error for a group that a stream does not have. */
+export function noGroupOf({ args }: Execution, group: number, key: number): string {
+  return `NOGROUP No such consumer group '${args.quoted(group)}' for key name '${args.quoted(key)}'`;
+}
+
+/** Reads the id behind which the group begins. If it is wrong, answers the error and returns false. */
+function readStart(x: Execution, isCreation: boolean): boolean {
+  const { args } = x;
+  const countMax = isCreation ? 8 : 7;
+  if (args.count > countMax || (!isCreation && args.count === 6)) return refuseSyntax(x);
+  if (args.is(4, "$")) {
+    id.assign(stream.facts.lastId);
+    return true;
+  }
+  if (!isCreation && (args.is(4, "-") || args.is(4, "+"))) return readEnd(x, 4, id, "start");
+  return readId(x, 4, id);
+}
+
+/** The error of Redis for wrong arguments of a subcommand. */
+export function refuseSyntax({ args, out }: Execution): false {
+  const [name, subcommand] = [args.text(0).toUpperCase(), args.quoted(1).slice(0, 128)];
+  out.error(`ERR unknown subcommand or wrong number of arguments for '${subcommand}'. Try ${name} HELP.`);
+  return false;
+}

@@ -1,0 +1,271 @@
+import { limits } from "../../../base/limits.ts";
+import { StreamId } from "../../../base/stream-id.ts";
+import { Span } from "../../collections/item.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { Consumer, never } from "../../streams/consumer.ts";
+import { EntryWalk } from "../../streams/entry-walk.ts";
+import { Group, pendingOf, readFirstId, unknown } from "../../streams/group.ts";
+import { Pending } from "../../streams/pending.ts";
+import { blocksPart, groupsPart, IdKey } from "../../streams/rows.ts";
+import { Stream } from "../../streams/stream.ts";
+import { stepsPerElement } from "../../work.ts";
+import { isTooLong } from "../hash/listing.ts";
+import { openToReadStream, readArgument, readInteger, replyInteger, replySpan } from "../shared/access.ts";
+import { noGroupOf, refuseSyntax } from "./groups.ts";
+import { replyNameOf } from "./pending.ts";
+import { replyEntry, replyId } from "./reply.ts";
+import { isOutOfWork } from "./work.ts";
+
+/** XINFO, which tells all about a stream, its groups and their consumers. */
+export const streamInfoCommands: EngineCommands = {
+  "xinfo|stream": { run: info, room: "none", changes: "nothing" },
+  "xinfo|groups": { run: groups, room: "none", changes: "nothing" },
+  "xinfo|consumers": { run: consumers, room: "none", changes: "nothing" },
+};
+
+const stream = new Stream();
+/** A second view of the stream: it looks up single entries while `stream` goes through the rows. */
+const aside = new Stream();
+const group = new Group();
+const consumer = new Consumer();
+const pending = new Pending();
+const walk = new EntryWalk();
+const firstId = new StreamId();
+const id = new StreamId();
+const greatest = new StreamId().fill(-1);
+const least = new StreamId();
+const idKey = new IdKey();
+const key = new Span();
+
+/** Opens the stream that XINFO asks about. If there is none, answers the error and returns false. */
+function open(x: Execution): boolean {
+  if (!openToReadStream(x, stream, 2)) return false;
+  if (!stream.exists) {
+    x.out.error("ERR no such key");
+    return false;
+  }
+  aside.open(x, 2);
+  readFirstId(aside, firstId);
+  return true;
+}
+
+function groups(x: Execution): void {
+  if (!open(x)) return;
+  const { out } = x;
+  out.array(rowsOf(groupsPart));
+  forEachGroup(() => {
+    out.map(6);
+    out.bulkText("name");
+    replySpan(x, group.name);
+    out.bulkText("consumers");
+    out.integer(rowsOf(-group.number));
+    out.bulkText("pending");
+    out.integer(pendingOf(aside, group.number));
+    out.bulkText("last-delivered-id");
+    replyId(out, group.lastId);
+    replyProgress(x);
+  });
+}
+
+/** Writes how many entries the group has read, and how many not. */
+function replyProgress(x: Execution): void {
+  const { out } = x;
+  out.bulkText("entries-read");
+  if (group.entriesRead === unknown) out.null();
+  else replyInteger(x, group.entriesRead);
+  out.bulkText("lag");
+  const lag = group.lag(aside, firstId);
+  if (lag === undefined) out.null();
+  else replyInteger(x, lag);
+  x.work += 4 * stepsPerElement;
+}
+
+function consumers(x: Execution): void {
+  if (!open(x)) return;
+  const { out, now } = x;
+  if (!group.find(stream, readArgument(x, 3, key))) {
+    out.error(noGroupOf(x, 3, 2));
+    return;
+  }
+  out.array(rowsOf(-group.number));
+  forEachConsumer(() => {
+    out.map(4);
+    out.bulkText("name");
+    replySpan(x, consumer.name);
+    out.bulkText("pending");
+    out.integer(pendingOf(aside, consumer.number));
+    out.bulkText("idle");
+    out.integer(Math.max(0, now - consumer.seenAt));
+    out.bulkText("inactive");
+    out.integer(consumer.activeAt === never ? never : now - consumer.activeAt);
+    x.work += 4 * stepsPerElement;
+  });
+}
+
+/** The number of rows with a number. */
+function rowsOf(part: number): number {
+  return aside.rowsBefore(part + 1) - aside.rowsBefore(part);
+}
+
+/** Visits all groups in the order of their names. The visitor does not move `stream`, unless it comes back to the group. */
+function forEachGroup(visit: () => void): void {
+  stream.seek(groupsPart);
+  for (; stream.isAt(groupsPart); stream.tree.leaf.forward()) {
+    group.read(stream);
+    visit();
+  }
+}
+
+function forEachConsumer(visit: () => void): void {
+  stream.seek(-group.number);
+  for (; stream.isAt(-group.number); stream.tree.leaf.forward()) {
+    consumer.read(stream);
+    visit();
+  }
+}
+
+function info(x: Execution): void {
+  const { args, out } = x;
+  if (!open(x)) return;
+  const most = args.count === 3 ? undefined : readMost(x);
+  if (args.count > 3 && most === undefined) return;
+  const { length, lastId, deletedId, added } = stream.facts;
+  const blocks = rowsOf(blocksPart);
+  const start = out.length;
+  listed = 0;
+  out.map(most === undefined ? 10 : 9);
+  out.bulkText("length");
+  out.integer(length);
+  out.bulkText("radix-tree-keys");
+  out.integer(blocks);
+  out.bulkText("radix-tree-nodes");
+  out.integer(blocks + 1);
+  out.bulkText("last-generated-id");
+  replyId(out, lastId);
+  out.bulkText("max-deleted-entry-id");
+  replyId(out, deletedId);
+  out.bulkText("entries-added");
+  replyInteger(x, added);
+  out.bulkText("recorded-first-entry-id");
+  replyId(out, firstId);
+  if (most === undefined) replyEnds(x);
+  else replyAll(x, most);
+  if (isTooLong(x, start, "use COUNT") || listed <= limits.streamListingMax) return;
+  out.truncate(start);
+  out.error(
+    `TOO_LARGE XINFO STREAM would list more than ${limits.streamListingMax} entries, use a smaller COUNT, or XRANGE and XPENDING`,
+  );
+}
+
+/** Entries that XINFO STREAM has listed, pending ones too. */
+let listed = 0;
+
+/** Counts one more entry. Returns false if the reply will be refused, so that the rest need not be written. */
+function mayList(x: Execution): boolean {
+  x.work += 4 * stepsPerElement;
+  return ++listed <= limits.streamListingMax && x.out.bulkBytes <= limits.listingBytesMax && !isOutOfWork(x);
+}
+
+/** Reads `FULL [COUNT count]`. If it is something else, answers the error and returns undefined. */
+function readMost(x: Execution): number | undefined {
+  const { args } = x;
+  const isRight = args.is(3, "full") && (args.count === 4 || (args.count === 6 && args.is(4, "count")));
+  if (!isRight) {
+    refuseSyntax(x);
+    return undefined;
+  }
+  const most = args.count === 4 ? usualMost : readInteger(x, 5);
+  if (most === undefined) return undefined;
+  if (most === 0) return Number.POSITIVE_INFINITY;
+  return most < 0 ? usualMost : Number(most);
+}
+
+const usualMost = 10;
+
+function replyEnds(x: Execution): void {
+  const { out } = x;
+  out.bulkText("groups");
+  out.integer(rowsOf(groupsPart));
+  out.bulkText("first-entry");
+  if (walk.seek(aside, least)) x.work += replyEntry(out, walk.block);
+  else out.null();
+  out.bulkText("last-entry");
+  if (walk.seekBack(aside, greatest)) x.work += replyEntry(out, walk.block);
+  else out.null();
+}
+
+/** Writes up to `most` entries, and all groups with as many pending ones of each. */
+function replyAll(x: Execution, most: number): void {
+  const { out } = x;
+  out.bulkText("entries");
+  const start = out.length;
+  let count = 0;
+  for (
+    let isThere = walk.seek(aside, least);
+    isThere && count < most && mayList(x);
+    isThere = walk.next(), count++
+  )
+    x.work += replyEntry(out, walk.block);
+  out.enclose(start, count);
+  out.bulkText("groups");
+  out.array(rowsOf(groupsPart));
+  forEachGroup(() => replyGroup(x, most));
+}
+
+function replyGroup(x: Execution, most: number): void {
+  const { out } = x;
+  const { wallAheadMs } = x.engine;
+  const { rank } = stream.tree;
+  out.map(7);
+  out.bulkText("name");
+  replySpan(x, group.name);
+  out.bulkText("last-delivered-id");
+  replyId(out, group.lastId);
+  replyProgress(x);
+  replyPending(x, group.number, most);
+  out.bulkText("consumers");
+  out.array(rowsOf(-group.number));
+  forEachConsumer(() => {
+    out.map(5);
+    out.bulkText("name");
+    replySpan(x, consumer.name);
+    out.bulkText("seen-time");
+    out.integer(consumer.seenAt + wallAheadMs);
+    out.bulkText("active-time");
+    out.integer(consumer.activeAt === never ? never : consumer.activeAt + wallAheadMs);
+    replyPending(x, consumer.number, most);
+  });
+  stream.tree.seekRank(rank);
+}
+
+/** Writes how many entries a group or a consumer has pending, and up to `most` of them. */
+function replyPending(x: Execution, owner: number, most: number): void {
+  const { out } = x;
+  out.bulkText("pel-count");
+  out.integer(pendingOf(aside, owner));
+  out.bulkText("pending");
+  const start = out.length;
+  const isOfGroup = owner === group.number;
+  let count = 0;
+  least.fill(0);
+  for (let isThere = seekPending(owner, least); isThere && count < most && mayList(x); count++) {
+    pending.find(aside, group.number, id);
+    out.array(isOfGroup ? 4 : 3);
+    replyId(out, id);
+    if (isOfGroup) replyNameOf(x, aside, pending.consumer);
+    out.integer(pending.deliveredAt + x.engine.wallAheadMs);
+    replyInteger(x, pending.deliveries);
+    isThere = id.forward() && seekPending(owner, id);
+  }
+  out.enclose(start, count);
+}
+
+/** Finds the next pending entry of a group or a consumer, and reads its id. */
+function seekPending(owner: number, from: StreamId): boolean {
+  aside.seek(owner, idKey.of(from));
+  if (!aside.isAt(owner)) return false;
+  const { leaf } = aside.tree;
+  leaf.readKey(leaf.at, key);
+  id.read(key.view, key.from);
+  return true;
+}

@@ -1,0 +1,155 @@
+import { StreamId } from "../../../base/stream-id.ts";
+import { Span } from "../../collections/item.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { Consumer } from "../../streams/consumer.ts";
+import { Group, pendingOf } from "../../streams/group.ts";
+import { Pending } from "../../streams/pending.ts";
+import { IdKey } from "../../streams/rows.ts";
+import { Stream } from "../../streams/stream.ts";
+import { stepsPerElement } from "../../work.ts";
+import { isTooLong } from "../hash/listing.ts";
+import {
+  openToReadStream,
+  readArgument,
+  readInteger,
+  replyInteger,
+  replySpan,
+  syntaxError,
+} from "../shared/access.ts";
+import { readEnd } from "./arguments.ts";
+import { replyId } from "./reply.ts";
+import { isOutOfWork } from "./work.ts";
+
+/** XPENDING, which tells what the consumers of a group have not acknowledged. */
+export const streamPendingCommands: EngineCommands = {
+  xpending: { run: xpending, room: "none", changes: "nothing" },
+};
+
+const stream = new Stream();
+/** A second view of the stream: it looks up single entries while `stream` goes through the rows. */
+const aside = new Stream();
+const group = new Group();
+const consumer = new Consumer();
+const pending = new Pending();
+const part = new Span();
+const key = new Span();
+const idKey = new IdKey();
+const id = new StreamId();
+
+/** The range that is asked for. */
+const range = { first: new StreamId(), last: new StreamId(), most: 0, minIdle: 0, consumer: 0 };
+
+function xpending(x: Execution): void {
+  const { args, out } = x;
+  if (args.count > 3 && !readRange(x)) return;
+  if (!openToReadStream(x, stream)) return;
+  if (!group.find(stream, readArgument(x, 2, part))) {
+    out.error(`NOGROUP No such key '${args.quoted(1)}' or consumer group '${args.quoted(2)}'`);
+    return;
+  }
+  aside.open(x, 1);
+  if (args.count === 3) replySummary(x);
+  else replyRange(x);
+}
+
+/** Reads `[IDLE min-idle] start end count [consumer]`. If something is wrong, answers the error and returns false. */
+function readRange(x: Execution): boolean {
+  const { args, out } = x;
+  const hasIdle = args.is(3, "idle");
+  const first = hasIdle ? 5 : 3;
+  const isWhole = args.count >= 6 && args.count <= 9;
+  const minIdle = isWhole && hasIdle ? readInteger(x, 4) : 0;
+  if (minIdle === undefined) return false;
+  if (!isWhole || args.count < first + 3) {
+    out.error(syntaxError);
+    return false;
+  }
+  const most = readInteger(x, first + 2);
+  if (most === undefined) return false;
+  range.minIdle = Number(minIdle);
+  range.most = Math.max(0, Number(most));
+  range.consumer = first + 3 < args.count ? first + 3 : 0;
+  return readEnd(x, first, range.first, "start") && readEnd(x, first + 1, range.last, "end");
+}
+
+/** Answers how many entries are pending, the first and the last of them, and how many each consumer has. */
+function replySummary(x: Execution): void {
+  const { out } = x;
+  const count = pendingOf(stream, group.number);
+  out.array(4);
+  out.integer(count);
+  if (count === 0) {
+    out.null();
+    out.null();
+    out.nullArray();
+    return;
+  }
+  const first = stream.rowsBefore(group.number) + 1;
+  for (const rank of [first, first + count - 1]) {
+    stream.tree.seekRank(rank);
+    replyId(out, readId());
+  }
+  const start = out.length;
+  let consumers = 0;
+  stream.seek(-group.number);
+  for (; stream.isAt(-group.number); stream.tree.leaf.forward()) {
+    consumer.read(stream);
+    const own = pendingOf(aside, consumer.number);
+    x.work += stepsPerElement;
+    if (own === 0) continue;
+    consumers++;
+    out.array(2);
+    replySpan(x, consumer.name);
+    out.bulkText(String(own));
+  }
+  out.enclose(start, consumers);
+}
+
+/** Answers pending entries of the group, or of one consumer, with their owners, idle times and numbers of deliveries. */
+function replyRange(x: Execution): void {
+  const { out, now } = x;
+  const start = out.length;
+  const isOfOne = range.consumer > 0;
+  if (isOfOne && !consumer.find(stream, group.number, readArgument(x, range.consumer, part))) {
+    out.array(0);
+    return;
+  }
+  const owner = isOfOne ? consumer.number : group.number;
+  let count = 0;
+  stream.seek(owner, idKey.of(range.first));
+  for (; count < range.most && !isOutOfWork(x) && stream.isAt(owner); stream.tree.leaf.forward()) {
+    if (readId().compare(range.last) > 0) break;
+    x.work += stepsPerElement;
+    if (isOfOne) pending.find(aside, group.number, id);
+    else pending.read(stream);
+    const idle = Math.max(0, now - pending.deliveredAt);
+    if (idle < range.minIdle) continue;
+    count++;
+    x.work += 4 * stepsPerElement;
+    out.array(4);
+    replyId(out, id);
+    replyNameOf(x, aside, pending.consumer);
+    out.integer(idle);
+    replyInteger(x, pending.deliveries);
+    if (isTooLong(x, start, "ask for fewer entries")) return;
+  }
+  out.enclose(start, count);
+}
+
+/** Reads the id in the key of the present row. */
+function readId(): StreamId {
+  const { leaf } = stream.tree;
+  leaf.readKey(leaf.at, key);
+  return id.read(key.view, key.from);
+}
+
+/** Writes the name of a consumer with a number. */
+export function replyNameOf(x: Execution, stream: Stream, number: number): void {
+  stream.seek(number);
+  const { leaf } = stream.tree;
+  leaf.readValue(leaf.at, name);
+  x.work += name.length;
+  replySpan(x, name);
+}
+
+const name = new Span();

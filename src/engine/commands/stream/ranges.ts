@@ -1,0 +1,122 @@
+import { limits } from "../../../base/limits.ts";
+import { StreamId } from "../../../base/stream-id.ts";
+import { ReplyWriter } from "../../../protocol/reply-writer.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { EntryWalk } from "../../streams/entry-walk.ts";
+import { Stream } from "../../streams/stream.ts";
+import { stepsPerElement } from "../../work.ts";
+import { isTooLong, refuseLength } from "../hash/listing.ts";
+import { openToReadStream, readInteger, syntaxError } from "../shared/access.ts";
+import { KeptExecution } from "../shared/long-work.ts";
+import { readEnd } from "./arguments.ts";
+import { replyEntry } from "./reply.ts";
+import { isOutOfWork } from "./work.ts";
+
+/** Commands that answer the entries from one id to another. */
+export const streamRangeCommands: EngineCommands = {
+  xrange: { run: (x) => range(x, false), room: "none", changes: "nothing" },
+  xrevrange: { run: (x) => range(x, true), room: "none", changes: "nothing" },
+};
+
+const stream = new Stream();
+const walk = new EntryWalk();
+const first = new StreamId();
+const last = new StreamId();
+
+function range(x: Execution, isReversed: boolean): void {
+  const [from, to] = isReversed ? [3, 2] : [2, 3];
+  if (!readEnd(x, from, first, "start") || !readEnd(x, to, last, "end")) return;
+  const most = readMost(x);
+  if (most === undefined || !openToReadStream(x, stream)) return;
+  if (!stream.exists) x.out.array(0);
+  else if (most === 0) x.out.nullArray();
+  else replyRange(x, isReversed, most);
+}
+
+/** Reads COUNT, which may be left out. If something is wrong, answers the error and returns undefined. */
+function readMost(x: Execution): number | undefined {
+  const { args } = x;
+  let most = Number.POSITIVE_INFINITY;
+  for (let i = 4; i < args.count; i += 2) {
+    if (i + 1 === args.count || !args.is(i, "count")) {
+      x.out.error(syntaxError);
+      return undefined;
+    }
+    const count = readInteger(x, i + 1);
+    if (count === undefined) return undefined;
+    most = Math.max(0, Number(count));
+  }
+  return most;
+}
+
+/** Answers up to `most` entries from `first` to `last`, the last one first if `isReversed`. */
+function replyRange(x: Execution, isReversed: boolean, most: number): void {
+  const { out } = x;
+  const start = out.length;
+  const isThere = isReversed ? walk.seekBack(stream, last) : walk.seek(stream, first);
+  const rest: Rest = { walk, isReversed, end: isReversed ? first : last, most: isThere ? most : 0, count: 0 };
+  const isDone = replySome(x, rest, x.maySlice ? limits.elementsAtOnce : Number.POSITIVE_INFINITY);
+  if (isTooLong(x, start, advice)) return;
+  if (isDone) out.enclose(start, rest.count);
+  else replyInSlices(x, rest, out.cut(start));
+}
+
+/** A range that is being answered. Its walk stands at the next entry. */
+interface Rest {
+  readonly walk: EntryWalk;
+  readonly isReversed: boolean;
+  readonly end: StreamId;
+  /** Entries that the client wants at most, and entries that are written. */
+  readonly most: number;
+  count: number;
+}
+
+/** Writes entries with about so many fields, or until the reply is too long. Returns true when the range is at its end. */
+function replySome(x: Execution, rest: Rest, fields: number): boolean {
+  const { walk: entries, isReversed, end, most } = rest;
+  for (let left = fields; left > 0 && x.out.bulkBytes <= limits.listingBytesMax; ) {
+    const order = entries.id.compare(end);
+    if (most === 0 || (isReversed ? order < 0 : order > 0)) return true;
+    x.work += replyEntry(x.out, entries.block) + (3 + entries.block.fields) * stepsPerElement;
+    left -= entries.block.fields;
+    if (isOutOfWork(x)) return true;
+    if (++rest.count === most || !(isReversed ? entries.back() : entries.next())) return true;
+  }
+  return false;
+}
+
+/** Goes on with a long range in slices, which see the stream as it is now. The client gets the whole reply with the last one. */
+function replyInSlices(x: Execution, begun: Rest, written: Buffer): void {
+  const { engine, keyspace } = x;
+  const client = new KeptExecution(x);
+  const aside = new KeptExecution(x, new ReplyWriter());
+  // The handlers' own objects open other streams between two slices.
+  const rest: Rest = { ...begun, walk: new EntryWalk(), end: new StreamId().assign(begun.end) };
+  const kept = new Stream();
+  kept.open(x, 1);
+  rest.walk.seek(kept, walk.id);
+  const hold = keyspace.nodes.beginRead(engine.revision);
+  const parts = [written];
+  aside.out.bulkBytes = x.out.bulkBytes;
+  x.slice = (isGone = false) => {
+    if (!isGone && !next()) return false;
+    keyspace.nodes.endRead(hold);
+    engine.databases.retireUnused(keyspace);
+    return true;
+  };
+
+  function next(): boolean {
+    const isDone = replySome(aside, rest, limits.elementsPerSlice);
+    parts.push(aside.out.cut(0));
+    if (aside.out.bulkBytes > limits.listingBytesMax) refuseLength(client, advice);
+    else if (!isDone) return false;
+    else {
+      client.out.array(rest.count);
+      client.out.expects(aside.out.bulkBytes);
+      for (const part of parts) client.out.raw(part);
+    }
+    return true;
+  }
+}
+
+const advice = "use COUNT";

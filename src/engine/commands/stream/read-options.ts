@@ -1,0 +1,82 @@
+import { parseInt64 } from "../../../base/int64.ts";
+import type { Execution } from "../../execution.ts";
+import { readInteger, syntaxError } from "../shared/access.ts";
+
+/** What XREAD or XREADGROUP is asked for. */
+export interface ReadOptions {
+  /** The most entries of each stream; 0: all. */
+  most: number;
+  /** How long the client waits for entries where there are none, 0: for ever; -1: not at all. */
+  blockMs: number;
+  /** The argument that names the first stream, and the number of streams. As many ids follow. */
+  firstKey: number;
+  keys: number;
+  /** The argument that names the group, in front of the consumer; 0: none. */
+  group: number;
+  /** Entries need no acknowledgement. */
+  isAcknowledged: boolean;
+}
+
+/** Reads all that stands in front of the ids. If something is wrong, answers the error and returns undefined. */
+export function readReadOptions(x: Execution): Readonly<ReadOptions> | undefined {
+  const { args } = x;
+  const isOfGroup = x.command.name === "xreadgroup";
+  const options: ReadOptions = {
+    most: 0,
+    blockMs: -1,
+    firstKey: 0,
+    keys: 0,
+    group: 0,
+    isAcknowledged: false,
+  };
+  for (let i = 1; i < args.count && options.firstKey === 0; i++) {
+    const left = args.count - i - 1;
+    if (left > 0 && args.is(i, "block")) {
+      const blockMs = readTimeout(x, ++i);
+      if (blockMs === undefined) return undefined;
+      options.blockMs = blockMs;
+    } else if (left > 0 && args.is(i, "count")) {
+      const most = readInteger(x, ++i);
+      if (most === undefined) return undefined;
+      options.most = Math.max(0, Number(most));
+    } else if (left > 0 && args.is(i, "streams")) {
+      if (left % 2 === 1) return refuse(x, unbalanced(x.command.name, isOfGroup ? ">" : "$"));
+      options.firstKey = i + 1;
+      options.keys = left / 2;
+    } else if (left > 1 && args.is(i, "group")) {
+      if (!isOfGroup) return refuse(x, onlyOfGroups("GROUP"));
+      options.group = i + 1;
+      i += 2;
+    } else if (args.is(i, "noack")) {
+      if (!isOfGroup) return refuse(x, onlyOfGroups("NOACK"));
+      options.isAcknowledged = true;
+    } else return refuse(x, syntaxError);
+  }
+  if (options.firstKey === 0) return refuse(x, syntaxError);
+  if (isOfGroup && options.group === 0) return refuse(x, "ERR Missing GROUP option for XREADGROUP");
+  return options;
+}
+
+/** Reads a time to wait in ms. If it is none, answers the error and returns undefined. */
+function readTimeout(x: Execution, index: number): number | undefined {
+  const { args } = x;
+  const blockMs = parseInt64(args.bytes, args.start[index]!, args.end[index]!);
+  if (blockMs === undefined) return refuse(x, "ERR timeout is not an integer or out of range");
+  if (blockMs < 0) return refuse(x, "ERR timeout is negative");
+  // The time that it leads to must be a number of 64 bits, too.
+  if (blockMs > 2 ** 63 - 2 ** 42) return refuse(x, "ERR timeout is out of range");
+  return Number(blockMs);
+}
+
+function unbalanced(name: string, sign: string): string {
+  return `ERR Unbalanced '${name}' list of streams: for each stream key an ID or '${sign}' must be specified.`;
+}
+
+function onlyOfGroups(option: string): string {
+  return `ERR The ${option} option is only supported by XREADGROUP. You called XREAD instead.`;
+}
+
+function refuse({ out }: Execution, problem: string): undefined {
+  out.error(problem);
+  return undefined;
+}

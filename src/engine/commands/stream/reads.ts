@@ -1,0 +1,117 @@
+import { StreamId } from "../../../base/stream-id.ts";
+import type { Arguments } from "../../../protocol/arguments.ts";
+import { kinds } from "../../collections/head.ts";
+import { Span } from "../../collections/item.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { EntryWalk } from "../../streams/entry-walk.ts";
+import { Stream } from "../../streams/stream.ts";
+import { encodeArguments } from "../../transaction.ts";
+import { stepsPerElement } from "../../work.ts";
+import { isTooLong } from "../hash/listing.ts";
+import { waitFor } from "../internal/waits.ts";
+import { openToReadStream, readArgument, replySpan } from "../shared/access.ts";
+import { readId } from "./arguments.ts";
+import { type ReadOptions, readReadOptions } from "./read-options.ts";
+import { replyEntry } from "./reply.ts";
+import { isOutOfWork } from "./work.ts";
+
+export const streamReadCommands: EngineCommands = {
+  xread: { run: xread, serve, room: "none", changes: "nothing" },
+};
+
+const stream = new Stream();
+const walk = new EntryWalk();
+const name = new Span();
+const next = new StreamId();
+
+function xread(x: Execution): void {
+  const options = readReadOptions(x);
+  const after = options && readAfter(x, options);
+  if (after === undefined || options === undefined) return;
+  const { firstKey, keys, blockMs } = options;
+  if (replyStreams(x, options, firstKey, after)) return;
+  if (blockMs < 0) {
+    x.out.nullArray();
+    return;
+  }
+  const endKey = firstKey + keys;
+  const args = withIds(x, endKey, after);
+  waitFor(x, { kind: kinds.stream, firstKey, endKey, timeoutMs: blockMs, args });
+}
+
+/** Answers an XREAD that has waited with what one of its streams has got. */
+function serve(x: Execution, key: number): boolean {
+  const options = readReadOptions(x)!;
+  const after = new StreamId();
+  readId(x, key + options.keys, after);
+  return replyStreams(x, options, key, [after]);
+}
+
+/** The command with the ids behind which it reads in the place of `$`: what comes while it waits is new. */
+function withIds({ args }: Execution, firstId: number, after: readonly StreamId[]): Arguments {
+  const words = args.copiesOf(firstId);
+  return encodeArguments([...words, ...after.map((id) => Buffer.from(String(id)))]);
+}
+
+/**
+ * Answers entries of the streams from `firstKey` on that come behind these ids. Returns false, and answers nothing, if there are
+ * none.
+ */
+function replyStreams(
+  x: Execution,
+  { most }: Readonly<ReadOptions>,
+  firstKey: number,
+  after: readonly StreamId[],
+): boolean {
+  const { out } = x;
+  const start = out.length;
+  const isMap = out.protocol > 2;
+  let served = 0;
+  for (const [i, id] of after.entries()) {
+    const key = firstKey + i;
+    stream.open(x, key);
+    next.assign(id);
+    if (!next.forward() || !walk.seek(stream, next)) continue;
+    served++;
+    if (!isMap) out.array(2);
+    replySpan(x, readArgument(x, key, name));
+    if (!replyEntries(x, most || Number.POSITIVE_INFINITY, start)) return true;
+  }
+  if (served > 0) out.enclose(start, served, isMap);
+  return served > 0;
+}
+
+/** Writes up to `most` entries from the present one on. If the reply gets too long, answers the error and returns false. */
+function replyEntries(x: Execution, most: number, start: number): boolean {
+  const { out } = x;
+  const begin = out.length;
+  let count = 0;
+  do {
+    x.work += replyEntry(out, walk.block) + (3 + walk.block.fields) * stepsPerElement;
+    if (isTooLong(x, start, "use COUNT")) return false;
+  } while (++count < most && !isOutOfWork(x) && walk.next());
+  out.enclose(begin, count);
+  return true;
+}
+
+/** Reads the ids behind which each stream is read. If one is wrong, answers the error and returns undefined. */
+function readAfter(x: Execution, { firstKey, keys }: Readonly<ReadOptions>): StreamId[] | undefined {
+  const { args, out } = x;
+  const after: StreamId[] = [];
+  for (let i = firstKey; i < firstKey + keys; i++) {
+    const id = new StreamId();
+    if (!openToReadStream(x, stream, i)) return undefined;
+    if (args.is(i + keys, "$")) id.assign(stream.facts.lastId);
+    else if (args.is(i + keys, "+")) {
+      id.assign(stream.facts.lastId);
+      if (!id.isZero) id.back();
+    } else if (args.is(i + keys, ">")) {
+      out.error(
+        "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.",
+      );
+      return undefined;
+    } else if (!readId(x, i + keys, id)) return undefined;
+    after.push(id);
+  }
+  return after;
+}

@@ -1,0 +1,48 @@
+import type { StreamId } from "../../../base/stream-id.ts";
+import { unsigned } from "../../../base/stream-id.ts";
+import { viewOf } from "../../../base/words.ts";
+import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
+import { writeNumber, writeText } from "../../../protocol/text-bytes.ts";
+import { type Block, EntryText } from "../../streams/block.ts";
+
+/** Writes an id as a bulk: `ms-sequence`. */
+export function replyId(out: ReplyWriter, id: StreamId): void {
+  let end = writeHalf(0, id.msHigh, id.msLow);
+  text[end++] = dash;
+  end = writeHalf(end, id.high, id.low);
+  out.bulk(text, 0, end, textView);
+}
+
+function writeHalf(at: number, high: number, low: number): number {
+  const value = high === 0 ? low >>> 0 : unsigned(high, low);
+  return typeof value === "number" ? writeNumber(text, at, value) : at + writeText(text, at, String(value));
+}
+
+/**
+ * Writes an entry with its fields and values. Returns about how many bytes it has in a reply, also where the reply is dropped: members
+ * that apply a write go by that.
+ */
+export function replyEntry(out: ReplyWriter, block: Block): number {
+  let bytes = bytesAround;
+  out.array(2);
+  replyId(out, block.id);
+  out.array(2 * block.fields);
+  for (let left = block.fields; left > 0; left--) {
+    block.readField(part);
+    out.bulk(part.bytes, part.from, part.to, part.view);
+    bytes += bytesAround + part.length;
+    block.readValue(part);
+    out.bulk(part.bytes, part.from, part.to, part.view);
+    bytes += part.length;
+  }
+  return bytes;
+}
+
+/** Bytes around an entry, and around a field with its value. */
+const bytesAround = 16;
+
+const dash = 45;
+/** Room for two numbers of 20 digits. */
+const text: Buffer = Buffer.alloc(48);
+const textView: DataView = viewOf(text);
+const part: EntryText = new EntryText();

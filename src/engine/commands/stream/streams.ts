@@ -1,0 +1,159 @@
+import type { Int64 } from "../../../base/int64.ts";
+import { StreamId } from "../../../base/stream-id.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { addEntry, deleteEntry } from "../../streams/entries.ts";
+import { EntryWalk } from "../../streams/entry-walk.ts";
+import { trimByReferences } from "../../streams/references.ts";
+import { Stream } from "../../streams/stream.ts";
+import { Trim, trimStream } from "../../streams/trim.ts";
+import { stepsPerChange } from "../../work.ts";
+import { openToReadStream, openToWrite, readInteger } from "../shared/access.ts";
+import { type Addition, readAddition, readId, readIds, readTrim } from "./arguments.ts";
+import { replyId } from "./reply.ts";
+
+/** Commands that change a stream, and XLEN. Those of groups are in stream-groups.ts. */
+export const streamCommands: EngineCommands = {
+  xadd: { run: xadd, room: "elements", changes: "xadd" },
+  xlen: { run: xlen, room: "none", changes: "nothing" },
+  xdel: { run: xdel, room: "elements", changes: "xdel" },
+  xtrim: { run: xtrim, room: "result", changes: "xtrim" },
+  xsetid: { run: xsetid, room: "elements", changes: "xsetid" },
+};
+
+const stream = new Stream();
+const walk = new EntryWalk();
+const trim = new Trim();
+const addition: Addition = { id: new StreamId(), open: "id", mustExist: false };
+const greatest = new StreamId().fill(-1);
+
+function xadd(x: Execution): void {
+  const { args, out } = x;
+  const first = readAddition(x, trim, addition);
+  if (first === 0) return;
+  const texts = args.count - first;
+  const { id, open } = addition;
+  if (texts < 2 || texts % 2 === 1) {
+    out.error(`ERR wrong number of arguments for '${x.command.fullName}' command`);
+    return;
+  }
+  if (open === "nothing" && id.isZero) {
+    out.error("ERR The ID specified in XADD must be greater than 0-0");
+    return;
+  }
+  if (!openToWrite(x, stream)) return;
+  if (addition.mustExist && !stream.exists) {
+    out.null();
+    return;
+  }
+  if (!chooseId(x)) return;
+  addEntry(stream, { id, texts: args, first, fields: texts / 2 });
+  if (cut(x) > 0 && x.engine.changes.isHeard) x.engine.changes.also("xtrim");
+  replyId(out, id);
+}
+
+/** Completes the id of a new entry. If there is none that is greater than the last one, answers the error and returns false. */
+function chooseId({ out, now, engine }: Execution): boolean {
+  const { id, open } = addition;
+  const { lastId } = stream.facts;
+  if (lastId.isGreatest) {
+    out.error("ERR The stream has exhausted the last possible ID, unable to add more items");
+    return false;
+  }
+  if (open === "id") id.setTime(Math.max(0, now + engine.wallAheadMs));
+  const isSameTime = id.msHigh === lastId.msHigh && id.msLow === lastId.msLow;
+  if (open === "id" ? id.compare(lastId) <= 0 : open === "sequence" && isSameTime) {
+    id.assign(lastId).forward();
+    // The sequence may have run over into the next ms, which the client did not ask for.
+    if (open === "id" || id.msLow === lastId.msLow) return true;
+  } else if (id.compare(lastId) > 0) return true;
+  out.error("ERR The ID specified in XADD is equal or smaller than the target stream top item");
+  return false;
+}
+
+/** Removes what the options say, and counts the work. Returns the number of entries. */
+function cut(x: Execution): number {
+  const removed =
+    trim.references === "keepref" ? trimStream(stream, trim) : trimByReferences(stream, trim, x);
+  if (removed === 0) return 0;
+  x.work += removed + stepsPerChange;
+  stream.keep();
+  return removed;
+}
+
+function xlen(x: Execution): void {
+  if (openToReadStream(x, stream)) x.out.integer(stream.facts.length);
+}
+
+function xdel(x: Execution): void {
+  if (!openToWrite(x, stream)) return;
+  const ids = stream.exists ? readIds(x, 2) : [];
+  if (ids === undefined) return;
+  let deleted = 0;
+  for (const id of ids) if (deleteEntry(stream, id)) deleted++;
+  x.work += ids.length * stepsPerChange;
+  if (deleted > 0) stream.keep();
+  x.out.integer(deleted);
+}
+
+function xtrim(x: Execution): void {
+  if (readTrim(x, trim) && openToWrite(x, stream)) x.out.integer(cut(x));
+}
+
+/** What XSETID is asked to set. */
+const wanted = { id: new StreamId(), added: -1 as Int64, deletedId: new StreamId() };
+
+function xsetid(x: Execution): void {
+  const problem = readSettings(x);
+  if (problem === answered || (problem === "" && !openToWrite(x, stream))) return;
+  const refusal = problem || refusalOfSettings();
+  if (refusal !== "") {
+    x.out.error(`ERR ${refusal}`);
+    return;
+  }
+  const { facts } = stream;
+  stream.touch();
+  facts.lastId.assign(wanted.id);
+  if (wanted.added !== -1) facts.added = wanted.added;
+  if (!wanted.deletedId.isZero) facts.deletedId.assign(wanted.deletedId);
+  stream.keep();
+  x.out.ok();
+}
+
+/** Stands for an error that was written already. */
+const answered = "answered";
+
+/** Reads the arguments of XSETID into `wanted`. Returns what is wrong, or "". */
+function readSettings(x: Execution): string {
+  const { args } = x;
+  wanted.added = -1;
+  wanted.deletedId.fill(0);
+  if (!readId(x, 2, wanted.id)) return answered;
+  for (let i = 3; i < args.count; i += 2) {
+    const hasNext = i + 1 < args.count;
+    if (hasNext && args.is(i, "entriesadded")) {
+      const added = readInteger(x, i + 1);
+      if (added === undefined) return answered;
+      if (added < 0) return "entries_added must be positive";
+      wanted.added = added;
+    } else if (hasNext && args.is(i, "maxdeletedid")) {
+      if (!readId(x, i + 1, wanted.deletedId)) return answered;
+      if (wanted.id.compare(wanted.deletedId) < 0)
+        return "The ID specified in XSETID is smaller than the provided max_deleted_entry_id";
+    } else return "syntax error";
+  }
+  return "";
+}
+
+/** Why the open stream cannot take what is wanted, or "". */
+function refusalOfSettings(): string {
+  const { facts, exists } = stream;
+  if (!exists) return "no such key";
+  if (wanted.id.compare(facts.deletedId) < 0)
+    return "The ID specified in XSETID is smaller than current max_deleted_entry_id";
+  if (!walk.seekBack(stream, greatest)) return "";
+  if (wanted.id.compare(walk.id) < 0)
+    return "The ID specified in XSETID is smaller than the target stream top item";
+  if (wanted.added !== -1 && facts.length > wanted.added)
+    return "The entries_added specified in XSETID is smaller than the target stream length";
+  return "";
+}

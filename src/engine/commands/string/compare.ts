@@ -1,0 +1,99 @@
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { bytesOf, isCollection, modifiedOf, valueLength, valueStart } from "../../memory/record.ts";
+import {
+  findKey,
+  findString,
+  notAnInteger,
+  readInteger,
+  readString,
+  removeRecord,
+  replyValue,
+} from "../shared/access.ts";
+
+/**
+ * Commands that compare a key's value or modified revision before they act. A revision belongs to one write for ever:
+ * unlike a value, it shows that a key was changed and changed back, or deleted and created again.
+ */
+export const compareCommands: EngineCommands = {
+  getrev: { run: getrev, room: "none", changes: "nothing" },
+  delex: { run: delex, room: "none", changes: "del" },
+  delifeq: { run: delifeq, room: "none", changes: "del" },
+};
+
+/** Answers a value with its revision, which SET … IFREV and DELEX … IFREV compare. */
+function getrev(x: Execution): void {
+  const handle = readString(x, 1);
+  if (handle === undefined) return;
+  if (handle === 0) {
+    x.out.nullArray();
+    return;
+  }
+  x.out.array(2);
+  replyValue(x, handle);
+  x.out.integer(modifiedOf(x.keyspace.arena, handle));
+}
+
+/** DELEX of Redis 8.4, with the condition IFREV added, which holds for keys of any type. None holds for an absent key. */
+function delex(x: Execution): void {
+  const { args } = x;
+  const handle = findKey(x, 1);
+  if (args.count === 2) removeIf(x, handle, anything);
+  else if (args.count !== 4) x.out.error("ERR wrong number of arguments for 'delex' command");
+  else if (args.is(2, "ifrev")) removeIfRevision(x, handle);
+  else if (handle !== 0 && isCollection(x.keyspace.arena, handle)) {
+    x.out.error("ERR Key should be of string type if conditions are specified");
+  } else if (args.is(2, "ifeq")) removeIf(x, handle, valueIs, 3);
+  else if (args.is(2, "ifne")) removeIf(x, handle, valueIsNot, 3);
+  else x.out.error("ERR Invalid condition. Use IFEQ, IFNE or IFREV");
+}
+
+/** DELIFEQ of Valkey 9.0. */
+function delifeq(x: Execution): void {
+  const handle = findString(x, 1);
+  if (handle !== undefined) removeIf(x, handle, valueIs, 2);
+}
+
+function removeIfRevision(x: Execution, handle: number): void {
+  const revision = readRevision(x, 3);
+  if (revision !== undefined) removeIf(x, handle, revisionIs, revision);
+}
+
+type Condition = (x: Execution, handle: number, compared: number) => boolean;
+
+function removeIf(x: Execution, handle: number, holds: Condition, compared = 0): void {
+  const removes = handle !== 0 && holds(x, handle, compared);
+  if (removes) removeRecord(x, handle);
+  x.out.integer(removes ? 1 : 0);
+}
+
+function anything(): boolean {
+  return true;
+}
+
+function valueIsNot(x: Execution, handle: number, index: number): boolean {
+  return !valueIs(x, handle, index);
+}
+
+/** Whether the value of a record equals an argument. */
+export function valueIs(x: Execution, handle: number, index: number): boolean {
+  const { args } = x;
+  const { arena } = x.keyspace;
+  const start = valueStart(arena, handle);
+  const end = start + valueLength(arena, handle);
+  return bytesOf(arena, handle).compare(args.bytes, args.start[index]!, args.end[index]!, start, end) === 0;
+}
+
+/** Whether a key has this modified revision. Revision 0 asks whether the key is absent. */
+export function revisionIs(x: Execution, handle: number, revision: number): boolean {
+  return revision === (handle === 0 ? 0 : modifiedOf(x.keyspace.arena, handle));
+}
+
+/** Reads a revision, 0 or more, from an argument. If it is none, answers the error and returns undefined. */
+export function readRevision(x: Execution, index: number): number | undefined {
+  const revision = readInteger(x, index);
+  if (revision === undefined) return undefined;
+  // Revisions have 48 bits. A number that a double rounds is larger, and equals no revision.
+  if (revision >= 0) return Number(revision);
+  x.out.error(notAnInteger);
+  return undefined;
+}

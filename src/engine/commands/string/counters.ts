@@ -1,0 +1,146 @@
+import { addInt64, type Int64, negateInt64, parseInt64 } from "../../../base/int64.ts";
+import {
+  addLongDouble,
+  formatLongDouble,
+  type LongDouble,
+  parseLongDouble,
+  zeroLongDouble,
+} from "../../../base/long-double.ts";
+import { writeNumber, writeText } from "../../../protocol/text-bytes.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { bytesOf, valueLength, valueStart } from "../../memory/record.ts";
+import { findString, notAnInteger, putBytes, readInteger, replyInteger } from "../shared/access.ts";
+import { addWork } from "../shared/added-work.ts";
+
+/** Commands that add to a number in a string. */
+export const counterCommands: EngineCommands = {
+  incr: { run: incr, room: "request", changes: "incrby" },
+  decr: { run: decr, room: "request", changes: "incrby" },
+  incrby: { run: incrby, room: "request", changes: "incrby" },
+  decrby: { run: decrby, room: "request", changes: "incrby" },
+  incrbyfloat: { run: incrbyfloat, room: "value", changes: "incrbyfloat" },
+};
+
+function incr(x: Execution): void {
+  add(x, 1);
+}
+
+function decr(x: Execution): void {
+  add(x, -1);
+}
+
+function incrby(x: Execution): void {
+  const step = readInteger(x, 2);
+  if (step !== undefined) add(x, step);
+}
+
+function decrby(x: Execution): void {
+  const step = readInteger(x, 2);
+  if (step === undefined) return;
+  const negated = negateInt64(step);
+  if (negated === undefined) x.out.error("ERR decrement would overflow");
+  else add(x, negated);
+}
+
+function add(x: Execution, step: Int64): void {
+  const handle = findString(x, 1);
+  if (handle === undefined) return;
+  const old = handle === 0 ? 0 : integerOf(x, handle);
+  if (old === undefined) {
+    x.out.error(notAnInteger);
+    return;
+  }
+  const sum = sumOfIntegers(x, old, step);
+  if (sum === undefined) return;
+  setNumber(x, handle, digits, writeInteger(sum));
+  replyInteger(x, sum);
+}
+
+/** Adds two whole numbers. If the sum has more than 64 bits, answers the error and returns undefined. */
+export function sumOfIntegers(x: Execution, old: Int64, step: Int64): Int64 | undefined {
+  const sum = addInt64(old, step);
+  if (sum === undefined) x.out.error("ERR increment or decrement would overflow");
+  return sum;
+}
+
+/** Writes a whole number to the beginning of `digits`, and returns its length. */
+export function writeInteger(value: Int64): number {
+  if (typeof value === "number") return writeNumber(digits, 0, value);
+  return writeText(digits, 0, value.toString());
+}
+
+/** Holds the digits of one 64-bit number. */
+export const digits: Buffer = Buffer.alloc(24);
+
+function integerOf(x: Execution, handle: number): Int64 | undefined {
+  const { arena } = x.keyspace;
+  const start = valueStart(arena, handle);
+  return parseInt64(bytesOf(arena, handle), start, start + valueLength(arena, handle));
+}
+
+function incrbyfloat(x: Execution): void {
+  const { args } = x;
+  const handle = findString(x, 1);
+  if (handle === undefined) return;
+  const old = handle === 0 ? zeroLongDouble : longDoubleOf(x, handle);
+  const step = readLongDouble(x, args.bytes, args.start[2]!, args.end[2]!);
+  if (old === undefined || step === undefined) {
+    x.out.error(notAFloat);
+    return;
+  }
+  const text = sumOfFloats(x, old, step);
+  if (text === undefined) return;
+  setNumber(x, handle, Buffer.from(text, "latin1"), text.length);
+  x.out.bulkText(text);
+}
+
+export const notAFloat = "ERR value is not a valid float";
+
+/** Adds two floating point numbers, and prints the sum. If it is infinite, answers the error and returns undefined. */
+export function sumOfFloats(x: Execution, old: LongDouble, step: LongDouble): string | undefined {
+  const sum = addLongDouble(old, step);
+  if (sum === undefined) {
+    x.out.error("ERR increment would produce NaN or Infinity");
+    return undefined;
+  }
+  x.work += floatWork + Math.max(Math.abs(old.exponent), Math.abs(step.exponent)) * workPerPlace;
+  return formatLongDouble(sum);
+}
+
+/** Steps of work for a usual sum, and for each binary place of its exponent, which may have thousands. */
+const floatWork = 10_000;
+const workPerPlace = 50;
+
+/** Parses bytes[from, to) as a long double, and counts the work for a number with many digits or a large exponent. */
+export function readLongDouble(
+  x: Execution,
+  bytes: Buffer,
+  from: number,
+  to: number,
+): LongDouble | undefined {
+  const value = parseLongDouble(bytes, from, to);
+  // A number whose exponent is out of range is computed before it is rejected. Such a text ends with a digit.
+  const isOutOfRange = value === undefined && to > from && bytes[to - 1]! >= 48 && bytes[to - 1]! <= 57;
+  const places = isOutOfRange ? placesMax : value?.mantissa ? Math.abs(value.exponent) : 0;
+  const size = Math.min(places, placesMax) + 4 * Math.min(to - from, placesMax);
+  if (size > ordinarySize) addWork(x, size * workPerParsedPlace);
+  return value;
+}
+
+const placesMax = 16_384;
+const workPerParsedPlace = 10;
+/** Binary places of exponent and digits that the steps of the command itself cover. */
+const ordinarySize = 256;
+
+function longDoubleOf(x: Execution, handle: number): LongDouble | undefined {
+  const { arena } = x.keyspace;
+  const start = valueStart(arena, handle);
+  return readLongDouble(x, bytesOf(arena, handle), start, start + valueLength(arena, handle));
+}
+
+/** Writes a sum to the first key. A key that exists keeps its deadline. */
+function setNumber(x: Execution, handle: number, bytes: Buffer, length: number): void {
+  if (handle === 0) putBytes(x, 1, bytes, 0, length, 0);
+  else x.keyspace.replace(handle, bytes, 0, length);
+  x.changed = true;
+}

@@ -1,0 +1,60 @@
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { bytesOf, valueLength, valueStart } from "../../memory/record.ts";
+import { findString, growValue, putArgument, readInteger } from "../shared/access.ts";
+
+/** Commands that change a part of a string. */
+export const stringEditCommands: EngineCommands = {
+  append: { run: append, room: "value", changes: "append" },
+  setrange: { run: setrange, room: "value", changes: "setrange" },
+};
+
+function append(x: Execution): void {
+  const handle = findString(x, 1);
+  if (handle === undefined) return;
+  const added = x.args.lengthOf(2);
+  if (handle === 0) {
+    putArgument(x, 1, 2, 0);
+    x.out.integer(added);
+    return;
+  }
+  const size = valueLength(x.keyspace.arena, handle);
+  if (!isShortEnough(x, size + added)) return;
+  overwrite(x, handle, size, 2);
+  x.out.integer(size + added);
+}
+
+function setrange(x: Execution): void {
+  const given = readInteger(x, 2);
+  if (given === undefined) return;
+  if (given < 0) {
+    x.out.error("ERR offset is out of range");
+    return;
+  }
+  const handle = findString(x, 1);
+  if (handle === undefined) return;
+  const before = handle === 0 ? 0 : valueLength(x.keyspace.arena, handle);
+  const added = x.args.lengthOf(3);
+  if (added === 0) {
+    x.out.integer(before);
+    return;
+  }
+  const offset = Number(given);
+  if (!isShortEnough(x, offset + added)) return;
+  overwrite(x, handle, offset, 3);
+  x.out.integer(Math.max(before, offset + added));
+}
+
+function isShortEnough(x: Execution, size: number): boolean {
+  if (size <= x.engine.valueBytesMax) return true;
+  x.out.error("ERR string exceeds maximum allowed size (proto-max-bulk-len)");
+  return false;
+}
+
+/** Writes an argument over the first key's value from `offset` on. The value grows as far as needed. */
+function overwrite(x: Execution, handle: number, offset: number, index: number): void {
+  const { args } = x;
+  const { arena } = x.keyspace;
+  const target = growValue(x, handle, offset + args.lengthOf(index));
+  const at = valueStart(arena, target) + offset;
+  args.bytes.copy(bytesOf(arena, target), at, args.start[index]!, args.end[index]!);
+}

@@ -1,0 +1,100 @@
+import type { Int64 } from "../../../base/int64.ts";
+import { limits } from "../../../base/limits.ts";
+import type { EngineCommands, Execution } from "../../execution.ts";
+import { bytesOf, isCollection, valueLength, valueStart, viewOfPage } from "../../memory/record.ts";
+import {
+  readInteger,
+  readKey,
+  readString,
+  removeRecord,
+  replyValue,
+  replyValueOrNull,
+} from "../shared/access.ts";
+
+/** Commands that read strings, and GETDEL. */
+export const stringCommands: EngineCommands = {
+  get: { run: get, room: "none", changes: "nothing" },
+  mget: { run: mget, room: "none", changes: "nothing" },
+  getdel: { run: getdel, room: "none", changes: "del" },
+  strlen: { run: strlen, room: "none", changes: "nothing" },
+  getrange: { run: getrange, room: "none", changes: "nothing" },
+  substr: { run: getrange, room: "none", changes: "nothing" },
+};
+
+function get(x: Execution): void {
+  const handle = readString(x, 1);
+  if (handle !== undefined) replyValueOrNull(x, handle);
+}
+
+/** MGET answers null for a key that holds no string. */
+function mget(x: Execution): void {
+  const { count } = x.args;
+  if (count > found.length) found = new Int32Array(count);
+  let bytes = 0;
+  let copied = 0;
+  for (let i = 1; i < count; i++) {
+    const handle = readKey(x, i);
+    const isString = handle !== 0 && !isCollection(x.keyspace.arena, handle);
+    found[i] = isString ? handle : 0;
+    const length = isString ? valueLength(x.keyspace.arena, handle) : 0;
+    bytes += length;
+    if (length <= limits.wholeArgumentBytesMax) copied += length;
+  }
+  const most = Math.min(limits.mgetBytesMax, x.engine.valueBytesMax);
+  if (bytes > most) {
+    x.out.error(`TOO_LARGE MGET would answer ${bytes} bytes, it may answer ${most}`);
+    return;
+  }
+  x.out.expects(copied + bulkHeaderBytes * count);
+  x.out.array(count - 1);
+  for (let i = 1; i < count; i++) replyValueOrNull(x, found[i]!);
+}
+
+/** At least as many bytes as stand around a value in a reply. */
+const bulkHeaderBytes = 32;
+
+/** Records that the running MGET has found. It adds up their lengths before it answers any. */
+let found = new Int32Array(64);
+
+function getdel(x: Execution): void {
+  const handle = readString(x, 1);
+  if (handle === undefined) return;
+  if (handle === 0) {
+    x.out.null();
+    return;
+  }
+  replyValue(x, handle);
+  removeRecord(x, handle);
+}
+
+function strlen(x: Execution): void {
+  const handle = readString(x, 1);
+  if (handle === undefined) return;
+  x.out.integer(handle === 0 ? 0 : valueLength(x.keyspace.arena, handle));
+}
+
+function getrange(x: Execution): void {
+  const first = readInteger(x, 2);
+  if (first === undefined) return;
+  const last = readInteger(x, 3);
+  if (last === undefined) return;
+  const handle = readString(x, 1);
+  if (handle === undefined) return;
+  const size = handle === 0 ? 0 : valueLength(x.keyspace.arena, handle);
+  const from = placeOf(first, size);
+  const to = Math.min(placeOf(last, size), size - 1);
+  // Redis takes two ends before the value for its first byte, unless they are in the wrong order.
+  if (from > to || (first < 0 && last < 0 && first > last)) {
+    x.out.bulkText("");
+    return;
+  }
+  const { arena } = x.keyspace;
+  const start = valueStart(arena, handle);
+  x.work += to - from + 1;
+  x.out.bulk(bytesOf(arena, handle), start + from, start + to + 1, viewOfPage(arena, handle));
+}
+
+/** Turns an offset of GETRANGE into a place in a value of `size` bytes. A negative offset counts from the end. */
+function placeOf(place: Int64, size: number): number {
+  return Math.max(0, Number(place) + (place < 0 ? size : 0));
+}

@@ -1,0 +1,127 @@
+import type { CommandRow } from "../row.ts";
+
+/** `queuedSince`: the engine version that brings users. */
+const own = { group: "server", since: "6.0.0", route: "local", queuedSince: 7 } as const;
+const forAll = { ...own, flags: ["noscript", "loading", "stale"] } as const;
+const forAdmins = { ...own, flags: ["admin", "noscript", "loading", "stale"] } as const;
+
+export const aclRows: readonly CommandRow[] = [
+  {
+    ...own,
+    name: "acl",
+    arity: -2,
+    flags: [],
+    summary: "Looks after the users and their rights",
+    complexity: "Depends on the subcommand",
+    syntax: "",
+    subcommands: [
+      {
+        ...forAll,
+        name: "cat",
+        arity: -2,
+        summary: "Lists the categories of commands, or the commands of one",
+        complexity: "O(1)",
+        syntax: "[categoryname]",
+      },
+      {
+        ...forAdmins,
+        name: "deluser",
+        arity: -3,
+        summary: "Removes users, and disconnects their clients",
+        complexity: "O(N) where N is the number of users",
+        syntax: "username [username ...]",
+      },
+      {
+        ...forAdmins,
+        name: "dryrun",
+        arity: -4,
+        since: "7.0.0",
+        summary: "Tells whether a user may carry out a command, without carrying it out",
+        complexity: "O(1)",
+        syntax: "username command [arg [arg ...]]",
+      },
+      {
+        ...forAll,
+        name: "genpass",
+        arity: -2,
+        summary: "Makes a password that nobody can guess",
+        complexity: "O(1)",
+        syntax: "[bits]",
+      },
+      {
+        ...forAdmins,
+        name: "getuser",
+        arity: 3,
+        summary: "Shows the rules of a user",
+        complexity: "O(N) where N is the number of its rules",
+        syntax: "username",
+      },
+      {
+        ...own,
+        name: "help",
+        arity: 2,
+        flags: ["loading", "stale"],
+        summary: "Lists the subcommands of ACL",
+        complexity: "O(1)",
+        syntax: "",
+      },
+      {
+        ...forAdmins,
+        name: "list",
+        arity: 2,
+        summary: "Shows all users with their rules",
+        complexity: "O(N) where N is the number of users",
+        syntax: "",
+      },
+      {
+        ...forAdmins,
+        name: "load",
+        arity: 2,
+        summary: "Reads the users from a file: they are kept in the cluster's log, so there is none",
+        complexity: "O(1)",
+        syntax: "",
+      },
+      {
+        ...forAdmins,
+        name: "log",
+        arity: -2,
+        summary: "Shows which commands and logins were denied last",
+        complexity: "O(N) where N is the number of entries shown",
+        syntax: "[count | RESET]",
+      },
+      {
+        ...forAdmins,
+        name: "save",
+        arity: 2,
+        summary: "Writes the users to a file: they are kept in the cluster's log, so there is none",
+        complexity: "O(1)",
+        syntax: "",
+      },
+      {
+        ...forAdmins,
+        name: "setuser",
+        arity: -3,
+        summary: "Makes a user, or changes its rules",
+        complexity: "O(N) where N is the number of rules",
+        syntax: "username [rule [rule ...]]",
+        secret: { behind: "setuser", count: Number.POSITIVE_INFINITY },
+      },
+      {
+        ...forAdmins,
+        name: "users",
+        arity: 2,
+        summary: "Lists the names of all users",
+        complexity: "O(N) where N is the number of users",
+        syntax: "",
+      },
+      {
+        ...forAll,
+        name: "whoami",
+        arity: 2,
+        summary: "Tells the user of the connection",
+        complexity: "O(1)",
+        syntax: "",
+      },
+    ],
+  },
+];

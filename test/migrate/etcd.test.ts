@@ -1,0 +1,93 @@
+import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { test } from "node:test";
+import { Front } from "../etcd/front.ts";
+import { etcd, startEtcd } from "../etcd/real-etcd.ts";
+import { freePort } from "../support/redis-server.ts";
+import { EtcdKeys } from "./etcd-source.ts";
+import { connect, importFrom } from "./source-keys.ts";
+
+test("a running etcd moves in with the order of its revisions, and with its leases", etcd, async () => {
+  await using source = await startEtcd();
+  await using target = await Front.start();
+  await using theirs = await EtcdKeys.connect(source.port);
+  await using ours = await EtcdKeys.connect(target.port);
+  await theirs.grant(77n, 1_000n);
+  await theirs.grant(78n, 9n);
+  // The last key is created first, and the first one changed last.
+  for (const name of ["z", "m", "lock/b", "lock/a", "b", "a"])
+    await theirs.put(name, `first ${name}`, name.startsWith("lock/") ? 77n : 0n);
+  await theirs.put("lock/b", "second", 77n);
+  await theirs.put("z", "second");
+  await theirs.put("b", "second");
+  await theirs.delete("m");
+  await theirs.put("m", "again");
+  await theirs.put(Buffer.from([0, 255, 13]), "bytes");
+
+  const url = `etcd://127.0.0.1:${source.port}`;
+  const { port } = target.redis;
+  const copied = await importFrom(url, port);
+  match(copied.stdout, /^copied 7 keys in [\d.]+ s\n$/, copied.stderr);
+  deepEqual(await ours.orders(), await theirs.orders());
+  const life = await ours.life(77n);
+  deepEqual([life.grantedTTL, life.keys.map(String)], [1_000n, ["lock/a", "lock/b"]]);
+  ok(life.TTL > 900n && life.TTL <= 1_000n);
+  // A lease without keys comes, too, with the life that is left.
+  ok((await ours.life(78n)).TTL <= (await theirs.life(78n)).TTL + 2n);
+  equal((await ours.life(78n)).grantedTTL, 9n);
+  const { code, stdout, stderr } = await importFrom(url, port, "--verify");
+  deepEqual([code, stdout, stderr], [0, "7 keys are the same\n", ""]);
+});
+
+test("the same import again writes only what differs, and keeps the order", etcd, async () => {
+  await using source = await startEtcd();
+  await using target = await Front.start();
+  await using theirs = await EtcdKeys.connect(source.port);
+  await using ours = await EtcdKeys.connect(target.port);
+  const url = `etcd://127.0.0.1:${source.port}`;
+  const { port } = target.redis;
+  await theirs.grant(77n, 1_000n);
+  for (let i = 0; i < 300; i++) await theirs.put(`k${i}`, `${i}`, i < 100 ? 77n : 0n);
+  await importFrom(url, port);
+  await theirs.put("k200", "changed");
+  await theirs.delete("k201");
+  await theirs.put("k201", "201");
+  await theirs.delete("k202");
+  // A collection of Redis has a name that a key of etcd has.
+  await using redis = connect(port);
+  await redis.del("k299");
+  await redis.rpush("k299", "item");
+  await ours.put("only here", "1");
+  const wrong = await importFrom(url, port, "--verify");
+  equal(wrong.stdout, "297 keys are the same, 4 differ\n");
+  deepEqual(wrong.stderr.trim().split("\n").sort(), [
+    'another value in the cluster, 2 keys: "k299", "k200"',
+    'only in the cluster, 2 keys: "k202", "only here"',
+  ]);
+  const again = await importFrom(url, port, "--delete", "--json");
+  const { copied, same, removed } = JSON.parse(again.stdout);
+  deepEqual([copied, same, removed], [3, 296, 2], again.stderr);
+  deepEqual(await ours.orders(), await theirs.orders());
+  // The leases have ended here, while their owners went on with etcd.
+  await redis.call("LEASE", "REVOKE", 77);
+  equal(JSON.parse((await importFrom(url, port, "--json")).stdout).copied, 100);
+  const orders = async (keys: EtcdKeys) =>
+    (await keys.orders()).map((order) => order.filter((line) => line.endsWith(" 77")));
+  deepEqual(await orders(ours), await orders(theirs));
+});
+
+test("what is no etcd is refused with the reason", async () => {
+  await using target = await Front.start();
+  const { port } = target.redis;
+  const refusals: readonly (readonly [source: string, reason: RegExp])[] = [
+    [`etcd://127.0.0.1:${await freePort()}`, /^kvorum: etcd at [^ ]+: connect ECONNREFUSED/],
+    [`etcd://127.0.0.1:${port}`, /^kvorum: etcd at [^ ]+: /],
+    [`etcd://127.0.0.1:${target.port}`, /belongs to the cluster into which its keys would be copied/],
+    ["etcd://127.0.0.1:1/keys", /^kvorum: the source is no URL of an etcd: expected etcd:/],
+  ];
+  for (const [source, reason] of refusals) {
+    const { code, stdout, stderr } = await importFrom(source, port);
+    deepEqual([code === 0, stdout], [false, ""]);
+    match(stderr, reason);
+    equal(stderr.split("\n").length, 2);
+  }
+});

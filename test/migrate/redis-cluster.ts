@@ -1,0 +1,32 @@
+import { freePort, type RedisServer, startRedisFrom } from "../support/redis-server.ts";
+import { connect } from "./source-keys.ts";
+
+/** Two nodes of a Redis cluster with half of the slots each. */
+export async function startCluster(
+  program: string,
+  ...options: readonly string[]
+): Promise<readonly [RedisServer, RedisServer]> {
+  const buses = [await freePort(), await freePort()] as const;
+  const start = (bus: number): Promise<RedisServer> =>
+    startRedisFrom(
+      program,
+      ...options,
+      "--cluster-enabled",
+      "yes",
+      "--cluster-port",
+      String(bus),
+      "--cluster-announce-ip",
+      "127.0.0.1",
+    );
+  const nodes = [await start(buses[0]), await start(buses[1])] as const;
+  await using first = connect(nodes[0].port);
+  await using second = connect(nodes[1].port);
+  await first.call("CLUSTER", "ADDSLOTSRANGE", 0, 8_191);
+  await second.call("CLUSTER", "ADDSLOTSRANGE", 8_192, 16_383);
+  await second.call("CLUSTER", "SET-CONFIG-EPOCH", 2);
+  await first.call("CLUSTER", "MEET", "127.0.0.1", nodes[1].port, buses[1]);
+  for (const client of [first, second])
+    while (!String(await client.call("CLUSTER", "INFO")).includes("cluster_state:ok"))
+      await new Promise((resolve) => setTimeout(resolve, 10));
+  return nodes;
+}

@@ -1,0 +1,120 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Chance } from "../differential/chance.ts";
+import { LiveServer } from "../server/live-server.ts";
+import { RawClient } from "../server/raw-client.ts";
+import { redis, startRedis } from "../support/redis-server.ts";
+import { Scene, type Words } from "./scene.ts";
+
+const channels = ["news", "new", "sport", "", "*", "\xff\0"];
+const patterns = ["n*", "*", "news", "", "[ns]?*", "sp\\ort", "n*s", "\xff*"];
+
+/** What clients say to each other, and about it. */
+function anyTurn(chance: Chance): Words[] {
+  const channel = (): string => chance.pick(channels);
+  const some = (from: readonly string[]): string[] =>
+    Array.from({ length: chance.below(4) }, () => chance.pick(from));
+  const commands: Words[] = [
+    ["subscribe", channel(), ...some(channels)],
+    ["psubscribe", chance.pick(patterns), ...some(patterns)],
+    ["ssubscribe", channel(), ...some(channels)],
+    ["unsubscribe", ...some(channels)],
+    ["punsubscribe", ...some(patterns)],
+    ["sunsubscribe", ...some(channels)],
+    ["publish", channel(), chance.pick(["", "hello", "\r\n\xff"])],
+    ["publish", channel(), "hi"],
+    ["spublish", channel(), "hi"],
+    ["pubsub", "numsub", ...some(channels)],
+    ["pubsub", "shardnumsub", ...some(channels)],
+    ["pubsub", "numpat"],
+    ["pubsub", "channels", "nothing*"],
+    ["pubsub", "channels", "sport"],
+    ["ping"],
+    ["get", "a"],
+    ["client", "getname"],
+    ["subscribe"],
+    ["publish", "news"],
+    ["pubsub", "channels", "a", "b"],
+    ["pubsub", "numpat", "x"],
+  ];
+  if (chance.percent(2)) return [["reset"]];
+  if (chance.percent(10)) return [["hello", chance.pick(["2", "3"])]];
+  if (chance.percent(10)) return [["multi"], chance.pick(commands.slice(9, 15)), ["ping", "x"], ["exec"]];
+  return Array.from({ length: 1 + chance.below(2) }, () => chance.pick(commands));
+}
+
+test("clients hear each other as through Redis", redis, async () => {
+  await using theirs = await startRedis();
+  await using ours = await LiveServer.start();
+  const count = 4;
+  const chance = new Chance(5);
+  let messages = 0;
+  for (let i = 0; i < 5; i++) {
+    using reference = await Scene.open(theirs.port, count);
+    using subject = await Scene.open(ours.port, count);
+    for (let turn = 0; turn < 200; turn++) {
+      // In RESP2 a client that is subscribed cannot publish: the first one always can.
+      const isSpeaking = chance.percent(40);
+      const client = isSpeaking ? 0 : 1 + chance.below(count - 1);
+      const commands = isSpeaking ? [["publish", chance.pick(channels), `${turn}`]] : anyTurn(chance);
+      const [expected, heard] = await Promise.all(
+        [reference, subject].map((scene) => scene.turn(client, commands)),
+      );
+      // The id of a client is the server's own.
+      if (commands[0]![0] === "hello") continue;
+      assert.deepEqual(heard, expected, `client ${client}: ${JSON.stringify(commands)}`);
+      for (const one of heard!) messages += one.messages.length;
+    }
+  }
+  assert.ok(messages > 500, String(messages));
+});
+
+test("a message to the client itself follows the reply, also that of a transaction", async () => {
+  await using node = await LiveServer.start();
+  using client = await RawClient.connect(node.port);
+  await client.call("hello", 3);
+  assert.deepEqual(await client.call("subscribe", "a"), ["subscribe", "a", 1]);
+  assert.deepEqual(await client.call("publish", "a", "1"), 1);
+  assert.deepEqual(await client.reply(), ["message", "a", "1"]);
+  for (const words of [["multi"], ["ping", "x"], ["publish", "a", "2"], ["publish", "a", "3"], ["ping", "y"]])
+    await client.call(...words);
+  assert.deepEqual(await client.call("exec"), ["x", 1, 1, "y"]);
+  assert.deepEqual(await client.replies(2), [
+    ["message", "a", "2"],
+    ["message", "a", "3"],
+  ]);
+});
+
+test("SUBSCRIBE in a transaction has a reply for each channel, as in Redis", async () => {
+  await using node = await LiveServer.start();
+  using client = await RawClient.connect(node.port);
+  await client.call("multi");
+  await client.call("subscribe", "a", "b");
+  await client.call("unsubscribe", "a");
+  assert.deepEqual(await client.call("exec"), [
+    ["subscribe", "a", 1],
+    ["subscribe", "b", 2],
+  ]);
+  assert.deepEqual(await client.reply(), ["unsubscribe", "a", 1]);
+});
+
+test("a client that has disconnected has no subscriptions", async () => {
+  await using node = await LiveServer.start();
+  using me = await RawClient.connect(node.port);
+  const killed = await RawClient.connect(node.port);
+  const gone = await RawClient.connect(node.port);
+  for (const client of [killed, gone]) {
+    await client.call("subscribe", "a");
+    await client.call("psubscribe", "a*");
+    await client.call("ssubscribe", "a");
+  }
+  assert.equal(await me.call("publish", "a", "x"), 4);
+  assert.equal(await me.call("client", "kill", "type", "pubsub", "maxage", "1000"), 0);
+  gone[Symbol.dispose]();
+  await killed.call("quit");
+  await killed.rest();
+  while (Number(await me.call("publish", "a", "x")) > 0);
+  assert.deepEqual(await me.call("pubsub", "channels"), []);
+  assert.deepEqual(await me.call("pubsub", "shardchannels"), []);
+  assert.equal(await me.call("pubsub", "numpat"), 0);
+});

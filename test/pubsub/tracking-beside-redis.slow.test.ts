@@ -1,0 +1,101 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { limits } from "../../src/base/limits.ts";
+import { LiveServer } from "../server/live-server.ts";
+import { RawClient } from "../server/raw-client.ts";
+import { redis, startRedis } from "../support/redis-server.ts";
+import { tellsAsRedis } from "./tracking-beside-redis.ts";
+
+/** `tracking.slow.test.ts` has the other modes. */
+for (const [mode, choice] of [[""], ["optin", "yes"]])
+  test(`CLIENT TRACKING ON ${mode} tells of the same keys as Redis`, redis, () =>
+    tellsAsRedis(mode!, choice),
+  );
+
+test("a client whose redirection has disconnected is told so", redis, async () => {
+  await using theirs = await startRedis();
+  await using ours = await LiveServer.start();
+  for (const port of [theirs.port, ours.port]) {
+    using client = await RawClient.connect(port);
+    const other = await RawClient.connect(port);
+    await client.call("hello", 3);
+    const id = Number(await other.call("client", "id"));
+    await client.call("client", "tracking", "on", "redirect", id);
+    await client.call("get", "k");
+    other[Symbol.dispose]();
+    while (!/^$/.test(String(await client.call("client", "list", "id", id))));
+    client.send("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1\r\n1\r\n");
+    const replies = await client.replies(2);
+    assert.deepEqual(replies, ["OK", ["tracking-redir-broken", id]]);
+    const info = JSON.stringify(
+      [...((await client.call("client", "trackinginfo")) as Map<string, unknown>)],
+      (_, value) => (value instanceof Set ? [...value] : value),
+    );
+    assert.match(info, /broken_redirect/);
+  }
+});
+
+test("clients forget everything when other data takes the place of all keys", async () => {
+  await using node = await LiveServer.start();
+  using client = await RawClient.connect(node.port);
+  using writer = await RawClient.connect(node.port);
+  await client.call("hello", 3);
+  await client.call("client", "tracking", "on");
+  await writer.call("set", "k", "1");
+  await client.call("get", "k");
+  await writer.call("swapdb", 0, 1);
+  assert.deepEqual(await client.reply(), ["invalidate", null]);
+  // The member has installed a snapshot of its leader.
+  node.server.replica.events.replaced(100);
+  assert.deepEqual(await client.reply(), ["invalidate", null]);
+  await client.call("get", "k");
+  await client.call("reset");
+  await writer.call("set", "k", "2");
+  assert.equal(await client.call("ping"), "PONG");
+  assert.equal(node.server.replica.events.isHeard, false);
+});
+
+test("beyond its bound, the table of keys tells clients to drop the oldest", async () => {
+  await using node = await LiveServer.start();
+  using client = await RawClient.connect(node.port);
+  await client.call("hello", 3);
+  await client.call("client", "tracking", "on");
+  const names = (from: number): string[] =>
+    Array.from({ length: 100 }, (_, i) => String(from + i).padEnd(60_000, "."));
+  let dropped: unknown;
+  let sent = 0;
+  while (dropped === undefined) {
+    client.send(
+      Buffer.concat(
+        [["exists", ...names(sent)]].map((words) =>
+          Buffer.from(`*${words.length}\r\n${words.map((w) => `$${w.length}\r\n${w}\r\n`).join("")}`),
+        ),
+      ),
+    );
+    sent += 100;
+    const reply = await client.reply();
+    assert.equal(reply, 0);
+    client.send("*1\r\n$4\r\nPING\r\n");
+    for (let next = await client.reply(); next !== "PONG"; next = await client.reply()) dropped ??= next;
+    assert.ok(sent * 60_000 < 2 * limits.trackedBytesMax);
+  }
+  assert.deepEqual(dropped, ["invalidate", [names(0)[0]]]);
+  assert.ok(sent * 60_100 > limits.trackedBytesMax);
+});
+
+test("with more keys than tracking-table-max-keys, clients are told to drop some", async () => {
+  await using node = await LiveServer.start();
+  using client = await RawClient.connect(node.port);
+  await client.call("hello", 3);
+  await client.call("client", "tracking", "on");
+  await client.call("mget", "a", "b", "c");
+  using other = await RawClient.connect(node.port);
+  await other.call("config", "set", "tracking-table-max-keys", 2);
+  assert.deepEqual(await client.reply(), ["invalidate", ["a"]]);
+  client.send("*2\r\n$3\r\nGET\r\n$1\r\nd\r\n");
+  assert.deepEqual(await client.replies(2), [null, ["invalidate", ["b"]]]);
+  assert.match(String(await other.call("info", "stats")), /^tracking_total_keys:2\r$/m);
+  await other.call("client", "tracking", "on");
+  await other.call("mget", "d", "d");
+  assert.match(String(await other.call("info", "stats")), /^tracking_total_items:3\r$/m);
+});

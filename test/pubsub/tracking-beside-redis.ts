@@ -1,0 +1,76 @@
+import assert from "node:assert/strict";
+import { Chance } from "../differential/chance.ts";
+import { LiveServer } from "../server/live-server.ts";
+import { writeOfKeys } from "../support/engine/random-writes.ts";
+import { startRedis } from "../support/redis-server.ts";
+import { Scene, type Words } from "./scene.ts";
+
+/** Commands that read, some of them behind CLIENT CACHING or in a transaction. */
+function reading(chance: Chance, choice: string): Words[] {
+  const [one, other] = [`k${chance.below(5)}`, `k${chance.below(5)}`];
+  const read = chance.pick<Words>([
+    ["GET", one],
+    ["MGET", one, other, "none"],
+    ["EXISTS", one, other],
+    ["TTL", one],
+    ["HGETALL", "hash"],
+    ["ZRANGE", "z", "0", "-1"],
+    ["SINTER", "s0", "s1"],
+    ["LRANGE", "list", "0", "1"],
+    ["GETSET", one, "1"],
+    ["GET"],
+    ["PING"],
+    ["SELECT", "0"],
+  ]);
+  const chosen: Words[] = choice !== "" && chance.percent(50) ? [["CLIENT", "CACHING", choice]] : [];
+  if (chance.percent(30))
+    return [...chosen, ["MULTI"], ["GET", one], ["GET", other], ["EXEC"], ["GET", "k0"]];
+  return [...chosen, read, ["GET", "k1"]];
+}
+
+/** Each server removes expired keys at a moment of its own choice. */
+const endsSoon = /\b(?:\w*expire\w*|p?ex(?:at)?|px(?:at)?|p?setex|restore|swapdb|flush\w*)\b/i;
+
+/**
+ * Lets clients of kvorum and of the installed Redis read and write the same by chance, with CLIENT TRACKING ON in a mode. Both servers have
+ * to tell the same clients of the same keys. `choice` is what clients say by CLIENT CACHING.
+ */
+export async function tellsAsRedis(mode: string, choice: string = ""): Promise<void> {
+  await using theirs = await startRedis();
+  await using ours = await LiveServer.start();
+  using reference = await Scene.open(theirs.port, 5);
+  using subject = await Scene.open(ours.port, 5);
+  const scenes = [reference, subject];
+  const options = mode.split(" ").filter((word) => word !== "");
+  for (const scene of scenes) {
+    // Two clients are told themselves; one speaks RESP2 and has another one told.
+    for (const client of [1, 2])
+      await scene.turn(client, [
+        ["hello", "3"],
+        ["client", "tracking", "on", ...options],
+      ]);
+    const id = (await scene.turn(4, [["client", "id"]]))[4]!.replies[0]!;
+    await scene.turn(4, [["subscribe", "__redis__:invalidate"]]);
+    await scene.turn(3, [["client", "tracking", "on", "redirect", id, ...options]]);
+  }
+  const chance = new Chance(11);
+  let told = 0;
+  for (let i = 0; i < 500; i++) {
+    const client = chance.below(4);
+    const isRead = client > 0 && chance.percent(70);
+    const write = (): Words =>
+      writeOfKeys(chance).map((word) => (Buffer.isBuffer(word) ? word.toString("latin1") : String(word)));
+    const commands = isRead ? reading(chance, choice) : [write()];
+    const said = commands.map((words) => words.join(" ")).join("; ");
+    if (endsSoon.test(said)) continue;
+    const [expected, heard] = await Promise.all(scenes.map((scene) => scene.turn(client, commands)));
+    const [theirMessages, ourMessages] = [expected, heard].map((all) => all!.map(({ messages }) => messages));
+    assert.deepEqual(ourMessages, theirMessages, `${i}: client ${client}: ${said.slice(0, 200)}`);
+    told += ourMessages!.flat().length;
+  }
+  assert.ok(told > 50, String(told));
+  await Promise.all(scenes.map((scene) => scene.turn(0, [["set", "k", "1"]])));
+  const [expected, heard] = await Promise.all(scenes.map((scene) => scene.turn(0, [["flushall"]])));
+  assert.deepEqual(heard, expected);
+  assert.equal(heard!.filter(({ messages }) => messages.length === 1).length, 3);
+}

@@ -1,0 +1,40 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Cluster } from "../cluster/cluster.ts";
+import { redis } from "../support/redis-server.ts";
+import { tellsAsRedis } from "./tracking-beside-redis.ts";
+
+/** `tracking-beside-redis.slow.test.ts` has the usual modes. */
+for (const [mode, choice] of [
+  ["noloop"],
+  ["optout noloop", "no"],
+  ["bcast"],
+  ["bcast noloop prefix k prefix s0 prefix has"],
+])
+  test(`CLIENT TRACKING ON ${mode} tells of the same keys as Redis`, redis, () =>
+    tellsAsRedis(mode!, choice),
+  );
+
+test("clients at all members hear of changes, and forget everything when their member is cut off", async () => {
+  const ids = ["n1", "n2", "n3"];
+  await using cluster = await Cluster.start(...ids);
+  // Until all members have caught up with a leader, they may tell their clients to forget everything.
+  for (const id of ids) await cluster.call(id, "get", "k");
+  const clients = await Promise.all(ids.map((id) => cluster.client(id)));
+  for (const client of clients) {
+    await client.call("hello", 3);
+    await client.call("client", "tracking", "on");
+  }
+  for (const writer of clients) {
+    for (const client of clients) await client.call("get", "k");
+    writer.send("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1\r\n1\r\n");
+    assert.equal(await writer.reply(), "OK");
+    for (const client of clients) assert.deepEqual(await client.reply(), ["invalidate", ["k"]]);
+  }
+  const leader = await cluster.leader("n1");
+  const [one, other] = ids.filter((id) => id !== leader);
+  await cluster.kill(leader);
+  await cluster.kill(one!);
+  assert.deepEqual(await clients[ids.indexOf(other!)]!.reply(), ["invalidate", null]);
+  for (const client of clients) client[Symbol.dispose]();
+});

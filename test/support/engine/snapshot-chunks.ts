@@ -1,0 +1,36 @@
+import assert from "node:assert/strict";
+import { limits } from "../../../src/base/limits.ts";
+import { Engine } from "../../../src/engine/engine.ts";
+import { Image } from "../../../src/engine/snapshot/image.ts";
+import { EngineClient } from "./harness.ts";
+
+/** The state of an engine as chunks, one buffer each. */
+export function chunksOf(engine: Engine): Buffer[] {
+  const image = new Image(engine);
+  while (image.next(limits.imageRecordsPerTurn)) assert.equal(engine.image, image);
+  const chunks: Buffer[] = [];
+  for (let chunk = image.take(); chunk !== undefined; chunk = image.take()) chunks.push(Buffer.concat(chunk));
+  image.close();
+  return chunks;
+}
+
+/** An empty engine that is about to load the state of another one. */
+export function fresh(from: Engine): Engine {
+  const engine = new Engine([1, 2]);
+  engine.begin(from.revision, from.now, []);
+  return engine;
+}
+
+/** Records of every shape: with and without history, deadline and raw, in several databases. */
+export function variety(): EngineClient {
+  const client = new EngineClient();
+  client.run("SET", "plain", "value");
+  client.run("SET", "", "");
+  client.run("SET", "mortal", "1", "PX", 5000);
+  client.run("SET", "twice", "1");
+  client.run("SET", "twice", "2", "PX", 7000);
+  client.run("APPEND", "plain", "!");
+  client.db = 15;
+  client.run("SETRANGE", "k".repeat(300), 3, "abc");
+  return client;
+}

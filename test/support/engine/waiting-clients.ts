@@ -1,0 +1,50 @@
+import type { Engine } from "../../../src/engine/engine.ts";
+import type { Callers } from "../../../src/engine/waiting/callers.ts";
+import { ReplyWriter } from "../../../src/protocol/reply-writer.ts";
+import { decode, EngineClient, show, type Word } from "./harness.ts";
+
+/** Clients whose commands wait in an engine. What became of each command stands in `replies`. */
+export class WaitingClients implements Callers {
+  readonly engine: EngineClient;
+  /** The reply to each command, by the name of its client; "waits": there is none yet. */
+  readonly replies: Map<string, string> = new Map();
+  readonly #names = new Map<number, string>();
+  readonly #out = new ReplyWriter();
+
+  constructor(engine?: Engine) {
+    this.engine = new EngineClient(engine);
+    this.engine.engine.waiters.callers = this;
+  }
+
+  /** Carries out a command that may wait, for a client of a member. Returns its reply, or "waits". */
+  call(name: string, words: readonly Word[], member = "n1"): string {
+    const { engine } = this.engine;
+    const before = engine.waiters.begun;
+    const replies = this.engine.replies("KVORUM", "WAIT", member, 0, ...words);
+    const isWaiting = engine.waiters.begun !== before;
+    if (isWaiting) this.#names.set(engine.waiters.begun, name);
+    const reply = isWaiting ? "waits" : replies.map(show).join(" ");
+    this.replies.set(name, reply);
+    return reply;
+  }
+
+  /** The id of a client's command that waits. */
+  idOf(name: string): number {
+    return [...this.#names].find(([, each]) => each === name)![0];
+  }
+
+  outOf(): ReplyWriter {
+    this.#out.protocol = this.engine.protocol;
+    return this.#out;
+  }
+
+  answered({ id }: { readonly id: number }): void {
+    this.replies.set(this.#names.get(id)!, decode(this.#out).map(show).join(" "));
+    this.#names.delete(id);
+  }
+
+  removed({ id }: { readonly id: number }): void {
+    this.replies.set(this.#names.get(id)!, "removed");
+    this.#names.delete(id);
+  }
+}

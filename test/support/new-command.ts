@@ -1,0 +1,46 @@
+import { findKey, putBytes } from "../../src/engine/commands/shared/access.ts";
+import { stringCommands } from "../../src/engine/commands/string/strings.ts";
+import type { Execution } from "../../src/engine/execution.ts";
+import { bytesOf, valueLength, valueStart } from "../../src/engine/memory/record.ts";
+import { broughtBy } from "../../src/engine/version.ts";
+import { stringRows } from "../../src/protocol/commands/families/string.ts";
+import type { CommandRow } from "../../src/protocol/commands/row.ts";
+
+/**
+ * SHOUT key: writes the value in capitals. This is all that the author of a command writes: a row and a handler, each in the file
+ * of its family. Import this file before the rest of the program, since the tables of commands are built when that is loaded.
+ */
+export const row: CommandRow = {
+  name: "shout",
+  arity: 2,
+  flags: ["write", "denyoom", "fast"],
+  keys: [1, 1, 1],
+  group: "string",
+  since: "kvorum",
+  summary: "Writes the value of a key in capital letters",
+  complexity: "O(N) where N is the length of the value",
+  syntax: "key",
+  route: "write",
+};
+
+function shout(x: Execution): void {
+  const handle = findKey(x, 1);
+  if (handle === 0) {
+    x.out.null();
+    return;
+  }
+  const start = valueStart(x.keyspace.arena, handle);
+  const value = bytesOf(x.keyspace.arena, handle).toString(
+    "latin1",
+    start,
+    start + valueLength(x.keyspace.arena, handle),
+  );
+  const capitals = Buffer.from(value.toUpperCase(), "latin1");
+  putBytes(x, 1, capitals, 0, capitals.length, 0);
+  x.out.integer(capitals.length);
+}
+
+(stringRows as CommandRow[]).push(row);
+Object.assign(stringCommands, {
+  shout: { run: shout, room: "value", changes: "shout", since: broughtBy.collections },
+});

@@ -1,0 +1,54 @@
+import { execFileSync } from "node:child_process";
+import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { requireRight } from "./programs.ts";
+
+const root = join(import.meta.dirname, "../../..");
+
+/** The first release, whose members have to be replaceable one by one by every later one. */
+export const firstRelease = "07cc468";
+
+/** The last release before 0.2.0. */
+export const secondRelease = "91e22e8";
+
+/** Serves as the options of a test that needs an old release: its sources are in the history, which a checkout may lack. */
+export function requireRelease(commit: string, instead: string): { skip: string | false } {
+  let isThere = true;
+  try {
+    execFileSync("git", ["-C", root, "cat-file", "-e", `${commit}^{commit}`], { stdio: "ignore" });
+  } catch {
+    isThere = false;
+  }
+  return requireRight(isThere, `build release ${commit}, which this checkout has no history of`, instead);
+}
+
+/** The program of an old release, built from its sources once for all tests on this machine. */
+export function oldRelease(commit: string): string {
+  const folder = join(tmpdir(), `kvorum-release-${commit}`);
+  const program = join(folder, "bin/kvorum.js");
+  // The packages are a link into the checkout that built the release, which may have been removed since.
+  if (existsSync(program) && !existsSync(join(folder, "node_modules")))
+    rmSync(folder, { recursive: true, force: true });
+  if (existsSync(program)) return program;
+  const partial = mkdtempSync(join(tmpdir(), "kvorum-release-"));
+  const archive = join(partial, "sources.tar");
+  execFileSync("git", ["-C", root, "archive", "--output", archive, commit]);
+  const sources = join(partial, "sources");
+  mkdirSync(sources);
+  execFileSync("tar", ["-xf", archive, "-C", sources]);
+  symlinkSync(join(root, "node_modules"), join(sources, "node_modules"), "junction");
+  const compiler = join(root, "node_modules/typescript/bin/tsc");
+  execFileSync(process.execPath, [compiler, "-p", join(sources, "tsconfig.json")]);
+  // Releases after the first run a bundle of their files.
+  const bundler = join(sources, "dist/scripts/bundle.js");
+  if (existsSync(bundler)) execFileSync(process.execPath, [bundler]);
+  try {
+    renameSync(sources, folder);
+  } catch (error) {
+    // Another test was quicker.
+    if (!existsSync(program)) throw error;
+  }
+  rmSync(partial, { recursive: true });
+  return program;
+}

@@ -1,0 +1,15 @@
+import { limits } from "../../src/base/limits.ts";
+
+/** Runs something with other bounds, so that a test reaches them with little work. */
+export function withLimits<Result>(
+  other: Partial<Record<keyof typeof limits, number>>,
+  run: () => Result,
+): Result {
+  const before = { ...limits };
+  Object.assign(limits, other);
+  try {
+    return run();
+  } finally {
+    Object.assign(limits, before);
+  }
+}
