@@ -1,4 +1,4 @@
-# Rules for Prometheus. What to do then: docs/operations.md, "Monitor it".
+# Rules for Prometheus. What to do then: docs/operations/monitoring.md, "Monitor it".
 groups:
   - name: kvorum
     rules:

@@ -4,7 +4,7 @@ import type { Command, CommandGroup } from "../src/protocol/commands/row.ts";
 import { commands } from "../src/protocol/commands/table.ts";
 
 /**
- * Writes docs/commands.md from the rows of the commands:
+ * Writes docs/reference/commands.md from the rows of the commands:
  *
  *     npm run build && node dist/scripts/docs.js
  */
@@ -30,7 +30,7 @@ const titles: Readonly<Record<CommandGroup, string>> = {
 const introduction = `# Commands
 
 Every command that kvorum carries out, with the arguments, replies and error words of Redis 7. Where an answer
-differs on purpose, [compatibility.md](compatibility.md) says so. \`SESSION\` is told in [sessions.md](sessions.md).
+differs on purpose, [compatibility.md](compatibility.md) says so. \`SESSION\` is told in [sessions.md](../guides/sessions.md).
 
 In the syntax \`[…]\` may be left out, \`<a | b>\` is one of several, and \`[key ...]\` is repeated as often as
 wanted. Each family of subcommands also answers \`HELP\`.
@@ -39,9 +39,9 @@ This page is made from the rows in \`src/protocol/commands/families\`. After a c
 \`npm run build && node dist/scripts/docs.js\`.
 `;
 
-export const commandsPath: string = join(import.meta.dirname, "../../docs/commands.md");
+export const commandsPath: string = join(import.meta.dirname, "../../docs/reference/commands.md");
 
-/** The text of docs/commands.md. */
+/** The text of docs/reference/commands.md. */
 export function commandsPage(): string {
   const groups = Object.keys(titles) as CommandGroup[];
   return [introduction, ...groups.map(section).filter((text) => text !== "")].join("\n");

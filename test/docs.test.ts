@@ -1,17 +1,19 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { test } from "node:test";
 import { commandsPage, commandsPath } from "../scripts/docs.ts";
 import { stormFaults } from "../sim/world/knobs.ts";
 import { strikes } from "./chaos/strikes.ts";
 
-test("docs/commands.md is what the rows say: if not, run node dist/scripts/docs.js", () => {
+const root = join(import.meta.dirname, "../..");
+
+test("docs/reference/commands.md is what the rows say: if not, run node dist/scripts/docs.js", () => {
   assert.equal(readFileSync(commandsPath, "utf8"), commandsPage());
 });
 
-test("docs/correctness.md names each fault of the simulator and of real clusters", () => {
-  const page = readFileSync(join(dirname(commandsPath), "correctness.md"), "utf8");
+test("docs/internals/testing.md names each fault of the simulator and of real clusters", () => {
+  const page = readFileSync(join(root, "docs/internals/testing.md"), "utf8");
   const columns = page.split("\n").map((line) => line.split("|"));
   const missing = (names: readonly string[], column: number): string[] =>
     names.filter((name) => !columns.some((cells) => cells[column]?.includes(`\`${name}\``)));
@@ -19,8 +21,7 @@ test("docs/correctness.md names each fault of the simulator and of real clusters
 });
 
 test("each name in the table of faults is one of the simulator, of real clusters, or of a test file", () => {
-  const root = dirname(dirname(commandsPath));
-  const page = readFileSync(join(root, "docs/correctness.md"), "utf8");
+  const page = readFileSync(join(root, "docs/internals/testing.md"), "utf8");
   const table = page.split("\n## ").find((section) => section.startsWith("Which faults"))!;
   const files = ["src", "test"].flatMap((folder) =>
     readdirSync(join(root, folder), { recursive: true, encoding: "utf8" }).map((path) => join(folder, path)),

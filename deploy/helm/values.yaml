@@ -13,14 +13,14 @@ clusterSecret: ""
 # With serviceMonitor it also needs the key `user`, with the value "default".
 existingSecret: ""
 
-# Settings of kvorum (docs/configuration.md), as in { maxmemory: 2gb, history-age: 600 }.
+# Settings of kvorum (docs/reference/configuration.md), as in { maxmemory: 2gb, history-age: 600 }.
 settings: {}
 
 tls:
   # The name of a Secret with the keys `tls.crt`, `tls.key` and `ca.crt`, as cert-manager makes it. Empty: no TLS.
   # The certificate must name the service, RELEASE.NAMESPACE.svc, and the members, *.RELEASE-members.NAMESPACE.svc.
   secret: ""
-  # The settings tls-plain, tls-auth-clients and tls-cluster (docs/tls.md).
+  # The settings tls-plain, tls-auth-clients and tls-cluster (docs/operations/tls.md).
   plain: local
   authClients: "no"
   cluster: "yes"

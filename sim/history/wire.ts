@@ -133,7 +133,7 @@ export type Told =
 const ofState: ReadonlySet<string> = new Set(["ERR", "WRONGTYPE"]);
 /** The same of commands on collections, and of transactions that took too much work. */
 const ofSize: ReadonlySet<string> = new Set(["TOO_LARGE", "EXECABORT"]);
-/** After these errors a write is applied, or may be (docs/consistency.md, "Errors"). */
+/** After these errors a write is applied, or may be (docs/concepts/consistency.md, "Errors"). */
 const ofDoubt: ReadonlySet<string> = new Set(["UNKNOWN_OUTCOME", "UNDER_REPLICATED", "REPLY_NOT_KEPT"]);
 
 export function toldBy(action: Action | Commands, answer: Answer): Told {

@@ -28,7 +28,7 @@ export const applications: readonly Mutant[] = [
   {
     name: "waited-reply-forgotten",
     bug: "A session does not keep the reply to a command that has waited. Its retry waits for another element.",
-    rule: "A retry is answered from memory (docs/sessions.md).",
+    rule: "A retry is answered from memory (docs/guides/sessions.md).",
     foundBy: ["simulator"],
     run: { applications: 8 },
     file: "engine/waiting/serving.js",

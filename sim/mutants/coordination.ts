@@ -29,7 +29,7 @@ export const coordination: readonly Mutant[] = [
   {
     name: "client-resumes-late",
     bug: "The client asks the next member for changes behind one that it was not told of.",
-    rule: "A watch goes on at another member without a gap (docs/client.md).",
+    rule: "A watch goes on at another member without a gap (docs/guides/client.md).",
     foundBy: ["simulator"],
     run: { programs: 5 },
     file: "client/coordination/watch.js",
@@ -71,7 +71,7 @@ export const coordination: readonly Mutant[] = [
   {
     name: "leases-anew-after-failover",
     bug: "Each new leader gives all leases their whole life again, as etcd does.",
-    rule: "A lease ends by cluster time, whoever leads (docs/etcd.md).",
+    rule: "A lease ends by cluster time, whoever leads (docs/guides/etcd.md).",
     foundBy: ["simulator"],
     run: { programs: 5 },
     file: "replica/apply/apply-loop.js",
@@ -97,7 +97,7 @@ export const coordination: readonly Mutant[] = [
   {
     name: "token-of-own-counter",
     bug: "Each member counts the tokens that it gives to holders of locks.",
-    rule: "A later holder of a lock has a higher token (docs/client.md).",
+    rule: "A later holder of a lock has a higher token (docs/guides/client.md).",
     foundBy: ["simulator"],
     run: { programs: 5 },
     file: "engine/commands/coordination/leases.js",

@@ -55,7 +55,7 @@ export const reads: readonly Mutant[] = [
   {
     name: "linearizable-reads-stale",
     bug: "Linearizable reads are answered from what is applied here.",
-    rule: "They see every write acknowledged before they began (docs/consistency.md, Reads).",
+    rule: "They see every write acknowledged before they began (docs/concepts/consistency.md, Reads).",
     point: 11,
     foundBy: ["simulator"],
     file: "replica/read/reads.js",
@@ -65,7 +65,7 @@ export const reads: readonly Mutant[] = [
   {
     name: "quorum-read-of-one",
     bug: "A quorum read is content with the first answer.",
-    rule: "R voters in one round (docs/consistency.md, Reads).",
+    rule: "R voters in one round (docs/concepts/consistency.md, Reads).",
     foundBy: ["simulator"],
     file: "replica/read/quorum-rounds.js",
     right: "this.#answers.size >= Math.max(batch.readQuorum, majority)",
@@ -74,7 +74,7 @@ export const reads: readonly Mutant[] = [
   {
     name: "quorum-read-of-earlier-round",
     bug: "A quorum read counts answers to a round that began before it.",
-    rule: "One complete round begun after the read (docs/consistency.md, Reads).",
+    rule: "One complete round begun after the read (docs/concepts/consistency.md, Reads).",
     foundBy: ["simulator"],
     file: "replica/read/quorum-rounds.js",
     right: "this.#answers = new Map();",
@@ -83,7 +83,7 @@ export const reads: readonly Mutant[] = [
   {
     name: "write-quorum-of-majority",
     bug: "W is taken for the majority.",
-    rule: "A write is answered when W voters hold it (docs/consistency.md, Writes).",
+    rule: "A write is answered when W voters hold it (docs/concepts/consistency.md, Writes).",
     foundBy: ["simulator"],
     file: "replica/read/quorums.js",
     right: "return voters > Math.floor((all - 1) / 2) + 1;",
@@ -92,7 +92,7 @@ export const reads: readonly Mutant[] = [
   {
     name: "write-quorum-not-waited-for",
     bug: "A write is answered when it is applied, however many voters hold it.",
-    rule: "A write is answered when W voters hold it (docs/consistency.md, Writes).",
+    rule: "A write is answered when W voters hold it (docs/concepts/consistency.md, Writes).",
     foundBy: ["simulator"],
     file: "replica/read/quorums.js",
     right: "(consensus.leads ? consensus.heldBy(voters) : this.#rounds.heldBy(voters)) >= index",

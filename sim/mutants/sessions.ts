@@ -55,7 +55,7 @@ export const sessions: readonly Mutant[] = [
   {
     name: "unknown-said-to-be-lost",
     bug: "A write that was proposed and is not known to be committed is said not to be applied.",
-    rule: "Once proposed, the outcome is unknown (docs/consistency.md, Writes).",
+    rule: "Once proposed, the outcome is unknown (docs/concepts/consistency.md, Writes).",
     foundBy: ["simulator"],
     file: "replica/write/write-queue.js",
     right: "return isProposed ? unknownInTime : noLeader;",
@@ -64,7 +64,7 @@ export const sessions: readonly Mutant[] = [
   {
     name: "read-overtakes-writes",
     bug: "A read does not wait behind the writes that its connection has under way.",
-    rule: "The commands of a connection take effect in the order sent (docs/consistency.md, Reads).",
+    rule: "The commands of a connection take effect in the order sent (docs/concepts/consistency.md, Reads).",
     foundBy: ["simulator"],
     file: "replica/read/reads.js",
     right: "if (origin.isWaiting || !(this.isAtOnce || isStale))",

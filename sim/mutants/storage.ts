@@ -5,7 +5,7 @@ export const storage: readonly Mutant[] = [
   {
     name: "log-not-synced",
     bug: "The log is written and never synced.",
-    rule: "Acknowledged means that a sync returned (docs/durability.md).",
+    rule: "Acknowledged means that a sync returned (docs/concepts/durability.md).",
     point: 6,
     foundBy: ["simulator"],
     file: "log/wal/segment-chain.js",

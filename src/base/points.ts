@@ -1,6 +1,6 @@
 /**
  * Rare states that the code reports with `reached`, by the file of src that reports them. `of` names the points of the
- * checklist in docs/correctness.md, or the faults of the simulator, to which a state belongs. `is` describes the state, as
+ * checklist in docs/internals/testing.md, or the faults of the simulator, to which a state belongs. `is` describes the state, as
  * seen by the member that reports it. A simulator run over many seeds fails if it never reaches one of them
  * (sim/README.md).
  */

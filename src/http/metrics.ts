@@ -9,7 +9,7 @@ import { lastSaveMs } from "../server/commands/persistence.ts";
 import type { ServerContext } from "../server/context.ts";
 import { endedConnectionsOf } from "./refusals.ts";
 
-/** All figures of a node, for Prometheus. docs/operations.md says which of them call for action. */
+/** All figures of a node, for Prometheus. docs/operations/monitoring.md says which of them call for action. */
 export function metricsOf(server: ServerContext): string {
   const text = new MetricsText();
   aboutProcess(text, server);

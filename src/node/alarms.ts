@@ -71,7 +71,7 @@ function stateAlarm({ replica, clock }: ServerContext): Alarm | undefined {
   }
   if (check.alarm === "mismatch") {
     const detail =
-      'There is no majority to repair it from. See docs/operations.md, "Members have different data".';
+      'There is no majority to repair it from. See docs/operations/troubleshooting.md, "Members have different data".';
     return { severity: "critical", summary: "data differs from another member's", detail };
   }
   if (check.hashFailure !== undefined) {
@@ -93,7 +93,7 @@ function troubleAlarm({ replica: { trouble } }: ServerContext): Alarm | undefine
 function lostEntriesAlarm({ replica }: ServerContext): Alarm | undefined {
   if (replica.status?.isMissingEntries !== true) return undefined;
   const detail =
-    'It cannot be elected until a leader has sent them again. See docs/operations.md, "A file is damaged".';
+    'It cannot be elected until a leader has sent them again. See docs/operations/troubleshooting.md, "A file is damaged".';
   return { severity: "warning", summary: "log entries are lost", detail };
 }
 

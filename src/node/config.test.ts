@@ -382,10 +382,13 @@ test("the settings in force show no password", () => {
 });
 
 test("the documentation names every setting with its flag, variable and default", () => {
-  const lines = readFileSync(join(import.meta.dirname, "../../../docs/configuration.md"), "utf8").split("\n");
+  const lines = readFileSync(
+    join(import.meta.dirname, "../../../docs/reference/configuration.md"),
+    "utf8",
+  ).split("\n");
   for (const { name, flag, variable, initial } of settings) {
     const row = lines.find((line) => line.startsWith(`| \`${name}\` |`));
-    assert.ok(row !== undefined, `docs/configuration.md has no row for ${name}`);
+    assert.ok(row !== undefined, `docs/reference/configuration.md has no row for ${name}`);
     for (const word of [flag, variable, initial])
       assert.ok(row.includes(word), `the row of ${name} lacks ${word}`);
   }

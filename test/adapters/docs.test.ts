@@ -6,8 +6,8 @@ import { test } from "node:test";
 
 const root = join(import.meta.dirname, "../../..");
 
-test("what docs/adapters.md shows is what the compiler takes", () => {
-  const page = readFileSync(join(root, "docs/adapters.md"), "utf8");
+test("what docs/guides/adapters.md shows is what the compiler takes", () => {
+  const page = readFileSync(join(root, "docs/guides/adapters.md"), "utf8");
   const snippets = [...page.matchAll(/^```ts\n(.*?)^```/gms)].map((match) => match[1]!);
   assert.equal(snippets.length, 3);
   // Beside node_modules, and inside of the package, so that `kvorum` is this one.

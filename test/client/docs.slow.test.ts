@@ -10,10 +10,10 @@ import { SpawnedNode } from "../server/spawned-node.ts";
 
 const root = join(import.meta.dirname, "../../..");
 const door = join(import.meta.dirname, "../../src/client/index.js");
-const page = readFileSync(join(root, "docs/client.md"), "utf8");
+const page = readFileSync(join(root, "docs/guides/client.md"), "utf8");
 const examples = [...page.matchAll(/```ts\n([\s\S]*?)```/g)].map((match) => match[1]!);
 
-test("every example of docs/client.md runs, and prints what it says", async () => {
+test("every example of docs/guides/client.md runs, and prints what it says", async () => {
   assert.equal(examples.length, 8);
   await using node = await SpawnedNode.start();
   for (const example of examples) {
@@ -44,11 +44,11 @@ function expected(example: string): string[] {
   );
 }
 
-test("docs/client.md has every option that there is, and no other", () => {
+test("docs/guides/client.md has every option that there is, and no other", () => {
   assert.deepEqual(wordsIn("Options").sort(), [...ownNames].sort());
 });
 
-test("docs/client.md tells what options of other clients are called here", () => {
+test("docs/guides/client.md tells what options of other clients are called here", () => {
   const words = wordsIn("Coming from ioredis or node-redis");
   for (const name of Object.keys(sameAs)) assert.ok(words.includes(name), name);
 });

@@ -5,7 +5,7 @@ import type { Address } from "../../src/base/address.ts";
 import { patientCluster } from "./leader.ts";
 import type { Connection, Mode } from "./writing.ts";
 
-/** A client library. `connect` makes the settings that docs/applications.md names, and no others. */
+/** A client library. `connect` makes the settings that docs/guides/applications.md names, and no others. */
 export interface Library {
   readonly name: string;
   readonly modes: readonly Mode[];

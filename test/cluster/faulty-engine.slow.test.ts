@@ -16,7 +16,9 @@ function skipArguments({ code, stderr }: Ending, command: string): string[] {
     lines[0]!,
     new RegExp(`^kvorum: entry \\d+ cannot be applied: its command \\d, ${command}, failed`),
   );
-  return /kvorum skip --data DIR (.*) \(see docs\/operations.md/.exec(lines[0]!)![1]!.split(" ");
+  return /kvorum skip --data DIR (.*) \(see docs\/operations\/troubleshooting.md/
+    .exec(lines[0]!)![1]!
+    .split(" ");
 }
 
 function inline(...commands: readonly string[]): string {

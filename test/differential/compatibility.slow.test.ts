@@ -11,7 +11,8 @@ import { lastWordOf } from "./known.ts";
 import { type OpenPair, openPair } from "./pair.ts";
 
 const root = join(import.meta.dirname, "../../..");
-const document = readFileSync(join(root, "docs/compatibility.md"), "utf8");
+const document = readFileSync(join(root, "docs/reference/compatibility.md"), "utf8");
+const readme = readFileSync(join(root, "test/differential/README.md"), "utf8");
 
 describe("what differs on purpose does so", redis, () => {
   let pair: OpenPair;
@@ -49,9 +50,9 @@ test("the document has a row for each difference, and no other", () => {
 });
 
 test("the document names everything in which the random conversations look away", () => {
-  const compared = rowsOf(section("Replies that are compared by their sense"));
+  const compared = rowsOf(section("Replies that are compared by their sense", readme));
   assert.deepEqual(compared.sort(), [...new Set(masks.map(({ title }) => title))].sort());
-  const omitted = rowsOf(section("Commands that the random conversations leave out"));
+  const omitted = rowsOf(section("Commands that the random conversations leave out", readme));
   assert.deepEqual(omitted.sort(), omissions.map(({ title }) => title).sort());
 });
 
@@ -60,11 +61,11 @@ function isOfKnownFamily(name: string): boolean {
   return !name.includes("|") || commandNamed(name.split("|")[0]!) !== undefined;
 }
 
-function section(head: string): string {
-  const start = document.indexOf(`\n## ${head}\n`);
+function section(head: string, page = document): string {
+  const start = page.indexOf(`\n## ${head}\n`);
   assert.ok(start >= 0, `there is no section ${head}`);
-  const end = document.indexOf("\n## ", start + 1);
-  return document.slice(start, end < 0 ? document.length : end);
+  const end = page.indexOf("\n## ", start + 1);
+  return page.slice(start, end < 0 ? page.length : end);
 }
 
 /** First cells of the table's rows. */

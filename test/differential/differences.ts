@@ -3,7 +3,7 @@ import { mergedPerLookup } from "../../src/engine/commands/set/merged-sets.ts";
 import { type Conversation, pipeline, type Step, step } from "./conversation.ts";
 import { readScript } from "./script.ts";
 
-/** Something in which kvorum differs from Redis 7.0 on purpose. docs/compatibility.md has a row for each. */
+/** Something in which kvorum differs from Redis 7.0 on purpose. docs/reference/compatibility.md has a row for each. */
 export interface KnownDifference {
   /** First column of its row. */
   readonly title: string;

@@ -26,7 +26,7 @@ import {
 } from "./sameness.ts";
 
 /**
- * Everything in which the differential test looks away. This is the one place: docs/compatibility.md names
+ * Everything in which the differential test looks away. This is the one place: README.md names
  * each of these, and a test compares the two lists.
  */
 export interface Mask {

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { Cluster } from "../cluster/cluster.ts";
 import { say } from "./text.ts";
 
-/** N, W and R of a cluster of real processes (docs/consistency.md). */
+/** N, W and R of a cluster of real processes (docs/concepts/consistency.md). */
 interface ReplicationConfig {
   readonly totalReplicas: number;
   readonly writeQuorum: number;

@@ -32,8 +32,8 @@ function found(text: string | undefined, pattern: RegExp): string[] {
   return groups;
 }
 
-test("docs/operations.md has a row for each alert", () => {
-  const rows = found(readFileSync("docs/operations.md", "utf8"), /^\| `(Kvorum\w+)` \|/gm);
+test("docs/operations/monitoring.md has a row for each alert", () => {
+  const rows = found(readFileSync("docs/operations/monitoring.md", "utf8"), /^\| `(Kvorum\w+)` \|/gm);
   assert.deepEqual(rows, found(texts.get("alerts.yaml"), /alert: (\w+)/g));
 });
 

@@ -9,7 +9,7 @@ export interface WriteNumber {
 }
 
 /**
- * The client's side of a session (docs/sessions.md): knows which numbers are outstanding.
+ * The client's side of a session (docs/guides/sessions.md): knows which numbers are outstanding.
  *
  *     low              next
  *      ▼                ▼

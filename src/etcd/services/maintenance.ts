@@ -47,7 +47,7 @@ export function maintenanceService(
     Downgrade: unary(host, "DowngradeRequest", "DowngradeResponse", async () => {
       throw new EtcdError(
         codes.unimplemented,
-        "etcdserver: kvorum has no downgrades: see docs/operations.md",
+        "etcdserver: kvorum has no downgrades: see docs/operations/cluster.md",
       );
     }),
     Snapshot: {
@@ -94,7 +94,7 @@ const corrupt = 2;
 const activate = 1;
 const notByHand = new EtcdError(
   codes.unimplemented,
-  "etcdserver: kvorum raises alarms only by itself: see docs/etcd.md",
+  "etcdserver: kvorum raises alarms only by itself: see docs/guides/etcd.md",
 );
 const future = new EtcdError(codes.outOfRange, "etcdserver: mvcc: required revision is a future revision");
 const badTransferee = new EtcdError(codes.failedPrecondition, "etcdserver: bad leader transferee");

@@ -1,7 +1,7 @@
 import type { KeyUseByOptions } from "./key-use.ts";
 
 /**
- * Describes a command as data. Dispatch, COMMAND, ACL categories, the command line's help and docs/commands.md all read it.
+ * Describes a command as data. Dispatch, COMMAND, ACL categories, the command line's help and docs/reference/commands.md all read it.
  * Sources for commands of Redis: their pages at redis.io, and COMMAND INFO of Redis 7.0.
  */
 export interface CommandRow {

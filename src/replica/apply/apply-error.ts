@@ -25,6 +25,6 @@ export class ApplyError extends Error {
   }
 }
 
-const manual = 'docs/operations.md, "A command crashes every member"';
+const manual = 'docs/operations/troubleshooting.md, "A command crashes every member"';
 /** An error message can quote client data of any length. */
 const causeLengthMax = 200;

@@ -50,7 +50,7 @@ const stateFile = "recovery.kvorum";
 
 /**
  * Turns the directory of a member into the first node of a new cluster, with all its data, when the old cluster has lost its
- * majority or a learner its master (docs/operations.md, "A majority is lost for good").
+ * majority or a learner its master (docs/operations/troubleshooting.md, "A majority is lost for good").
  *
  *     snapshot + log ──► recovery.kvorum, durable ──► identity of the new cluster, "recovering" ──► as in a restore
  *     └─ a crash leaves the member that it was ──┘    └─ no node starts; begun anew from recovery.kvorum ─┘

@@ -258,7 +258,7 @@ export class StateCheck {
     if (this.#disputed.size <= known) return;
     const list = [...hashes].map(([id, hash]) => `${id} ${hash}`).join(", ");
     this.#parts.logger.error(
-      `state check: members have different data at entry ${round.index} and there is no ${this.#hasCopies ? "independent " : ""}majority (${list}): nothing is repaired automatically; see docs/operations.md, "Members have different data"`,
+      `state check: members have different data at entry ${round.index} and there is no ${this.#hasCopies ? "independent " : ""}majority (${list}): nothing is repaired automatically; see docs/operations/troubleshooting.md, "Members have different data"`,
     );
   }
 

@@ -51,7 +51,7 @@ function close(x: Execution): void {
   x.out.integer(session === undefined ? 0 : 1);
 }
 
-/** SESSION ID id sequence low command …, which docs/sessions.md explains. */
+/** SESSION ID id sequence low command …, which docs/guides/sessions.md explains. */
 function numbered(x: Execution): void {
   const id = readCount(x, 2);
   const sequence = id < 0 ? -1 : readCount(x, 3);
