@@ -2,7 +2,7 @@ import type { Engine } from "../../src/engine/engine.ts";
 import type { Clock } from "../../src/platform/clock.ts";
 import type { Command } from "../../src/protocol/commands/row.ts";
 import type { Replica } from "../../src/replica/contract.ts";
-import { Evictor } from "../../src/server/evictor.ts";
+import { Evictor } from "../../src/server/memory/evictor.ts";
 
 /** How much data a node may have, and which keys make room. */
 export interface CacheOptions {

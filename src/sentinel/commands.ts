@@ -1,8 +1,8 @@
 import { version } from "../base/version.ts";
 import { defaultUser } from "../engine/users/users.ts";
 import type { Arguments } from "../protocol/arguments.ts";
-import { nameProblem } from "../server/commands/client-names.ts";
-import { noPassword, redisVersion } from "../server/commands/hello.ts";
+import { noPassword, redisVersion } from "../server/commands/client/hello.ts";
+import { nameProblem } from "../server/commands/client/names.ts";
 import { unknownCommand } from "../server/connection/dispatch.ts";
 import type { SentinelConnection } from "./connection.ts";
 import type { SentinelHost } from "./server.ts";

@@ -9,7 +9,7 @@ import type { Subscriber } from "../pubsub/contract.ts";
 import type { MessageHub } from "../pubsub/hub.ts";
 import { Subscriptions } from "../pubsub/subscriptions.ts";
 import type { AccessControl } from "../server/access/access-control.ts";
-import { wrongPassword } from "../server/commands/hello.ts";
+import { wrongPassword } from "../server/commands/client/hello.ts";
 import { KeptBytes } from "../server/connection/kept-bytes.ts";
 
 /** Carries out one command. The arguments are good until it returns; a promise holds up the commands behind it. */

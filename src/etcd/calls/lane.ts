@@ -12,7 +12,7 @@ import {
   type Replica,
   type Request,
 } from "../../replica/contract.ts";
-import type { Evictor } from "../../server/evictor.ts";
+import type { Evictor } from "../../server/memory/evictor.ts";
 import { type EtcdError, etcdError, stopped, tooManyRequests } from "./status.ts";
 
 /** Takes the reply to a request. It must not ask again before it returns. */

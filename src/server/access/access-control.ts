@@ -10,7 +10,7 @@ import { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/row.ts";
 import { commandOf, findCommand } from "../../protocol/commands/table.ts";
 import { readWholeCommand } from "../../protocol/whole-command.ts";
-import { describeClient } from "../commands/client-list.ts";
+import { describeClient } from "../commands/client/list.ts";
 import type { ClientState } from "../connection/client-state.ts";
 import type { ClientContext, ServerContext } from "../context.ts";
 import { AccessLog, type DeniedEntry } from "./access-log.ts";

@@ -2,7 +2,7 @@ import { isLoopback, parseAddress } from "../../base/address.ts";
 import { limits } from "../../base/limits.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { ClientContext, LocalHandler } from "../context.ts";
-import { readMemory } from "./config-values.ts";
+import { readMemory } from "./config/values.ts";
 import { writeExample } from "./debug-protocol.ts";
 
 /**

@@ -1,0 +1,156 @@
+import type { Arguments } from "../../../protocol/arguments.ts";
+import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
+import { wrongSubcommand } from "../../connection/dispatch.ts";
+import type { ClientContext, LocalHandler } from "../../context.ts";
+import { integerAt, notAnInteger, syntaxError } from "../reading.ts";
+import { kill } from "./kill.ts";
+import { describeClient, list } from "./list.ts";
+import { nameProblem } from "./names.ts";
+import { trackingHandlers } from "./tracking.ts";
+
+/** CLIENT: shows and changes what the server knows about its connections. */
+export const clientHandlers: Readonly<Record<string, LocalHandler>> = {
+  "client|id": ({ out, state }) => out.integer(state.id),
+  "client|info": (connection) => connection.out.verbatim("txt", describeClient(connection)),
+  "client|list": list,
+  "client|kill": kill,
+  "client|getname": getName,
+  "client|setname": setName,
+  "client|setinfo": setInfo,
+  "client|reply": reply,
+  ...trackingHandlers,
+  "client|no-evict": noEvict,
+  "client|no-touch": noTouch,
+  "client|unblock": unblock,
+  "client|pause": pause,
+  "client|unpause": ({ out, server }) => {
+    server.pause.end();
+    out.ok();
+  },
+};
+
+function getName({ out, state }: ClientContext): void {
+  if (state.name === "") out.null();
+  else out.bulkText(state.name);
+}
+
+function setName({ out, state }: ClientContext, args: Arguments): void {
+  const problem = nameProblem(args, 2, "Client names");
+  if (problem !== "") {
+    out.error(problem);
+    return;
+  }
+  state.name = args.text(2);
+  out.ok();
+}
+
+/** CLIENT SETINFO, as in Redis 7.2: client libraries give their name and version. */
+function setInfo({ out, state }: ClientContext, args: Arguments): void {
+  const option = args.text(2).slice(0, 128);
+  const isName = args.is(2, "lib-name");
+  const problem =
+    isName || args.is(2, "lib-ver") ? nameProblem(args, 3, option) : `ERR Unrecognized option '${option}'`;
+  if (problem !== "") {
+    out.error(problem);
+    return;
+  }
+  if (isName) state.libraryName = args.text(3);
+  else state.libraryVersion = args.text(3);
+  out.ok();
+}
+
+/** CLIENT REPLY. After SKIP, the connection leaves out the reply to the next command. */
+function reply({ out, state }: ClientContext, args: Arguments): void {
+  if (args.is(2, "on")) {
+    state.replyMode = "on";
+    out.muted = false;
+    out.ok();
+  } else if (args.is(2, "off")) {
+    state.replyMode = "off";
+    out.muted = true;
+  } else if (args.is(2, "skip")) {
+    if (state.replyMode !== "off") state.replyMode = "skip";
+  } else {
+    out.error(syntaxError);
+  }
+}
+
+/** CLIENT NO-EVICT: above maxmemory-clients, this client is disconnected after all others. */
+function noEvict({ out, state }: ClientContext, args: Arguments): void {
+  const wanted = switchAt(args, 2);
+  if (wanted !== undefined) state.noEvict = wanted;
+  answerSwitch(out, wanted);
+}
+
+/** CLIENT NO-TOUCH: this client's commands, except TOUCH, do not keep keys from being evicted. */
+function noTouch({ out, state }: ClientContext, args: Arguments): void {
+  const wanted = switchAt(args, 2);
+  if (wanted !== undefined) state.noTouch = wanted;
+  answerSwitch(out, wanted);
+}
+
+function switchAt(args: Arguments, index: number): boolean | undefined {
+  if (args.is(index, "on")) return true;
+  return args.is(index, "off") ? false : undefined;
+}
+
+function answerSwitch(out: ReplyWriter, wanted: boolean | undefined): void {
+  if (wanted === undefined) out.error(syntaxError);
+  else out.ok();
+}
+
+/** CLIENT PAUSE ms [WRITE | ALL] */
+function pause({ out, server }: ClientContext, args: Arguments): void {
+  const kind = args.count === 3 || args.is(3, "all") ? "all" : args.is(3, "write") ? "write" : undefined;
+  const forMs = integerAt(args, 2);
+  if (args.count > 4) out.error(wrongSubcommand("client", args));
+  else if (kind === undefined) out.error("ERR CLIENT PAUSE mode must be WRITE or ALL");
+  else if (forMs === undefined) out.error("ERR timeout is not an integer or out of range");
+  else if (forMs < 0) out.error("ERR timeout is negative");
+  else {
+    server.pause.begin(kind, Number(forMs));
+    out.ok();
+  }
+}
+
+/** CLIENT UNBLOCK id [TIMEOUT | ERROR]: ends the waiting of a client in WAIT, BLPOP or another blocking command. */
+function unblock(connection: ClientContext, args: Arguments): void {
+  const { out, server } = connection;
+  const isError = args.count === 4 && args.is(3, "error");
+  if (args.count > 4) out.error(wrongSubcommand("client", args));
+  else if (args.count === 4 && !isError && !args.is(3, "timeout")) {
+    out.error("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");
+  } else {
+    const id = integerAt(args, 2);
+    const client = server.clients.get(Number(id));
+    if (id === undefined) out.error(notAnInteger);
+    else if (client === undefined) out.integer(0);
+    else if (client.late.unblock(isError ? () => client.out.error(unblocked) : undefined)) out.integer(1);
+    else if (client.mayWait) endWaiting(connection, client, isError);
+    else out.integer(0);
+  }
+}
+
+/**
+ * Ends the command of a client that waits for a key, as if it had timed out or with an error. Answers 0 if the command has got
+ * something first. Within EXEC, which cannot wait for that, answers 1.
+ */
+function endWaiting(
+  { out, late, server, mayAnswerLater }: ClientContext,
+  client: ClientContext,
+  isError: boolean,
+): void {
+  let outcome: boolean | string = false;
+  const done = new Promise<void>((resolve) => {
+    server.replica.waiting.unblock(client.request.origin, isError, (told) => {
+      outcome = told;
+      resolve();
+    });
+  });
+  const answer = (): void =>
+    typeof outcome === "string" ? out.error(outcome) : out.integer(outcome ? 1 : 0);
+  if (mayAnswerLater) late.when(done, answer);
+  else out.integer(1);
+}
+
+const unblocked = "UNBLOCKED client unblocked via CLIENT UNBLOCK";

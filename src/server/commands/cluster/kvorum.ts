@@ -1,0 +1,198 @@
+import { formatAddress, parseAddress } from "../../../base/address.ts";
+import { KvorumError } from "../../../base/errors.ts";
+import type { Alarm } from "../../../base/health.ts";
+import { nodeIdExpected, nodeIdPattern } from "../../../base/node-id.ts";
+import { version } from "../../../base/version.ts";
+import { decodeAbout, encodeAbout, peerPortFor } from "../../../peers/about.ts";
+import type { Arguments } from "../../../protocol/arguments.ts";
+import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
+import type { Member } from "../../../raft/configuration.ts";
+import type { NodeStatus } from "../../../raft/raw-node.ts";
+import type { Administration, Trouble } from "../../../replica/contract.ts";
+import { leaderAddress, roleOf } from "../../cluster/whereabouts.ts";
+import type { ClientContext, HealthView, LocalHandler } from "../../context.ts";
+import { errorOf, syntaxError } from "../reading.ts";
+
+/** KVORUM: shows and changes members and leader. Only the leader changes them; others answer NOT_LEADER leader=HOST:PORT. */
+export const kvorumHandlers: Readonly<Record<string, LocalHandler>> = {
+  "kvorum|status": status,
+  "kvorum|add": add,
+  "kvorum|remove": remove,
+  "kvorum|promote": promote,
+  "kvorum|transfer": transfer,
+};
+
+const aloneInMemory = "ERR this node was started with --memory: it has no other members, and takes none";
+/** Earlier releases expect the port for members 10000 above the one for clients. */
+const clientPortMax = 55_535;
+/** Duration of one tick, the unit of time in raft. */
+const tickMs = 10;
+
+/** KVORUM ADD id host:port [LEARNER]: reserves a place. The first node that joins with this id takes it. */
+function add(connection: ClientContext, args: Arguments): void {
+  const { out } = connection;
+  const [id, client] = [args.text(2), parseAddress(args.text(3))];
+  const isLearner = args.count === 5 && args.is(4, "learner");
+  if (args.count > 5 || (args.count === 5 && !isLearner)) out.error(syntaxError);
+  else if (!nodeIdPattern.test(id)) out.error(`ERR the id of a member is ${nodeIdExpected}`);
+  else if (client === undefined) out.error("ERR expected where its clients connect, as HOST:PORT");
+  else if (client.port > clientPortMax || client.port === 0)
+    out.error(`ERR a port from 1 to ${clientPortMax} is expected`);
+  else {
+    const peer = { ...client, port: peerPortFor(client.port) };
+    const about = encodeAbout({
+      ...{ peer: formatAddress(peer), client: formatAddress(client), incarnation: "" },
+      ...(isLearner ? {} : { wantsVote: true as const }),
+    });
+    administer(connection, (admin) => admin.changeMembers({ type: "addLearner", id, about }));
+  }
+}
+
+/** KVORUM REMOVE id. A leader that is to remove itself transfers leadership instead, and the client asks the next leader. */
+function remove(connection: ClientContext, args: Arguments): void {
+  const id = args.text(2);
+  const { replica, parts } = connection.server;
+  const isLeaderItself = id === parts.nodeId && replica.status?.role === "leader";
+  administer(connection, async (admin) => {
+    if (isLeaderItself && votersIn(replica.status!) > 1) {
+      await admin.transferLeadership();
+      throw new KvorumError("NOT_LEADER", `leader=${replica.status?.leaderId ?? ""}`);
+    }
+    await admin.changeMembers({ type: "remove", id });
+  });
+}
+
+/** KVORUM PROMOTE id */
+function promote(connection: ClientContext, args: Arguments): void {
+  const id = args.text(2);
+  const { replica } = connection.server;
+  if (replica.persistence?.fsync === "interval") {
+    connection.out.error(
+      "ERR this node runs with fsync interval, which is unsafe with more than one voter: restart it with --fsync always, then promote",
+    );
+    return;
+  }
+  administer(connection, (admin) => admin.changeMembers({ type: "promote", id }));
+}
+
+/** KVORUM TRANSFER [id] */
+function transfer(connection: ClientContext, args: Arguments): void {
+  const to = args.count > 2 ? args.text(2) : undefined;
+  if (args.count > 3) connection.out.error(syntaxError);
+  else if (to !== undefined && to === connection.server.replica.status?.leaderId) connection.out.ok();
+  else administer(connection, (admin) => admin.transferLeadership(to));
+}
+
+/** Carries out a change of members or leader, and answers when it is done. Only this client waits. */
+function administer(connection: ClientContext, work: (admin: Administration) => Promise<void>): void {
+  const { out, server } = connection;
+  const { administration } = server.replica;
+  if (administration === undefined) {
+    out.error(aloneInMemory);
+    return;
+  }
+  connection.late.when(work(administration), (failure) => {
+    if (failure === undefined) out.ok();
+    else out.error(inWords(failure, connection));
+  });
+}
+
+/** An error for the client. NOT_LEADER names the leader's address, since clients do not know members by their ids. */
+function inWords(failure: Error, { server }: ClientContext): string {
+  if (!(failure instanceof KvorumError) || failure.code !== "NOT_LEADER") return errorOf(failure);
+  const leader = leaderAddress(server);
+  return leader === "" ? "CLUSTERDOWN no leader is known, try again" : `NOT_LEADER leader=${leader}`;
+}
+
+/** KVORUM STATUS: a map, in which `alarms` and `members` are lists of maps. */
+function status({ out, server }: ClientContext): void {
+  const { replica, parts } = server;
+  const { persistence, administration, trouble } = replica;
+  const state = replica.status;
+  const members = state?.configuration.members ?? [];
+  const fields: [string, string | number][] = [
+    ["id", parts.nodeId],
+    ["client", server.address],
+    ["cluster", parts.clusterId()],
+    ["version", version],
+    ["role", roleOf(server)],
+    ["state", stateOf(trouble)],
+    ["term", state?.term ?? 0],
+    ["leader", state === undefined ? "" : (state.leaderId ?? "")],
+    ["commit", state?.commitIndex ?? 0],
+    ["applied", state?.applyIndex ?? 0],
+    ["last", state?.lastIndex ?? 0],
+    ["write_quorum", administration?.writeQuorum ?? 1],
+    ["disk", persistence?.diskState ?? "none"],
+    ["fsync", persistence?.fsync ?? "never"],
+    ["log_bytes", persistence?.logBytes ?? 0],
+    ["data_bytes", replica.store.residentBytes],
+    ["state_check_alarm", persistence?.stateCheck.alarm ?? "none"],
+    ["state_check_index", persistence?.stateCheck.passedIndex ?? 0],
+    ["state_repairs", persistence?.stateCheck.repairs ?? 0],
+  ];
+  out.map(fields.length + 2);
+  for (const [name, value] of fields) writeField(out, name, value);
+  out.bulkText("members");
+  out.array(members.length);
+  const lags = administration?.lags ?? new Map();
+  for (const member of members) writeMember(out, member, state!, lags.get(member.id), parts.health);
+  writeAlarms(out, parts.health?.alarmsOf(parts.nodeId));
+}
+
+function writeMember(
+  out: ReplyWriter,
+  { id, isVoter, about }: Member,
+  { peers }: NodeStatus,
+  lag: { readonly entries: number; readonly bytes: number; readonly ms: number } | undefined,
+  health: HealthView | undefined,
+): void {
+  const known = decodeAbout(about);
+  const peer = peers.find((one) => one.id === id);
+  const fields: [string, string | number][] = [
+    ["id", id],
+    ["kind", isVoter ? "voter" : "learner"],
+    ["client", known?.client ?? ""],
+    ["peer", known?.peer ?? ""],
+    ["awaited", known?.incarnation === "" ? 1 : 0],
+  ];
+  // Only the leader knows how far the others are.
+  if (peer !== undefined && lag !== undefined)
+    fields.push(
+      ["match", peer.match],
+      ["progress", peer.state],
+      ["heard_ms", peer.ticksSinceHeard * tickMs],
+      ["lag_entries", lag.entries],
+      ["lag_bytes", lag.bytes],
+      ["lag_ms", lag.ms],
+    );
+  if (health !== undefined) fields.push(["connected", Number(health.isConnected(id))]);
+  out.map(fields.length + 1);
+  for (const [name, value] of fields) writeField(out, name, value);
+  writeAlarms(out, health?.alarmsOf(id));
+}
+
+function writeAlarms(out: ReplyWriter, alarms: readonly Alarm[] = []): void {
+  out.bulkText("alarms");
+  out.array(alarms.length);
+  for (const alarm of alarms) {
+    out.map(3);
+    for (const name of ["severity", "summary", "detail"] as const) writeField(out, name, alarm[name]);
+  }
+}
+
+function writeField(out: ReplyWriter, name: string, value: string | number): void {
+  out.bulkText(name);
+  if (typeof value === "number") out.integer(value);
+  else out.bulkText(value);
+}
+
+function stateOf(trouble: Trouble | undefined): string {
+  if (trouble === undefined) return "ok";
+  const { everything, everyWrite, growth } = trouble;
+  return everything ?? everyWrite ?? growth ?? "ok";
+}
+
+function votersIn({ configuration }: NodeStatus): number {
+  return configuration.members.filter(({ isVoter }) => isVoter).length;
+}

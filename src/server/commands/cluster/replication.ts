@@ -1,0 +1,134 @@
+import type { Arguments } from "../../../protocol/arguments.ts";
+import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
+import { isLedBySelf, type MemberStanding, type Standing, standingOf } from "../../cluster/standing.ts";
+import type { ClientContext, LocalHandler } from "../../context.ts";
+import { integerAt, notAnInteger, timeoutProblem } from "../reading.ts";
+
+/** ROLE, WAIT and WAITAOF. Offsets are indexes of log entries; in Redis they count bytes of the replication stream. */
+export const replicationHandlers: Readonly<Record<string, LocalHandler>> = { role, wait, waitaof: waitAof };
+
+/** ROLE: a leader lists its followers, any other member names its leader. */
+function role({ out, server }: ClientContext): void {
+  const standing = standingOf(server);
+  if (isLedBySelf(standing)) writeLeader(out, standing);
+  else writeFollower(out, standing);
+}
+
+function writeFollower(out: ReplyWriter, standing: Standing | undefined): void {
+  const leader = standing?.leader;
+  out.array(5);
+  out.bulkText("slave");
+  out.bulkText(leader?.client?.host ?? "");
+  out.integer(leader?.client?.port ?? 0);
+  out.bulkText(leader === undefined ? "connect" : "connected");
+  out.integer(standing?.self.index ?? 0);
+}
+
+function writeLeader(out: ReplyWriter, standing: Standing): void {
+  const followers = followersOf(standing);
+  out.array(3);
+  out.bulkText("master");
+  out.integer(standing.self.index);
+  out.array(followers.length);
+  for (const { client, index } of followers) {
+    out.array(3);
+    out.bulkText(client!.host);
+    out.bulkText(String(client!.port));
+    out.bulkText(String(index));
+  }
+}
+
+/** Members other than this node that the leader reaches and whose client address is known. */
+export function followersOf({ members, self }: Standing): readonly MemberStanding[] {
+  return members.filter((one) => one !== self && one.client !== undefined && one.link !== "lost");
+}
+
+/** WAIT numreplicas timeout: answers how many other members have all earlier writes of this connection on disk. */
+function wait(connection: ClientContext, args: Arguments): void {
+  const { out } = connection;
+  const wanted = integerAt(args, 1);
+  const problem = wanted === undefined ? notAnInteger : timeoutProblem(args, 2);
+  if (wanted === undefined || problem !== "") {
+    out.error(problem);
+    return;
+  }
+  const held: Held = { here: 1, others: 0 };
+  awaitHolders(connection, held, { here: 0, others: Number(wanted) }, Number(integerAt(args, 2)), () =>
+    out.integer(held.others),
+  );
+}
+
+/**
+ * WAITAOF numlocal numreplicas timeout, as in Redis 7.2. An answered write is on this node's disk at once with `fsync always`,
+ * and after the next sync with `fsync interval`.
+ */
+function waitAof(connection: ClientContext, args: Arguments): void {
+  const { out, server } = connection;
+  const { persistence } = server.replica;
+  const problem = waitAofProblem(args, persistence !== undefined);
+  if (problem !== "") {
+    out.error(problem);
+    return;
+  }
+  const held: Held = { here: persistence?.fsync === "always" ? 1 : 0, others: 0 };
+  const wanted = { here: Number(integerAt(args, 1)), others: Number(integerAt(args, 2)) };
+  awaitHolders(connection, held, wanted, Number(integerAt(args, 3)), () => {
+    out.array(2);
+    out.integer(held.here);
+    out.integer(held.others);
+  });
+}
+
+/** On how many disks the writes are: this node's (0 or 1), and those of other members. */
+interface Held {
+  here: number;
+  others: number;
+}
+
+/** Calls `answer` when `held` reaches `wanted`, or at the timeout. Within EXEC, which cannot wait, calls it at once. */
+function awaitHolders(
+  connection: ClientContext,
+  held: Held,
+  wanted: Readonly<Held>,
+  timeoutMs: number,
+  answer: () => void,
+): void {
+  const { late, server } = connection;
+  const isEnough = (): boolean => held.here >= wanted.here && held.others >= wanted.others;
+  const look = (): void => {
+    if (isEnough()) late.unblockFrom(answer);
+  };
+  const count = server.replica.countHolders((others) => {
+    held.others = others;
+    look();
+  });
+  if (isEnough() || !connection.mayAnswerLater) {
+    count.end();
+    answer();
+    return;
+  }
+  late.block(timeoutMs, answer, () => count.end());
+  if (held.here >= wanted.here) return;
+  server.replica.persistence?.sync().then(
+    () => {
+      held.here = 1;
+      look();
+    },
+    // The disk has failed, so waiting longer is of no use.
+    () => late.unblockFrom(answer),
+  );
+}
+
+function waitAofProblem(args: Arguments, hasDisk: boolean): string {
+  const local = integerAt(args, 1);
+  if (local === undefined) return notAnInteger;
+  if (local < 0 || local > 1) return "ERR value is out of range, value must between 0 and 1";
+  const replicas = integerAt(args, 2);
+  if (replicas === undefined) return notAnInteger;
+  if (replicas < 0) return "ERR value is out of range, must be positive";
+  const problem = timeoutProblem(args, 3);
+  if (problem !== "") return problem;
+  return local > 0 && !hasDisk
+    ? "ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled."
+    : "";
+}

@@ -1,0 +1,162 @@
+import { Glob, patternTooLong } from "../../../base/glob.ts";
+import { limits } from "../../../base/limits.ts";
+import type { Arguments } from "../../../protocol/arguments.ts";
+import { categoriesOf } from "../../../protocol/commands/categories.ts";
+import { type KeySpec, keyPositions, keySpecsOf } from "../../../protocol/commands/keys.ts";
+import type { Command } from "../../../protocol/commands/row.ts";
+import { arityFits, commandNamed, commands, topCommands } from "../../../protocol/commands/table.ts";
+import { ReplyWriter } from "../../../protocol/reply-writer.ts";
+import { writeDocs, writeInfo, writeWords } from "./command-reply.ts";
+
+type Handler = (out: ReplyWriter, args: Arguments) => void;
+
+/** COMMAND and its subcommands: they answer from the table of commands alone. */
+export const commandHandlers: Readonly<Record<string, Handler>> = {
+  command: (out) => writeInfos(out, topCommands),
+  "command|count": (out) => out.integer(topCommands.length),
+  "command|docs": commandDocs,
+  "command|getkeys": commandGetKeys,
+  "command|getkeysandflags": commandGetKeysAndFlags,
+  "command|info": commandInfo,
+  "command|list": commandList,
+};
+
+const writeInfoKept = keepReplies(writeInfo);
+const writeDocsKept = keepReplies(writeDocs);
+
+/**
+ * Caches what `write` writes for each command and protocol. Many clients ask for all commands when they start, and then the
+ * replies are only copied.
+ */
+function keepReplies(write: (out: ReplyWriter, command: Command) => void): typeof write {
+  const kept = new Map<number, Buffer>();
+  return (out, command) => {
+    const key = command.id * 2 + (out.protocol - 2);
+    let reply = kept.get(key);
+    if (reply === undefined) {
+      reply = draftReply(out.protocol, (draft) => write(draft, command));
+      kept.set(key, reply);
+    }
+    out.raw(reply);
+  };
+}
+
+function draftReply(protocol: number, write: (draft: ReplyWriter) => void): Buffer {
+  const draft = new ReplyWriter();
+  draft.protocol = protocol;
+  write(draft);
+  return Buffer.from(draft.buffer.subarray(0, draft.length));
+}
+
+/** Index of the first argument behind "COMMAND INFO" and its like. */
+const firstName = 2;
+
+function commandInfo(out: ReplyWriter, args: Arguments): void {
+  if (hasTooManyNames(out, args)) return;
+  writeInfos(out, args.count === firstName ? topCommands : namedCommands(args));
+}
+
+function writeInfos(out: ReplyWriter, list: readonly (Command | undefined)[]): void {
+  out.array(list.length);
+  for (const command of list) {
+    if (command === undefined) out.null();
+    else writeInfoKept(out, command);
+  }
+}
+
+function commandDocs(out: ReplyWriter, args: Arguments): void {
+  if (hasTooManyNames(out, args)) return;
+  const found = args.count === firstName ? topCommands : namedCommands(args).filter((c) => c !== undefined);
+  out.map(found.length);
+  for (const command of found) writeDocsKept(out, command);
+}
+
+function namedCommands(args: Arguments): (Command | undefined)[] {
+  const found: (Command | undefined)[] = [];
+  for (let i = firstName; i < args.count; i++) found.push(commandNamed(args.text(i).toLowerCase()));
+  return found;
+}
+
+function hasTooManyNames(out: ReplyWriter, args: Arguments): boolean {
+  if (args.count - firstName <= limits.commandNamesMax) return false;
+  out.error(`TOO_LARGE at most ${limits.commandNamesMax} commands are described at once`);
+  return true;
+}
+
+/** COMMAND LIST [FILTERBY MODULE name | ACLCAT category | PATTERN pattern]: lists subcommands too. */
+function commandList(out: ReplyWriter, args: Arguments): void {
+  const found = args.count === firstName ? commands : filteredCommands(args);
+  if (typeof found === "string") {
+    out.error(found);
+    return;
+  }
+  out.array(found.length);
+  for (const { fullName } of found) out.bulkText(fullName);
+}
+
+/** The commands that match the filter of COMMAND LIST, or an error. */
+function filteredCommands(args: Arguments): readonly Command[] | string {
+  if (args.count !== 5 || !args.is(2, "filterby")) return "ERR syntax error";
+  if (args.lengthOf(4) > limits.patternBytesMax) return patternTooLong;
+  const wanted = args.text(4).toLowerCase();
+  if (args.is(3, "module")) return [];
+  if (args.is(3, "aclcat")) return commands.filter((command) => categoriesOf(command).includes(wanted));
+  if (!args.is(3, "pattern")) return "ERR syntax error";
+  const glob = new Glob(Buffer.from(wanted, "latin1"));
+  return commands.filter(({ fullName }) => {
+    return glob.matches(Buffer.from(fullName, "latin1"), 0, fullName.length);
+  });
+}
+
+function commandGetKeys(out: ReplyWriter, args: Arguments): void {
+  writeKeys(out, args, false);
+}
+
+function commandGetKeysAndFlags(out: ReplyWriter, args: Arguments): void {
+  writeKeys(out, args, true);
+}
+
+/** Writes the keys of the command that is given behind "COMMAND GETKEYS". */
+function writeKeys(out: ReplyWriter, args: Arguments, withUse: boolean): void {
+  const { carriesAt = 0 } = innerCommand(args, firstName) ?? {};
+  const first = firstName + (args.count > firstName + carriesAt ? carriesAt : 0);
+  const specs = keySpecsIn(args, first);
+  if (typeof specs === "string") {
+    out.error(specs);
+    return;
+  }
+  const found = specs.map((spec) => keyPositions(spec, args, first)).filter((keys) => keys !== undefined);
+  if (found.length < specs.length) {
+    // A script may have no keys, so Redis answers the same where it cannot tell them.
+    if (innerCommand(args, first)!.flags.includes("no_mandatory_keys")) out.array(0);
+    else out.error("ERR Invalid arguments specified for command");
+    return;
+  }
+  out.array(found.reduce((sum, positions) => sum + positions.length, 0));
+  found.forEach((positions, i) => {
+    const words = (innerCommand(args, first)!.keyUseByOptions?.(args, first) ?? specs[i]!.use).split(" ");
+    const use = draftReply(out.protocol, (draft) => writeWords(draft, words));
+    for (const position of positions) {
+      const at = first + position;
+      if (withUse) out.array(2);
+      out.bulk(args.bytes, args.start[at]!, args.end[at]!);
+      if (withUse) out.raw(use);
+    }
+  });
+}
+
+/** Key specifications of the command whose name is argument `first`, or an error. */
+function keySpecsIn(args: Arguments, first: number): readonly KeySpec[] | string {
+  const command = innerCommand(args, first);
+  if (command === undefined) return "ERR Invalid command specified";
+  const specs = keySpecsOf(command).filter(({ use }) => use !== "not_key");
+  if (specs.length === 0) return "ERR The command has no key arguments";
+  if (arityFits(command, args.count - first)) return specs;
+  return "ERR Invalid number of arguments specified for command";
+}
+
+function innerCommand(args: Arguments, first: number): Command | undefined {
+  const top = commandNamed(args.text(first).toLowerCase());
+  if (top === undefined || top.children.length === 0 || args.count === first + 1) return top;
+  return top.children.find((child) => args.is(first + 1, child.name));
+}

@@ -1,0 +1,37 @@
+import type { Arguments } from "../../../protocol/arguments.ts";
+import type { ClientContext, LocalHandler, ServerContext } from "../../context.ts";
+import { type Section, sections } from "./sections.ts";
+
+export const infoHandlers: Readonly<Record<string, LocalHandler>> = { info };
+
+/**
+ * INFO [section …]: answers in Redis' form and order, whatever the order of the arguments. "default" stands for the usual
+ * sections, "all" and "everything" for all of them. Unknown sections are ignored.
+ */
+function info({ out, server }: ClientContext, args: Arguments): void {
+  out.verbatim(
+    "txt",
+    chosen(args)
+      .map((section) => textOf(section, server))
+      .join("\r\n"),
+  );
+}
+
+function chosen(args: Arguments): readonly Section[] {
+  const usual = sections.filter((section) => section.isUsual);
+  if (args.count === 1) return usual;
+  const found = new Set<Section>();
+  for (let i = 1; i < args.count; i++) {
+    if (args.is(i, "all") || args.is(i, "everything")) return sections;
+    const named = args.is(i, "default")
+      ? usual
+      : sections.filter(({ title }) => args.is(i, title.toLowerCase()));
+    for (const section of named) found.add(section);
+  }
+  return sections.filter((section) => found.has(section));
+}
+
+function textOf({ title, fields }: Section, server: ServerContext): string {
+  const lines = fields(server).map(([name, value]) => `${name}:${value}\r\n`);
+  return `# ${title}\r\n${lines.join("")}`;
+}

@@ -1,0 +1,92 @@
+import { limits } from "../../../base/limits.ts";
+import type { ClientContext, LocalHandler, ServerContext } from "../../context.ts";
+
+/** MEMORY, but for MEMORY USAGE, which is about a key and belongs to the engine. */
+export const memoryHandlers: Readonly<Record<string, LocalHandler>> = {
+  "memory|doctor": ({ out, server }) => out.verbatim("txt", diagnosis(figuresOf(server))),
+  // The answers of a Redis that was built without jemalloc: the memory here belongs to Node.js, which gives it back by itself.
+  "memory|malloc-stats": ({ out }) => out.bulkText("Stats not supported for the current allocator"),
+  "memory|purge": ({ out }) => out.ok(),
+  "memory|stats": stats,
+};
+
+interface Figures {
+  readonly used: number;
+  readonly peak: number;
+  readonly empty: number;
+  readonly resident: number;
+  readonly dataset: number;
+  readonly clients: number;
+  readonly keys: number;
+  /** The limit, maxmemory; 0: none. */
+  readonly most: number;
+}
+
+function figuresOf(server: ServerContext): Figures {
+  const { replica, stats, parts, clientMemory, settings } = server;
+  const used = server.usedBytes();
+  let keys = 0;
+  for (let db = 0; db < limits.databases; db++) keys += replica.store.keyspace(db).keys;
+  return {
+    ...{ used, keys, peak: Math.max(used, stats.peakBytes), empty: server.budget.programBytes },
+    ...{ resident: parts.process.residentBytes(), dataset: replica.store.residentBytes },
+    ...{ clients: clientMemory.bytes, most: settings.maxmemoryBytes },
+  };
+}
+
+/** MEMORY STATS: the fields of Redis that have a counterpart here. */
+function stats({ out, server }: ClientContext): void {
+  const { used, peak, empty, resident, dataset, clients, keys } = figuresOf(server);
+  const fields: readonly (readonly [string, number, "ratio"?])[] = [
+    ["peak.allocated", peak],
+    ["total.allocated", used],
+    ["startup.allocated", empty],
+    ["replication.backlog", 0],
+    ["clients.slaves", 0],
+    ["clients.normal", clients],
+    ["overhead.total", used - dataset],
+    ["keys.count", keys],
+    ["keys.bytes-per-key", keys === 0 ? 0 : Math.floor(dataset / keys)],
+    ["dataset.bytes", dataset],
+    ["dataset.percentage", (dataset * 100) / Math.max(1, used), "ratio"],
+    ["peak.percentage", (used * 100) / Math.max(1, peak), "ratio"],
+    ["fragmentation", resident / Math.max(1, used), "ratio"],
+    ["fragmentation.bytes", resident - used],
+  ];
+  out.map(fields.length);
+  for (const [name, value, kind] of fields) {
+    out.bulkText(name);
+    if (kind === "ratio") out.double(String(value));
+    else out.integer(value);
+  }
+}
+
+/** Answer to MEMORY DOCTOR: what takes more memory than it should, for people. */
+export function diagnosis({ used, peak, empty, resident, clients, most }: Figures): string {
+  const lines: string[] = [];
+  const percent = most === 0 ? 0 : Math.floor(((used - clients) * 100) / most);
+  if (percent >= 90)
+    lines.push(`${percent} percent of maxmemory are in use: raise it, or let keys expire or be evicted.`);
+  if (clients > used / 4)
+    lines.push(
+      `Clients take ${inMiB(clients)}: CLIENT LIST shows by tot-mem which ones, maxmemory-clients limits them.`,
+    );
+  // Below that, the parts of the process that every node needs decide.
+  if (used - empty > 5 * MiB) {
+    if (peak > used * 1.5)
+      lines.push(
+        `At its peak the node took ${inMiB(peak)}, now ${inMiB(used)}: the system may not have the rest back yet.`,
+      );
+    if (resident > used * 1.4)
+      lines.push(
+        `The process takes ${inMiB(resident)}, of which ${inMiB(used)} are in use: a restart gives the rest back.`,
+      );
+  }
+  return lines.length === 0 ? "Nothing is wrong with the memory.\n" : `${lines.join("\n")}\n`;
+}
+
+const MiB = 1_048_576;
+
+function inMiB(bytes: number): string {
+  return `${Math.round(bytes / MiB)} MiB`;
+}

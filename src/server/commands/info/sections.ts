@@ -1,0 +1,301 @@
+import { limits } from "../../../base/limits.ts";
+import { version } from "../../../base/version.ts";
+import { commands } from "../../../protocol/commands/table.ts";
+import { isLedBySelf, replicationId, type Standing, standingOf } from "../../cluster/standing.ts";
+import type { ClientContext, ServerContext } from "../../context.ts";
+import { redisVersion } from "../client/hello.ts";
+import { followersOf } from "../cluster/replication.ts";
+import { lastSaveMs } from "../persistence.ts";
+
+export type Field = readonly [name: string, value: string | number];
+
+/** A section of INFO. Its fields have Redis' names; fields without a counterpart are left out. */
+export interface Section {
+  readonly title: string;
+  /** Shown when no section is asked for. */
+  readonly isUsual: boolean;
+  readonly fields: (server: ServerContext) => readonly Field[];
+}
+
+/** All sections, in the order in which INFO shows them. */
+export const sections: readonly Section[] = [
+  { title: "Server", isUsual: true, fields: serverFields },
+  { title: "Clients", isUsual: true, fields: clientFields },
+  { title: "Memory", isUsual: true, fields: memoryFields },
+  { title: "Persistence", isUsual: true, fields: persistenceFields },
+  { title: "Stats", isUsual: true, fields: statsFields },
+  { title: "Replication", isUsual: true, fields: replicationFields },
+  { title: "CPU", isUsual: true, fields: cpuFields },
+  { title: "Modules", isUsual: true, fields: () => [] },
+  { title: "Commandstats", isUsual: false, fields: commandFields },
+  { title: "Errorstats", isUsual: true, fields: errorFields },
+  { title: "Latencystats", isUsual: false, fields: latencyFields },
+  { title: "Cluster", isUsual: true, fields: clusterFields },
+  { title: "Keyspace", isUsual: true, fields: keyspaceFields },
+];
+
+const daySeconds = 86_400;
+
+function serverFields(server: ServerContext): Field[] {
+  const { parts, port, clock, stats } = server;
+  const upSeconds = Math.floor((clock.monotonicMs() - stats.startedMs) / 1000);
+  return [
+    ["redis_version", redisVersion],
+    ["kvorum_version", version],
+    ["redis_mode", standingOf(server)?.isCluster ? "cluster" : "standalone"],
+    ["os", parts.process.system],
+    ["arch_bits", 64],
+    ["process_id", parts.process.id],
+    ["run_id", parts.runId],
+    ["node_id", parts.nodeId],
+    ["tcp_port", port],
+    ["server_time_usec", clock.wallMs() * 1000],
+    ["uptime_in_seconds", upSeconds],
+    ["uptime_in_days", Math.floor(upSeconds / daySeconds)],
+  ];
+}
+
+function clientFields({ clients, settings, tracking }: ServerContext): Field[] {
+  return [
+    ["connected_clients", clients.size],
+    ["cluster_connections", 0],
+    ["maxclients", settings.maxclients],
+    ["client_recent_max_input_buffer", largest(clients.values(), ({ memory }) => memory.keptRoomBytes)],
+    ["client_recent_max_output_buffer", largest(clients.values(), outputRoomBytes)],
+    ["blocked_clients", countBlocked(clients.values())],
+    ["tracking_clients", tracking.trackers.size],
+  ];
+}
+
+/** The largest buffer of all connected clients. */
+function largest(clients: Iterable<ClientContext>, bytesOf: (client: ClientContext) => number): number {
+  let bytes = 0;
+  for (const client of clients) bytes = Math.max(bytes, bytesOf(client));
+  return bytes;
+}
+
+function outputRoomBytes({ out, memory }: ClientContext): number {
+  return out.buffer.length + memory.sendingRoomBytes;
+}
+
+function countBlocked(clients: Iterable<ClientContext>): number {
+  let blocked = 0;
+  for (const { isBlocked } of clients) if (isBlocked) blocked++;
+  return blocked;
+}
+
+function memoryFields(server: ServerContext): Field[] {
+  const { parts, stats, settings, replica, clientMemory } = server;
+  const used = server.usedBytes();
+  const peak = Math.max(used, stats.peakBytes);
+  const resident = parts.process.residentBytes();
+  const dataset = replica.store.residentBytes;
+  return [
+    ...bytesFields("used_memory", used),
+    ...bytesFields("used_memory_rss", resident),
+    ...bytesFields("used_memory_peak", peak),
+    ["used_memory_peak_perc", percent(used, peak)],
+    ["used_memory_overhead", used - dataset],
+    ["used_memory_startup", server.budget.programBytes],
+    ["used_memory_dataset", dataset],
+    ["used_memory_dataset_perc", percent(dataset, used)],
+    ...bytesFields("total_system_memory", parts.process.systemBytes),
+    ["number_of_cached_scripts", replica.store.scripting.scripts],
+    ["number_of_functions", replica.store.scripting.functions],
+    ["number_of_libraries", replica.store.scripting.libraries],
+    ...bytesFields("maxmemory", settings.maxmemoryBytes),
+    ["maxmemory_policy", settings.maxmemoryPolicy],
+    ["mem_fragmentation_ratio", (resident / Math.max(1, used)).toFixed(2)],
+    ["mem_not_counted_for_evict", clientMemory.bytes],
+    ["mem_history", replica.changes.bytes],
+    ["lazyfree_pending_objects", 0],
+    ["mem_clients_slaves", 0],
+    ["mem_clients_normal", clientMemory.bytes],
+  ];
+}
+
+function bytesFields(name: string, bytes: number): Field[] {
+  return [
+    [name, bytes],
+    [`${name}_human`, inWords(bytes)],
+  ];
+}
+
+/** Bytes for people, in Redis' form: 512B, 1.25M. */
+function inWords(bytes: number): string {
+  const power = bytes < 1024 ? 0 : Math.min(5, Math.floor(Math.log2(bytes) / 10));
+  return power === 0 ? `${bytes}B` : `${(bytes / 1024 ** power).toFixed(2)}${"KMGTP"[power - 1]}`;
+}
+
+function percent(part: number, whole: number): string {
+  return `${((part * 100) / Math.max(1, whole)).toFixed(2)}%`;
+}
+
+/** Snapshots are shown in Redis' rdb fields, the log in its aof fields. */
+function persistenceFields(server: ServerContext): Field[] {
+  const { replica } = server;
+  const { persistence, trouble } = replica;
+  const isLoading = trouble?.everything !== undefined;
+  const fields: Field[] = [
+    ["loading", isLoading ? 1 : 0],
+    ["async_loading", 0],
+    ["rdb_changes_since_last_save", persistence?.entriesSinceSave ?? replica.store.revision],
+    ["rdb_bgsave_in_progress", persistence?.isSaving ? 1 : 0],
+    ["rdb_last_save_time", Math.floor(lastSaveMs(server) / 1000)],
+    ["rdb_last_bgsave_status", (persistence?.lastSaveOk ?? true) ? "ok" : "err"],
+    ["aof_enabled", persistence === undefined ? 0 : 1],
+    ["aof_rewrite_in_progress", 0],
+    ["aof_rewrite_scheduled", 0],
+    ["aof_last_bgrewrite_status", "ok"],
+    ["aof_last_write_status", (persistence?.diskState ?? "ok") === "ok" ? "ok" : "err"],
+  ];
+  if (persistence === undefined) return fields;
+  fields.push(["aof_current_size", persistence.logBytes]);
+  fields.push(["fsync", persistence.fsync], ["disk_state", persistence.diskState]);
+  const { scheduledBackups: backups } = server.parts;
+  if (backups !== undefined) {
+    fields.push(["backup_last_time", Math.floor(backups.lastMs / 1000)]);
+    fields.push(["backup_last_status", backups.isOk ? "ok" : "err"]);
+  }
+  if (isLoading) fields.push(["loading_loaded_perc", (persistence.loaded * 100).toFixed(2)]);
+  return fields;
+}
+
+function statsFields(server: ServerContext): Field[] {
+  const { stats, replica, loop, messages } = server;
+  const { hits, misses } = server.keyReads();
+  return [
+    ["total_connections_received", stats.acceptedClients],
+    ["total_commands_processed", stats.commandsProcessed],
+    ["instantaneous_ops_per_sec", Math.round(stats.commandRate.perSecond)],
+    ["total_net_input_bytes", stats.receivedBytes],
+    ["total_net_output_bytes", stats.sentBytes],
+    ["instantaneous_input_kbps", (stats.receivedRate.perSecond / 1024).toFixed(2)],
+    ["instantaneous_output_kbps", (stats.sentRate.perSecond / 1024).toFixed(2)],
+    ["rejected_connections", stats.rejectedClients],
+    ["expired_keys", replica.store.expiredKeys - stats.expiredKeysBefore],
+    ["expired_subkeys", replica.store.expiredFields - stats.expiredFieldsBefore],
+    ["evicted_keys", replica.store.evictedKeys - stats.evictedKeysBefore],
+    ["evicted_clients", stats.evictedClients],
+    ["keyspace_hits", hits],
+    ["keyspace_misses", misses],
+    ["pubsub_channels", messages.topics.channel.size],
+    ["pubsub_patterns", messages.topics.pattern.size],
+    ["pubsubshard_channels", messages.topics.shard.size],
+    ["tracking_total_keys", server.tracking.keys],
+    ["tracking_total_items", server.tracking.copies],
+    ["tracking_total_prefixes", server.tracking.prefixes.size],
+    ["key_watches", server.watches.size],
+    ["total_error_replies", stats.errorReplies],
+    ["protocol_errors", stats.protocolErrors],
+    ["client_output_buffer_limit_disconnections", stats.overflowedClients],
+    ["eventloop_delay_max_ms", loop.delayMsMax.toFixed(2)],
+  ];
+}
+
+/** Offsets are indexes of log entries. */
+function replicationFields(server: ServerContext): Field[] {
+  const standing = standingOf(server);
+  return [
+    ...(isLedBySelf(standing) ? leaderFields(standing) : followerFields(standing, server)),
+    ["master_failover_state", "no-failover"],
+    ["master_replid", replicationId(server)],
+    ["master_replid2", "0".repeat(40)],
+    ["master_repl_offset", standing?.self.index ?? 0],
+    ["second_repl_offset", -1],
+    ["repl_backlog_active", 0],
+    ["repl_backlog_size", 0],
+    ["repl_backlog_first_byte_offset", 0],
+    ["repl_backlog_histlen", 0],
+  ];
+}
+
+function leaderFields(standing: Standing): Field[] {
+  const followers = followersOf(standing);
+  return [
+    ["role", "master"],
+    ["connected_slaves", followers.length],
+    ...followers.map(({ client, link, index, silentMs }, i): Field => {
+      const state = link === "loading" ? "send_bulk" : "online";
+      const lag = Math.floor(silentMs / 1000);
+      return [
+        `slave${i}`,
+        `ip=${client!.host},port=${client!.port},state=${state},offset=${index},lag=${lag}`,
+      ];
+    }),
+  ];
+}
+
+function followerFields(standing: Standing | undefined, { replica, settings }: ServerContext): Field[] {
+  const leader = standing?.leader;
+  const offset = standing?.self.index ?? 0;
+  return [
+    ["role", "slave"],
+    ["master_host", leader?.client?.host ?? ""],
+    ["master_port", leader?.client?.port ?? 0],
+    ["master_link_status", leader === undefined ? "down" : "up"],
+    ["master_last_io_seconds_ago", leader === undefined ? -1 : 0],
+    ["master_sync_in_progress", replica.trouble?.everything === undefined ? 0 : 1],
+    ["slave_read_repl_offset", offset],
+    ["slave_repl_offset", offset],
+    ["slave_priority", 100],
+    ["slave_read_only", settings.redirect === "moved" ? 1 : 0],
+    ["replica_announced", 1],
+    ["connected_slaves", 0],
+  ];
+}
+
+/** `cluster_enabled` is 1 if the CLUSTER commands work on this node. */
+function clusterFields(server: ServerContext): Field[] {
+  return [["cluster_enabled", standingOf(server)?.isCluster ? 1 : 0]];
+}
+
+function cpuFields({ parts }: ServerContext): Field[] {
+  const { user, system } = parts.process.cpuSeconds();
+  return [
+    ["used_cpu_sys", system.toFixed(6)],
+    ["used_cpu_user", user.toFixed(6)],
+  ];
+}
+
+/** The `usec` of small fast commands is estimated from a part of them. */
+function commandFields({ stats }: ServerContext): Field[] {
+  const { calls, rejected, failed } = stats;
+  return commands
+    .filter(({ id }) => calls[id]! > 0 || rejected[id]! > 0)
+    .map(({ id, fullName }) => {
+      const { sumMs = 0, count = 0 } = stats.durations[id] ?? {};
+      const micros = Math.round(sumMs * 1000);
+      return [
+        `cmdstat_${fullName}`,
+        `calls=${calls[id]},usec=${micros},usec_per_call=${((sumMs * 1000) / Math.max(1, count)).toFixed(2)}` +
+          `,rejected_calls=${rejected[id]},failed_calls=${failed[id]}`,
+      ];
+    });
+}
+
+/** Percentiles are rounded up to powers of two. */
+function latencyFields({ stats }: ServerContext): Field[] {
+  return commands.flatMap(({ id, fullName }): Field[] => {
+    const times = stats.durations[id];
+    if (times === undefined) return [];
+    const shown = [50, 99, 99.9].map((percent) => `p${percent}=${times.micros(percent / 100).toFixed(3)}`);
+    return [[`latency_percentiles_usec_${fullName}`, shown.join()]];
+  });
+}
+
+function errorFields({ stats }: ServerContext): Field[] {
+  return [...stats.errors].map(([code, count]) => [`errorstat_${code}`, `count=${count}`]);
+}
+
+function keyspaceFields({ replica }: ServerContext): Field[] {
+  const { store } = replica;
+  const found: Field[] = [];
+  for (let db = 0; db < limits.databases; db++) {
+    const { keys, expires, expiringHashes } = store.keyspace(db);
+    // Redis 7.2 and the programs that read it do not know the last field.
+    const more = expiringHashes === 0 ? "" : `,subexpiry=${expiringHashes}`;
+    if (keys > 0) found.push([`db${db}`, `keys=${keys},expires=${expires},avg_ttl=0${more}`]);
+  }
+  return found;
+}

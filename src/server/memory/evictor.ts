@@ -1,0 +1,274 @@
+import { emptied } from "../../base/emptied.ts";
+import { limits } from "../../base/limits.ts";
+import type { Clock } from "../../platform/clock.ts";
+import type { Replica } from "../../replica/contract.ts";
+import type { Settings } from "../settings.ts";
+import type { MemoryBudget } from "./budget.ts";
+import { EvictionLine } from "./eviction-queue.ts";
+
+/** The settings that decide how much memory there is, and which keys make room. */
+type MemorySettings = Pick<
+  Settings,
+  "maxmemoryBytes" | "maxmemoryPolicy" | "maxmemorySamples" | "lfuLogFactor" | "lfuDecayMinutes" | "onChange"
+>;
+
+/** What the evictor asks about memory: memory-budget.ts. */
+type Budget = Pick<MemoryBudget, "countedBytes" | "overdueBytes" | "overdueChanges">;
+
+/** A client whose write waits for eviction. */
+interface Held {
+  drain(): void;
+}
+
+/**
+ * Keeps the data below maxmemory by removing keys that are not used, if the setting `maxmemory-policy` allows it. The member that
+ * takes a write makes room for it: it chooses keys and offers their removal to the replica, in front of the write. So the log carries
+ * the removal, all members remove the same keys, and eviction keeps pace at whichever member clients write:
+ *
+ *     a write ─► admits ─► Eviction.choose ─► KVORUM EVICT key …, the write ─► log ─► all members
+ *
+ * A member cannot see what the others have on the way. So each has a window, a small part of the limit. Its clients' writes wait
+ * while more than that is on its way, or while the data is over the limit by more than that.
+ *
+ * Only the leader evicts without a write, and other members evict only if the leader's policy does. So the settings of one replica
+ * cannot empty a store that is no cache.
+ */
+export class Evictor {
+  /** Writes that may take memory have to wait: see `hold`. */
+  isBehind = false;
+  /** Whether the policy of the leader evicts; undefined until this member has heard from a leader. */
+  leaderEvicts: boolean | undefined;
+  readonly #replica: Replica;
+  readonly #clock: Clock;
+  readonly #settings: MemorySettings;
+  readonly #budget: Budget;
+  readonly #line: EvictionLine;
+  #held = new Set<Held>();
+  /** Bytes of writes that are admitted before memory is added up again. */
+  #creditBytes = 0;
+  /** By how much the data is over a limit that was lowered. Writes do not wait until all that is evicted. */
+  #backlogBytes = 0;
+  #members = 1;
+  /** The last search found no key that may go. */
+  #isExhausted = false;
+  /** Monotonic time at which this member first knew a leader. */
+  #leaderKnownMs: number | undefined;
+  #isPlanned = false;
+  #isOpen = true;
+
+  constructor(replica: Replica, clock: Clock, settings: MemorySettings, budget: Budget) {
+    this.#replica = replica;
+    this.#clock = clock;
+    this.#settings = settings;
+    this.#budget = budget;
+    this.#line = new EvictionLine(replica, () => this.#goOnSoon());
+    this.#followSettings();
+    settings.onChange = () => {
+      this.#followSettings();
+      this.#creditBytes = 0;
+      this.#backlogBytes = this.isOn ? Math.max(0, this.#overBytes) : 0;
+      this.#tighten();
+      this.#release();
+    };
+  }
+
+  /** Whether there is a limit, and a policy that evicts, here and at the leader. */
+  get isOn(): boolean {
+    const { eviction, leads } = this.#replica;
+    const evicts = eviction.policy !== undefined && (this.leaderEvicts === true || leads);
+    return this.#isOpen && this.#settings.maxmemoryBytes > 0 && evicts;
+  }
+
+  /**
+   * Whether this member is configured as a cache but has just started, and does not know yet if the leader evicts. A full cache is
+   * always at its limit, so writes must not be refused for that meanwhile.
+   */
+  get awaitsLeader(): boolean {
+    if (this.leaderEvicts !== undefined || this.#replica.eviction.policy === undefined) return false;
+    return this.#leaderKnownMs === undefined || this.#clock.monotonicMs() - this.#leaderKnownMs < policyMsMax;
+  }
+
+  /** Whether writes are refused because the data is over the limit and no key can be evicted. */
+  get isFull(): boolean {
+    const line = this.#line;
+    const isStuck = (this.#isExhausted && line.goingBytes === 0) || line.outcome === "refused";
+    return isStuck && this.#overBytes > 0;
+  }
+
+  /**
+   * Makes room for a write. Returns false if the data is over the limit and no key can go: then the write is refused. `isBounded`:
+   * the write stores no more than its request.
+   */
+  admits(requestBytes: number, isBounded: boolean): boolean {
+    const bytes = requestBytes + recordOverheadBytes;
+    const line = this.#line;
+    if (bytes > this.#creditBytes || (!isBounded && this.#isFarOver)) {
+      this.#makeRoom();
+      if (this.isFull) {
+        this.#creditBytes = 0;
+        return false;
+      }
+      this.#pace(bytes);
+      this.#goOnSoon();
+    }
+    this.#creditBytes -= bytes;
+    line.unmarkedBytes += bytes;
+    return true;
+  }
+
+  /** Calls `drain` of a client when `isBehind` has ended. */
+  hold(client: Held): void {
+    this.#held.add(client);
+  }
+
+  /** Does what no write asks for: follows a lower limit, gives memory back, and tells other members which keys are read here. */
+  tick(): void {
+    if (this.awaitsLeader && this.#replica.status?.leaderId !== undefined)
+      this.#leaderKnownMs ??= this.#clock.monotonicMs();
+    if (!this.isOn || this.#replica.trouble?.everything !== undefined) return;
+    const { eviction, status } = this.#replica;
+    this.#members = Math.max(1, status?.configuration.members.length ?? 1);
+    this.#creditBytes = 0;
+    this.#backlogBytes = Math.max(0, Math.min(this.#backlogBytes, this.#overBytes));
+    this.#tighten();
+    if (status !== undefined && status.leaderId === undefined) return;
+    const line = this.#line;
+    // After a failure, an empty command finds out whether the log takes commands again.
+    const isInDoubt = line.outcome !== "applied";
+    if (line.isFull || (isInDoubt && line.isWaiting)) return;
+    const news = eviction.accesses.takeNews();
+    if (isInDoubt || (this.#members > 1 && news.length > 0)) line.offer("used", 0, [news], 0);
+    this.#goOn();
+  }
+
+  close(): void {
+    this.#isOpen = false;
+  }
+
+  /** By how much the data is over the limit. Gaps do not count, since evicting would only add to them. */
+  get #overBytes(): number {
+    const { countedBytes, overdueBytes } = this.#budget;
+    return countedBytes - overdueBytes - this.#replica.eviction.looseBytes - this.#settings.maxmemoryBytes;
+  }
+
+  get #windowBytes(): number {
+    return (this.#settings.maxmemoryBytes * limits.cacheWritesShare) / Math.max(2, this.#members);
+  }
+
+  get #isFarOver(): boolean {
+    return this.#overBytes > this.#backlogBytes + this.#windowBytes;
+  }
+
+  /** Evicts for the writes on their way and for some to come, and gives those their credit. */
+  #makeRoom(): void {
+    this.#shortenHistory();
+    const { comingBytes, goingBytes } = this.#line;
+    const lackingBytes = this.#overBytes + Math.min(comingBytes, this.#windowBytes) - goingBytes;
+    const freedBytes = lackingBytes > 0 ? this.#evict(lackingBytes) : 0;
+    // While room is lacking, writes get half of what is freed.
+    this.#creditBytes = Math.min(Math.max(freedBytes - lackingBytes, freedBytes / 2), this.#windowBytes / 4);
+  }
+
+  /** Keys that are evicted or overwritten go into the history, faster than the leader's tick would shorten it. */
+  #shortenHistory(): void {
+    if (this.#budget.overdueBytes === 0) return;
+    for (const { db, revision } of this.#budget.overdueChanges())
+      this.#line.offer("forget", db, [Buffer.from(String(revision))], 0);
+  }
+
+  /** Does one short step towards freeing so many bytes. Returns the bytes of the keys that it has chosen. */
+  #evict(bytes: number): number {
+    const { eviction } = this.#replica;
+    this.#isExhausted = false;
+    if (this.#line.isFull) return 0;
+    // A large collection is freed bit by bit. Evicting for its memory meanwhile would empty the cache.
+    if (eviction.hasGarbage) eviction.tidy();
+    if (eviction.hasGarbage) return 0;
+    this.#tighten();
+    const wanted = Math.min(bytes + this.#windowBytes / 4, this.#windowBytes, stepBytesMax);
+    const victims = eviction.choose(wanted, limits.evictedPerCommand);
+    const scope = Buffer.from(eviction.policy?.isVolatile ? "VOLATILE" : "ALLKEYS");
+    for (const each of victims) this.#line.offer("evict", each.db, [scope, ...each.keys], each.bytes);
+    const freedBytes = victims.reduce((sum, each) => sum + each.bytes, 0);
+    this.#isExhausted = victims.length === 0 && eviction.isExhausted;
+    this.#backlogBytes = Math.max(0, this.#backlogBytes - freedBytes / 2);
+    return freedBytes;
+  }
+
+  /** Decides whether writes wait, behind one of `nextBytes` that is not offered yet. */
+  #pace(nextBytes: number): void {
+    const line = this.#line;
+    if (line.unmarkedBytes > this.#windowBytes / 2) line.offer("used", 0, [Buffer.alloc(0)], 0);
+    const isEvicting = this.#isFarOver && (!this.#isExhausted || line.isWaiting);
+    const isBehind = line.isFull || line.comingBytes + nextBytes > this.#windowBytes || isEvicting;
+    // While the log takes nothing, writes go on to get its error.
+    if (isBehind && line.outcome === "applied") this.isBehind = true;
+    else this.#release();
+  }
+
+  #release(): void {
+    this.isBehind = false;
+    const held = [...this.#held];
+    this.#held = emptied(this.#held);
+    for (const client of held) client.drain();
+  }
+
+  /** Evicts a little in each turn while the data is over the limit, and lets writes go on that need not wait any more. */
+  #goOn(): void {
+    const { leads, trouble } = this.#replica;
+    const line = this.#line;
+    if (
+      !this.isOn ||
+      line.outcome !== "applied" ||
+      (trouble?.everything ?? trouble?.everyWrite) !== undefined
+    ) {
+      this.#release();
+      return;
+    }
+    // A small excess is left to the leader, or all members would evict for it.
+    const lackingBytes = this.#overBytes - line.goingBytes - (leads ? 0 : this.#windowBytes);
+    const isAsked = leads || this.#held.size > 0;
+    if (isAsked && lackingBytes > 0 && line.goingBytes < this.#windowBytes && !line.isFull) {
+      this.#shortenHistory();
+      this.#evict(lackingBytes);
+      if (!this.#isExhausted) this.#goOnSoon();
+    }
+    if (isAsked || line.isWaiting) this.#pace(0);
+    else this.#release();
+  }
+
+  #goOnSoon(): void {
+    if (this.#isPlanned) return;
+    this.#isPlanned = true;
+    this.#clock.nextTurn(() => {
+      this.#isPlanned = false;
+      this.#goOn();
+    });
+  }
+
+  /** Near the limit, has gaps closed sooner. Over the limit, gives empty memory back. */
+  #tighten(): void {
+    const { eviction } = this.#replica;
+    const share = this.isOn ? this.#budget.countedBytes / this.#settings.maxmemoryBytes : 0;
+    eviction.isTight = share > tightShare;
+    if (share > 1 + limits.cacheWritesShare) eviction.dropSpares();
+  }
+
+  #followSettings(): void {
+    const { eviction } = this.#replica;
+    const { maxmemoryPolicy, maxmemorySamples, lfuLogFactor, lfuDecayMinutes } = this.#settings;
+    eviction.samples = maxmemorySamples;
+    eviction.accesses.logFactor = lfuLogFactor;
+    eviction.accesses.decayMinutes = lfuDecayMinutes;
+    eviction.setPolicy(maxmemoryPolicy);
+  }
+}
+
+/** Added to the length of each request: a record has a header and an entry in the index. */
+const recordOverheadBytes = 16;
+/** Bytes that one step evicts at most, beside its last key: closing their gaps may move many times as much. */
+const stepBytesMax = 262_144;
+/** A leader announces its policy within a tick. One of release 0.1.0 says nothing if it does not evict. */
+const policyMsMax = 1_000;
+/** The part of maxmemory from which on memory is tight. */
+const tightShare = 0.9;
