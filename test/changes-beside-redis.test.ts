@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Change } from "../src/engine/changes.ts";
+import type { Change } from "../src/engine/state/changes.ts";
 import { Chance } from "./differential/chance.ts";
 import { RawClient } from "./server/raw-client.ts";
 import { EngineClient, type Word } from "./support/engine/harness.ts";

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Changes } from "../src/engine/changes.ts";
-import { Accesses } from "../src/engine/eviction/accesses.ts";
-import { SegmentPool } from "../src/engine/keys/index-table.ts";
-import { Keyspace } from "../src/engine/keys/keyspace.ts";
-import { PagePool } from "../src/engine/memory/pages.ts";
-import { History } from "../src/engine/tables/history.ts";
-import { Leases } from "../src/engine/tables/leases.ts";
-import { Tables } from "../src/engine/tables/tables.ts";
-import { Waiters } from "../src/engine/waiting/waiters.ts";
+import { Changes } from "../src/engine/state/changes.ts";
+import { History } from "../src/engine/state/history/history.ts";
+import { Leases } from "../src/engine/state/leases.ts";
+import { Tables } from "../src/engine/state/tables/tables.ts";
+import { Waiters } from "../src/engine/state/waiters/waiters.ts";
+import { Accesses } from "../src/engine/storage/keys/accesses.ts";
+import { SegmentPool } from "../src/engine/storage/keys/index-table.ts";
+import { Keyspace } from "../src/engine/storage/keys/keyspace.ts";
+import { PagePool } from "../src/engine/storage/memory/pages.ts";
 
 // This test needs a process, and so a file, of its own: memory that other tests gave back would be counted.
 test("what is accounted agrees with the memory of the process within 15 % at a million keys", () => {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Change } from "../src/engine/changes.ts";
+import type { Change } from "../src/engine/state/changes.ts";
 import { row } from "./support/new-command.ts";
 
 const { LiveServer } = await import("./server/live-server.ts");

@@ -3,7 +3,7 @@ import {
   encodeTransaction,
   type Queued,
   type Watched,
-} from "../../src/engine/transaction.ts";
+} from "../../src/engine/executor/transaction.ts";
 import type { Arguments } from "../../src/protocol/arguments.ts";
 import { type Reply as Answer, ReplyError } from "../../src/protocol/reply.ts";
 import type { Action, PartAction, PartReply, Reply } from "./history.ts";

@@ -5,10 +5,10 @@ export const applications: readonly Mutant[] = [
   {
     name: "last-waiter-served-first",
     bug: "Of those who wait for a key, the one that came last gets the next element.",
-    rule: "Waiters are served in the order in which they began (src/engine/waiting/README.md).",
+    rule: "Waiters are served in the order in which they began (src/engine/state/waiters/README.md).",
     foundBy: ["simulator"],
     run: { applications: 8 },
-    file: "engine/waiting/serving.js",
+    file: "engine/executor/serving.js",
     right: "const next = engine.waiters.next(ready, kindOf(keyspace.arena, handle), after);",
     wrong: `const kind = kindOf(keyspace.arena, handle);
         let next = engine.waiters.next(ready, kind, after);
@@ -18,7 +18,7 @@ export const applications: readonly Mutant[] = [
   {
     name: "element-for-all-who-wait",
     bug: "An element that is given to a client which has waited stays in its list.",
-    rule: "An element goes to one client (src/engine/waiting/README.md).",
+    rule: "An element goes to one client (src/engine/state/waiters/README.md).",
     foundBy: ["simulator"],
     run: { applications: 8 },
     file: "engine/commands/list/blocking.js",
@@ -31,17 +31,17 @@ export const applications: readonly Mutant[] = [
     rule: "A retry is answered from memory (docs/guides/sessions.md).",
     foundBy: ["simulator"],
     run: { applications: 8 },
-    file: "engine/waiting/serving.js",
+    file: "engine/executor/serving.js",
     right: "keepReply(sessions, session, sequence, kept, out);",
     wrong: "keepReply(sessions, session, 0, kept, out);",
   },
   {
     name: "timeout-not-found",
     bug: "A row is not found where it is the first one of its leaf, so some commands wait for ever.",
-    rule: "A timeout ends by the time of entries (src/engine/waiting/README.md).",
+    rule: "A timeout ends by the time of entries (src/engine/state/waiters/README.md).",
     foundBy: ["simulator"],
     run: { applications: 8 },
-    file: "engine/tables/tables.js",
+    file: "engine/state/tables/tables.js",
     right: `this.#tree.settle();
         return false;`,
     wrong: "return false;",
@@ -49,7 +49,7 @@ export const applications: readonly Mutant[] = [
   {
     name: "new-for-two-consumers",
     bug: "An entry that a consumer was given after it had waited is new to the next one as well.",
-    rule: "A new entry goes to one consumer of its group (src/engine/waiting/README.md).",
+    rule: "A new entry goes to one consumer of its group (src/engine/state/waiters/README.md).",
     foundBy: ["simulator"],
     run: { applications: 8 },
     file: "engine/commands/stream/deliveries.js",
@@ -92,7 +92,7 @@ export const applications: readonly Mutant[] = [
   {
     name: "scripts-not-in-snapshot",
     bug: "A member that has loaded a snapshot knows none of the scripts that were loaded before.",
-    rule: "Scripts are state: no member forgets one that was loaded (src/engine/scripts/scripts.ts).",
+    rule: "Scripts are state: no member forgets one that was loaded (src/engine/state/scripts/scripts.ts).",
     foundBy: ["simulator"],
     run: { applications: 8 },
     file: "engine/engine.js",

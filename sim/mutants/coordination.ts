@@ -42,7 +42,7 @@ export const coordination: readonly Mutant[] = [
     rule: "A watch tells whole revisions (src/watches/README.md).",
     foundBy: ["simulator"],
     run: { programs: 5 },
-    file: "engine/tables/change-reader.js",
+    file: "engine/state/history/change-reader.js",
     right: "if (revision !== last && (passed >= most || bytes > bytesPerReading))",
     wrong: `if (revision === last && passed > 1)
                 return { changes, next: revision + 1, passed };
@@ -51,17 +51,17 @@ export const coordination: readonly Mutant[] = [
   {
     name: "history-lost-with-snapshot",
     bug: "A member that has loaded a snapshot knows no changes from before it.",
-    rule: "The history is state (src/engine/tables/README.md).",
+    rule: "The history is state (src/engine/state/README.md).",
     foundBy: ["simulator"],
     run: { programs: 5 },
-    file: "engine/tables/history.js",
+    file: "engine/state/history/history.js",
     right: "this.#begins(db, readNumber(found, 0), readNumber(found, 6));",
     wrong: "this.#begins(db, this.#moment.revision, this.#moment.revision + 1);",
   },
   {
     name: "renewal-adds-nothing",
     bug: "A renewal is answered, and gives a lease what is left of its life.",
-    rule: "A renewal gives a lease its whole life again (src/engine/tables/leases.ts).",
+    rule: "A renewal gives a lease its whole life again (src/engine/state/leases.ts).",
     foundBy: ["simulator"],
     run: { programs: 5 },
     file: "engine/commands/coordination/leases.js",
@@ -87,10 +87,10 @@ export const coordination: readonly Mutant[] = [
   {
     name: "keys-survive-lease",
     bug: "Only the first key of a lease goes with it.",
-    rule: "A lease takes all its keys along (src/engine/tables/leases.ts).",
+    rule: "A lease takes all its keys along (src/engine/state/leases.ts).",
     foundBy: ["simulator"],
     run: { programs: 5 },
-    file: "engine/tables/leases.js",
+    file: "engine/state/leases.js",
     right: "this.keysOf(id, limits.keysPerSlice)",
     wrong: "this.keysOf(id, 1)",
   },

@@ -28,7 +28,7 @@ export const sessions: readonly Mutant[] = [
     rule: "A forwarded batch applies only as the next one of its session.",
     point: 24,
     foundBy: ["simulator"],
-    file: "engine/sessions/session.js",
+    file: "engine/state/sessions/session.js",
     right: 'if (sequence === low)\n            return "apply";',
     wrong: 'if (sequence <= low)\n            return "apply";',
   },

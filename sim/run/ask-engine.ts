@@ -1,5 +1,5 @@
 import type { Engine } from "../../src/engine/engine.ts";
-import { encodeArguments } from "../../src/engine/transaction.ts";
+import { encodeArguments } from "../../src/engine/executor/transaction.ts";
 import { commandOf } from "../../src/protocol/commands/table.ts";
 import type { Reply } from "../../src/protocol/reply.ts";
 import { ReplyDecoder } from "../../src/protocol/reply-decoder.ts";

@@ -1,4 +1,4 @@
-import type { Watched } from "../../src/engine/transaction.ts";
+import type { Watched } from "../../src/engine/executor/transaction.ts";
 import type { Reply as Answer } from "../../src/protocol/reply.ts";
 import { type Delay, drawMs } from "../chance.ts";
 import type { Prng } from "../prng.ts";

@@ -1,5 +1,5 @@
-import type { Watched } from "../../src/engine/transaction.ts";
-import { encodeArguments } from "../../src/engine/transaction.ts";
+import type { Watched } from "../../src/engine/executor/transaction.ts";
+import { encodeArguments } from "../../src/engine/executor/transaction.ts";
 import type { Reply as Answer } from "../../src/protocol/reply.ts";
 import { type Action, isWrite, keysOf, type ReadMode } from "../history/history.ts";
 import { type Commands, commandOfAction, toldBy } from "../history/wire.ts";

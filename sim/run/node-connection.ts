@@ -1,5 +1,5 @@
 import type { Engine } from "../../src/engine/engine.ts";
-import type { Watched } from "../../src/engine/transaction.ts";
+import type { Watched } from "../../src/engine/executor/transaction.ts";
 import type { Arguments } from "../../src/protocol/arguments.ts";
 import type { Command } from "../../src/protocol/commands/row.ts";
 import { commandOf } from "../../src/protocol/commands/table.ts";

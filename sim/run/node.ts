@@ -1,6 +1,6 @@
 import { assert } from "../../src/base/assert.ts";
-import { eviction } from "../../src/engine/changes.ts";
 import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
+import { eviction } from "../../src/engine/state/changes.ts";
 import { broughtBy } from "../../src/engine/version.ts";
 import { DataDirectory } from "../../src/log/directory/data-directory.ts";
 import type { ClusterIdentity } from "../../src/log/directory/identity.ts";

@@ -1,7 +1,7 @@
 import { Engine } from "../../src/engine/engine.ts";
-import type { Slice } from "../../src/engine/execution.ts";
-import type { PagePool } from "../../src/engine/memory/pages.ts";
-import type { Waiter } from "../../src/engine/waiting/waiter.ts";
+import type { Slice } from "../../src/engine/executor/execution.ts";
+import type { Waiter } from "../../src/engine/state/waiters/waiter.ts";
+import type { PagePool } from "../../src/engine/storage/memory/pages.ts";
 import type { Arguments } from "../../src/protocol/arguments.ts";
 import type { Command } from "../../src/protocol/commands/row.ts";
 import type { ReplyWriter } from "../../src/protocol/reply-writer.ts";

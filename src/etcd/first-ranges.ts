@@ -1,4 +1,4 @@
-import type { ChangeReader } from "../engine/tables/change-reader.ts";
+import type { ChangeReader } from "../engine/state/history/change-reader.ts";
 import type { Watch, Watches } from "../watches/contract.ts";
 import type { Method } from "./calls/call.ts";
 import { errorOf } from "./calls/status.ts";

@@ -1,4 +1,4 @@
-import { defaultUser } from "../engine/users/users.ts";
+import { defaultUser } from "../engine/state/users/users.ts";
 import { pause } from "../platform/clock.ts";
 import { commandNamed } from "../protocol/commands/table.ts";
 import { carryOut } from "../server/carry-out.ts";

@@ -1,4 +1,4 @@
-import type { Change, Changes, Miss } from "../engine/changes.ts";
+import type { Change, Changes, Miss } from "../engine/state/changes.ts";
 import { classOf, readClasses, showClasses, unknownClass } from "./notice-classes.ts";
 
 export interface NoticesParts {

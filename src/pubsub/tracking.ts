@@ -1,5 +1,5 @@
 import { limits } from "../base/limits.ts";
-import type { Changes } from "../engine/changes.ts";
+import type { Changes } from "../engine/state/changes.ts";
 import type { Clock } from "../platform/clock.ts";
 import type { Arguments } from "../protocol/arguments.ts";
 import { keyPositions, keySpecsOf } from "../protocol/commands/keys.ts";

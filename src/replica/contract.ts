@@ -1,9 +1,9 @@
 import type { Histogram } from "../base/histogram.ts";
-import type { Changes } from "../engine/changes.ts";
-import type { FormLimits } from "../engine/collections/forms.ts";
 import type { Eviction } from "../engine/eviction/eviction.ts";
-import type { ChangeReader } from "../engine/tables/change-reader.ts";
-import type { Users } from "../engine/users/users.ts";
+import type { Changes } from "../engine/state/changes.ts";
+import type { ChangeReader } from "../engine/state/history/change-reader.ts";
+import type { Users } from "../engine/state/users/users.ts";
+import type { FormLimits } from "../engine/structures/collections/forms.ts";
 import type { Arguments } from "../protocol/arguments.ts";
 import type { Command } from "../protocol/commands/row.ts";
 import type { ReplyWriter } from "../protocol/reply-writer.ts";

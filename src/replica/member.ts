@@ -1,12 +1,12 @@
 import { assert } from "../base/assert.ts";
 import type { KvorumError } from "../base/errors.ts";
 import type { Histogram } from "../base/histogram.ts";
-import type { Changes } from "../engine/changes.ts";
 import type { Engine } from "../engine/engine.ts";
 import type { Eviction } from "../engine/eviction/eviction.ts";
 import { routedScript } from "../engine/scripts/route.ts";
-import { ChangeReader } from "../engine/tables/change-reader.ts";
-import type { Users } from "../engine/users/users.ts";
+import type { Changes } from "../engine/state/changes.ts";
+import { ChangeReader } from "../engine/state/history/change-reader.ts";
+import type { Users } from "../engine/state/users/users.ts";
 import type { SkippedCommand } from "../log/directory/skipped-commands.ts";
 import type { Wal } from "../log/wal/wal.ts";
 import type { PeerMessage } from "../peers/message.ts";

@@ -1,10 +1,10 @@
 import { limits } from "../base/limits.ts";
-import type { Changes } from "../engine/changes.ts";
 import type { Engine } from "../engine/engine.ts";
 import type { Eviction } from "../engine/eviction/eviction.ts";
-import { ChangeReader } from "../engine/tables/change-reader.ts";
-import { applyTransaction } from "../engine/transaction.ts";
-import type { Users } from "../engine/users/users.ts";
+import { applyTransaction } from "../engine/executor/transaction.ts";
+import type { Changes } from "../engine/state/changes.ts";
+import { ChangeReader } from "../engine/state/history/change-reader.ts";
+import type { Users } from "../engine/state/users/users.ts";
 import { engineVersionMax } from "../engine/version.ts";
 import type { Clock, Timer } from "../platform/clock.ts";
 import type { Arguments } from "../protocol/arguments.ts";

@@ -1,11 +1,11 @@
-import type { FormLimits } from "../engine/collections/forms.ts";
 import { encodingOf } from "../engine/commands/keys/introspect.ts";
 import type { Engine } from "../engine/engine.ts";
+import { encodeArguments } from "../engine/executor/transaction.ts";
 import { isReadOnlyScript } from "../engine/scripts/route.ts";
 import { datasetDigest, valueDigest } from "../engine/snapshot/redis-digest.ts";
 import { reloadFault } from "../engine/snapshot/reload.ts";
 import { stateHash } from "../engine/snapshot/state-hash.ts";
-import { encodeArguments } from "../engine/transaction.ts";
+import type { FormLimits } from "../engine/structures/collections/forms.ts";
 import type { Arguments } from "../protocol/arguments.ts";
 import type { Command } from "../protocol/commands/row.ts";
 import { commandOf } from "../protocol/commands/table.ts";

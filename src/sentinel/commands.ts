@@ -1,5 +1,5 @@
 import { version } from "../base/version.ts";
-import { defaultUser } from "../engine/users/users.ts";
+import { defaultUser } from "../engine/state/users/users.ts";
 import type { Arguments } from "../protocol/arguments.ts";
 import { noPassword, redisVersion } from "../server/commands/client/hello.ts";
 import { nameProblem } from "../server/commands/client/names.ts";

@@ -1,5 +1,5 @@
 import type { Address } from "../base/address.ts";
-import { encodeArguments } from "../engine/transaction.ts";
+import { encodeArguments } from "../engine/executor/transaction.ts";
 import type { Timer } from "../platform/clock.ts";
 import { commandNamed } from "../protocol/commands/table.ts";
 import { ReplyWriter } from "../protocol/reply-writer.ts";

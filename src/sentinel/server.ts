@@ -1,6 +1,6 @@
 import { type Address, formatAddress, isEverywhere } from "../base/address.ts";
 import { limits } from "../base/limits.ts";
-import { Changes } from "../engine/changes.ts";
+import { Changes } from "../engine/state/changes.ts";
 import type { Timer } from "../platform/clock.ts";
 import type { Listener, Stream } from "../platform/net/net.ts";
 import type { PushMessage } from "../protocol/push-message.ts";

@@ -1,5 +1,5 @@
 import { limits } from "../base/limits.ts";
-import { type FormLimits, usualForms } from "../engine/collections/forms.ts";
+import { type FormLimits, usualForms } from "../engine/structures/collections/forms.ts";
 import { acceptedMax } from "../platform/net/accepted.ts";
 import type { Protocol } from "../protocol/opening.ts";
 import type { ReadMode } from "../replica/contract.ts";

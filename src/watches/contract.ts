@@ -1,4 +1,4 @@
-import type { KeyChange } from "../engine/tables/change-reader.ts";
+import type { KeyChange } from "../engine/state/history/change-reader.ts";
 
 /** Keys of one database in the order of their bytes: from `from` up to, and without, `to`. Undefined: all behind `from`. */
 export interface KeyRange {

@@ -1,5 +1,5 @@
 import { limits } from "../base/limits.ts";
-import type { ChangeReader } from "../engine/tables/change-reader.ts";
+import type { ChangeReader } from "../engine/state/history/change-reader.ts";
 
 /** How much of the past is kept, at most. */
 export interface HistoryBounds {

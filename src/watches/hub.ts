@@ -1,6 +1,6 @@
 import { emptied } from "../base/emptied.ts";
 import { limits } from "../base/limits.ts";
-import type { ChangeReader, KeyChange } from "../engine/tables/change-reader.ts";
+import type { ChangeReader, KeyChange } from "../engine/state/history/change-reader.ts";
 import type { Clock } from "../platform/clock.ts";
 import type { ChangeBatch, KeyRange, Watch, WatchEnd, Watcher, Watches } from "./contract.ts";
 import { isWithin, nameOf, RangeIndex } from "./range-index.ts";

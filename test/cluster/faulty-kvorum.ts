@@ -1,6 +1,6 @@
 import { Engine } from "../../src/engine/engine.ts";
-import type { Slice } from "../../src/engine/execution.ts";
-import { encodeArguments } from "../../src/engine/transaction.ts";
+import type { Slice } from "../../src/engine/executor/execution.ts";
+import { encodeArguments } from "../../src/engine/executor/transaction.ts";
 
 /*
  * The kvorum program with planted bugs, which a write triggers by its key:

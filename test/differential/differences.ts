@@ -355,12 +355,12 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
   },
   {
     title: `A command that waits (\`BLPOP\`) over ${count(limits.waiterBytesMax)} bytes`,
-    file: "src/engine/waiting/waiting.test.ts",
+    file: "src/engine/state/waiters/waiting.test.ts",
     test: "there are bounds for what waits",
   },
   {
     title: `More than ${count(limits.waitersMax)} commands that wait, at all nodes together`,
-    file: "src/engine/waiting/waiting.test.ts",
+    file: "src/engine/state/waiters/waiting.test.ts",
     test: "there are bounds for what waits",
   },
   {
@@ -410,7 +410,7 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
   },
   {
     title: "A database of more than 31 GiB, or of more than 31,000 values over 256 KiB",
-    file: "src/engine/memory/demand.test.ts",
+    file: "src/engine/executor/demand.test.ts",
     test: "when commands that add data are refused, EXPIRE and its like work, and deleting makes room",
   },
   {
@@ -420,7 +420,7 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
   },
   {
     title: "The moment of a deadline",
-    file: "src/engine/keys/keyspace.test.ts",
+    file: "src/engine/storage/keys/keyspace.test.ts",
     test: "a key is gone from its deadline on, before it is removed",
   },
   {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { encodeArguments } from "../../src/engine/executor/transaction.ts";
 import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
-import { encodeArguments } from "../../src/engine/transaction.ts";
 import { arityFits, findCommand } from "../../src/protocol/commands/table.ts";
 import { ReplyWriter } from "../../src/protocol/reply-writer.ts";
 import { newestClient } from "../support/engine/harness.ts";

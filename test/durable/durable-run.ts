@@ -1,7 +1,7 @@
 import { Prng } from "../../sim/prng.ts";
 import { Engine } from "../../src/engine/engine.ts";
-import type { PagePool } from "../../src/engine/memory/pages.ts";
-import { encodeArguments } from "../../src/engine/transaction.ts";
+import { encodeArguments } from "../../src/engine/executor/transaction.ts";
+import type { PagePool } from "../../src/engine/storage/memory/pages.ts";
 import { DataDirectory } from "../../src/log/directory/data-directory.ts";
 import type { ClusterIdentity } from "../../src/log/directory/identity.ts";
 import { type Clock, systemClock, type Timer } from "../../src/platform/clock.ts";

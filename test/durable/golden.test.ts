@@ -6,7 +6,7 @@ import { SimDisk } from "../../sim/disk/disk.ts";
 import { Engine } from "../../src/engine/engine.ts";
 import { loadChunk } from "../../src/engine/snapshot/chunk.ts";
 import { Image } from "../../src/engine/snapshot/image.ts";
-import { Rows, tables as tableNumbers } from "../../src/engine/tables/tables.ts";
+import { Rows, tables as tableNumbers } from "../../src/engine/state/tables/tables.ts";
 import { engineVersionMax } from "../../src/engine/version.ts";
 import { readSnapshotFile } from "../../src/log/snapshots/snapshot-file.ts";
 import { dump } from "../support/engine/dump.ts";

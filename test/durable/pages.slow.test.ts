@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SimDisk } from "../../sim/disk/disk.ts";
-import { PagePool } from "../../src/engine/memory/pages.ts";
 import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
+import { PagePool } from "../../src/engine/storage/memory/pages.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { Chance } from "../differential/chance.ts";
 import { RawClient } from "../server/raw-client.ts";

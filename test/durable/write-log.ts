@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { Prng } from "../../sim/prng.ts";
-import { writeBatchTime } from "../../src/engine/batch.ts";
+import { writeBatchTime } from "../../src/engine/executor/batch.ts";
 import { DataDirectory } from "../../src/log/directory/data-directory.ts";
 import { entryKinds } from "../../src/log/entry.ts";
 import { systemClock } from "../../src/platform/clock.ts";

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { setTimeout } from "node:timers/promises";
 import { limits } from "../../src/base/limits.ts";
 import { ProtobufWriter } from "../../src/base/protobuf.ts";
-import { Span } from "../../src/engine/collections/item.ts";
+import { Span } from "../../src/engine/storage/trees/item.ts";
 import { decode, encode } from "../../src/etcd/messages/codec.ts";
 import type { Draft, Message } from "../../src/etcd/messages/schema.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";

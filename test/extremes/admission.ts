@@ -1,6 +1,6 @@
 import { limits } from "../../src/base/limits.ts";
-import { encodeArguments, encodeTransaction } from "../../src/engine/transaction.ts";
-import { requestWork } from "../../src/engine/work.ts";
+import { encodeArguments, encodeTransaction } from "../../src/engine/executor/transaction.ts";
+import { requestWork } from "../../src/engine/executor/work.ts";
 import { Arguments } from "../../src/protocol/arguments.ts";
 import { arityFits, commandOf } from "../../src/protocol/commands/table.ts";
 import { hasLongKey } from "../../src/server/connection/dispatch.ts";

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
+import { encodeArguments } from "../../src/engine/executor/transaction.ts";
 import { reloadFault } from "../../src/engine/snapshot/reload.ts";
 import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
-import { encodeArguments } from "../../src/engine/transaction.ts";
 import { ReplyWriter } from "../../src/protocol/reply-writer.ts";
 import { encodeFunctions } from "../../src/rdb/functions.ts";
 import { payload } from "../rdb/old-forms.ts";

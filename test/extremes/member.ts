@@ -1,12 +1,12 @@
 import { createHash } from "node:crypto";
 import { handlersById } from "../../src/engine/commands/index.ts";
 import { Engine } from "../../src/engine/engine.ts";
-import type { Handler, Slice } from "../../src/engine/execution.ts";
+import type { Handler, Slice } from "../../src/engine/executor/execution.ts";
+import { applyTransaction } from "../../src/engine/executor/transaction.ts";
 import { routedScript } from "../../src/engine/scripts/route.ts";
 import { loadChunk } from "../../src/engine/snapshot/chunk.ts";
 import { Image } from "../../src/engine/snapshot/image.ts";
 import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
-import { applyTransaction } from "../../src/engine/transaction.ts";
 import { engineVersionMax } from "../../src/engine/version.ts";
 import type { Arguments } from "../../src/protocol/arguments.ts";
 import type { Command } from "../../src/protocol/commands/row.ts";

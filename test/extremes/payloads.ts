@@ -1,5 +1,5 @@
 import type { Prng } from "../../sim/prng.ts";
-import { denseBytes, headerBytes } from "../../src/engine/hyperloglog/registers.ts";
+import { denseBytes, headerBytes } from "../../src/engine/structures/hyperloglog/registers.ts";
 import { dumpFootBytes } from "../../src/rdb/dump.ts";
 import { payload } from "../rdb/old-forms.ts";
 import { otherForms } from "../rdb/old-values.ts";

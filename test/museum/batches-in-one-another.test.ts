@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Engine } from "../../src/engine/engine.ts";
-import { encodeArguments } from "../../src/engine/transaction.ts";
+import { encodeArguments } from "../../src/engine/executor/transaction.ts";
 import { systemClock } from "../../src/platform/clock.ts";
 import { ReplyWriter } from "../../src/protocol/reply-writer.ts";
 import type { EntryKind, LogIndex, Refusal } from "../../src/raft/types.ts";

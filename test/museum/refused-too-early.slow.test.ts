@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { encodeArguments } from "../../src/engine/transaction.ts";
+import { encodeArguments } from "../../src/engine/executor/transaction.ts";
 import { commandOf } from "../../src/protocol/commands/table.ts";
 import { ReplyWriter } from "../../src/protocol/reply-writer.ts";
 import { DONE, FULL, type Origin, type Verdict } from "../../src/replica/contract.ts";

@@ -330,7 +330,7 @@ test("checklist 18: the same input makes the same cluster: nothing in the core d
   assert.deepEqual(play(), play());
   testedElsewhere("src/engine/snapshot/state-hash.test.ts", "the same commands give the same hash");
   testedElsewhere(
-    "src/engine/keys/keyspace.test.ts",
+    "src/engine/storage/keys/keyspace.test.ts",
     "keys leave in the order of their deadlines, equal ones in the order of their bytes",
   );
 });
@@ -435,7 +435,7 @@ test("checklist 24: the core forwards no proposal and keeps none: what is refuse
   cluster.run(4);
   assert.deepEqual(cluster.applied.get("n2"), []);
   testedElsewhere(
-    "src/engine/sessions/session.test.ts",
+    "src/engine/state/sessions/session.test.ts",
     "batches of a node are applied strictly in their order, each once, and its session lives by them",
   );
 });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Changes } from "../../src/engine/changes.ts";
+import { Changes } from "../../src/engine/state/changes.ts";
 import type { Relay, RelayListener } from "../../src/peers/contract.ts";
 import type { PushMessage } from "../../src/protocol/push-message.ts";
 import type { TopicKind } from "../../src/pubsub/contract.ts";

@@ -1,6 +1,6 @@
 import { SimDisk } from "../../sim/disk/disk.ts";
 import { Prng } from "../../sim/prng.ts";
-import { bytesOf, valueStart } from "../../src/engine/memory/record.ts";
+import { bytesOf, valueStart } from "../../src/engine/storage/memory/record.ts";
 import { engineVersionMax } from "../../src/engine/version.ts";
 import type { PeerListener, Peers } from "../../src/peers/contract.ts";
 import type { PeerMessage } from "../../src/peers/message.ts";

@@ -1,7 +1,7 @@
 import { strict as assert } from "node:assert";
 import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
-import type { Change } from "../../src/engine/changes.ts";
+import type { Change } from "../../src/engine/state/changes.ts";
 import { ClusterRun, until } from "./cluster-run.ts";
 
 test("listeners are told once when a snapshot of the leader replaces the data, and then of what changes next", async () => {

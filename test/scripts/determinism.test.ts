@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Engine } from "../../src/engine/engine.ts";
-import { encodeArguments } from "../../src/engine/transaction.ts";
+import { encodeArguments } from "../../src/engine/executor/transaction.ts";
 import { broughtBy } from "../../src/engine/version.ts";
 import { ReplyWriter } from "../../src/protocol/reply-writer.ts";
 import { commandOf, EngineClient, newestClient } from "../support/engine/harness.ts";

@@ -1,7 +1,7 @@
 import { findKey, putBytes } from "../../src/engine/commands/shared/access.ts";
 import { stringCommands } from "../../src/engine/commands/string/strings.ts";
-import type { Execution } from "../../src/engine/execution.ts";
-import { bytesOf, valueLength, valueStart } from "../../src/engine/memory/record.ts";
+import type { Execution } from "../../src/engine/executor/execution.ts";
+import { bytesOf, valueLength, valueStart } from "../../src/engine/storage/memory/record.ts";
 import { broughtBy } from "../../src/engine/version.ts";
 import { stringRows } from "../../src/protocol/commands/families/string.ts";
 import type { CommandRow } from "../../src/protocol/commands/row.ts";

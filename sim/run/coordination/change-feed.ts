@@ -1,5 +1,5 @@
-import type { Change } from "../../../src/engine/changes.ts";
-import { KeyVersion, stateOf } from "../../../src/engine/tables/key-version.ts";
+import type { Change } from "../../../src/engine/state/changes.ts";
+import { KeyVersion, stateOf } from "../../../src/engine/state/history/key-version.ts";
 import type { Arguments } from "../../../src/protocol/arguments.ts";
 import type { Changed, ChangeLog, LoggedChange } from "../../checkers/coordination/change-log.ts";
 import type { LeaseChecker } from "../../checkers/coordination/leases.ts";

@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import { type Command, Option } from "commander";
 import { KvorumError } from "../../base/errors.ts";
-import { BatchReader } from "../../engine/batch.ts";
-import { loggedName } from "../../engine/skipped-command.ts";
+import { BatchReader } from "../../engine/executor/batch.ts";
+import { loggedName } from "../../engine/executor/skipped-command.ts";
 import { readIdentity } from "../../log/directory/identity.ts";
 import { addSkipped, readSkipped, type SkippedCommand } from "../../log/directory/skipped-commands.ts";
 import { entryKinds } from "../../log/entry.ts";

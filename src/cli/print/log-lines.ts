@@ -1,4 +1,4 @@
-import { type LoggedCommand, loggedCommands } from "../../engine/logged-commands.ts";
+import { type LoggedCommand, loggedCommands } from "../../engine/executor/logged-commands.ts";
 import { entryKinds } from "../../log/entry.ts";
 import type { Entry } from "../../raft/types.ts";
 import { json } from "./print-json.ts";

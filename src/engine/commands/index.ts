@@ -1,7 +1,7 @@
 import type { Command } from "../../protocol/commands/row.ts";
 import { commands } from "../../protocol/commands/table.ts";
-import { type ChangeNames, usualRemoval } from "../changes.ts";
-import type { EngineCommand, EngineCommands, Handler } from "../execution.ts";
+import type { EngineCommand, EngineCommands, Handler } from "../executor/execution.ts";
+import { type ChangeNames, usualRemoval } from "../state/changes.ts";
 import { broughtBy } from "../version.ts";
 import { bitRangeCommands } from "./bitmap/bit-ranges.ts";
 import { bitfieldCommands } from "./bitmap/bitfield.ts";

@@ -5,10 +5,10 @@ import { limits } from "../../base/limits.ts";
 import { commandNamed } from "../../protocol/commands/table.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { Engine } from "../engine.ts";
+import { encodeArguments } from "../executor/transaction.ts";
 import { loadChunk } from "../snapshot/chunk.ts";
 import { Image } from "../snapshot/image.ts";
 import { stateHash } from "../snapshot/state-hash.ts";
-import { encodeArguments } from "../transaction.ts";
 
 /** Small slices, so that a few thousand elements take many of them. */
 Object.assign(limits, { elementsAtOnce: 50, elementsPerSlice: 50 });

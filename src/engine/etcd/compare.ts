@@ -1,7 +1,7 @@
 import type { Engine } from "../engine.ts";
-import { forEachKey } from "../tables/key-range.ts";
-import { KeyVersion } from "../tables/key-version.ts";
-import type { Spend } from "../work.ts";
+import type { Spend } from "../executor/work.ts";
+import { forEachKey } from "../state/history/key-range.ts";
+import { KeyVersion } from "../state/history/key-version.ts";
 import { etcdDatabase, keyRangeOf } from "./range.ts";
 import type { Compare } from "./requests.ts";
 

@@ -1,8 +1,8 @@
 import type { ProtobufWriter } from "../../base/protobuf.ts";
 import { viewOf } from "../../base/words.ts";
-import { kindNames } from "../collections/head.ts";
-import type { Span } from "../collections/item.ts";
-import type { KeyVersion } from "../tables/key-version.ts";
+import type { KeyVersion } from "../state/history/key-version.ts";
+import { kindNames } from "../storage/trees/head.ts";
+import type { Span } from "../storage/trees/item.ts";
 
 /** Writes a key as etcd's message KeyValue. A collection has its type as value: etcd's clients cannot read its elements. */
 export function writeKeyValue(

@@ -1,7 +1,7 @@
 import { firstIndexWhere } from "../../base/binary-search.ts";
 import type { Engine } from "../engine.ts";
-import { forEachKey } from "../tables/key-range.ts";
-import type { Spend } from "../work.ts";
+import type { Spend } from "../executor/work.ts";
+import { forEachKey } from "../state/history/key-range.ts";
 import { absent, actualOf, isTrue, type Operand, orderOf, targetOf, wantedOf } from "./compare.ts";
 import { etcdDatabase, keyRangeOf } from "./range.ts";
 import type { Compare, TransactionRequest } from "./requests.ts";

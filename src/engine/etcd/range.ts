@@ -1,8 +1,8 @@
 import { limits } from "../../base/limits.ts";
 import type { ProtobufWriter } from "../../base/protobuf.ts";
-import { Span } from "../collections/item.ts";
 import type { Engine } from "../engine.ts";
-import type { Slice } from "../execution.ts";
+import type { Slice } from "../executor/execution.ts";
+import { type Spend, stepsPerElement, uncounted } from "../executor/work.ts";
 import {
   countKeys,
   countKeysAt,
@@ -11,9 +11,9 @@ import {
   forEachKeyAt,
   type KeyRange,
   type VisitKey,
-} from "../tables/key-range.ts";
-import { KeyVersion } from "../tables/key-version.ts";
-import { type Spend, stepsPerElement, uncounted } from "../work.ts";
+} from "../state/history/key-range.ts";
+import { KeyVersion } from "../state/history/key-version.ts";
+import { Span } from "../storage/trees/item.ts";
 import { compacted, EtcdFault, futureRevision } from "./fault.ts";
 import { writeKeyValue } from "./key-value.ts";
 import type { RangeRequest } from "./requests.ts";

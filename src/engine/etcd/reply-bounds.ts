@@ -1,10 +1,10 @@
 import { firstIndexWhere } from "../../base/binary-search.ts";
-import { Span } from "../collections/item.ts";
 import type { Engine } from "../engine.ts";
-import { countRecords, forEachRecord } from "../tables/key-range.ts";
-import { KeyVersion } from "../tables/key-version.ts";
-import { RowKey } from "../tables/row-key.ts";
-import { Rows, tables } from "../tables/tables.ts";
+import { countRecords, forEachRecord } from "../state/history/key-range.ts";
+import { KeyVersion } from "../state/history/key-version.ts";
+import { RowKey } from "../state/tables/row-key.ts";
+import { Rows, tables } from "../state/tables/tables.ts";
+import { Span } from "../storage/trees/item.ts";
 import { etcdDatabase, foundBytes, keyRangeOf } from "./range.ts";
 import type { RangeRequest } from "./requests.ts";
 

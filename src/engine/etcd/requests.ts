@@ -1,7 +1,7 @@
 import { limits } from "../../base/limits.ts";
 import { ProtobufReader } from "../../base/protobuf.ts";
 import { viewOf } from "../../base/words.ts";
-import type { LeaseId } from "../tables/leases.ts";
+import type { LeaseId } from "../state/leases.ts";
 import { EtcdFault, noKey, tooManyOperations } from "./fault.ts";
 
 /**

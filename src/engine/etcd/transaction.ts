@@ -1,7 +1,7 @@
 import type { ProtobufWriter } from "../../base/protobuf.ts";
 import type { Engine } from "../engine.ts";
-import { countRecords } from "../tables/key-range.ts";
-import { stepsPerCommand } from "../work.ts";
+import { stepsPerCommand } from "../executor/work.ts";
+import { countRecords } from "../state/history/key-range.ts";
 import { holds } from "./compare.ts";
 import { checkLength, checkRevision, etcdDatabase, keyRangeOf } from "./range.ts";
 import { evaluateRanges } from "./range-compares.ts";

@@ -2,9 +2,9 @@ import { ProtobufError, ProtobufReader, ProtobufWriter } from "../../base/protob
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/row.ts";
 import type { Engine } from "../engine.ts";
+import { forEachWithin } from "../executor/within.ts";
+import type { Spend } from "../executor/work.ts";
 import { broughtBy } from "../version.ts";
-import { forEachWithin } from "../within.ts";
-import type { Spend } from "../work.ts";
 import { holds } from "./compare.ts";
 import { EtcdFault } from "./fault.ts";
 import { answerRange } from "./range.ts";

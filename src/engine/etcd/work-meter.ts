@@ -1,5 +1,5 @@
 import { limits } from "../../base/limits.ts";
-import type { Spend } from "../work.ts";
+import type { Spend } from "../executor/work.ts";
 import { EtcdFault } from "./fault.ts";
 
 /** A request has exceeded `limits.etcdWorkMax`. */

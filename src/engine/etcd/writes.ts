@@ -1,12 +1,12 @@
 import { limits } from "../../base/limits.ts";
 import type { ProtobufWriter } from "../../base/protobuf.ts";
-import { Span } from "../collections/item.ts";
 import type { Engine } from "../engine.ts";
-import { markEtcdKey } from "../memory/record.ts";
-import { countRecords, forEachKey } from "../tables/key-range.ts";
-import { KeyVersion } from "../tables/key-version.ts";
+import { stepsPerChange } from "../executor/work.ts";
+import { countRecords, forEachKey } from "../state/history/key-range.ts";
+import { KeyVersion } from "../state/history/key-version.ts";
+import { markEtcdKey } from "../storage/memory/record.ts";
+import { Span } from "../storage/trees/item.ts";
 import { broughtBy } from "../version.ts";
-import { stepsPerChange } from "../work.ts";
 import { EtcdFault, noLease } from "./fault.ts";
 import { writeKeyValue } from "./key-value.ts";
 import { checkLength, etcdDatabase, keyRangeOf } from "./range.ts";

@@ -1,10 +1,11 @@
 import { limits } from "../../base/limits.ts";
-import { Span } from "../collections/item.ts";
-import { treeBytesOf } from "../collections/size.ts";
 import type { Engine } from "../engine.ts";
 import { etcdDatabase } from "../etcd/range.ts";
-import { clusterTimeOf } from "../keys/deadline.ts";
-import type { Keyspace } from "../keys/keyspace.ts";
+import type { Image } from "../snapshot/image.ts";
+import type { Accesses } from "../storage/keys/accesses.ts";
+import { CandidateSet } from "../storage/keys/candidate-set.ts";
+import { clusterTimeOf } from "../storage/keys/deadline.ts";
+import type { Keyspace } from "../storage/keys/keyspace.ts";
 import {
   bytesOf,
   createdOf,
@@ -13,11 +14,10 @@ import {
   keyLength,
   keyStart,
   recordLength,
-} from "../memory/record.ts";
-import { readKeyOf } from "../memory/record-key.ts";
-import type { Image } from "../snapshot/image.ts";
-import type { Accesses } from "./accesses.ts";
-import { CandidateSet } from "./candidate-set.ts";
+} from "../storage/memory/record.ts";
+import { readKeyOf } from "../storage/memory/record-key.ts";
+import { Span } from "../storage/trees/item.ts";
+import { treeBytesOf } from "../structures/collections/size.ts";
 import { type EvictionPolicy, policyNamed } from "./policy.ts";
 import { lastUnmarkedRevision, mayBeEtcdKey } from "./unmarked-keys.ts";
 

@@ -1,10 +1,10 @@
-import { Span } from "../collections/item.ts";
 import type { Engine } from "../engine.ts";
 import { etcdDatabase } from "../etcd/range.ts";
-import type { Arena } from "../memory/arena.ts";
-import { deadlineOf, flagsOf, modifiedOf } from "../memory/record.ts";
-import { RowKey, readNumber } from "../tables/row-key.ts";
-import { Rows, tables } from "../tables/tables.ts";
+import { RowKey, readNumber } from "../state/tables/row-key.ts";
+import { Rows, tables } from "../state/tables/tables.ts";
+import type { Arena } from "../storage/memory/arena.ts";
+import { deadlineOf, flagsOf, modifiedOf } from "../storage/memory/record.ts";
+import { Span } from "../storage/trees/item.ts";
 import { broughtBy } from "../version.ts";
 
 /**

@@ -1,8 +1,8 @@
 import { limits } from "../../base/limits.ts";
 import type { Rules } from "../../lua/rules.ts";
-import { Span } from "../collections/item.ts";
-import { RowKey } from "../tables/row-key.ts";
-import { Rows, type Tables, tables } from "../tables/tables.ts";
+import { RowKey } from "../state/tables/row-key.ts";
+import { Rows, type Tables, tables } from "../state/tables/tables.ts";
+import { Span } from "../storage/trees/item.ts";
 import type { ScriptFlag } from "./flags.ts";
 import { LibraryProgram } from "./library-program.ts";
 

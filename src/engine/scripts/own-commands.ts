@@ -3,7 +3,7 @@ import { limits } from "../../base/limits.ts";
 import { spend } from "../../lua/budget.ts";
 import type { Command } from "../../protocol/commands/row.ts";
 import { keySlot } from "../../protocol/key-slot.ts";
-import { requestWork } from "../work.ts";
+import { requestWork } from "../executor/work.ts";
 import type { ScriptClient } from "./script-client.ts";
 
 /**

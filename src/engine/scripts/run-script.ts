@@ -7,7 +7,7 @@ import { run as luaRun } from "../../lua/run/current.ts";
 import { finish, start } from "../../lua/start.ts";
 import { Table } from "../../lua/table.ts";
 import type { Values } from "../../lua/value.ts";
-import type { Execution } from "../execution.ts";
+import type { Execution } from "../executor/execution.ts";
 import { client } from "./redis-library.ts";
 import { writeValue } from "./reply.ts";
 import { rulesOf } from "./rules.ts";

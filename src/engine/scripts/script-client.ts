@@ -9,9 +9,9 @@ import { arityFits, findCommand, findSubcommand } from "../../protocol/commands/
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { writeText } from "../../protocol/text-bytes.ts";
 import type { Engine } from "../engine.ts";
-import type { Denial } from "../users/permissions.ts";
-import { denialOf, type User } from "../users/rights.ts";
-import { requestWork, stepsPerArgument, stepsPerCommand } from "../work.ts";
+import { requestWork, stepsPerArgument, stepsPerCommand } from "../executor/work.ts";
+import type { Denial } from "../state/users/permissions.ts";
+import { denialOf, type User } from "../state/users/rights.ts";
 import { answerOwn, isOwn } from "./own-commands.ts";
 import { ReplyReader } from "./reply-reader.ts";
 

@@ -1,12 +1,14 @@
 import { limits } from "../../base/limits.ts";
 import { readU32 } from "../../base/numbers.ts";
 import { copyRange, viewOf } from "../../base/words.ts";
-import { isCollectionHead, isTree, kindOf, savedTreeBytes, treeBit } from "../collections/head.ts";
-import { appendElements, restoreTree } from "../collections/load.ts";
-import type { Pack } from "../collections/pack.ts";
 import type { Engine } from "../engine.ts";
-import type { RecordFacts } from "../keys/shared.ts";
-import type { Arena } from "../memory/arena.ts";
+import { refuseChunk as refuse } from "../state/chunk-fault.ts";
+import { loadPart, readPart } from "../state/long-arguments/part-chunk.ts";
+import type { Session } from "../state/sessions/session.ts";
+import { readSession, sessionLength, writeSession } from "../state/sessions/session-chunk.ts";
+import { areRows } from "../state/tables/tables.ts";
+import type { RecordFacts } from "../storage/keys/shared.ts";
+import type { Arena } from "../storage/memory/arena.ts";
 import {
   bytesOf,
   collectionFlag,
@@ -20,12 +22,10 @@ import {
   valueLength,
   versionOf,
   viewOfPage,
-} from "../memory/record.ts";
-import { loadPart, readPart } from "../parted/part-chunk.ts";
-import type { Session } from "../sessions/session.ts";
-import { readSession, sessionLength, writeSession } from "../sessions/session-chunk.ts";
-import { areRows } from "../tables/tables.ts";
-import { refuseChunk as refuse } from "./chunk-fault.ts";
+} from "../storage/memory/record.ts";
+import { isCollectionHead, isTree, kindOf, savedTreeBytes, treeBit } from "../storage/trees/head.ts";
+import type { Pack } from "../storage/trees/pack.ts";
+import { appendElements, restoreTree } from "../structures/collections/load.ts";
 
 /**
  * Bytes of the engine's state in a snapshot, on disk or on the way to another member. Each chunk is read by itself. The

@@ -1,8 +1,8 @@
 import { viewOf } from "../../base/words.ts";
-import { Span } from "../collections/item.ts";
-import { Pack } from "../collections/pack.ts";
-import { RowKey } from "../tables/row-key.ts";
-import { rowShape, tables } from "../tables/tables.ts";
+import { RowKey } from "../state/tables/row-key.ts";
+import { rowShape, tables } from "../state/tables/tables.ts";
+import { Span } from "../storage/trees/item.ts";
+import { Pack } from "../storage/trees/pack.ts";
 import { rowsKind } from "./chunk.ts";
 
 /**

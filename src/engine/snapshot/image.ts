@@ -1,15 +1,15 @@
 import { assert } from "../../base/assert.ts";
-import { isTree } from "../collections/head.ts";
-import { TreeWalk } from "../collections/load.ts";
-import type { Pack } from "../collections/pack.ts";
 import type { Engine } from "../engine.ts";
-import type { Keyspace } from "../keys/keyspace.ts";
-import type { Saver } from "../keys/shared.ts";
-import { modifiedOf, recordLength } from "../memory/record.ts";
-import type { LongArgument } from "../parted/long-arguments.ts";
-import { partChunks } from "../parted/part-chunk.ts";
-import type { Session, SessionSaver, Sessions } from "../sessions/session.ts";
-import { Rows, type Tables } from "../tables/tables.ts";
+import type { LongArgument } from "../state/long-arguments/long-arguments.ts";
+import { partChunks } from "../state/long-arguments/part-chunk.ts";
+import type { Session, SessionSaver, Sessions } from "../state/sessions/session.ts";
+import { Rows, type Tables } from "../state/tables/tables.ts";
+import type { Keyspace } from "../storage/keys/keyspace.ts";
+import type { Saver } from "../storage/keys/shared.ts";
+import { modifiedOf, recordLength } from "../storage/memory/record.ts";
+import { isTree } from "../storage/trees/head.ts";
+import type { Pack } from "../storage/trees/pack.ts";
+import { TreeWalk } from "../structures/collections/load.ts";
 import { type Chunk, ChunkQueue, partKind } from "./chunk.ts";
 
 /**

@@ -2,18 +2,25 @@ import { formatShortest } from "../../base/double.ts";
 import { Sha1, sha1Bytes } from "../../base/sha1.ts";
 import { StreamId } from "../../base/stream-id.ts";
 import { viewOf } from "../../base/words.ts";
-import { Hash } from "../collections/hash.ts";
-import { kindOf, kinds } from "../collections/head.ts";
-import { Span } from "../collections/item.ts";
-import { List } from "../collections/list.ts";
-import { MemberSet } from "../collections/member-set.ts";
-import { SortedSet } from "../collections/sorted-set.ts";
 import type { Engine } from "../engine.ts";
-import type { Keyspace } from "../keys/keyspace.ts";
-import { bytesOf, deadlineOf, keyLength, keyStart, valueLength, valueStart } from "../memory/record.ts";
-import { EntryText } from "../streams/block.ts";
-import { EntryWalk } from "../streams/entry-walk.ts";
-import { Stream } from "../streams/stream.ts";
+import type { Keyspace } from "../storage/keys/keyspace.ts";
+import {
+  bytesOf,
+  deadlineOf,
+  keyLength,
+  keyStart,
+  valueLength,
+  valueStart,
+} from "../storage/memory/record.ts";
+import { kindOf, kinds } from "../storage/trees/head.ts";
+import { Span } from "../storage/trees/item.ts";
+import { Hash } from "../structures/collections/hash.ts";
+import { List } from "../structures/collections/list.ts";
+import { MemberSet } from "../structures/collections/member-set.ts";
+import { SortedSet } from "../structures/collections/sorted-set.ts";
+import { EntryText } from "../structures/streams/block.ts";
+import { EntryWalk } from "../structures/streams/entry-walk.ts";
+import { Stream } from "../structures/streams/stream.ts";
 
 /**
  * The digest of all keys that DEBUG DIGEST of Redis 7.2 gives, in hex. So a copy can be compared with the Redis that it comes from.

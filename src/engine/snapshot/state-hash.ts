@@ -1,11 +1,11 @@
 import { halfSipHash } from "../../base/half-sip-hash.ts";
 import { viewOf } from "../../base/words.ts";
-import { isTree, kindOf, savedTreeBytes } from "../collections/head.ts";
-import { TreeWalk } from "../collections/load.ts";
-import type { Pack } from "../collections/pack.ts";
 import type { Engine } from "../engine.ts";
-import type { Keyspace } from "../keys/keyspace.ts";
-import type { Arena } from "../memory/arena.ts";
+import type { LongArgument } from "../state/long-arguments/long-arguments.ts";
+import type { Session } from "../state/sessions/session.ts";
+import { Rows, type Tables } from "../state/tables/tables.ts";
+import type { Keyspace } from "../storage/keys/keyspace.ts";
+import type { Arena } from "../storage/memory/arena.ts";
 import {
   createdOf,
   deadlineOf,
@@ -16,10 +16,10 @@ import {
   valueLength,
   versionOf,
   viewOfPage,
-} from "../memory/record.ts";
-import type { LongArgument } from "../parted/long-arguments.ts";
-import type { Session } from "../sessions/session.ts";
-import { Rows, type Tables } from "../tables/tables.ts";
+} from "../storage/memory/record.ts";
+import { isTree, kindOf, savedTreeBytes } from "../storage/trees/head.ts";
+import type { Pack } from "../storage/trees/pack.ts";
+import { TreeWalk } from "../structures/collections/load.ts";
 
 /**
  * Hashes everything that must be the same on all members after the same entry: keys with their databases, values,

@@ -1,6 +1,6 @@
 import { limits } from "../../base/limits.ts";
-import type { User } from "../../engine/users/rights.ts";
-import { defaultRules, defaultUser } from "../../engine/users/users.ts";
+import type { User } from "../../engine/state/users/rights.ts";
+import { defaultRules, defaultUser } from "../../engine/state/users/users.ts";
 import type { Random } from "../../platform/random.ts";
 import { changeUser, removeUser } from "../../server/commands/acl.ts";
 import type { ServerContext } from "../../server/context.ts";

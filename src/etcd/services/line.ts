@@ -1,4 +1,4 @@
-import type { KeyChange } from "../../engine/tables/change-reader.ts";
+import type { KeyChange } from "../../engine/state/history/change-reader.ts";
 import type { KeyRange, Watches } from "../../watches/contract.ts";
 import type { Call } from "../calls/call.ts";
 import type { Client, Replied } from "../calls/client.ts";

@@ -1,6 +1,6 @@
-import type { User } from "../../engine/users/rights.ts";
-import type { UserRules } from "../../engine/users/user-rules.ts";
-import { defaultUser, roleMark } from "../../engine/users/users.ts";
+import type { User } from "../../engine/state/users/rights.ts";
+import type { UserRules } from "../../engine/state/users/user-rules.ts";
+import { defaultUser, roleMark } from "../../engine/state/users/users.ts";
 import { changeUser, removeUser } from "../../server/commands/acl.ts";
 import type { ServerContext } from "../../server/context.ts";
 import type { Method } from "../calls/call.ts";

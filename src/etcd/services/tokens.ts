@@ -1,6 +1,6 @@
 import { scryptSync } from "node:crypto";
-import type { User } from "../../engine/users/rights.ts";
-import { defaultUser } from "../../engine/users/users.ts";
+import type { User } from "../../engine/state/users/rights.ts";
+import { defaultUser } from "../../engine/state/users/users.ts";
 import { hmac, isSameDigest } from "../../platform/hmac.ts";
 import type { Random } from "../../platform/random.ts";
 import type { ServerContext } from "../../server/context.ts";

@@ -1,6 +1,6 @@
 import { limits } from "../../base/limits.ts";
 import { ProtobufWriter } from "../../base/protobuf.ts";
-import type { KeyChange, KeyState } from "../../engine/tables/change-reader.ts";
+import type { KeyChange, KeyState } from "../../engine/state/history/change-reader.ts";
 import type { ChangeBatch } from "../../watches/contract.ts";
 import type { Answers } from "../calls/answers.ts";
 

@@ -1,11 +1,11 @@
 import { limits } from "../../base/limits.ts";
-import { BatchReader } from "../../engine/batch.ts";
 import { isQuick } from "../../engine/commands/index.ts";
 import type { Engine } from "../../engine/engine.ts";
-import type { Slice } from "../../engine/execution.ts";
-import type { Admission } from "../../engine/sessions/session.ts";
-import { loggedName, skipCommand } from "../../engine/skipped-command.ts";
-import { applyTransaction } from "../../engine/transaction.ts";
+import { BatchReader } from "../../engine/executor/batch.ts";
+import type { Slice } from "../../engine/executor/execution.ts";
+import { loggedName, skipCommand } from "../../engine/executor/skipped-command.ts";
+import { applyTransaction } from "../../engine/executor/transaction.ts";
+import type { Admission } from "../../engine/state/sessions/session.ts";
 import { decodeEngineVersion } from "../../engine/version.ts";
 import type { SkippedCommand } from "../../log/directory/skipped-commands.ts";
 import { entryKinds } from "../../log/entry.ts";

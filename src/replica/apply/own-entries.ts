@@ -1,7 +1,7 @@
 import { reached } from "../../base/reached.ts";
-import { encodeEntry } from "../../engine/batch.ts";
 import type { Engine } from "../../engine/engine.ts";
-import { encodeArguments } from "../../engine/transaction.ts";
+import { encodeEntry } from "../../engine/executor/batch.ts";
+import { encodeArguments } from "../../engine/executor/transaction.ts";
 import { broughtBy, encodeEngineVersion, engineVersionMax } from "../../engine/version.ts";
 import { entryKinds } from "../../log/entry.ts";
 import type { EntryId, EntryKind, NodeId } from "../../raft/types.ts";

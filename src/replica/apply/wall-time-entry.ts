@@ -1,4 +1,4 @@
-import { batchHeaderBytes } from "../../engine/batch.ts";
+import { batchHeaderBytes } from "../../engine/executor/batch.ts";
 
 /**
  * The payload of an entry that corrects wall time. Deadlines that clients gave as a date follow wall time.

@@ -1,5 +1,5 @@
 import { limits } from "../../base/limits.ts";
-import type { Slice } from "../../engine/execution.ts";
+import type { Slice } from "../../engine/executor/execution.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Origin } from "../contract.ts";
 

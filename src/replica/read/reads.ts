@@ -1,6 +1,6 @@
 import type { Engine } from "../../engine/engine.ts";
-import { isLongRead, readsAllKeys } from "../../engine/long-reads.ts";
-import { encodeArguments } from "../../engine/transaction.ts";
+import { isLongRead, readsAllKeys } from "../../engine/executor/long-reads.ts";
+import { encodeArguments } from "../../engine/executor/transaction.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/row.ts";

@@ -1,6 +1,5 @@
 import { limits } from "../../base/limits.ts";
 import type { Engine } from "../../engine/engine.ts";
-import { readSession } from "../../engine/sessions/session-chunk.ts";
 import {
   type Chunk,
   elementsKind,
@@ -11,6 +10,7 @@ import {
   sessionsKind,
 } from "../../engine/snapshot/chunk.ts";
 import { Image } from "../../engine/snapshot/image.ts";
+import { readSession } from "../../engine/state/sessions/session-chunk.ts";
 import { crc32 } from "../../platform/crc32.ts";
 import { stateMetaOf } from "../snapshots/state-meta.ts";
 

@@ -1,4 +1,4 @@
-import { encodeArguments } from "../../engine/transaction.ts";
+import { encodeArguments } from "../../engine/executor/transaction.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import { commandOf } from "../../protocol/commands/table.ts";
 import { ReplyDecoder } from "../../protocol/reply-decoder.ts";

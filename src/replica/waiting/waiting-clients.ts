@@ -1,9 +1,9 @@
 import { u48Max } from "../../base/numbers.ts";
 import { copyBytes } from "../../base/words.ts";
 import type { Engine } from "../../engine/engine.ts";
-import { encodeArguments } from "../../engine/transaction.ts";
-import type { Callers } from "../../engine/waiting/callers.ts";
-import { firstBulk, type Waiter } from "../../engine/waiting/waiter.ts";
+import { encodeArguments } from "../../engine/executor/transaction.ts";
+import type { Callers } from "../../engine/state/waiters/callers.ts";
+import { firstBulk, type Waiter } from "../../engine/state/waiters/waiter.ts";
 import type { Clock } from "../../platform/clock.ts";
 import { Arguments } from "../../protocol/arguments.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { BatchReader, writeBatchTime } from "../../engine/batch.ts";
-import { encodeArguments } from "../../engine/transaction.ts";
+import { BatchReader, writeBatchTime } from "../../engine/executor/batch.ts";
+import { encodeArguments } from "../../engine/executor/transaction.ts";
 import { noOrigin } from "../apply/applier.ts";
 import { Batch, Slab } from "./batch.ts";
 

@@ -1,7 +1,7 @@
 import { assert } from "../../base/assert.ts";
 import { copyRange, viewOf } from "../../base/words.ts";
-import { batchHeaderBytes, batchNumberBytesMax, encodeBatchNumber } from "../../engine/batch.ts";
-import { isNumbered } from "../../engine/item-words.ts";
+import { batchHeaderBytes, batchNumberBytesMax, encodeBatchNumber } from "../../engine/executor/batch.ts";
+import { isNumbered } from "../../engine/executor/item-words.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import { numberArguments } from "../../protocol/commands/families/session.ts";
 import type { Origin, ReadMode } from "../contract.ts";

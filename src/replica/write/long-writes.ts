@@ -1,6 +1,6 @@
 import { limits } from "../../base/limits.ts";
-import { roomBefore } from "../../engine/parted/joined-command.ts";
-import { encodeArguments } from "../../engine/transaction.ts";
+import { encodeArguments } from "../../engine/executor/transaction.ts";
+import { roomBefore } from "../../engine/state/long-arguments/joined-command.ts";
 import { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/row.ts";
 import { commandOf, committing } from "../../protocol/commands/table.ts";

@@ -1,6 +1,6 @@
 import { reached } from "../../base/reached.ts";
-import { withoutCommands, writeBatchTime } from "../../engine/batch.ts";
 import type { Engine } from "../../engine/engine.ts";
+import { withoutCommands, writeBatchTime } from "../../engine/executor/batch.ts";
 import { entryKinds } from "../../log/entry.ts";
 import type { Forward, ForwardReply } from "../../peers/message.ts";
 import type { Clock } from "../../platform/clock.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Engine } from "../../engine/engine.ts";
-import { encodeArguments } from "../../engine/transaction.ts";
+import { encodeArguments } from "../../engine/executor/transaction.ts";
 import { engineVersionMax } from "../../engine/version.ts";
 import type { Clock } from "../../platform/clock.ts";
 import { commandOf } from "../../protocol/commands/table.ts";

@@ -1,10 +1,10 @@
 import { isLoopback } from "../../base/address.ts";
+import { encodeArguments, type Queued } from "../../engine/executor/transaction.ts";
 import { runsScript } from "../../engine/scripts/route.ts";
-import { encodeArguments, type Queued } from "../../engine/transaction.ts";
-import type { Denial } from "../../engine/users/permissions.ts";
-import { denialOf, noUser, type User, userOf } from "../../engine/users/rights.ts";
-import { UserRules } from "../../engine/users/user-rules.ts";
-import { defaultRules, defaultUser, roleMark } from "../../engine/users/users.ts";
+import type { Denial } from "../../engine/state/users/permissions.ts";
+import { denialOf, noUser, type User, userOf } from "../../engine/state/users/rights.ts";
+import { UserRules } from "../../engine/state/users/user-rules.ts";
+import { defaultRules, defaultUser, roleMark } from "../../engine/state/users/users.ts";
 import type { Stream } from "../../platform/net/net.ts";
 import { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/row.ts";

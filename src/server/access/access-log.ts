@@ -1,5 +1,5 @@
 import { limits } from "../../base/limits.ts";
-import type { Denial } from "../../engine/users/permissions.ts";
+import type { Denial } from "../../engine/state/users/permissions.ts";
 
 /** Something that was denied, for ACL LOG. Texts are latin1. */
 export interface DeniedEntry {

@@ -1,7 +1,7 @@
 import type { IncomingMessage } from "node:http";
-import { encodeArguments } from "../../engine/transaction.ts";
-import { denialOf } from "../../engine/users/rights.ts";
-import { defaultUser } from "../../engine/users/users.ts";
+import { encodeArguments } from "../../engine/executor/transaction.ts";
+import { denialOf } from "../../engine/state/users/rights.ts";
+import { defaultUser } from "../../engine/state/users/users.ts";
 import type { Stream } from "../../platform/net/net.ts";
 import { commandNamed } from "../../protocol/commands/table.ts";
 import type { ServerContext } from "../context.ts";

@@ -1,6 +1,6 @@
 import { createHash, timingSafeEqual } from "node:crypto";
 import { limits } from "../../base/limits.ts";
-import { defaultUser } from "../../engine/users/users.ts";
+import { defaultUser } from "../../engine/state/users/users.ts";
 import { pause } from "../../platform/clock.ts";
 import type { Stream } from "../../platform/net/net.ts";
 import type { ServerContext } from "../context.ts";

@@ -1,10 +1,10 @@
 import { randomBytes } from "node:crypto";
 import { KvorumError } from "../../base/errors.ts";
-import { unknownIn } from "../../engine/users/permissions.ts";
-import { denialOf } from "../../engine/users/rights.ts";
-import { hasSpace, type SelectorRules } from "../../engine/users/selector-rules.ts";
-import { noSuchPassword, UserRules } from "../../engine/users/user-rules.ts";
-import { defaultRules, defaultUser } from "../../engine/users/users.ts";
+import { unknownIn } from "../../engine/state/users/permissions.ts";
+import { denialOf } from "../../engine/state/users/rights.ts";
+import { hasSpace, type SelectorRules } from "../../engine/state/users/selector-rules.ts";
+import { noSuchPassword, UserRules } from "../../engine/state/users/user-rules.ts";
+import { defaultRules, defaultUser } from "../../engine/state/users/users.ts";
 import { Arguments } from "../../protocol/arguments.ts";
 import { categories, categoriesOf } from "../../protocol/commands/categories.ts";
 import {

@@ -1,5 +1,5 @@
 import { limits } from "../../base/limits.ts";
-import { readRangeWords } from "../../engine/tables/range-words.ts";
+import { readRangeWords } from "../../engine/state/history/range-words.ts";
 import type { Timer } from "../../platform/clock.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";

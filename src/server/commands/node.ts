@@ -1,4 +1,4 @@
-import { testSketches } from "../../engine/hyperloglog/self-test.ts";
+import { testSketches } from "../../engine/structures/hyperloglog/self-test.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { ClientContext, LocalHandler } from "../context.ts";
 import { syntaxError } from "./reading.ts";

@@ -1,6 +1,6 @@
 import { limits } from "../../base/limits.ts";
-import type { Queued } from "../../engine/transaction.ts";
-import { defaultUser } from "../../engine/users/users.ts";
+import type { Queued } from "../../engine/executor/transaction.ts";
+import { defaultUser } from "../../engine/state/users/users.ts";
 import type { Stream } from "../../platform/net/net.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/row.ts";

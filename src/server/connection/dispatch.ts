@@ -1,7 +1,7 @@
 import { limits } from "../../base/limits.ts";
+import { requestWork } from "../../engine/executor/work.ts";
 import { overMaxmemory } from "../../engine/scripts/script-client.ts";
-import { denialOf } from "../../engine/users/rights.ts";
-import { requestWork } from "../../engine/work.ts";
+import { denialOf } from "../../engine/state/users/rights.ts";
 import { Arguments } from "../../protocol/arguments.ts";
 import { mayBeNumbered } from "../../protocol/commands/families/session.ts";
 import { keyPositions, keySpecsOf } from "../../protocol/commands/keys.ts";

@@ -1,4 +1,4 @@
-import { encodeArguments } from "../../engine/transaction.ts";
+import { encodeArguments } from "../../engine/executor/transaction.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/row.ts";
 import { integerAt } from "../commands/reading.ts";

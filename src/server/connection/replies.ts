@@ -1,5 +1,5 @@
 import { limits } from "../../base/limits.ts";
-import { encodeArguments } from "../../engine/transaction.ts";
+import { encodeArguments } from "../../engine/executor/transaction.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/row.ts";
 import { committing } from "../../protocol/commands/table.ts";

@@ -1,4 +1,4 @@
-import { encodeArguments } from "../../engine/transaction.ts";
+import { encodeArguments } from "../../engine/executor/transaction.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import { type TextDecoder, type TextVerb, textLine, textReply } from "../../protocol/text.ts";
 import { leaderAddress, mustGoElsewhere, statusLine } from "../cluster/whereabouts.ts";

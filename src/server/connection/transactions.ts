@@ -1,5 +1,5 @@
 import { limits } from "../../base/limits.ts";
-import { encodeTransaction, type Queued } from "../../engine/transaction.ts";
+import { encodeTransaction, type Queued } from "../../engine/executor/transaction.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import { numberArguments } from "../../protocol/commands/families/session.ts";
 import type { Command } from "../../protocol/commands/row.ts";

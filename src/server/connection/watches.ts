@@ -1,6 +1,6 @@
 import { emptied } from "../../base/emptied.ts";
 import { limits } from "../../base/limits.ts";
-import type { Watched } from "../../engine/transaction.ts";
+import type { Watched } from "../../engine/executor/transaction.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 
 /** The keys that a connection watches, each once, with its revision at the time of WATCH. */

@@ -1,4 +1,4 @@
-import { encodeArguments } from "../../engine/transaction.ts";
+import { encodeArguments } from "../../engine/executor/transaction.ts";
 import { commandOf } from "../../protocol/commands/table.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { DONE, FULL, LATER, type Origin, type Replica } from "../../replica/contract.ts";

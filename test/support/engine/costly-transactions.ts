@@ -1,6 +1,10 @@
 import { limits } from "../../../src/base/limits.ts";
 import { Engine } from "../../../src/engine/engine.ts";
-import { applyTransaction, encodeArguments, encodeTransaction } from "../../../src/engine/transaction.ts";
+import {
+  applyTransaction,
+  encodeArguments,
+  encodeTransaction,
+} from "../../../src/engine/executor/transaction.ts";
 import { engineVersionMax } from "../../../src/engine/version.ts";
 import type { Arguments } from "../../../src/protocol/arguments.ts";
 import { ReplyWriter } from "../../../src/protocol/reply-writer.ts";

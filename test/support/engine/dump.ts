@@ -10,7 +10,7 @@ import {
   modifiedOf,
   valueLength,
   versionOf,
-} from "../../../src/engine/memory/record.ts";
+} from "../../../src/engine/storage/memory/record.ts";
 
 /** All that an engine holds: its revision and time, and a line with everything for each record, in order. */
 export function dump(engine: Engine): string[] {

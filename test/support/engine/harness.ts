@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { Engine } from "../../../src/engine/engine.ts";
-import { encodeArguments } from "../../../src/engine/transaction.ts";
+import { encodeArguments } from "../../../src/engine/executor/transaction.ts";
 import { engineVersionMax } from "../../../src/engine/version.ts";
 import type { Arguments } from "../../../src/protocol/arguments.ts";
 import type { Command } from "../../../src/protocol/commands/row.ts";

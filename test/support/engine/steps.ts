@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import type { Keyspace } from "../../../src/engine/keys/keyspace.ts";
+import { encodeArguments, encodeTransaction } from "../../../src/engine/executor/transaction.ts";
+import type { Keyspace } from "../../../src/engine/storage/keys/keyspace.ts";
 import {
   bytesOf,
   createdOf,
@@ -11,8 +12,7 @@ import {
   valueLength,
   valueStart,
   versionOf,
-} from "../../../src/engine/memory/record.ts";
-import { encodeArguments, encodeTransaction } from "../../../src/engine/transaction.ts";
+} from "../../../src/engine/storage/memory/record.ts";
 import { engineVersionMax } from "../../../src/engine/version.ts";
 import { EngineClient } from "./harness.ts";
 import { Model, type ModelEntry } from "./model.ts";

@@ -1,5 +1,5 @@
 import type { Engine } from "../../../src/engine/engine.ts";
-import type { Callers } from "../../../src/engine/waiting/callers.ts";
+import type { Callers } from "../../../src/engine/state/waiters/callers.ts";
 import { ReplyWriter } from "../../../src/protocol/reply-writer.ts";
 import { decode, EngineClient, show, type Word } from "./harness.ts";
 

@@ -1,5 +1,5 @@
-import { UserRules } from "../../../engine/users/user-rules.ts";
-import { defaultRules, defaultUser } from "../../../engine/users/users.ts";
+import { UserRules } from "../../../engine/state/users/user-rules.ts";
+import { defaultRules, defaultUser } from "../../../engine/state/users/users.ts";
 import { grantOf, root } from "../../../etcd/services/roles.ts";
 import { ReplyError } from "../../../protocol/reply.ts";
 import { isUnsupported } from "../cluster-keys.ts";

@@ -1,6 +1,6 @@
-import { unknownIn } from "../../../engine/users/permissions.ts";
-import { SelectorRules } from "../../../engine/users/selector-rules.ts";
-import { UserRules } from "../../../engine/users/user-rules.ts";
+import { unknownIn } from "../../../engine/state/users/permissions.ts";
+import { SelectorRules } from "../../../engine/state/users/selector-rules.ts";
+import { UserRules } from "../../../engine/state/users/user-rules.ts";
 import { commandNamed } from "../../../protocol/commands/table.ts";
 
 /** The rules of a source's user, as kvorum applies them. */

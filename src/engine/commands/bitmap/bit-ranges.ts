@@ -1,8 +1,8 @@
 import { countBits, findBit } from "../../../base/bits.ts";
 import type { Int64 } from "../../../base/int64.ts";
-import type { EngineCommands, Execution } from "../../execution.ts";
-import { bytesOf, valueLength, valueStart, wordsOf } from "../../memory/record.ts";
-import { bitsPerStep } from "../../work.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { bitsPerStep } from "../../executor/work.ts";
+import { bytesOf, valueLength, valueStart, wordsOf } from "../../storage/memory/record.ts";
 import { readInteger, readString, syntaxError } from "../shared/access.ts";
 
 /** BITCOUNT and BITPOS, which look at all bits of a value or at a range of them. */

@@ -1,7 +1,7 @@
 import { readField, writeField } from "../../../base/bit-field.ts";
 import { type Int64, parseInt64, toInt64 } from "../../../base/int64.ts";
-import type { EngineCommands, Execution } from "../../execution.ts";
-import { bytesOf, valueLength, valueStart } from "../../memory/record.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { bytesOf, valueLength, valueStart } from "../../storage/memory/record.ts";
 import {
   findString,
   growValue,

@@ -1,9 +1,9 @@
 import { joinBits } from "../../../base/bits.ts";
 import { limits } from "../../../base/limits.ts";
 import { viewOf } from "../../../base/words.ts";
-import type { EngineCommands, Execution } from "../../execution.ts";
-import { markRaw, valueLength, valueStart, viewOfPage } from "../../memory/record.ts";
-import { bitsPerStep } from "../../work.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { bitsPerStep } from "../../executor/work.ts";
+import { markRaw, valueLength, valueStart, viewOfPage } from "../../storage/memory/record.ts";
 import { findKey, putBytes, readString, removeRecord, syntaxError } from "../shared/access.ts";
 
 export const bitopCommands: EngineCommands = {

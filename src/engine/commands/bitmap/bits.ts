@@ -1,7 +1,7 @@
 import { parseInt64 } from "../../../base/int64.ts";
 import { limits } from "../../../base/limits.ts";
-import type { EngineCommands, Execution } from "../../execution.ts";
-import { bytesOf, valueLength, valueStart } from "../../memory/record.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { bytesOf, valueLength, valueStart } from "../../storage/memory/record.ts";
 import { findString, growValue, readString } from "../shared/access.ts";
 
 /** SETBIT and GETBIT. Bit 0 is the highest of a value's first byte. */

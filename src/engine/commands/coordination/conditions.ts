@@ -2,8 +2,8 @@ import { type Int64, parseInt64 } from "../../../base/int64.ts";
 import { parseDouble } from "../../../base/parse-double.ts";
 import { viewOf } from "../../../base/words.ts";
 import { type Condition, readConditions } from "../../../protocol/conditions.ts";
-import type { EngineCommands, Execution } from "../../execution.ts";
-import { KeyVersion } from "../../tables/key-version.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { KeyVersion } from "../../state/history/key-version.ts";
 import { findKey } from "../shared/access.ts";
 
 /** Conditions of a transaction, which decide what of it is carried out. */

@@ -1,10 +1,10 @@
 import { limits } from "../../../base/limits.ts";
 import { viewOf } from "../../../base/words.ts";
-import { Span } from "../../collections/item.ts";
-import type { EngineCommands, Execution } from "../../execution.ts";
-import { createdOf } from "../../memory/record.ts";
-import type { LeaseId } from "../../tables/leases.ts";
-import { stepsPerWalkedKey } from "../../work.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { stepsPerWalkedKey } from "../../executor/work.ts";
+import type { LeaseId } from "../../state/leases.ts";
+import { createdOf } from "../../storage/memory/record.ts";
+import { Span } from "../../storage/trees/item.ts";
 import { findKey, putArgument, readArgument, readInteger, syntaxError } from "../shared/access.ts";
 import { addWork } from "../shared/added-work.ts";
 

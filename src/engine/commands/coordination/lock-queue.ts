@@ -1,10 +1,10 @@
 import { limits } from "../../../base/limits.ts";
 import { viewOf } from "../../../base/words.ts";
-import { Span } from "../../collections/item.ts";
-import type { Execution } from "../../execution.ts";
-import { createdOf } from "../../memory/record.ts";
-import { RowKey } from "../../tables/row-key.ts";
-import { Rows, tables } from "../../tables/tables.ts";
+import type { Execution } from "../../executor/execution.ts";
+import { RowKey } from "../../state/tables/row-key.ts";
+import { Rows, tables } from "../../state/tables/tables.ts";
+import { createdOf } from "../../storage/memory/record.ts";
+import { Span } from "../../storage/trees/item.ts";
 
 /** A lease in the queue of a lock. */
 export interface Place {

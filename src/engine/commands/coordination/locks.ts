@@ -1,9 +1,9 @@
 import { limits } from "../../../base/limits.ts";
 import { viewOf } from "../../../base/words.ts";
-import { Span } from "../../collections/item.ts";
-import type { EngineCommands, Execution, Handler } from "../../execution.ts";
-import { createdOf } from "../../memory/record.ts";
-import type { LeaseId } from "../../tables/leases.ts";
+import type { EngineCommands, Execution, Handler } from "../../executor/execution.ts";
+import type { LeaseId } from "../../state/leases.ts";
+import { createdOf } from "../../storage/memory/record.ts";
+import { Span } from "../../storage/trees/item.ts";
 import { readInteger } from "../shared/access.ts";
 import { keyOfPlace, type Place, queueIsFull, readQueue } from "./lock-queue.ts";
 

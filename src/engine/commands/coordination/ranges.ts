@@ -1,8 +1,7 @@
 import { limits } from "../../../base/limits.ts";
 import { writeKeyFacts } from "../../../protocol/key-state.ts";
-import { kindNames } from "../../collections/head.ts";
-import type { Span } from "../../collections/item.ts";
-import type { EngineCommands, Execution } from "../../execution.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { stepsPerLookup, stepsPerWalkedKey } from "../../executor/work.ts";
 import {
   countKeys,
   countKeysAt,
@@ -10,11 +9,12 @@ import {
   forEachKeyAt,
   type KeyRange,
   type VisitKey,
-} from "../../tables/key-range.ts";
-import type { KeyVersion } from "../../tables/key-version.ts";
-import { readRangeWords } from "../../tables/range-words.ts";
-import { skipped } from "../../tables/skipped-rows.ts";
-import { stepsPerLookup, stepsPerWalkedKey } from "../../work.ts";
+} from "../../state/history/key-range.ts";
+import type { KeyVersion } from "../../state/history/key-version.ts";
+import { readRangeWords } from "../../state/history/range-words.ts";
+import { skipped } from "../../state/history/skipped-rows.ts";
+import { kindNames } from "../../storage/trees/head.ts";
+import type { Span } from "../../storage/trees/item.ts";
 import { readInteger, syntaxError } from "../shared/access.ts";
 import { addWork } from "../shared/added-work.ts";
 import { inOrder } from "../shared/long-work.ts";

@@ -1,15 +1,15 @@
 import { KvorumError } from "../../../base/errors.ts";
 import { limits } from "../../../base/limits.ts";
 import type { ValueSink } from "../../../rdb/value.ts";
-import { Hash } from "../../collections/hash.ts";
-import { kindOf, kinds, mayExpireInPart } from "../../collections/head.ts";
-import { Span } from "../../collections/item.ts";
-import { List } from "../../collections/list.ts";
-import { MemberSet } from "../../collections/member-set.ts";
-import { SortedSet } from "../../collections/sorted-set.ts";
-import type { Execution } from "../../execution.ts";
-import { wallTimeOf } from "../../keys/deadline.ts";
-import { bytesOf, valueLength, valueStart } from "../../memory/record.ts";
+import type { Execution } from "../../executor/execution.ts";
+import { wallTimeOf } from "../../storage/keys/deadline.ts";
+import { bytesOf, valueLength, valueStart } from "../../storage/memory/record.ts";
+import { kindOf, kinds, mayExpireInPart } from "../../storage/trees/head.ts";
+import { Span } from "../../storage/trees/item.ts";
+import { Hash } from "../../structures/collections/hash.ts";
+import { List } from "../../structures/collections/list.ts";
+import { MemberSet } from "../../structures/collections/member-set.ts";
+import { SortedSet } from "../../structures/collections/sorted-set.ts";
 import { hasNoWorkLeft, takesTooLong } from "../shared/pace.ts";
 
 const list = new List();

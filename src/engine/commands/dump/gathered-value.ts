@@ -1,6 +1,6 @@
 import type { ValueKind, ValueSink } from "../../../rdb/value.ts";
-import { Span } from "../../collections/item.ts";
-import type { Execution } from "../../execution.ts";
+import type { Execution } from "../../executor/execution.ts";
+import { Span } from "../../storage/trees/item.ts";
 import { GatheredMembers } from "../set/gathered-members.ts";
 import type { Steps } from "../shared/long-work.ts";
 import { Pace } from "../shared/pace.ts";

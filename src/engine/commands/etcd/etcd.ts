@@ -9,7 +9,7 @@ import { checkKey, checkTransaction } from "../../etcd/request-limits.ts";
 import { putsKeys, readDelete, readLease, readPut, readRange, readTransaction } from "../../etcd/requests.ts";
 import { EtcdTransaction } from "../../etcd/transaction.ts";
 import { EtcdWrites } from "../../etcd/writes.ts";
-import type { EngineCommands, Execution, Slice } from "../../execution.ts";
+import type { EngineCommands, Execution, Slice } from "../../executor/execution.ts";
 import { inOrder } from "../shared/long-work.ts";
 
 /**

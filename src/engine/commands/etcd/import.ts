@@ -1,8 +1,8 @@
 import { limits } from "../../../base/limits.ts";
 import { u48Max } from "../../../base/numbers.ts";
-import type { EngineCommands, Execution } from "../../execution.ts";
-import { UserRules } from "../../users/user-rules.ts";
-import { roleMark } from "../../users/users.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { UserRules } from "../../state/users/user-rules.ts";
+import { roleMark } from "../../state/users/users.ts";
 import { broughtBy } from "../../version.ts";
 import { readInteger } from "../shared/access.ts";
 

@@ -1,6 +1,6 @@
-import { Span } from "../../collections/item.ts";
-import { SortedSet } from "../../collections/sorted-set.ts";
-import type { EngineCommands, Execution } from "../../execution.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { Span } from "../../storage/trees/item.ts";
+import { SortedSet } from "../../structures/collections/sorted-set.ts";
 import { openToRead, readArgument, syntaxError } from "../shared/access.ts";
 import { addMembers, addOptionAt, addOptions, scoresFor } from "../sorted-set/sorted-sets.ts";
 import { distanceOf } from "./area.ts";

@@ -1,7 +1,7 @@
 import { limits } from "../../../base/limits.ts";
-import { Span } from "../../collections/item.ts";
-import type { SortedSet } from "../../collections/sorted-set.ts";
-import type { Execution } from "../../execution.ts";
+import type { Execution } from "../../executor/execution.ts";
+import { Span } from "../../storage/trees/item.ts";
+import type { SortedSet } from "../../structures/collections/sorted-set.ts";
 import { readArgument, readInteger, syntaxError } from "../shared/access.ts";
 import { readDouble } from "../sorted-set/sorted-sets.ts";
 import type { Area } from "./area.ts";

@@ -1,8 +1,8 @@
 import { limits } from "../../../base/limits.ts";
-import { Span } from "../../collections/item.ts";
-import { SortedSet } from "../../collections/sorted-set.ts";
-import type { EngineCommands, Execution } from "../../execution.ts";
-import { stepsPerElement } from "../../work.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { stepsPerElement } from "../../executor/work.ts";
+import { Span } from "../../storage/trees/item.ts";
+import { SortedSet } from "../../structures/collections/sorted-set.ts";
 import { sortByWords, unordered } from "../keys/sort-by-words.ts";
 import { stepsToGather } from "../set/gathered-members.ts";
 import { replySpan, wrongType } from "../shared/access.ts";

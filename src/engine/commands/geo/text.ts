@@ -1,5 +1,5 @@
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
-import type { Execution } from "../../execution.ts";
+import type { Execution } from "../../executor/execution.ts";
 import { readDouble } from "../sorted-set/sorted-sets.ts";
 import { latitudeMax, longitudeMax, type Place } from "./geohash.ts";
 

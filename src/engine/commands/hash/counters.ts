@@ -1,8 +1,8 @@
 import { parseInt64 } from "../../../base/int64.ts";
 import { type LongDouble, zeroLongDouble } from "../../../base/long-double.ts";
-import { Hash } from "../../collections/hash.ts";
-import { Span } from "../../collections/item.ts";
-import type { EngineCommands, Execution } from "../../execution.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { Span } from "../../storage/trees/item.ts";
+import { Hash } from "../../structures/collections/hash.ts";
 import { openToWrite, readArgument, readInteger, replyInteger } from "../shared/access.ts";
 import {
   digits,

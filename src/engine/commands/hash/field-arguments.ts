@@ -1,7 +1,7 @@
 import { parseInt64 } from "../../../base/int64.ts";
 import { limits } from "../../../base/limits.ts";
-import type { Execution } from "../../execution.ts";
-import { calendarDeadline } from "../../keys/deadline.ts";
+import type { Execution } from "../../executor/execution.ts";
+import { calendarDeadline } from "../../storage/keys/deadline.ts";
 import { readInteger } from "../shared/access.ts";
 import { refuseTime } from "../string/options.ts";
 

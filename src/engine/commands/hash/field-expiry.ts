@@ -1,9 +1,9 @@
-import { type ChangeNames, usualRemoval } from "../../changes.ts";
-import { Hash } from "../../collections/hash.ts";
-import { Span } from "../../collections/item.ts";
-import type { EngineCommands, Execution } from "../../execution.ts";
-import { wallTimeOf } from "../../keys/deadline.ts";
-import { stepsPerDeadline } from "../../work.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { stepsPerDeadline } from "../../executor/work.ts";
+import { type ChangeNames, usualRemoval } from "../../state/changes.ts";
+import { wallTimeOf } from "../../storage/keys/deadline.ts";
+import { Span } from "../../storage/trees/item.ts";
+import { Hash } from "../../structures/collections/hash.ts";
 import { isAllowed } from "../keys/expiry.ts";
 import { hasPassed, openToRead, openToWrite, readArgument } from "../shared/access.ts";
 import {

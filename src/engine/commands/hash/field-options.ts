@@ -1,5 +1,5 @@
 import { parseInt64 } from "../../../base/int64.ts";
-import type { Execution } from "../../execution.ts";
+import type { Execution } from "../../executor/execution.ts";
 import { conditionAt } from "../keys/expiry.ts";
 import { readFieldDeadline, unitAt } from "./field-arguments.ts";
 

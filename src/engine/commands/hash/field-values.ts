@@ -1,8 +1,8 @@
 import { limits } from "../../../base/limits.ts";
-import { Hash } from "../../collections/hash.ts";
-import { Span } from "../../collections/item.ts";
-import type { EngineCommands, Execution } from "../../execution.ts";
-import { stepsPerDeadline } from "../../work.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { stepsPerDeadline } from "../../executor/work.ts";
+import { Span } from "../../storage/trees/item.ts";
+import { Hash } from "../../structures/collections/hash.ts";
 import { hasPassed, openToWrite, readArgument, replySpan } from "../shared/access.ts";
 import { readFields } from "./field-arguments.ts";
 import { namesDeletion } from "./field-expiry.ts";

@@ -1,10 +1,10 @@
 import { copyRange, viewOf } from "../../../base/words.ts";
-import { Hash, listpackBytesMax } from "../../collections/hash.ts";
-import { absent, elsewhere, findInPlace, lengthInPlace } from "../../collections/hash-in-place.ts";
-import { Span } from "../../collections/item.ts";
-import type { EngineCommands, Execution } from "../../execution.ts";
-import { bytesOf, valueLength, valueStart, viewOfPage } from "../../memory/record.ts";
-import { stepsOfChanges } from "../../work.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { stepsOfChanges } from "../../executor/work.ts";
+import { bytesOf, valueLength, valueStart, viewOfPage } from "../../storage/memory/record.ts";
+import { Span } from "../../storage/trees/item.ts";
+import { Hash, listpackBytesMax } from "../../structures/collections/hash.ts";
+import { absent, elsewhere, findInPlace, lengthInPlace } from "../../structures/collections/hash-in-place.ts";
 import {
   findKey,
   openToRead,

@@ -1,11 +1,11 @@
 import { limits } from "../../../base/limits.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
-import { Hash } from "../../collections/hash.ts";
-import { timedEncoding } from "../../collections/head.ts";
-import { Span } from "../../collections/item.ts";
-import type { Pack } from "../../collections/pack.ts";
-import type { EngineCommands, Execution } from "../../execution.ts";
-import { stepsPerElement } from "../../work.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { stepsPerElement } from "../../executor/work.ts";
+import { timedEncoding } from "../../storage/trees/head.ts";
+import { Span } from "../../storage/trees/item.ts";
+import type { Pack } from "../../storage/trees/pack.ts";
+import { Hash } from "../../structures/collections/hash.ts";
 import { openToRead } from "../shared/access.ts";
 import { scanElements } from "../shared/element-scan.ts";
 import {

@@ -1,9 +1,9 @@
 import { limits } from "../../../base/limits.ts";
-import type { Elements } from "../../collections/elements.ts";
-import { Hash } from "../../collections/hash.ts";
-import { Span } from "../../collections/item.ts";
-import type { EngineCommands, Execution } from "../../execution.ts";
-import { stepsPerDraw } from "../../work.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { stepsPerDraw } from "../../executor/work.ts";
+import { Span } from "../../storage/trees/item.ts";
+import type { Elements } from "../../structures/collections/elements.ts";
+import { Hash } from "../../structures/collections/hash.ts";
 import { openToRead, replySpan } from "../shared/access.ts";
 import { ElementReply } from "../shared/element-reply.ts";
 import { type Paused, pausesAfter, walk } from "../shared/long-walk.ts";

@@ -1,7 +1,7 @@
-import type { EngineCommands, Execution } from "../../execution.ts";
-import { registerCount, registerOf } from "../../hyperloglog/registers.ts";
-import { Sketch } from "../../hyperloglog/sketch.ts";
-import { eachRun, runZerosMax } from "../../hyperloglog/sparse.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { registerCount, registerOf } from "../../structures/hyperloglog/registers.ts";
+import { Sketch } from "../../structures/hyperloglog/sketch.ts";
+import { eachRun, runZerosMax } from "../../structures/hyperloglog/sparse.ts";
 import { findString } from "../shared/access.ts";
 import { asSketch, loadSketch, refuseCorrupted, storeSketch } from "./hyperloglog.ts";
 

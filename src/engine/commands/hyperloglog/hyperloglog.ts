@@ -1,7 +1,9 @@
 import { type Int64, joinInt64 } from "../../../base/int64.ts";
 import { viewOf } from "../../../base/words.ts";
-import type { EngineCommands, Execution } from "../../execution.ts";
-import { estimateOf, estimateOfRanks, raiseAll } from "../../hyperloglog/estimate.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { stepsPerSketch } from "../../executor/work.ts";
+import { bytesOf, valueLength, valueStart, viewOfPage } from "../../storage/memory/record.ts";
+import { estimateOf, estimateOfRanks, raiseAll } from "../../structures/hyperloglog/estimate.ts";
 import {
   indexOf,
   isDense,
@@ -13,10 +15,8 @@ import {
   registerCount,
   registerOf,
   setRegister,
-} from "../../hyperloglog/registers.ts";
-import { Sketch } from "../../hyperloglog/sketch.ts";
-import { bytesOf, valueLength, valueStart, viewOfPage } from "../../memory/record.ts";
-import { stepsPerSketch } from "../../work.ts";
+} from "../../structures/hyperloglog/registers.ts";
+import { Sketch } from "../../structures/hyperloglog/sketch.ts";
 import { findString, growValue, readString, replyInteger } from "../shared/access.ts";
 import { addWork } from "../shared/added-work.ts";
 

@@ -3,11 +3,11 @@ import { test } from "node:test";
 import { EngineClient, type Word } from "../../../../test/support/engine/harness.ts";
 import { limits } from "../../../base/limits.ts";
 import { Engine } from "../../engine.ts";
-import { roomBefore } from "../../parted/joined-command.ts";
+import { encodeArguments } from "../../executor/transaction.ts";
 import { loadChunk } from "../../snapshot/chunk.ts";
 import { Image } from "../../snapshot/image.ts";
 import { stateHash } from "../../snapshot/state-hash.ts";
-import { encodeArguments } from "../../transaction.ts";
+import { roomBefore } from "../../state/long-arguments/joined-command.ts";
 import { engineVersionMax } from "../../version.ts";
 
 function newest(): EngineClient {

@@ -1,6 +1,6 @@
 import { commandOf } from "../../../protocol/commands/table.ts";
-import type { EngineCommands, Execution } from "../../execution.ts";
-import { joinWords } from "../../parted/joined-command.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { joinWords } from "../../state/long-arguments/joined-command.ts";
 import { broughtBy } from "../../version.ts";
 import { readCount, syntaxError } from "../shared/access.ts";
 

@@ -6,10 +6,10 @@ import { mayBeNumbered, numberArguments } from "../../../protocol/commands/famil
 import { commandOf } from "../../../protocol/commands/table.ts";
 import { KeptReplyWriter, writeKept } from "../../../protocol/kept-reply.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
-import type { EngineCommands, Execution } from "../../execution.ts";
-import type { Session, Sessions } from "../../sessions/session.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { takeOver } from "../../executor/serving.ts";
+import type { Session, Sessions } from "../../state/sessions/session.ts";
 import { broughtBy } from "../../version.ts";
-import { takeOver } from "../../waiting/serving.ts";
 import { notAnInteger, readInteger } from "../shared/access.ts";
 
 /** Commands for writes that are applied exactly once, although a client repeats them: sessions/session.ts. */

@@ -1,7 +1,7 @@
 import { limits } from "../../../base/limits.ts";
-import type { EngineCommands, Execution } from "../../execution.ts";
-import { UserRules } from "../../users/user-rules.ts";
-import { defaultRules, defaultUser } from "../../users/users.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { UserRules } from "../../state/users/user-rules.ts";
+import { defaultRules, defaultUser } from "../../state/users/users.ts";
 import { broughtBy } from "../../version.ts";
 
 /**

@@ -1,9 +1,9 @@
 import { parseInt64 } from "../../../base/int64.ts";
 import { Arguments } from "../../../protocol/arguments.ts";
 import { commandOf } from "../../../protocol/commands/table.ts";
-import type { EngineCommands, Execution } from "../../execution.ts";
-import { endWaiter } from "../../waiting/serving.ts";
-import type { Wanted } from "../../waiting/waiters.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { endWaiter } from "../../executor/serving.ts";
+import type { Wanted } from "../../state/waiters/waiters.ts";
 import { readCount, syntaxError } from "../shared/access.ts";
 import { readLongDouble } from "../string/counters.ts";
 

@@ -1,12 +1,12 @@
 import { parseInt64 } from "../../../base/int64.ts";
 import { limits } from "../../../base/limits.ts";
-import { countOf, isTree } from "../../collections/head.ts";
-import { Span } from "../../collections/item.ts";
-import { treeBytesOf } from "../../collections/size.ts";
-import { TreeCopy } from "../../collections/tree-copy.ts";
-import type { EngineCommands, Execution } from "../../execution.ts";
-import type { Keyspace } from "../../keys/keyspace.ts";
-import { stepsPerChange, stepsPerElement } from "../../work.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { stepsPerChange, stepsPerElement } from "../../executor/work.ts";
+import type { Keyspace } from "../../storage/keys/keyspace.ts";
+import { countOf, isTree } from "../../storage/trees/head.ts";
+import { Span } from "../../storage/trees/item.ts";
+import { treeBytesOf } from "../../structures/collections/size.ts";
+import { TreeCopy } from "../../structures/collections/tree-copy.ts";
 import {
   copyRecord,
   databaseOutOfRange,

@@ -1,5 +1,5 @@
-import { eviction } from "../../changes.ts";
-import type { EngineCommands, Execution } from "../../execution.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { eviction } from "../../state/changes.ts";
 import { broughtBy } from "../../version.ts";
 import { removeRecord } from "../shared/access.ts";
 import { peekKey } from "../shared/peek.ts";

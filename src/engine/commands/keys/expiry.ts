@@ -1,7 +1,7 @@
 import { limits } from "../../../base/limits.ts";
-import type { EngineCommands, Execution } from "../../execution.ts";
-import { calendarDeadline, isLater, wallTimeOf } from "../../keys/deadline.ts";
-import { deadlineOf } from "../../memory/record.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { calendarDeadline, isLater, wallTimeOf } from "../../storage/keys/deadline.ts";
+import { deadlineOf } from "../../storage/memory/record.ts";
 import { clearDeadline, findKey, readInteger, setDeadline } from "../shared/access.ts";
 import { inspectKey } from "../shared/peek.ts";
 import { refuseTime } from "../string/options.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
 import { EngineClient } from "../../../../test/support/engine/harness.ts";
-import { usualForms } from "../../collections/forms.ts";
+import { usualForms } from "../../structures/collections/forms.ts";
 
 let c: EngineClient;
 

@@ -1,9 +1,7 @@
 import { parseInt64 } from "../../../base/int64.ts";
-import { type FormLimits, formNameOf, usualForms } from "../../collections/forms.ts";
-import { countOf, kindOf, kinds } from "../../collections/head.ts";
-import { treeBytesOf } from "../../collections/size.ts";
-import type { EngineCommands, Execution } from "../../execution.ts";
-import type { Keyspace } from "../../keys/keyspace.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { stepsPerElement } from "../../executor/work.ts";
+import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import {
   briefFlag,
   bytesOf,
@@ -17,9 +15,11 @@ import {
   valueLength,
   valueStart,
   wordsOf,
-} from "../../memory/record.ts";
-import { placeBytes } from "../../memory/size-classes.ts";
-import { stepsPerElement } from "../../work.ts";
+} from "../../storage/memory/record.ts";
+import { placeBytes } from "../../storage/memory/size-classes.ts";
+import { countOf, kindOf, kinds } from "../../storage/trees/head.ts";
+import { type FormLimits, formNameOf, usualForms } from "../../structures/collections/forms.ts";
+import { treeBytesOf } from "../../structures/collections/size.ts";
 import { readInteger, syntaxError } from "../shared/access.ts";
 import { addWork } from "../shared/added-work.ts";
 import { inspectKey, peekKey } from "../shared/peek.ts";

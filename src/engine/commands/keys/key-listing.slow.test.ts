@@ -4,7 +4,7 @@ import { EngineClient } from "../../../../test/support/engine/harness.ts";
 import { limits } from "../../../base/limits.ts";
 import { commandNamed } from "../../../protocol/commands/table.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
-import { encodeArguments } from "../../transaction.ts";
+import { encodeArguments } from "../../executor/transaction.ts";
 
 let c: EngineClient;
 

@@ -1,9 +1,9 @@
 import type { Glob } from "../../../base/glob.ts";
 import { limits } from "../../../base/limits.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
-import type { EngineCommands, Execution } from "../../execution.ts";
-import { bytesOf, keyLength, keyStart, viewOfPage } from "../../memory/record.ts";
-import { stepsPerWalkedKey } from "../../work.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { stepsPerWalkedKey } from "../../executor/work.ts";
+import { bytesOf, keyLength, keyStart, viewOfPage } from "../../storage/memory/record.ts";
 import { findKey } from "../shared/access.ts";
 import { draw, mix } from "../shared/random.ts";
 import { KeyWalk, patternTooCostly, readPattern } from "./key-walk.ts";

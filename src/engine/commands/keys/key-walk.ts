@@ -1,11 +1,11 @@
 import { Glob, patternTooLong } from "../../../base/glob.ts";
 import { limits } from "../../../base/limits.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
-import { kindOf } from "../../collections/head.ts";
-import type { Execution } from "../../execution.ts";
-import type { Keyspace } from "../../keys/keyspace.ts";
-import { bytesOf, keyLength, keyStart } from "../../memory/record.ts";
-import { stepsPerPatternStep, stepsPerWalkedKey } from "../../work.ts";
+import type { Execution } from "../../executor/execution.ts";
+import { stepsPerPatternStep, stepsPerWalkedKey } from "../../executor/work.ts";
+import type { Keyspace } from "../../storage/keys/keyspace.ts";
+import { bytesOf, keyLength, keyStart } from "../../storage/memory/record.ts";
+import { kindOf } from "../../storage/trees/head.ts";
 
 /**
  * Walks over the keys of a database in bounded pieces, and collects matching keys, each as a bulk. Other commands may run

@@ -1,5 +1,5 @@
-import { kindNames, kindOf } from "../../collections/head.ts";
-import type { EngineCommands, Execution } from "../../execution.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { kindNames, kindOf } from "../../storage/trees/head.ts";
 import { findKey, readKey, removeRecord, renameRecord, sameArguments } from "../shared/access.ts";
 import { inspectKey } from "../shared/peek.ts";
 

@@ -5,7 +5,7 @@ import { limits } from "../../../base/limits.ts";
 import { commandNamed } from "../../../protocol/commands/table.ts";
 import type { Reply } from "../../../protocol/reply.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
-import { encodeArguments } from "../../transaction.ts";
+import { encodeArguments } from "../../executor/transaction.ts";
 
 let c: EngineClient;
 

@@ -1,4 +1,4 @@
-import type { EngineCommands, Execution } from "../../execution.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
 import { readCursor, readScanOptions } from "../shared/scan-options.ts";
 import { KeyWalk, patternTooCostly } from "./key-walk.ts";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Chance } from "../../../../test/differential/chance.ts";
-import { Span } from "../../collections/item.ts";
+import { Span } from "../../storage/trees/item.ts";
 import { Pace } from "../shared/pace.ts";
 import { ScoredMembers } from "../sorted-set/scored-members.ts";
 import { sortByWords } from "./sort-by-words.ts";

@@ -1,7 +1,7 @@
-import { kinds } from "../../collections/head.ts";
-import { Span } from "../../collections/item.ts";
-import { List } from "../../collections/list.ts";
-import type { EngineCommands, Execution } from "../../execution.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { kinds } from "../../storage/trees/head.ts";
+import { Span } from "../../storage/trees/item.ts";
+import { List } from "../../structures/collections/list.ts";
 import { readTimeout, waitFor } from "../internal/waits.ts";
 import { readArgument, replySpan, wrongType } from "../shared/access.ts";
 import { type End, move, popFirst, readEnd, readListPop } from "./push-pop.ts";

@@ -1,9 +1,9 @@
 import type { Int64 } from "../../../base/int64.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
-import { Span } from "../../collections/item.ts";
-import { List } from "../../collections/list.ts";
-import type { EngineCommands, Execution } from "../../execution.ts";
-import { stepsPerElement } from "../../work.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { stepsPerElement } from "../../executor/work.ts";
+import { Span } from "../../storage/trees/item.ts";
+import { List } from "../../structures/collections/list.ts";
 import { openToRead, openToWrite, readArgument, readInteger, replySpan } from "../shared/access.ts";
 import { ElementReply } from "../shared/element-reply.ts";
 import { answerInSlices, countBetweenRanks, isLongListing, writeKey } from "../shared/long-listing.ts";

@@ -1,6 +1,6 @@
-import { Span } from "../../collections/item.ts";
-import { List } from "../../collections/list.ts";
-import type { EngineCommands, Execution } from "../../execution.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { Span } from "../../storage/trees/item.ts";
+import { List } from "../../structures/collections/list.ts";
 import {
   nameChanges,
   openToWrite,

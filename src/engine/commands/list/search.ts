@@ -1,8 +1,8 @@
 import { limits } from "../../../base/limits.ts";
-import { Span } from "../../collections/item.ts";
-import { List } from "../../collections/list.ts";
-import type { EngineCommands, Execution } from "../../execution.ts";
-import { stepsPerElement } from "../../work.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { stepsPerElement } from "../../executor/work.ts";
+import { Span } from "../../storage/trees/item.ts";
+import { List } from "../../structures/collections/list.ts";
 import {
   openToRead,
   openToWrite,

@@ -1,6 +1,6 @@
 import { Arguments } from "../../../protocol/arguments.ts";
 import { commandNamed } from "../../../protocol/commands/table.ts";
-import type { EngineCommands, Execution } from "../../execution.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
 import { client } from "../../scripts/redis-library.ts";
 import { runsScript } from "../../scripts/route.ts";
 

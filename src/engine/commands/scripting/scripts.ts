@@ -1,10 +1,10 @@
 import { limits } from "../../../base/limits.ts";
 import { LuaError } from "../../../lua/error.ts";
-import type { EngineCommands, Execution } from "../../execution.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { stepsPerCompiledByte } from "../../executor/work.ts";
 import { nameOfScript, type Program, scriptPrograms } from "../../scripts/programs.ts";
 import { rulesOf } from "../../scripts/rules.ts";
 import { runScript } from "../../scripts/run-script.ts";
-import { stepsPerCompiledByte } from "../../work.ts";
 import { readKeyCount } from "../shared/key-count.ts";
 
 /** Scripts that clients send, and those that the cluster keeps for them: scripts/README.md. */

@@ -1,9 +1,9 @@
 import { limits } from "../../../base/limits.ts";
-import type { HashMerge } from "../../collections/hash-merge.ts";
-import { Span } from "../../collections/item.ts";
-import { MemberSet } from "../../collections/member-set.ts";
-import type { EngineCommands, Execution, Handler } from "../../execution.ts";
-import { stepsPerElement } from "../../work.ts";
+import type { EngineCommands, Execution, Handler } from "../../executor/execution.ts";
+import { stepsPerElement } from "../../executor/work.ts";
+import { Span } from "../../storage/trees/item.ts";
+import type { HashMerge } from "../../structures/collections/hash-merge.ts";
+import { MemberSet } from "../../structures/collections/member-set.ts";
 import { readCount, replySpan, syntaxError, wrongType } from "../shared/access.ts";
 import { bulkBytes, tooLong } from "../shared/element-reply.ts";
 import { carryOut, forEachBelow, type LongWork, type Steps } from "../shared/long-work.ts";

@@ -1,6 +1,6 @@
 import { copyRange, viewOf } from "../../../base/words.ts";
-import type { Span } from "../../collections/item.ts";
-import { stepsPerElement, stepsPerHashedByte } from "../../work.ts";
+import { stepsPerElement, stepsPerHashedByte } from "../../executor/work.ts";
+import type { Span } from "../../storage/trees/item.ts";
 import { sortByWords, type Worded } from "../keys/sort-by-words.ts";
 import type { Pace } from "../shared/pace.ts";
 

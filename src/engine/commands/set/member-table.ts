@@ -1,4 +1,4 @@
-import type { Span } from "../../collections/item.ts";
+import type { Span } from "../../storage/trees/item.ts";
 import { GatheredMembers } from "./gathered-members.ts";
 
 /** Gathered members, each of which is there once. A table finds them by their hashes. */

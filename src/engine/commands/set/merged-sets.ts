@@ -1,9 +1,9 @@
-import { HashMerge } from "../../collections/hash-merge.ts";
-import { HashWalk } from "../../collections/hash-walk.ts";
-import { countOf, isTree, itemBytesOf } from "../../collections/head.ts";
-import { Span } from "../../collections/item.ts";
-import type { Execution } from "../../execution.ts";
-import { stepsPerElement, stepsPerHashedByte, stepsPerLookup } from "../../work.ts";
+import type { Execution } from "../../executor/execution.ts";
+import { stepsPerElement, stepsPerHashedByte, stepsPerLookup } from "../../executor/work.ts";
+import { countOf, isTree, itemBytesOf } from "../../storage/trees/head.ts";
+import { Span } from "../../storage/trees/item.ts";
+import { HashMerge } from "../../structures/collections/hash-merge.ts";
+import { HashWalk } from "../../structures/collections/hash-walk.ts";
 import { needsSlices, type Pace } from "../shared/pace.ts";
 
 /**

@@ -1,8 +1,8 @@
 import { limits } from "../../../base/limits.ts";
-import { Span } from "../../collections/item.ts";
-import { MemberSet } from "../../collections/member-set.ts";
-import type { EngineCommands, Execution } from "../../execution.ts";
-import { stepsPerElement, stepsPerLookup } from "../../work.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { stepsPerElement, stepsPerLookup } from "../../executor/work.ts";
+import { Span } from "../../storage/trees/item.ts";
+import { MemberSet } from "../../structures/collections/member-set.ts";
 import { openToRead, openToWrite, readCount, readInteger, replySpan, syntaxError } from "../shared/access.ts";
 import { ElementReply } from "../shared/element-reply.ts";
 import { type Paused, pausesAfter, walk } from "../shared/long-walk.ts";

@@ -1,7 +1,7 @@
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
-import { Span } from "../../collections/item.ts";
-import { MemberSet } from "../../collections/member-set.ts";
-import type { EngineCommands, Execution } from "../../execution.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { Span } from "../../storage/trees/item.ts";
+import { MemberSet } from "../../structures/collections/member-set.ts";
 import {
   nameChanges,
   openToRead,

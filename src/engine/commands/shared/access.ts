@@ -1,12 +1,11 @@
 import { type Int64, parseInt64 } from "../../../base/int64.ts";
 import { limits } from "../../../base/limits.ts";
-import { usualRemoval } from "../../changes.ts";
-import { mayExpireInPart } from "../../collections/head.ts";
-import { Span } from "../../collections/item.ts";
-import type { TreeCopy } from "../../collections/tree-copy.ts";
-import type { Execution } from "../../execution.ts";
-import { clusterTimeOf } from "../../keys/deadline.ts";
-import type { Keyspace } from "../../keys/keyspace.ts";
+import type { Execution } from "../../executor/execution.ts";
+import { usualRemoval } from "../../state/changes.ts";
+import type { LeaseId } from "../../state/leases.ts";
+import { fitsRecord } from "../../state/long-arguments/joined-command.ts";
+import { clusterTimeOf } from "../../storage/keys/deadline.ts";
+import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import {
   bytesOf,
   deadlineOf,
@@ -18,10 +17,11 @@ import {
   valueLength,
   valueStart,
   viewOfPage,
-} from "../../memory/record.ts";
-import { fitsRecord } from "../../parted/joined-command.ts";
-import type { Stream } from "../../streams/stream.ts";
-import type { LeaseId } from "../../tables/leases.ts";
+} from "../../storage/memory/record.ts";
+import { mayExpireInPart } from "../../storage/trees/head.ts";
+import { Span } from "../../storage/trees/item.ts";
+import type { TreeCopy } from "../../structures/collections/tree-copy.ts";
+import type { Stream } from "../../structures/streams/stream.ts";
 
 export const syntaxError = "ERR syntax error";
 export const notAnInteger = "ERR value is not an integer or out of range";

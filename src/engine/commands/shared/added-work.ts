@@ -1,5 +1,5 @@
 import { limits } from "../../../base/limits.ts";
-import type { Execution } from "../../execution.ts";
+import type { Execution } from "../../executor/execution.ts";
 import { broughtBy } from "../../version.ts";
 
 /** Whether the command is subject to the limits and the work accounting of engine version 8. */

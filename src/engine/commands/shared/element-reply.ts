@@ -1,9 +1,9 @@
 import { limits } from "../../../base/limits.ts";
-import type { Elements } from "../../collections/elements.ts";
-import { Span } from "../../collections/item.ts";
-import type { Pack } from "../../collections/pack.ts";
-import type { Execution } from "../../execution.ts";
-import { stepsPerElement } from "../../work.ts";
+import type { Execution } from "../../executor/execution.ts";
+import { stepsPerElement } from "../../executor/work.ts";
+import { Span } from "../../storage/trees/item.ts";
+import type { Pack } from "../../storage/trees/pack.ts";
+import type { Elements } from "../../structures/collections/elements.ts";
 import { replySpan } from "./access.ts";
 import { givesUp } from "./pace.ts";
 

@@ -1,9 +1,9 @@
 import { limits } from "../../../base/limits.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
-import type { Elements } from "../../collections/elements.ts";
-import { Span } from "../../collections/item.ts";
-import type { Execution } from "../../execution.ts";
-import { stepsPerElement, stepsPerPatternStep } from "../../work.ts";
+import type { Execution } from "../../executor/execution.ts";
+import { stepsPerElement, stepsPerPatternStep } from "../../executor/work.ts";
+import { Span } from "../../storage/trees/item.ts";
+import type { Elements } from "../../structures/collections/elements.ts";
 import { patternTooCostly } from "../keys/key-walk.ts";
 import type { ScanOptions } from "./scan-options.ts";
 

@@ -1,5 +1,5 @@
 import { parseInt64 } from "../../../base/int64.ts";
-import type { Execution } from "../../execution.ts";
+import type { Execution } from "../../executor/execution.ts";
 
 /** Reads the number of keys of a script, the second argument behind the name. If it is wrong, answers the error and returns -1. */
 export function readKeyCount(

@@ -5,7 +5,7 @@ import { limits } from "../../../base/limits.ts";
 import { commandNamed } from "../../../protocol/commands/table.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { Engine } from "../../engine.ts";
-import { encodeArguments } from "../../transaction.ts";
+import { encodeArguments } from "../../executor/transaction.ts";
 
 /** Small slices, so that a thousand elements take many of them. */
 Object.assign(limits, { elementsAtOnce: 50, elementsPerSlice: 50 });

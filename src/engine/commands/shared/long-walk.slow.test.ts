@@ -9,8 +9,8 @@ import {
 } from "../../../../test/support/engine/harness.ts";
 import { limits } from "../../../base/limits.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
+import { encodeArguments } from "../../executor/transaction.ts";
 import { stateHash } from "../../snapshot/state-hash.ts";
-import { encodeArguments } from "../../transaction.ts";
 
 /** Runs a part of a test with other limits. */
 function withLimits<Result>(other: Partial<Record<keyof typeof limits, number>>, run: () => Result): Result {

@@ -1,7 +1,7 @@
 import { limits } from "../../../base/limits.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
-import type { Elements } from "../../collections/elements.ts";
-import type { Execution } from "../../execution.ts";
+import type { Execution } from "../../executor/execution.ts";
+import type { Elements } from "../../structures/collections/elements.ts";
 import { nameChanges } from "./access.ts";
 import { KeptExecution } from "./long-work.ts";
 import { givesUp, isLongRange, needsSlices } from "./pace.ts";

@@ -2,11 +2,11 @@ import { limits } from "../../../base/limits.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import type { Command } from "../../../protocol/commands/row.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
-import { treeBytesOf } from "../../collections/size.ts";
 import type { Engine } from "../../engine.ts";
-import type { Execution, Handler, Slice } from "../../execution.ts";
-import type { Keyspace } from "../../keys/keyspace.ts";
-import { stepsPerLookup } from "../../work.ts";
+import type { Execution, Handler, Slice } from "../../executor/execution.ts";
+import { stepsPerLookup } from "../../executor/work.ts";
+import type { Keyspace } from "../../storage/keys/keyspace.ts";
+import { treeBytesOf } from "../../structures/collections/size.ts";
 import { isContained } from "./added-work.ts";
 import { givesUp, Pace } from "./pace.ts";
 

@@ -8,8 +8,8 @@ import {
 import { commandOf, decode, newestClient, show, type Word } from "../../../../test/support/engine/harness.ts";
 import { limits } from "../../../base/limits.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
+import { applyTransaction, encodeArguments } from "../../executor/transaction.ts";
 import { stateHash } from "../../snapshot/state-hash.ts";
-import { applyTransaction, encodeArguments } from "../../transaction.ts";
 
 const c = newestClient();
 addAllCollections(c.engine);

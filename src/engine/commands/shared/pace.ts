@@ -1,6 +1,6 @@
 import { limits } from "../../../base/limits.ts";
-import type { Elements } from "../../collections/elements.ts";
-import type { Execution } from "../../execution.ts";
+import type { Execution } from "../../executor/execution.ts";
+import type { Elements } from "../../structures/collections/elements.ts";
 
 /**
  * Tells a long command when to pause: whenever it has counted the work of one slice (work.ts). So it pauses after fewer elements if

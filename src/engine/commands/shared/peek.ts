@@ -1,4 +1,4 @@
-import type { Execution } from "../../execution.ts";
+import type { Execution } from "../../executor/execution.ts";
 
 /** Finds the key that an argument names without counting that as a use: the key is evicted no later for it. 0: it is absent. */
 export function peekKey({ args, keyspace }: Execution, index: number): number {

@@ -1,6 +1,6 @@
 import { limits } from "../../../base/limits.ts";
-import type { Execution } from "../../execution.ts";
-import { stepsPerDraw } from "../../work.ts";
+import type { Execution } from "../../executor/execution.ts";
+import { stepsPerDraw } from "../../executor/work.ts";
 import { readInteger, syntaxError } from "./access.ts";
 import { type Paused, pausesAfter } from "./long-walk.ts";
 

@@ -1,7 +1,7 @@
 import type { Glob } from "../../../base/glob.ts";
 import { limits } from "../../../base/limits.ts";
-import { kindNames } from "../../collections/head.ts";
-import type { Execution } from "../../execution.ts";
+import type { Execution } from "../../executor/execution.ts";
+import { kindNames } from "../../storage/trees/head.ts";
 import { readPattern } from "../keys/key-walk.ts";
 import { readInteger, syntaxError } from "./access.ts";
 

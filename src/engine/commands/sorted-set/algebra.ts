@@ -1,6 +1,6 @@
-import type { HashMerge } from "../../collections/hash-merge.ts";
-import { Span } from "../../collections/item.ts";
-import type { EngineCommands, Execution, Handler } from "../../execution.ts";
+import type { EngineCommands, Execution, Handler } from "../../executor/execution.ts";
+import { Span } from "../../storage/trees/item.ts";
+import type { HashMerge } from "../../structures/collections/hash-merge.ts";
 import {
   eachMerged,
   fewMembers,

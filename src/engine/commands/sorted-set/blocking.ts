@@ -1,9 +1,9 @@
 import { formatDouble } from "../../../base/double.ts";
-import { kinds } from "../../collections/head.ts";
-import { Span } from "../../collections/item.ts";
-import { SortedSet } from "../../collections/sorted-set.ts";
-import type { EngineCommands, Execution } from "../../execution.ts";
-import { stepsPerHashedByte } from "../../work.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { stepsPerHashedByte } from "../../executor/work.ts";
+import { kinds } from "../../storage/trees/head.ts";
+import { Span } from "../../storage/trees/item.ts";
+import { SortedSet } from "../../structures/collections/sorted-set.ts";
 import { readTimeout, waitFor } from "../internal/waits.ts";
 import { readArgument, replySpan, wrongType } from "../shared/access.ts";
 import { popMembers, readMemberPop } from "./pops.ts";

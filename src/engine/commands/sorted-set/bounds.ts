@@ -1,8 +1,8 @@
 import type { Int64 } from "../../../base/int64.ts";
 import { readDouble as parseBound } from "../../../base/parse-double.ts";
-import { Span } from "../../collections/item.ts";
-import type { SortedSet } from "../../collections/sorted-set.ts";
-import type { Execution } from "../../execution.ts";
+import type { Execution } from "../../executor/execution.ts";
+import { Span } from "../../storage/trees/item.ts";
+import type { SortedSet } from "../../structures/collections/sorted-set.ts";
 import { readInteger } from "../shared/access.ts";
 
 /** Elements of a sorted set: those with `from` to `to` − 1 elements before them. */

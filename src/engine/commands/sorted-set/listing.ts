@@ -1,9 +1,9 @@
 import { formatDigits, formatDouble } from "../../../base/double.ts";
 import { limits } from "../../../base/limits.ts";
-import { Item, Span } from "../../collections/item.ts";
-import { SortedSet } from "../../collections/sorted-set.ts";
-import type { EngineCommands, Execution } from "../../execution.ts";
-import { stepsPerDraw } from "../../work.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { stepsPerDraw } from "../../executor/work.ts";
+import { Item, Span } from "../../storage/trees/item.ts";
+import { SortedSet } from "../../structures/collections/sorted-set.ts";
 import { openToRead, replySpan } from "../shared/access.ts";
 import { type Scanned, scanElements } from "../shared/element-scan.ts";
 import { type Paused, walk } from "../shared/long-walk.ts";

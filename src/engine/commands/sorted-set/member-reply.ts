@@ -1,10 +1,10 @@
 import { formatDouble } from "../../../base/double.ts";
 import { limits } from "../../../base/limits.ts";
-import type { Elements } from "../../collections/elements.ts";
-import type { Span } from "../../collections/item.ts";
-import { scoreOf } from "../../collections/scores.ts";
-import type { Execution } from "../../execution.ts";
-import { stepsPerElement } from "../../work.ts";
+import type { Execution } from "../../executor/execution.ts";
+import { stepsPerElement } from "../../executor/work.ts";
+import type { Span } from "../../storage/trees/item.ts";
+import { scoreOf } from "../../storage/trees/scores.ts";
+import type { Elements } from "../../structures/collections/elements.ts";
 import { answerInSlices, writeKey } from "../shared/long-listing.ts";
 import { givesUp } from "../shared/pace.ts";
 import type { Part } from "./bounds.ts";

@@ -1,6 +1,6 @@
-import { Span } from "../../collections/item.ts";
-import { SortedSet } from "../../collections/sorted-set.ts";
-import type { EngineCommands, Execution } from "../../execution.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { Span } from "../../storage/trees/item.ts";
+import { SortedSet } from "../../structures/collections/sorted-set.ts";
 import { openToWrite, readArgument, readCount, replySpan, syntaxError, wrongType } from "../shared/access.ts";
 import { mostToPop, type Paused, walk } from "../shared/long-walk.ts";
 import { Pace } from "../shared/pace.ts";

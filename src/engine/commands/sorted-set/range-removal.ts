@@ -1,8 +1,8 @@
 import { limits } from "../../../base/limits.ts";
-import type { List } from "../../collections/list.ts";
-import type { SortedSet } from "../../collections/sorted-set.ts";
-import type { Execution } from "../../execution.ts";
-import { stepsOfChanges, stepsPerHashedByte } from "../../work.ts";
+import type { Execution } from "../../executor/execution.ts";
+import { stepsOfChanges, stepsPerHashedByte } from "../../executor/work.ts";
+import type { List } from "../../structures/collections/list.ts";
+import type { SortedSet } from "../../structures/collections/sorted-set.ts";
 import type { Paused } from "../shared/long-walk.ts";
 
 /** Removes members of a sorted set from one rank on. All members go at once, with the key: no pause may follow then. */

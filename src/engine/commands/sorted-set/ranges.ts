@@ -1,7 +1,7 @@
 import type { Int64 } from "../../../base/int64.ts";
-import type { Span } from "../../collections/item.ts";
-import { SortedSet } from "../../collections/sorted-set.ts";
-import type { EngineCommands, Execution } from "../../execution.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { Span } from "../../storage/trees/item.ts";
+import { SortedSet } from "../../structures/collections/sorted-set.ts";
 import { stepsToGather } from "../set/gathered-members.ts";
 import { openToRead, openToWrite, readInteger, syntaxError, wrongType } from "../shared/access.ts";
 import { countBetweenRanks, isLongListing } from "../shared/long-listing.ts";

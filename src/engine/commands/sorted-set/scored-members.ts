@@ -1,4 +1,4 @@
-import type { Span } from "../../collections/item.ts";
+import type { Span } from "../../storage/trees/item.ts";
 import { sortByWords, type Worded } from "../keys/sort-by-words.ts";
 import { MemberTable } from "../set/member-table.ts";
 import type { Pace } from "../shared/pace.ts";

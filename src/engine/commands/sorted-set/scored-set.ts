@@ -1,8 +1,8 @@
-import { kindOf, kinds } from "../../collections/head.ts";
-import { Span } from "../../collections/item.ts";
-import { MemberSet } from "../../collections/member-set.ts";
-import { SortedSet } from "../../collections/sorted-set.ts";
-import type { Keyspace } from "../../keys/keyspace.ts";
+import type { Keyspace } from "../../storage/keys/keyspace.ts";
+import { kindOf, kinds } from "../../storage/trees/head.ts";
+import { Span } from "../../storage/trees/item.ts";
+import { MemberSet } from "../../structures/collections/member-set.ts";
+import { SortedSet } from "../../structures/collections/sorted-set.ts";
 
 /** Reads a sorted set, or a set as a sorted set whose scores are all 1. */
 export class ScoredSet {

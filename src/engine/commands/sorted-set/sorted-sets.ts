@@ -1,11 +1,11 @@
 import { formatDouble } from "../../../base/double.ts";
 import { parseDouble } from "../../../base/parse-double.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
-import { type ChangeNames, usualRemoval } from "../../changes.ts";
-import { Span } from "../../collections/item.ts";
-import { SortedSet } from "../../collections/sorted-set.ts";
-import type { EngineCommands, Execution } from "../../execution.ts";
-import { stepsOfChanges } from "../../work.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { stepsOfChanges } from "../../executor/work.ts";
+import { type ChangeNames, usualRemoval } from "../../state/changes.ts";
+import { Span } from "../../storage/trees/item.ts";
+import { SortedSet } from "../../structures/collections/sorted-set.ts";
 import { openToRead, openToWrite, readArgument, syntaxError } from "../shared/access.ts";
 
 /** Commands on members of a sorted set that the request names. */

@@ -1,6 +1,6 @@
 import { StreamId } from "../../../base/stream-id.ts";
-import type { Execution } from "../../execution.ts";
-import { type References, references, type Trim } from "../../streams/trim.ts";
+import type { Execution } from "../../executor/execution.ts";
+import { type References, references, type Trim } from "../../structures/streams/trim.ts";
 import { readInteger } from "../shared/access.ts";
 
 const invalidId = "ERR Invalid stream ID specified as stream command argument";

@@ -1,12 +1,12 @@
 import type { Int64 } from "../../../base/int64.ts";
 import { StreamId } from "../../../base/stream-id.ts";
-import { Span } from "../../collections/item.ts";
-import type { EngineCommands, Execution } from "../../execution.ts";
-import { Consumer } from "../../streams/consumer.ts";
-import { Group, unknown } from "../../streams/group.ts";
-import { removeConsumer, removeGroup } from "../../streams/removal.ts";
-import { Stream } from "../../streams/stream.ts";
-import { stepsPerChange } from "../../work.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { stepsPerChange } from "../../executor/work.ts";
+import { Span } from "../../storage/trees/item.ts";
+import { Consumer } from "../../structures/streams/consumer.ts";
+import { Group, unknown } from "../../structures/streams/group.ts";
+import { removeConsumer, removeGroup } from "../../structures/streams/removal.ts";
+import { Stream } from "../../structures/streams/stream.ts";
 import { readArgument, readInteger, wrongType } from "../shared/access.ts";
 import { readEnd, readId } from "./arguments.ts";
 

@@ -1,12 +1,12 @@
 import { StreamId } from "../../../base/stream-id.ts";
-import { Span } from "../../collections/item.ts";
-import type { EngineCommands, Execution } from "../../execution.ts";
-import { Consumer } from "../../streams/consumer.ts";
-import { Group, pendingOf } from "../../streams/group.ts";
-import { Pending } from "../../streams/pending.ts";
-import { IdKey } from "../../streams/rows.ts";
-import { Stream } from "../../streams/stream.ts";
-import { stepsPerElement } from "../../work.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { stepsPerElement } from "../../executor/work.ts";
+import { Span } from "../../storage/trees/item.ts";
+import { Consumer } from "../../structures/streams/consumer.ts";
+import { Group, pendingOf } from "../../structures/streams/group.ts";
+import { Pending } from "../../structures/streams/pending.ts";
+import { IdKey } from "../../structures/streams/rows.ts";
+import { Stream } from "../../structures/streams/stream.ts";
 import { isTooLong } from "../hash/listing.ts";
 import {
   openToReadStream,

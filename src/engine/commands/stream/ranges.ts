@@ -1,10 +1,10 @@
 import { limits } from "../../../base/limits.ts";
 import { StreamId } from "../../../base/stream-id.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
-import type { EngineCommands, Execution } from "../../execution.ts";
-import { EntryWalk } from "../../streams/entry-walk.ts";
-import { Stream } from "../../streams/stream.ts";
-import { stepsPerElement } from "../../work.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { stepsPerElement } from "../../executor/work.ts";
+import { EntryWalk } from "../../structures/streams/entry-walk.ts";
+import { Stream } from "../../structures/streams/stream.ts";
 import { isTooLong, refuseLength } from "../hash/listing.ts";
 import { openToReadStream, readInteger, syntaxError } from "../shared/access.ts";
 import { KeptExecution } from "../shared/long-work.ts";

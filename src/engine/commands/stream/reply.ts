@@ -3,7 +3,7 @@ import { unsigned } from "../../../base/stream-id.ts";
 import { viewOf } from "../../../base/words.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { writeNumber, writeText } from "../../../protocol/text-bytes.ts";
-import { type Block, EntryText } from "../../streams/block.ts";
+import { type Block, EntryText } from "../../structures/streams/block.ts";
 
 /** Writes an id as a bulk: `ms-sequence`. */
 export function replyId(out: ReplyWriter, id: StreamId): void {

@@ -1,4 +1,4 @@
-import type { Execution } from "../../execution.ts";
+import type { Execution } from "../../executor/execution.ts";
 
 /**
  * Whether a command has counted more work than its transaction or its script has left. That one is undone or stopped then, so the

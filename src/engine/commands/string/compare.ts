@@ -1,5 +1,5 @@
-import type { EngineCommands, Execution } from "../../execution.ts";
-import { bytesOf, isCollection, modifiedOf, valueLength, valueStart } from "../../memory/record.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { bytesOf, isCollection, modifiedOf, valueLength, valueStart } from "../../storage/memory/record.ts";
 import {
   findKey,
   findString,

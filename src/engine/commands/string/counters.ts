@@ -7,8 +7,8 @@ import {
   zeroLongDouble,
 } from "../../../base/long-double.ts";
 import { writeNumber, writeText } from "../../../protocol/text-bytes.ts";
-import type { EngineCommands, Execution } from "../../execution.ts";
-import { bytesOf, valueLength, valueStart } from "../../memory/record.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { bytesOf, valueLength, valueStart } from "../../storage/memory/record.ts";
 import { findString, notAnInteger, putBytes, readInteger, replyInteger } from "../shared/access.ts";
 import { addWork } from "../shared/added-work.ts";
 

@@ -1,5 +1,5 @@
-import type { EngineCommands, Execution } from "../../execution.ts";
-import { bytesOf, valueLength, valueStart } from "../../memory/record.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { bytesOf, valueLength, valueStart } from "../../storage/memory/record.ts";
 import { findString, growValue, putArgument, readInteger } from "../shared/access.ts";
 
 /** Commands that change a part of a string. */

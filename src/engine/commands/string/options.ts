@@ -1,7 +1,7 @@
 import { limits } from "../../../base/limits.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
-import type { Execution } from "../../execution.ts";
-import { calendarDeadline } from "../../keys/deadline.ts";
+import type { Execution } from "../../executor/execution.ts";
+import { calendarDeadline } from "../../storage/keys/deadline.ts";
 import { readInteger, syntaxError } from "../shared/access.ts";
 import { readRevision } from "./compare.ts";
 

@@ -1,5 +1,5 @@
-import type { EngineCommands, Execution } from "../../execution.ts";
-import { deadlineOf, modifiedOf } from "../../memory/record.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { deadlineOf, modifiedOf } from "../../storage/memory/record.ts";
 import {
   clearDeadline,
   findKey,

@@ -1,7 +1,7 @@
 import type { Int64 } from "../../../base/int64.ts";
 import { limits } from "../../../base/limits.ts";
-import type { EngineCommands, Execution } from "../../execution.ts";
-import { bytesOf, isCollection, valueLength, valueStart, viewOfPage } from "../../memory/record.ts";
+import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { bytesOf, isCollection, valueLength, valueStart, viewOfPage } from "../../storage/memory/record.ts";
 import {
   readInteger,
   readKey,

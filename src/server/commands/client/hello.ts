@@ -1,4 +1,4 @@
-import { defaultUser } from "../../../engine/users/users.ts";
+import { defaultUser } from "../../../engine/state/users/users.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import { isLedBySelf, standingOf } from "../../cluster/standing.ts";
 import type { ClientContext, LocalHandler } from "../../context.ts";

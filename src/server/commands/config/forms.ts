@@ -1,4 +1,4 @@
-import type { FormLimits } from "../../../engine/collections/forms.ts";
+import type { FormLimits } from "../../../engine/structures/collections/forms.ts";
 import type { Parameter } from "./parameters.ts";
 import { type Reading, readMemory, readNumber, readWord } from "./values.ts";
 

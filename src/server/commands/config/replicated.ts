@@ -1,4 +1,4 @@
-import { defaultUser } from "../../../engine/users/users.ts";
+import { defaultUser } from "../../../engine/state/users/users.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import { commandNamed } from "../../../protocol/commands/table.ts";
 import { ReplyError } from "../../../protocol/reply.ts";

@@ -1,0 +1,101 @@
+import type { Arguments } from "../../protocol/arguments.ts";
+import type { Command } from "../../protocol/commands/row.ts";
+import type { ReplyWriter } from "../../protocol/reply-writer.ts";
+import type { Engine } from "../engine.ts";
+import type { ChangeNames } from "../state/changes.ts";
+import type { Keyspace } from "../storage/keys/keyspace.ts";
+
+/**
+ * What a handler sees while it carries out one command. The engine reuses the object, so a handler keeps nothing of it.
+ *
+ * A handler checks everything first, then changes keys, then writes exactly one reply. Replies and changes depend on the
+ * arguments, the keys and `now` alone, never on where a record lies in memory, so that all members do the same. (Only
+ * RANDOMKEY outside a transaction may answer differently on another member.)
+ */
+export interface Execution {
+  readonly engine: Engine;
+  readonly command: Command;
+  readonly args: Arguments;
+  readonly out: ReplyWriter;
+  /** The selected database. */
+  readonly keyspace: Keyspace;
+  readonly db: number;
+  /** Cluster time of the entry, or of the read, in ms since 1970. */
+  readonly now: number;
+  /** Collects items whose number must stand before them in the reply. A handler empties it before use. */
+  readonly scratch: ReplyWriter;
+  /** Whether the command may answer in slices: false inside a transaction, and from the start of a script on. */
+  maySlice: boolean;
+  /**
+   * Number of random draws so far, from which the next one is made; the handler that draws adds one. Inside a transaction
+   * the count starts from the revision, so that every member draws the same.
+   */
+  draws: number;
+  /**
+   * Steps of work that the handler has counted for this command (work.ts). A handler that copies values or walks over
+   * keys adds their steps. The bytes and keys of the request are counted by the engine.
+   */
+  work: number;
+  /** Steps of work that the command may take, in a transaction or as a read. Scripts and walks stop beyond it. */
+  readonly workLeft: number;
+  /** Set by a handler that changed something: then the command takes a revision. */
+  changed: boolean;
+  /**
+   * Set by a long command that writes its reply later. The replica calls the slice until it returns true, and lets others have
+   * a turn in between: any command beside a long read, and only reads beside a long write.
+   */
+  slice: Slice | undefined;
+}
+
+/** Does one slice of a long command. Returns true when the reply is written. With `isGone` nobody takes it: a read ends at once. */
+export type Slice = (isGone?: boolean) => boolean;
+export type Handler = (x: Execution) => void;
+
+/**
+ * A command of the engine: its handler, and what must be known before and after it runs. Each command states its room
+ * and its changes, since a wrong default would go unnoticed until memory is full or a listener misses an event.
+ */
+export interface EngineCommand {
+  readonly run: Handler;
+  /**
+   * Carries out a command that has waited, for the key at this place of its arguments. Returns false, and has changed and answered
+   * nothing, if the key has nothing for it: waiting/README.md.
+   */
+  readonly serve?: (x: Execution, key: number) => boolean;
+  readonly room: Room;
+  /**
+   * Event names of its changes, as in Redis' keyspace notifications. A single name is for keys that the command sets;
+   * keys that it removes are then reported as "del".
+   */
+  readonly changes: "nothing" | (string & {}) | ChangeNames;
+  /**
+   * The command may answer in slices: Execution.slice. A function tells how many elements the command looks at in
+   * collections of the given sizes, one for each of its keys; then it answers in slices if they are many.
+   */
+  readonly isLong?: true | ((counts: readonly number[], args: Arguments) => number);
+  /** The command is a transaction of its own: a script. If it takes too much work, all that it has changed is undone. */
+  readonly isTransaction?: true;
+  /** The command reads ranges of keys, and answers in slices while the keys are not in order yet: `inOrder`. */
+  readonly needsOrder?: true;
+  /**
+   * The engine version that all members need before the command may stand in the log, from `broughtBy` (version.ts). A
+   * member that does not know a command stops at it. Reads need it too, since a transaction holds them. Absent for the
+   * commands of the first release, and in families that `commands/index.ts` lists under their version.
+   */
+  readonly since?: number;
+}
+
+/**
+ * What a command may write to new places in memory, from which the engine computes how much room to ask for:
+ *
+ *     none      nothing: the command reads or removes
+ *     request   values from its request, one for each of its keys
+ *     elements  elements of a collection: those that its request names, or neighbours that it removes
+ *     value     a value of any size that is stored already: the command copies it, or changes it in part
+ *     result    a new collection with elements of others, or changes all over one: SUNIONSTORE, LREM
+ *     script    as much as a whole transaction
+ */
+export type Room = "none" | "request" | "elements" | "value" | "result" | "script";
+
+/** Commands by the full name of their row. */
+export type EngineCommands = Readonly<Record<string, EngineCommand>>;

@@ -1,0 +1,61 @@
+import { Arguments } from "../../protocol/arguments.ts";
+import { numberArguments } from "../../protocol/commands/families/session.ts";
+import { readWholeCommand } from "../../protocol/whole-command.ts";
+import { batchHeaderBytes } from "./batch.ts";
+import { isNumbered, isTransactionAt, transactionWord } from "./item-words.ts";
+import type { Watched } from "./transaction.ts";
+
+/** A command in a log entry, as it was sent. The words are views of the entry's payload. */
+export interface LoggedCommand {
+  readonly db: number;
+  readonly words: readonly Buffer[];
+  /** Only for MULTI: the transaction is carried out if these keys still have these revisions. */
+  readonly watched: readonly Watched[];
+}
+
+/**
+ * Lists the commands of an entry for people to read. A transaction is shown between MULTI and EXEC. Works without the
+ * table of commands, and so also for commands of later versions.
+ */
+export function* loggedCommands(payload: Buffer): Generator<LoggedCommand> {
+  const args = new Arguments();
+  for (let at = batchHeaderBytes; at < payload.length; ) {
+    const db = payload[at]!;
+    at = readWholeCommand(payload, at + 1, args);
+    if (isTransactionAt(args, 0)) yield* transaction(db, args);
+    else if (isNumbered(args) && isTransactionAt(args, numberArguments)) yield* numberedTransaction(db, args);
+    else yield { db, words: wordsOf(args), watched: [] };
+  }
+}
+
+/** Lists a numbered transaction. SESSION ID with its numbers is shown in front of MULTI. */
+function* numberedTransaction(db: number, args: Arguments): Generator<LoggedCommand> {
+  const item = new Arguments();
+  item.takeRest(args, numberArguments);
+  const number = wordsOf(args).slice(0, numberArguments);
+  for (const command of transaction(db, item)) {
+    const isFirst = command.words[0] === multi;
+    yield isFirst ? { ...command, words: [...number, multi] } : command;
+  }
+}
+
+/** Lists the commands of an item EXEC watched (db key revision)… (db command)…, which transaction.ts describes. */
+function* transaction(db: number, item: Arguments): Generator<LoggedCommand> {
+  const first = 2 + Number(item.text(1)) * 3;
+  const watched: Watched[] = [];
+  for (let i = 2; i < first; i += 3)
+    watched.push({ db: Number(item.text(i)), key: item.copyOf(i + 1), revision: Number(item.text(i + 2)) });
+  yield { db, words: [multi], watched };
+  const args = new Arguments();
+  for (let i = first; i < item.count; i += 2) {
+    readWholeCommand(item.bytes, item.start[i + 1]!, args);
+    yield { db: Number(item.text(i)), words: wordsOf(args), watched: [] };
+  }
+  yield { db, words: [transactionWord], watched: [] };
+}
+
+function wordsOf(args: Arguments): Buffer[] {
+  return Array.from({ length: args.count }, (_, i) => args.bytes.subarray(args.start[i]!, args.end[i]!));
+}
+
+const multi: Buffer = Buffer.from("MULTI");

@@ -1,0 +1,46 @@
+import type { Arguments } from "../../protocol/arguments.ts";
+import { numberArguments } from "../../protocol/commands/families/session.ts";
+import { findCommand } from "../../protocol/commands/table.ts";
+import type { Engine } from "../engine.ts";
+import { isTransactionAt } from "./item-words.ts";
+
+const skippedReply =
+  "-ERR an operator skipped this command because it crashed the server: it was not applied\r\n";
+
+/**
+ * Replaces the execution of a logged command that an operator has skipped. The session of a numbered write stores an error as the
+ * reply: otherwise the client's retry would execute the command after all.
+ */
+export function skipCommand({ sessions }: Engine, args: Arguments): void {
+  const at = afterMemberPrefix(args);
+  if (!isNumberedAt(args, at)) return;
+  const [id, sequence, low] = [2, 3, 4].map((i) => Number(args.text(at + i))) as [number, number, number];
+  const session = sessions.find(id);
+  if (session === undefined || !Number.isSafeInteger(sequence) || !(low <= sequence)) return;
+  sessions.use(session, Math.floor(low));
+  if (sequence >= session.low && !session.replies.has(sequence) && sessions.writeRefusal(session) === "")
+    sessions.keep(session, sequence, skippedReply);
+}
+
+/** The name of the command that the client sent, in upper case. Arguments are omitted because they may contain secrets. */
+export function loggedName(args: Arguments): string {
+  let at = afterMemberPrefix(args);
+  if (isNumberedAt(args, at)) at += numberArguments;
+  if (isTransactionAt(args, at)) return "MULTI/EXEC";
+  const command = findCommand(args, at);
+  const isWrappedScript = args.is(at, "kvorum") && command?.scriptAt !== undefined;
+  const sent = isWrappedScript ? findCommand(args, at + command.scriptAt) : command;
+  return sent?.fullName.replace("|", " ").toUpperCase() ?? "unknown command";
+}
+
+/** Index of the first argument after KVORUM WAIT or KVORUM JOIN, which a member puts before a client's command; 0 without them. */
+function afterMemberPrefix(args: Arguments): number {
+  const prefixWords = 4;
+  const hasPrefix =
+    args.count > prefixWords && args.is(0, "kvorum") && (args.is(1, "wait") || args.is(1, "join"));
+  return hasPrefix ? prefixWords : 0;
+}
+
+function isNumberedAt(args: Arguments, at: number): boolean {
+  return args.count > at + numberArguments && args.is(at, "session") && args.is(at + 1, "id");
+}

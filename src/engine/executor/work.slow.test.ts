@@ -1,0 +1,169 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Chance } from "../../../test/differential/chance.ts";
+import {
+  addAllCollections,
+  addCollections,
+  carryOut,
+  filled,
+  itemOf,
+  makers,
+  ordinary,
+  passingCommands,
+  shareOfTime,
+  type Words,
+} from "../../../test/support/engine/costly-transactions.ts";
+import { dump, firstDifference } from "../../../test/support/engine/dump.ts";
+import { EngineClient, newestClient } from "../../../test/support/engine/harness.ts";
+import { anyWrite } from "../../../test/support/engine/random-writes.ts";
+import { slowness } from "../../../test/support/engine/work.ts";
+import { limits } from "../../base/limits.ts";
+import { commandNamed } from "../../protocol/commands/table.ts";
+import { Engine } from "../engine.ts";
+import { loadChunk } from "../snapshot/chunk.ts";
+import { Image } from "../snapshot/image.ts";
+import { stateHash } from "../snapshot/state-hash.ts";
+import { broughtBy } from "../version.ts";
+
+/**
+ * Finds commands that do not count their work at all (a walk over keys, a copy of values): their transaction takes many
+ * times too long on any machine. `npm run bench -- --only command-cost` measures how well the counted work fits.
+ */
+const sharesMax = 10;
+const tries = 5;
+
+for (const [what, make] of Object.entries(makers)) {
+  test(`a transaction as long as may be does not hold up others for long: ${what}`, () => {
+    let shares = Number.POSITIVE_INFINITY;
+    for (let i = 0; i < tries && shares > sharesMax; i++)
+      shares = Math.min(shares, shareOfTime(make) / slowness());
+    assert.ok(shares <= sharesMax, `${shares.toFixed(2)} times as long`);
+  });
+}
+
+test("nor does a transaction of commands that pass whole collections", () => {
+  // Each of the transactions is undone, so one engine serves all.
+  const engine = newestClient().engine;
+  addAllCollections(engine);
+  const slow = slowness();
+  for (const line of passingCommands) {
+    const words = line.split(" ");
+    let shares = shareOfTime(() => words, engine) / slow;
+    for (let i = 1; i < tries && shares > sharesMax; i++)
+      shares = shareOfTime(() => words, engine) / slowness();
+    assert.ok(shares <= sharesMax, `${line}: ${shares.toFixed(2)} times as long`);
+  }
+});
+
+test("the usual transactions of as many commands as there may be are carried out", () => {
+  const engine = filled();
+  const plain = ["SET of a new key", "GET", "INCR", "DEL"].map((what) => [what, makers[what]!] as const);
+  for (const [what, make] of [...Object.entries(ordinary), ...plain]) {
+    addCollections(engine, make(0));
+    const queued = Array.from({ length: limits.transactionCommandsMax }, (_, i) => make(i));
+    assert.match(carryOut(engine, itemOf(queued)), /^\*10000\r\n/, what);
+  }
+});
+
+test("before all members know the bound, a transaction is carried out however long it takes", () => {
+  const engine = new Engine([1, 2]);
+  assert.ok(engine.version < broughtBy.boundedTransactions);
+  engine.advance(1_700_000_000_000, 0);
+  const large = Buffer.alloc(limits.elementBytesMax, "v");
+  carryOut(engine, itemOf([["SET", "large", large]]));
+  const copies = Array.from({ length: 4 }, (_, i): Words => ["COPY", "large", `copy:${i}`]);
+  // So the member that a client has sent it to tries it before it is proposed.
+  const before = [dump(engine), stateHash(engine)];
+  const exec = commandNamed("exec")!;
+  assert.equal(engine.staysInBounds(exec, itemOf(copies)), false);
+  assert.equal(engine.staysInBounds(exec, itemOf(copies.slice(2))), true);
+  assert.deepEqual([dump(engine), stateHash(engine)], before);
+  assert.match(carryOut(engine, itemOf(copies)), /^\*4\r\n/);
+});
+
+test("transactions that empty databases keep no memory", () => {
+  const { engine } = member();
+  const pages = new Set<number>();
+  for (let i = 0; i < 300; i++) {
+    const value = Buffer.alloc(2_000, "v");
+    carryOut(
+      engine,
+      itemOf([["FLUSHDB"], ["SET", "a", value], ["FLUSHALL"], ["SET", "b", value], ["SWAPDB", 0, 1]]),
+    );
+    if (i > 10) pages.add(engine.residentBytes);
+  }
+  assert.ok(pages.size < 10 && Math.max(...pages) < 64 * 1_048_576, [...pages].join());
+});
+
+/** A command that makes any transaction too costly. */
+const tooMuch: Words = ["LCS", "long", "long"];
+const long: string = "ab".repeat(1_000);
+
+function member(): EngineClient {
+  const client = new EngineClient();
+  client.engine.raiseVersion(broughtBy.boundedTransactions);
+  client.run("SET", "long", long);
+  return client;
+}
+
+test("a transaction that is undone leaves everything as it was, also in an image that is taken meanwhile", () => {
+  const chance = new Chance(11);
+  let undone = 0;
+  for (let round = 0; round < 60; round++) {
+    const client = member();
+    const { engine } = client;
+    for (let i = 0; i < 40; i++) client.run(...anyWrite(chance));
+    const expected = dump(engine);
+    const image = new Image(engine);
+    image.next(chance.below(10));
+    for (let i = 0; i < 6; i++) {
+      const before = [dump(engine), stateHash(engine)] as const;
+      const isTooMuch = chance.percent(60);
+      const queued: Words[] = Array.from({ length: 1 + chance.below(20) }, () => anyWrite(chance));
+      if (isTooMuch) queued.push(["SET", "long", long], tooMuch, tooMuch, tooMuch);
+      const reply = carryOut(engine, itemOf(queued));
+      if (reply.startsWith("-EXECABORT")) {
+        undone++;
+        assert.equal(firstDifference(dump(engine), before[0]), undefined, `round ${round}`);
+        assert.equal(stateHash(engine), before[1]);
+      } else if (!isTooMuch) assert.match(reply, /^\*/);
+      if (chance.percent(30)) client.now += 20;
+      if (chance.percent(30)) engine.advance(client.now, 5);
+      image.next(chance.below(10));
+    }
+    while (image.next(1_000));
+    const copy = new Engine([1, 2]);
+    copy.begin(image.revision, image.now, [], engine.version);
+    for (let chunk = image.take(); chunk !== undefined; chunk = image.take())
+      loadChunk(copy, Buffer.concat(chunk));
+    image.close();
+    assert.equal(firstDifference(dump(copy), expected), undefined, `the image of round ${round}`);
+  }
+  assert.ok(undone > 100, `${undone} were undone`);
+});
+
+test("whether a transaction is undone does not depend on how a member came to its keys", () => {
+  const chance = new Chance(5);
+  const verdicts = new Set<boolean>();
+  for (let round = 0; round < 40; round++) {
+    const [one, other] = [member(), member()];
+    const size = 100_000 + chance.below(6_000_000);
+    one.run("SET", "k", Buffer.alloc(size, "v"));
+    // This member has the value in a place with room for more.
+    for (let at = 0; at < size; at += 400_000)
+      other.run("SETRANGE", "k", at, Buffer.alloc(Math.min(400_000, size - at), "v"));
+    other.run("SET", "k", Buffer.alloc(size, "v"));
+    const queued = Array.from({ length: 1 + chance.below(12) }, (): Words => {
+      return chance.pick([
+        ["APPEND", "k", "x"],
+        ["EXPIRE", "k", 100],
+        ["PERSIST", "k"],
+        ["GET", "k"],
+      ]);
+    });
+    const replies = [one, other].map(({ engine }) => carryOut(engine, itemOf(queued)));
+    assert.equal(replies[0], replies[1], `round ${round}`);
+    verdicts.add(replies[0]!.startsWith("-"));
+  }
+  assert.equal(verdicts.size, 2, "some are undone, and some are not");
+});

@@ -1,9 +1,0 @@
-import type { Span } from "../collections/item.ts";
-import type { Arena } from "./arena.ts";
-import { bytesOf, keyLength, keyStart, viewOfPage } from "./record.ts";
-
-/** Lets a span name the key of a record, where it lies. */
-export function readKeyOf(arena: Arena, handle: number, into: Span): Span {
-  const start = keyStart(arena, handle);
-  return into.set(bytesOf(arena, handle), start, start + keyLength(arena, handle), viewOfPage(arena, handle));
-}

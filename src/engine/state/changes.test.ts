@@ -1,0 +1,90 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Chance } from "../../../test/differential/chance.ts";
+import { carryOut, itemOf, type Words } from "../../../test/support/engine/costly-transactions.ts";
+import { dump } from "../../../test/support/engine/dump.ts";
+import { EngineClient } from "../../../test/support/engine/harness.ts";
+import { anyWrite } from "../../../test/support/engine/random-writes.ts";
+import { engineVersionMax } from "../version.ts";
+import type { Change } from "./changes.ts";
+
+/** Which keys two dumps do not have in common, as "database key". */
+function differing(before: readonly string[], after: readonly string[]): string[] {
+  const [old, young] = [new Set(before), new Set(after)];
+  const lines = [...before.filter((line) => !young.has(line)), ...after.filter((line) => !old.has(line))];
+  const names = lines
+    .filter((line) => !line.startsWith("revision"))
+    .map((line) => line.split(" ", 2).join(" "));
+  return [...new Set(names)].sort();
+}
+
+function member(): { client: EngineClient; heard: Change[]; end: () => void } {
+  const client = new EngineClient();
+  client.engine.raiseVersion(engineVersionMax);
+  const heard: Change[] = [];
+  const end = client.engine.changes.listen((changes) => heard.push(...changes));
+  return { client, heard, end };
+}
+
+test("every change of a key is told, and nothing else, with the revision that it took", () => {
+  const chance = new Chance(7);
+  const { client, heard } = member();
+  const { engine } = client;
+  let before = dump(engine);
+  for (let i = 0; i < 600; i++) {
+    const revision = engine.revision;
+    const writes = Array.from({ length: chance.percent(30) ? 1 + chance.below(6) : 0 }, () =>
+      anyWrite(chance),
+    );
+    if (chance.percent(5)) {
+      client.now += chance.below(60);
+      engine.advance(client.now, 100);
+    } else if (writes.length > 0) carryOut(engine, itemOf(writes as Words[]));
+    else client.run(...anyWrite(chance));
+    const changes = heard.splice(0);
+    const whole = new Set(changes.filter(({ key }) => key === undefined).map(({ db }) => String(db)));
+    const told = new Set(changes.map(({ db, key }) => `${db} ${key}`));
+    const after = dump(engine);
+    for (const name of differing(before, after))
+      assert.ok(
+        told.has(name) || whole.has(name.split(" ")[0]!),
+        `${name} has changed, and nothing was told`,
+      );
+    if (changes.length > 0) assert.equal(engine.revision, revision + 1);
+    for (const change of changes) assert.equal(change.revision, engine.revision);
+    if (engine.revision === revision) assert.deepEqual(changes, []);
+    before = after;
+  }
+});
+
+test("an undone transaction reports nothing, and neither does a write without listeners", () => {
+  const { client, heard, end } = member();
+  client.run("SET", "long", "ab".repeat(1_000));
+  heard.length = 0;
+  const lengthy: Words[] = Array.from({ length: 3 }, () => ["LCS", "long", "long"]);
+  assert.match(carryOut(client.engine, itemOf([["SET", "a", "1"], ...lengthy])), /^-EXECABORT/);
+  client.run("SET", "b", "1");
+  assert.deepEqual(
+    heard.map(({ key, event }) => `${event} ${key}`),
+    ["set b"],
+  );
+  end();
+  client.run("SET", "c", "1");
+  assert.equal(heard.length, 1);
+});
+
+test("keys that go with their lease have expired, whatever command came before", () => {
+  const { client, heard } = member();
+  const lease = client.run("LEASE", "GRANT", 1_000);
+  client.run("LEASE", "SET", lease, "a", "1");
+  client.run("LEASE", "SET", lease, "b", "1");
+  client.run("SET", "c", "1");
+  client.run("RENAME", "c", "d");
+  heard.length = 0;
+  client.now += 1_000;
+  client.engine.advance(client.now, 100);
+  assert.deepEqual(
+    heard.map(({ key, event }) => `${event} ${key}`),
+    ["expired a", "expired b"],
+  );
+});

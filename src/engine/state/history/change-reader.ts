@@ -1,0 +1,102 @@
+import type { KeyState } from "../../../protocol/key-state.ts";
+import type { Engine } from "../../engine.ts";
+import { Span } from "../../storage/trees/item.ts";
+import { KeyVersion, stateOf } from "./key-version.ts";
+
+export type { KeyState };
+
+/** What one revision did to a key. A key has at most one change in a revision. */
+export interface KeyChange {
+  readonly revision: number;
+  readonly key: Buffer;
+  /** The key behind the change; undefined: it was deleted, or has expired. */
+  readonly state: KeyState | undefined;
+  /** The key before the change; undefined: there was none. */
+  readonly previous: KeyState | undefined;
+}
+
+/** Reads from the history of an engine which keys have changed, for watches. */
+export class ChangeReader {
+  readonly #engine: Engine;
+
+  constructor(engine: Engine) {
+    this.#engine = engine;
+  }
+
+  /** The last revision. */
+  get revision(): number {
+    return this.#engine.revision;
+  }
+
+  /** The first revision whose changes can be read; 0: the database has no history. */
+  firstKnown(db: number): number {
+    const { history } = this.#engine;
+    return history.isKept(db) ? history.firstKnown(db) : 0;
+  }
+
+  /** Bytes of memory that the histories of all databases take. */
+  get bytes(): number {
+    return this.#engine.tables.historyBytes;
+  }
+
+  /** The last revision that was there at a cluster time so many ms ago; 0: it is not known. */
+  revisionBefore(ageMs: number): number {
+    return this.#engine.writeTimes.revisionAt(this.#engine.now - ageMs);
+  }
+
+  /** The number of changes that are kept of a database. */
+  countChanges(db: number): number {
+    return this.#engine.history.countChanges(db);
+  }
+
+  /** The revision of the change before which a share of a database's changes lies, 0 to 1. */
+  revisionOfShare(db: number, share: number): number {
+    return this.#engine.history.revisionOfShare(db, share);
+  }
+
+  /** Calls `wake` whenever a key changes in a database that has a history. Other changes of the revision may follow. */
+  onChange(wake: () => void): void {
+    this.#engine.history.wake = wake;
+  }
+
+  /**
+   * Reads the changes of keys that the caller wants, from a revision on: whole revisions, until about `most` changes were passed or
+   * the values are long. `next` is the revision behind them.
+   */
+  read(
+    db: number,
+    from: number,
+    most: number,
+    isWanted: (key: Buffer) => boolean,
+  ): { readonly changes: KeyChange[]; readonly next: number; readonly passed: number } {
+    const changes: KeyChange[] = [];
+    let passed = 0;
+    let last = from;
+    let bytes = 0;
+    for (const { revision, key } of this.#engine.history.changesFrom(db, from)) {
+      if (revision !== last && (passed >= most || bytes > bytesPerReading))
+        return { changes, next: revision, passed };
+      last = revision;
+      passed++;
+      if (!isWanted(key)) continue;
+      const change = this.#changeOf(db, revision, key);
+      bytes += (change.state?.value.length ?? 0) + (change.previous?.value.length ?? 0);
+      changes.push(change);
+    }
+    return { changes, next: this.revision + 1, passed };
+  }
+
+  #changeOf(db: number, revision: number, key: Buffer): KeyChange {
+    const { history, keyspaces } = this.#engine;
+    named.set(key, 0, key.length);
+    history.readAt(keyspaces[db]!, named, revision, version);
+    const state = stateOf(version);
+    history.readReplaced(db, named, revision, version);
+    return { revision, key, state, previous: stateOf(version) };
+  }
+}
+
+/** Values in one reading: clients get them in one answer. */
+const bytesPerReading = 4_194_304;
+const named: Span = new Span();
+const version: KeyVersion = new KeyVersion();

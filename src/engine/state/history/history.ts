@@ -1,0 +1,324 @@
+import { limits } from "../../../base/limits.ts";
+import { u48Max } from "../../../base/numbers.ts";
+import type { Spend } from "../../executor/work.ts";
+import type { Keyspace } from "../../storage/keys/keyspace.ts";
+import type { Moment } from "../../storage/keys/shared.ts";
+import {
+  bytesOf,
+  isCollection,
+  keyLength,
+  keyStart,
+  modifiedOf,
+  valueLength,
+} from "../../storage/memory/record.ts";
+import { Span } from "../../storage/trees/item.ts";
+import { broughtBy } from "../../version.ts";
+import { RowKey, readNumber, readText, textEnd } from "../tables/row-key.ts";
+import { Rows, type Tables, tables } from "../tables/tables.ts";
+import type { KeyRange } from "./key-range.ts";
+import { KeyVersion } from "./key-version.ts";
+import { skipped } from "./skipped-rows.ts";
+
+/**
+ * Keeps what keys were before they changed, so that keys can be read as of an earlier revision, and a watch can go on where it
+ * was. Each database has a history of its own, and only if something has asked for it: `keep`. It begins with that revision, and
+ * `forget` moves its beginning on.
+ *
+ *     revision     5            6            7            now
+ *     key a        "x" ───────────────────► "y" ────────► "y"      stands in the record of the key
+ *     replaced                              "x"                    so a was "x" at 5 and 6: the next change replaced that
+ *     changes                               a
+ *
+ * So each value is kept once. A change costs two rows, and nothing where no history is kept.
+ */
+export class History {
+  /** The databases with a history, one bit each. A keyspace looks at them before each change. */
+  kept = 0;
+  /** Called when a key changes in one of them. */
+  wake: () => void = () => {};
+
+  readonly #tables: Tables;
+  readonly #moment: Moment;
+  readonly #rows: Rows;
+  /** The oldest revision that can be read, by database; 0: there is no history. */
+  readonly #oldest: number[] = Array.from({ length: limits.databases }, () => 0);
+  /** The first revision whose changes are known. */
+  readonly #firstKnown: number[] = Array.from({ length: limits.databases }, () => 0);
+  /** Databases that may have changes from before that revision, one bit each: `tidy` removes them. */
+  #dusty = 0;
+  /** The revision of the last change, and the number of its changes so far. */
+  #revision = 0;
+  #changes = 0;
+
+  constructor(tablesOfEngine: Tables, moment: Moment) {
+    this.#tables = tablesOfEngine;
+    this.#moment = moment;
+    this.#rows = new Rows(tablesOfEngine);
+  }
+
+  isKept(db: number): boolean {
+    return ((this.kept >>> db) & 1) !== 0;
+  }
+
+  /** The oldest revision at which a database can be read; 0: it has no history. */
+  oldest(db: number): number {
+    return this.#oldest[db]!;
+  }
+
+  /** The first revision whose changes are known. A watch can begin there. */
+  firstKnown(db: number): number {
+    return this.#firstKnown[db]!;
+  }
+
+  /** Begins the history of a database with its present keys, at the revision of the command that asks for it. */
+  keep(db: number): void {
+    this.#begin(db, this.#moment.revision - 1, this.#moment.revision);
+    this.wake();
+  }
+
+  /** Forgets what was before a revision. */
+  forget(db: number, revision: number): void {
+    this.#begin(db, revision, revision);
+  }
+
+  /** Forgets the changes of a revision, and those before. Keys can still be read as of that revision. */
+  forgetUpTo(db: number, revision: number): void {
+    this.#begin(db, revision, revision + 1);
+  }
+
+  /** Begins the history anew behind the present write, which changes too many keys to note them. */
+  restart(db: number): void {
+    this.forgetUpTo(db, this.#moment.revision);
+  }
+
+  /** What was before goes a few rows at a time: `tidy`. */
+  #begin(db: number, oldest: number, firstKnown: number): void {
+    const row = rowValue.clear().number(oldest).number(firstKnown);
+    this.#tables.set(tables.kept, rowKey.clear().byte(db), row);
+    this.#begins(db, oldest, firstKnown);
+  }
+
+  #begins(db: number, oldest: number, firstKnown: number): void {
+    this.#oldest[db] = oldest;
+    this.#firstKnown[db] = firstKnown;
+    this.kept |= 1 << db;
+    this.#dusty |= 1 << db;
+  }
+
+  /** Reads from the rows which databases have a history, after a snapshot was loaded or a transaction undone. */
+  reload(): void {
+    this.kept = 0;
+    this.#oldest.fill(0);
+    this.#revision = 0;
+    this.#dusty = allDatabases;
+    const rows = this.#rows;
+    for (rows.seek(tables.kept, rowKey.clear()); rows.isAt(tables.kept); rows.next()) {
+      const db = rows.readKey(found).bytes[found.from]!;
+      rows.readValue(found);
+      this.#begins(db, readNumber(found, 0), readNumber(found, 6));
+    }
+  }
+
+  /** Notes a record that is about to change, or to be removed. */
+  replaces(keyspace: Keyspace, handle: number): void {
+    const { arena, db } = keyspace;
+    // No reader sees the middle of a revision: what it has written itself is not kept.
+    if (modifiedOf(arena, handle) === this.#moment.revision) return;
+    const start = keyStart(arena, handle);
+    before.readRecord(keyspace, handle);
+    const isTooLong = before.value.length > limits.historyValueBytesMax;
+    if (isTooLong) before.value.to = before.value.from;
+    this.#add(db, bytesOf(arena, handle), start, start + keyLength(arena, handle), before);
+    if (isTooLong) this.forget(db, this.#moment.revision);
+  }
+
+  /** Notes that all keys of a database are about to be removed. The history of one with many keys begins anew. */
+  clears(keyspace: Keyspace, version: number): void {
+    const isMuch =
+      keyspace.records > limits.keysPerSlice || clearedBytes(keyspace, version) > clearedBytesMax;
+    if (isMuch) this.restart(keyspace.db);
+    else keyspace.walk(0, Number.POSITIVE_INFINITY, (handle) => this.replaces(keyspace, handle));
+  }
+
+  /** Notes the record of a new key. */
+  creates({ arena, db }: Keyspace, handle: number): void {
+    const start = keyStart(arena, handle);
+    before.exists = false;
+    this.#add(db, bytesOf(arena, handle), start, start + keyLength(arena, handle), before);
+  }
+
+  #add(db: number, bytes: Buffer, from: number, to: number, version: KeyVersion): void {
+    const { revision } = this.#moment;
+    rowKey.clear().byte(db).text(bytes, from, to).number(revision);
+    // A key that is removed and set again in one revision has one change.
+    if (!this.#tables.add(tables.replaced, rowKey, version.writeRow(rowValue))) return;
+    if (revision !== this.#revision) this.#changes = 0;
+    this.#revision = revision;
+    rowKey
+      .clear()
+      .byte(db)
+      .number(revision)
+      .number(this.#changes++);
+    this.#tables.add(tables.changes, rowKey, rowValue.clear().rest(bytes, from, to));
+    this.tidy(2);
+    this.wake();
+  }
+
+  /** Reads a key as it was behind all changes of a revision, which is not older than `oldest`. */
+  readAt(keyspace: Keyspace, key: Span, revision: number, into: KeyVersion): void {
+    const { bytes, from, to } = key;
+    const rows = this.#rows;
+    rowKey.clear().byte(keyspace.db).text(bytes, from, to);
+    const prefixBytes = rowKey.length;
+    rows.seek(tables.replaced, rowKey.number(revision + 1));
+    if (rows.isAt(tables.replaced) && rows.readKey(found).beginsWith(rowKey, prefixBytes))
+      into.readRow(rows.readValue(found));
+    else into.readRecord(keyspace, keyspace.locate(bytes, from, to));
+  }
+
+  /** Reads what the change of a key in this revision has replaced. */
+  readReplaced(db: number, { bytes, from, to }: Span, revision: number, into: KeyVersion): void {
+    const rows = this.#rows;
+    into.exists = false;
+    if (rows.seek(tables.replaced, rowKey.clear().byte(db).text(bytes, from, to).number(revision)))
+      into.readRow(rows.readValue(found));
+  }
+
+  /** Goes through the changes of a database in order, from a revision on. */
+  *changesFrom(db: number, revision: number): Iterable<{ readonly revision: number; readonly key: Buffer }> {
+    const rows = new Rows(this.#tables);
+    const from = new RowKey().byte(db);
+    rows.seek(tables.changes, from.number(revision));
+    for (; rows.isAt(tables.changes); rows.next()) {
+      rows.readKey(found);
+      if (found.bytes[found.from] !== db) return;
+      yield { revision: readNumber(found, 1), key: rows.readValue(found).copy() };
+    }
+  }
+
+  /** Goes through the keys of a range that have changed after a revision, in the order of their bytes. */
+  changedAfter(db: number, revision: number, range: KeyRange, spend: Spend): ChangedKeys {
+    return new ChangedKeys(new Rows(this.#tables), db, revision, range, spend);
+  }
+
+  /** The revision of the change before which a share of a database's changes lies, 0 to 1; 0: there are no changes. */
+  revisionOfShare(db: number, share: number): number {
+    const rows = this.#rows;
+    const count = this.countChanges(db);
+    if (count === 0) return 0;
+    rows.seekRank(rows.rank + Math.min(count - 1, Math.floor(count * share)));
+    return readNumber(rows.readKey(found), 1);
+  }
+
+  /** The number of changes that are kept of a database. */
+  countChanges(db: number): number {
+    const rows = this.#rows;
+    rows.seek(tables.changes, rowKey.clear().byte(db + 1));
+    const end = rows.rank;
+    rows.seek(tables.changes, rowKey.clear().byte(db));
+    return end - rows.rank;
+  }
+
+  /**
+   * Removes up to `most` changes that lie before the beginning of their history. Each change pays for two, and each entry for a
+   * few more, so that all members have the same rows, and the oldest go faster than new ones come.
+   */
+  tidy(most: number): void {
+    for (let removed = 0; this.#dusty !== 0; ) {
+      const db = 31 - Math.clz32(this.#dusty & -this.#dusty);
+      while (removed < most && this.#removeOldest(db)) removed++;
+      if (removed === most) return;
+      this.#dusty &= ~(1 << db);
+    }
+  }
+
+  /** Removes the first change of a database if it lies before the history. */
+  #removeOldest(db: number): boolean {
+    const rows = this.#rows;
+    rows.seek(tables.changes, rowKey.clear().byte(db));
+    if (!rows.isAt(tables.changes) || rows.readKey(found).bytes[found.from] !== db) return false;
+    const revision = readNumber(found, 1);
+    if (this.isKept(db) && revision >= this.#firstKnown[db]!) return false;
+    change.clear().rest(found.bytes, found.from, found.to);
+    const { bytes, from, to } = rows.readValue(found);
+    rowKey.clear().byte(db).text(bytes, from, to).number(revision);
+    this.#tables.delete(tables.replaced, rowKey);
+    this.#tables.delete(tables.changes, change);
+    return true;
+  }
+}
+
+/** The keys of a database that have changed after a revision, in order, each as it was at that revision. */
+export class ChangedKeys {
+  /** The present key; undefined: there are no more. */
+  key: Buffer | undefined;
+  readonly version: KeyVersion = new KeyVersion();
+  readonly #rows: Rows;
+  readonly #db: number;
+  readonly #revision: number;
+  readonly #seek: RowKey = new RowKey();
+  /** Rows from this key on are outside the range. */
+  readonly #end: RowKey;
+  readonly #spend: Spend;
+
+  constructor(rows: Rows, db: number, revision: number, { from, to }: KeyRange, spend: Spend) {
+    this.#end = to === undefined ? new RowKey().byte(db + 1) : new RowKey().byte(db).text(to, 0, to.length);
+    this.#spend = spend;
+    this.#rows = rows;
+    this.#db = db;
+    this.#revision = revision;
+    this.#rows.seek(tables.replaced, this.#seek.byte(db).text(from, 0, from.length));
+    this.#find();
+  }
+
+  next(): void {
+    const key = this.key!;
+    this.#rows.seek(
+      tables.replaced,
+      this.#seek.clear().byte(this.#db).text(key, 0, key.length).number(u48Max),
+    );
+    this.#find();
+  }
+
+  /** Finds the next change behind the revision: the first one of a key has replaced what the key was then. */
+  #find(): void {
+    this.key = undefined;
+    const rows = this.#rows;
+    while (rows.isAt(tables.replaced)) {
+      skipped.rows++;
+      rows.readKey(found);
+      if (found.bytes.compare(this.#end.bytes, 0, this.#end.to, found.from, found.to) >= 0) return;
+      this.#spend(stepsPerChangedKey + 8 * found.length);
+      const end = textEnd(found, 1);
+      if (readNumber(found, end) > this.#revision) {
+        this.key = readText(found, 1);
+        this.version.readRow(rows.readValue(found));
+        return;
+      }
+      this.#seek.clear().rest(found.bytes, found.from, found.from + end);
+      rows.seek(tables.replaced, this.#seek.number(this.#revision + 1));
+    }
+  }
+}
+
+/** Bytes of the keys and values of a database. Before engine version 8 it is their memory usage, which can differ between members. */
+function clearedBytes(keyspace: Keyspace, version: number): number {
+  const { arena } = keyspace;
+  if (version < broughtBy.containment) return arena.usedBytes;
+  let bytes = 0;
+  keyspace.walk(0, Number.POSITIVE_INFINITY, (handle) => {
+    bytes += keyLength(arena, handle) + (isCollection(arena, handle) ? 0 : valueLength(arena, handle));
+  });
+  return bytes;
+}
+
+/** Values that are kept when a database is emptied: copied in some 20 ms. */
+const clearedBytesMax = 16_777_216;
+/** Steps to find one changed key in the history and in its database, besides the bytes of the key. */
+const stepsPerChangedKey = 4_000;
+const allDatabases: number = (1 << limits.databases) - 1;
+const rowKey: RowKey = new RowKey();
+const rowValue: RowKey = new RowKey();
+const change: RowKey = new RowKey();
+const found: Span = new Span();
+const before: KeyVersion = new KeyVersion();

@@ -1,0 +1,187 @@
+import { limits } from "../../../base/limits.ts";
+import { type Spend, stepsPerHashedByte, stepsPerLookup, uncounted } from "../../executor/work.ts";
+import type { KeyOrder } from "../../storage/keys/key-order.ts";
+import type { Keyspace } from "../../storage/keys/keyspace.ts";
+import { keyLength } from "../../storage/memory/record.ts";
+import { readKeyOf } from "../../storage/memory/record-key.ts";
+import { Span } from "../../storage/trees/item.ts";
+import type { History } from "./history.ts";
+import { KeyVersion } from "./key-version.ts";
+import { skipped } from "./skipped-rows.ts";
+
+/** Keys in the order of their bytes: from `from` up to, and without, `to`. Undefined: all behind `from`. */
+export interface KeyRange {
+  readonly from: Buffer;
+  readonly to: Buffer | undefined;
+}
+
+/** Takes a key and what it is, until the result is false. Both are good until the next change. */
+export type VisitKey = (key: Span, version: KeyVersion) => boolean;
+
+/** The order of a keyspace's keys, which is built now if nothing has asked for it yet. */
+function orderOf(keyspace: Keyspace): KeyOrder {
+  const order = keyspace.orderKeys();
+  while (!order.build(limits.keysPerSlice));
+  return order;
+}
+
+/** The number of keys in a range, in log n, with those that have expired and wait to be removed. */
+export function countRecords(keyspace: Keyspace, { from, to }: KeyRange): number {
+  const order = orderOf(keyspace);
+  const first = order.rankOf(from, 0, from.length);
+  const end = to === undefined ? order.count : order.rankOf(to, 0, to.length);
+  return Math.max(0, end - first);
+}
+
+/** The number of keys in a range that a reader can see. */
+export function countKeys(keyspace: Keyspace, range: KeyRange, spend: Spend = uncounted): number {
+  let count = countRecords(keyspace, range);
+  const expired = keyspace.forEachExpired((handle) => {
+    if (isWithin(keyOf(keyspace, handle), range.from, range.to)) count--;
+  });
+  skipped.rows += expired;
+  spend(expired * stepsPerLookup);
+  if (expired < limits.expiredPerTick) return count;
+  // More keys have expired than were looked at, and members differ in which ones: count the others one by one.
+  count = 0;
+  forEachKey(keyspace, range, false, () => ++count > 0, spend);
+  skipped.rows += count;
+  return count;
+}
+
+/** The number of keys that a range had at a revision: today's, without the changes since then. */
+export function countKeysAt(
+  keyspace: Keyspace,
+  history: History,
+  range: KeyRange,
+  revision: number,
+  spend: Spend = uncounted,
+): number {
+  return countPartAt(keyspace, history, range, revision, Number.POSITIVE_INFINITY, spend).count;
+}
+
+/** The number of keys in the part of a range before `next`; undefined: in the whole range. */
+export interface PartCount {
+  readonly count: number;
+  readonly next: Buffer | undefined;
+}
+
+/**
+ * Counts as `countKeysAt` does, up to so many changed keys. The next part may be counted later, when more keys have changed: what a
+ * range had at a revision stays the same.
+ */
+export function countPartAt(
+  keyspace: Keyspace,
+  history: History,
+  { from, to }: KeyRange,
+  revision: number,
+  changedKeysMax: number,
+  spend: Spend = uncounted,
+): PartCount {
+  let difference = 0;
+  let looked = 0;
+  let next: Buffer | undefined;
+  const changed = history.changedAfter(keyspace.db, revision, { from, to }, spend);
+  for (; changed.key !== undefined; changed.next()) {
+    const { key, version } = changed;
+    if (looked++ === changedKeysMax) {
+      next = key;
+      break;
+    }
+    difference += (version.exists ? 1 : 0) - (keyspace.locate(key, 0, key.length) === 0 ? 0 : 1);
+  }
+  return { count: countRecords(keyspace, { from, to: next ?? to }) + difference, next };
+}
+
+/** Visits the keys of a range as they are, in order, or from the last one on. */
+export function forEachKey(
+  keyspace: Keyspace,
+  range: KeyRange,
+  isReversed: boolean,
+  visit: VisitKey,
+  spend: Spend = uncounted,
+): void {
+  forEachRecord(keyspace, range, isReversed, false, visit, spend);
+}
+
+/** Visits keys as `forEachKey` does, with `withExpired` also those that wait to be removed. */
+export function forEachRecord(
+  keyspace: Keyspace,
+  { from, to }: KeyRange,
+  isReversed: boolean,
+  withExpired: boolean,
+  visit: VisitKey,
+  spend: Spend = uncounted,
+): void {
+  const order = orderOf(keyspace);
+  const first = order.rankOf(from, 0, from.length);
+  const end = to === undefined ? order.count : order.rankOf(to, 0, to.length);
+  let left = end - first;
+  if (left <= 0) return;
+  order.forEach(isReversed ? end - 1 : first, isReversed, (handle) => {
+    left--;
+    spend(stepsPerLookup + stepsPerHashedByte * keyLength(keyspace.arena, handle));
+    if (!withExpired && !keyspace.isLive(handle)) {
+      skipped.rows++;
+      return left > 0;
+    }
+    present.readRecord(keyspace, handle);
+    return visit(keyOf(keyspace, handle), present) && left > 0;
+  });
+}
+
+/** Visits the keys of a range as they were at a revision, in order. */
+export function forEachKeyAt(
+  keyspace: Keyspace,
+  history: History,
+  range: KeyRange,
+  revision: number,
+  visit: VisitKey,
+  spend: Spend = uncounted,
+): void {
+  const changed = history.changedAfter(keyspace.db, revision, range, spend);
+  let goesOn = true;
+  // What has expired since then was still there.
+  forEachRecord(keyspace, range, false, true, visitCurrent, spend);
+  if (goesOn) visitChangedBefore(undefined);
+
+  function visitCurrent(key: Span, version: KeyVersion): boolean {
+    if (!visitChangedBefore(key)) return false;
+    if (changed.key === undefined || !isEqual(key, changed.key)) goesOn = visit(key, version);
+    else goesOn = visitChanged(changed.key);
+    return goesOn;
+  }
+
+  /** Visits keys that have changed and stand before one that is there today. */
+  function visitChangedBefore(next: Span | undefined): boolean {
+    while (goesOn && changed.key !== undefined) {
+      const { key } = changed;
+      if (next !== undefined && key.compare(next.bytes, next.from, next.to) >= 0) return true;
+      goesOn = visitChanged(key);
+    }
+    return goesOn;
+  }
+
+  function visitChanged(key: Buffer): boolean {
+    const isGoingOn = !changed.version.exists || visit(past.set(key, 0, key.length), changed.version);
+    changed.next();
+    return isGoingOn;
+  }
+}
+
+function keyOf({ arena }: Keyspace, handle: number): Span {
+  return readKeyOf(arena, handle, named);
+}
+
+function isWithin({ bytes, from, to }: Span, first: Buffer, end: Buffer | undefined): boolean {
+  if (first.compare(bytes, from, to) > 0) return false;
+  return end === undefined || end.compare(bytes, from, to) > 0;
+}
+
+function isEqual({ bytes, from, to }: Span, key: Buffer): boolean {
+  return key.length === to - from && key.compare(bytes, from, to) === 0;
+}
+
+const present: KeyVersion = new KeyVersion();
+const named: Span = new Span();
+const past: Span = new Span();

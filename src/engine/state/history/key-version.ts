@@ -1,0 +1,98 @@
+import type { KeyState } from "../../../protocol/key-state.ts";
+import type { Keyspace } from "../../storage/keys/keyspace.ts";
+import {
+  bytesOf,
+  createdOf,
+  keyStart,
+  modifiedOf,
+  valueLength,
+  valueStart,
+  versionOf,
+  viewOfPage,
+} from "../../storage/memory/record.ts";
+import { kindNames, kindOf } from "../../storage/trees/head.ts";
+import { Span } from "../../storage/trees/item.ts";
+import type { LeaseId } from "../leases.ts";
+import { type RowKey, readNumber } from "../tables/row-key.ts";
+
+/**
+ * A key as it is, or as it was at some revision: read from its record, or from a row of the history. One object is filled again
+ * and again; its value is good until the next change of any key.
+ */
+export class KeyVersion {
+  exists = false;
+  /** 0 for a string; else the kind of a collection (../collections/head.ts), whose value is left out. */
+  kind = 0;
+  created = 0;
+  modified = 0;
+  version = 0;
+  /** The lease with which the key ends (leases.ts). */
+  lease: LeaseId | undefined;
+  readonly value: Span = new Span();
+
+  /** Reads a record; 0: the key is absent. */
+  readRecord({ arena, db, leases }: Keyspace, handle: number): void {
+    this.exists = handle !== 0;
+    if (handle === 0) return;
+    this.kind = kindOf(arena, handle);
+    this.created = createdOf(arena, handle);
+    this.modified = modifiedOf(arena, handle);
+    this.version = versionOf(arena, handle);
+    const start = valueStart(arena, handle);
+    const size = this.kind === 0 ? valueLength(arena, handle) : 0;
+    const bytes = bytesOf(arena, handle);
+    this.value.set(bytes, start, start + size, viewOfPage(arena, handle));
+    this.lease = leases.ownerOf(db, bytes, keyStart(arena, handle), start);
+  }
+
+  /**
+   * Writes the value of a row:
+   *
+   *     0 bytes       the key was absent
+   *     else   0  u8  kind 3 bits | lease 1 bit
+   *            1  3 numbers of 6 bytes: created, modified, version
+   *           19  lease: 8 bytes, if there is one
+   *            …  value
+   */
+  writeRow(row: RowKey): RowKey {
+    row.clear();
+    if (!this.exists) return row;
+    const { bytes, from, to } = this.value;
+    row.byte(this.kind | (this.lease === undefined ? 0 : leaseBit));
+    row.number(this.created).number(this.modified).number(this.version);
+    if (this.lease !== undefined) row.rest(this.lease, 0, leaseBytes);
+    return row.rest(bytes, from, to);
+  }
+
+  readRow(row: Span): void {
+    this.exists = row.length > 0;
+    if (!this.exists) return;
+    const form = row.bytes[row.from]!;
+    this.kind = form & (leaseBit - 1);
+    this.created = readNumber(row, 1);
+    this.modified = readNumber(row, 7);
+    this.version = readNumber(row, 13);
+    const start = row.from + factsBytes;
+    const hasLease = (form & leaseBit) !== 0;
+    this.lease = hasLease ? Buffer.from(row.bytes.subarray(start, start + leaseBytes)) : undefined;
+    this.value.set(row.bytes, hasLease ? start + leaseBytes : start, row.to, row.view);
+  }
+}
+
+const leaseBit = 8;
+const leaseBytes = 8;
+const factsBytes = 19;
+
+/** A copy of what a key is, for callers that keep it. */
+export function stateOf({
+  exists,
+  kind,
+  created,
+  modified,
+  version: written,
+  lease,
+  value,
+}: KeyVersion): KeyState | undefined {
+  if (!exists) return undefined;
+  return { value: value.copy(), type: kindNames[kind]!, created, modified, version: written, lease };
+}

@@ -1,0 +1,244 @@
+import { limits } from "../../base/limits.ts";
+import { viewOf } from "../../base/words.ts";
+import type { Keyspace } from "../storage/keys/keyspace.ts";
+import { endsAt, type Moment } from "../storage/keys/shared.ts";
+import { Span } from "../storage/trees/item.ts";
+import { RowKey, readNumber } from "./tables/row-key.ts";
+import { Rows, type Table, type Tables, tables } from "./tables/tables.ts";
+
+/** The name of a lease: a whole number of 64 bits above zero, highest byte first. */
+export type LeaseId = Buffer;
+
+/** What `Leases.read` has found. */
+export interface LeaseTimes {
+  /** The life that was granted, and that each renewal gives again, in ms. */
+  ttlMs: number;
+  /** Cluster time at which the lease ends. */
+  deadline: number;
+}
+
+/**
+ * Leases own keys, and take them along when they end: so the keys of a service vanish soon after the service. A lease ends by
+ * cluster time, which all members share, so a change of the leader neither lengthens nor shortens it. Its owner renews it.
+ *
+ * A key has one lease at most. It loses the lease when it is set anew or removed; a command that changes the value in part keeps
+ * it.
+ */
+export class Leases {
+  /** Cluster time at which the next lease ends; Infinity: there is none. */
+  earliest: number = Number.POSITIVE_INFINITY;
+
+  readonly #tables: Tables;
+  readonly #moment: Moment;
+  readonly #rows: Rows;
+  /** The number of keys that have a lease, by database. */
+  readonly #keys: Int32Array = new Int32Array(limits.databases);
+
+  constructor(tablesOfEngine: Tables, moment: Moment) {
+    this.#tables = tablesOfEngine;
+    this.#moment = moment;
+    this.#rows = new Rows(tablesOfEngine);
+  }
+
+  /** Whether any key of a database has a lease. If none has, writes to that database look at no row. */
+  hasKeysIn(db: number): boolean {
+    return this.#keys[db] !== 0;
+  }
+
+  /** The number of keys in a database that have a lease. */
+  countKeysIn(db: number): number {
+    return this.#keys[db]!;
+  }
+
+  /** Finds a lease. Undefined: there is none, or it has ended and its last keys are being removed. */
+  read(id: LeaseId): LeaseTimes | undefined {
+    const rows = this.#rows;
+    if (!rows.seek(tables.leases, named(id))) return undefined;
+    rows.readValue(found);
+    const times = { ttlMs: readNumber(found, 0), deadline: readNumber(found, 6) };
+    if (times.deadline > this.#moment.estimate) return times;
+    // A read's estimate is ahead of the log, where a renewal may still come first: the read is repeated.
+    if (times.deadline > this.#moment.now) this.#moment.metOverdue = true;
+    return undefined;
+  }
+
+  /** The lowest id from `first` on that no lease has. A lease that has ended and still has keys keeps its id. */
+  firstUnused(first: number): number {
+    const id = Buffer.alloc(8);
+    const rankOf = (offset: number): number => {
+      viewOf(id).setBigInt64(0, BigInt(first + offset));
+      this.#rows.seek(tables.leases, named(id));
+      return this.#rows.rank;
+    };
+    // The first `count` ids are all in use if that many rows lie between them, so a binary search finds the first gap.
+    const start = rankOf(0);
+    const areUsed = (count: number): boolean => rankOf(count) - start === count;
+    let used = 0;
+    let step = 1;
+    for (; areUsed(used + step); step *= 2) used += step;
+    for (step /= 2; step >= 1; step /= 2) if (areUsed(used + step)) used += step;
+    return first + used;
+  }
+
+  /** Begins a lease, or gives one its life again: the whole of it, or what is left of it. */
+  grant(id: LeaseId, ttlMs: number, leftMs: number = ttlMs): void {
+    this.#forgetEnd(id);
+    const deadline = this.#moment.now + leftMs;
+    this.#tables.set(tables.leases, named(id), value.clear().number(ttlMs).number(deadline));
+    this.#tables.set(tables.ends, row.clear().number(deadline).rest(id, 0, id.length), nothing);
+    this.#readEarliest();
+  }
+
+  #forgetEnd(id: LeaseId): void {
+    if (!this.#rows.seek(tables.leases, named(id))) return;
+    const deadline = readNumber(this.#rows.readValue(found), 6);
+    this.#tables.delete(tables.ends, row.clear().number(deadline).rest(id, 0, id.length));
+  }
+
+  /** All leases in the order of their ids. */
+  all(): LeaseId[] {
+    const ids: LeaseId[] = [];
+    const rows = this.#rows;
+    for (rows.seek(tables.leases, row.clear()); rows.isAt(tables.leases); rows.next())
+      ids.push(rows.readKey(found).copy());
+    return ids;
+  }
+
+  /** The keys of a lease, in the order of databases and bytes: up to `most`. */
+  keysOf(id: LeaseId, most: number): { readonly db: number; readonly key: Buffer }[] {
+    const keys: { db: number; key: Buffer }[] = [];
+    const rows = this.#rows;
+    for (rows.seek(tables.leased, named(id)); rows.isAt(tables.leased) && keys.length < most; rows.next()) {
+      const key = rows.readKey(found).copy();
+      if (key.compare(id, 0, id.length, 0, id.length) !== 0) break;
+      keys.push({ db: key[id.length]!, key: key.subarray(id.length + 1) });
+    }
+    return keys;
+  }
+
+  /** Gives a key to a lease. */
+  attach(db: number, key: Span, id: LeaseId): void {
+    this.detach(db, key);
+    const { bytes, from, to } = key;
+    this.#tables.set(tables.leased, named(id).byte(db).rest(bytes, from, to), nothing);
+    this.#tables.set(
+      tables.owners,
+      row.clear().byte(db).rest(bytes, from, to),
+      value.clear().rest(id, 0, id.length),
+    );
+    this.#keys[db]!++;
+  }
+
+  /** Takes a key away from its lease, if it has one. */
+  detach(db: number, { bytes, from, to }: Span): void {
+    const id = this.ownerOf(db, bytes, from, to);
+    if (id === undefined) return;
+    this.#tables.delete(tables.owners, row.clear().byte(db).rest(bytes, from, to));
+    this.#tables.delete(tables.leased, named(id).byte(db).rest(bytes, from, to));
+    this.#keys[db]!--;
+  }
+
+  /** Whether a key belongs to a lease. */
+  has(db: number, { bytes, from, to }: Span): boolean {
+    return this.ownerOf(db, bytes, from, to) !== undefined;
+  }
+
+  /** The lease of a key; undefined: it has none. */
+  ownerOf(db: number, bytes: Buffer, from: number, to: number): LeaseId | undefined {
+    if (!this.hasKeysIn(db)) return undefined;
+    const isOwned = this.#rows.seek(tables.owners, row.clear().byte(db).rest(bytes, from, to));
+    return isOwned ? this.#rows.readValue(found).copy() : undefined;
+  }
+
+  /**
+   * Ends a lease: removes its keys in order, and then the lease. If it has very many keys, some are left for the next entries.
+   * Returns how many keys without a lease could have been removed in that time.
+   */
+  revoke(id: LeaseId, keyspaces: readonly Keyspace[]): number {
+    const keys = this.keysOf(id, limits.keysPerSlice);
+    for (const { db, key } of keys) {
+      const keyspace = keyspaces[db]!;
+      const handle = keyspace.locate(key, 0, key.length);
+      if (handle !== 0) keyspace.remove(handle);
+    }
+    if (keys.length === limits.keysPerSlice) {
+      if (this.read(id) !== undefined) this.grant(id, 0);
+      return workOf(keys.length);
+    }
+    this.#forgetEnd(id);
+    this.#tables.delete(tables.leases, named(id));
+    this.#readEarliest();
+    return workOf(keys.length);
+  }
+
+  /** All keys of a database are about to be removed. */
+  detachAll(db: number): void {
+    for (const { key } of this.#owned(db)) this.detach(db, key);
+  }
+
+  /** Two databases are about to change places. */
+  swap(one: number, other: number): void {
+    const owned = [one, other].map((db) => this.#owned(db));
+    this.detachAll(one);
+    this.detachAll(other);
+    for (const { key, id } of owned[0]!) this.attach(other, key, id);
+    for (const { key, id } of owned[1]!) this.attach(one, key, id);
+  }
+
+  #owned(db: number): { readonly key: Span; readonly id: LeaseId }[] {
+    const owned: { key: Span; id: LeaseId }[] = [];
+    const rows = this.#rows;
+    for (rows.seek(tables.owners, row.clear().byte(db)); rows.isAt(tables.owners); rows.next()) {
+      const key = rows.readKey(found).copy();
+      if (key[0] !== db) break;
+      owned.push({ key: new Span().set(key, 1, key.length), id: rows.readValue(found).copy() });
+    }
+    return owned;
+  }
+
+  /** Ends the lease whose time has come first. Returns what `revoke` does; 0: none has ended. */
+  expireFirst(keyspaces: readonly Keyspace[]): number {
+    if (this.earliest > this.#moment.now || !this.#seekFirst(tables.ends)) return 0;
+    return this.revoke(this.#rows.readKey(found).copy().subarray(6), keyspaces);
+  }
+
+  /** Reads from the rows what is kept beside them, after a snapshot was loaded or a transaction undone. */
+  reload(): void {
+    this.#keys.fill(0);
+    const rows = this.#rows;
+    for (this.#seekFirst(tables.owners); rows.isAt(tables.owners); ) {
+      const db = rows.readKey(found).bytes[found.from]!;
+      const { rank } = rows;
+      rows.seek(tables.owners, row.clear().byte(db + 1));
+      this.#keys[db] = rows.rank - rank;
+    }
+    this.#readEarliest();
+  }
+
+  #readEarliest(): void {
+    this.earliest = this.#seekFirst(tables.ends)
+      ? readNumber(this.#rows.readKey(found), 0)
+      : Number.POSITIVE_INFINITY;
+    endsAt(this.#moment, this.earliest);
+  }
+
+  /** Goes to the first row of a table. Returns false if it has none. */
+  #seekFirst(table: Table): boolean {
+    this.#rows.seek(table, row.clear());
+    return this.#rows.isAt(table);
+  }
+}
+
+/** A lease, and each key that belongs to one, have rows in two tables besides. */
+function workOf(keys: number): number {
+  return 2 * (keys + 1);
+}
+
+function named(id: LeaseId): RowKey {
+  return row.clear().rest(id, 0, id.length);
+}
+
+const row: RowKey = new RowKey();
+const value: RowKey = new RowKey();
+const found: Span = new Span();
+const nothing: Span = new Span();

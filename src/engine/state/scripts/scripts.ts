@@ -1,0 +1,160 @@
+import { limits } from "../../../base/limits.ts";
+import { Span } from "../../storage/trees/item.ts";
+import { RowKey, readNumber } from "../tables/row-key.ts";
+import { Rows, type Tables, tables } from "../tables/tables.ts";
+
+/** A script that the cluster knows. Its text is in the row of its name. */
+interface KnownScript {
+  readonly bytes: number;
+  /** SCRIPT LOAD has brought it: it stays until SCRIPT FLUSH. Others give way to newer ones. */
+  readonly isLoaded: boolean;
+  /** Grows with each script that comes, and with some uses: those with the lowest give way first. */
+  usedAt: number;
+}
+
+/**
+ * The scripts that EVALSHA can run, by the hash of their text. They are state like the keys, and so known to every member, also after a
+ * failover and a restart.
+ *
+ * A row has the hash as its key, and as its value: u48 usedAt · u8 isLoaded · text.
+ */
+export class Scripts {
+  /** Scripts that gave way to newer ones since the start. */
+  evicted = 0;
+  /** By hash in hexadecimal digits. Those that EVAL has brought stand in the order of `usedAt`. */
+  readonly #known = new Map<string, KnownScript>();
+  readonly #evaluated = new Map<string, KnownScript>();
+  readonly #tables: Tables;
+  readonly #rows: Rows;
+  #lastUse = 0;
+  /** Bytes of the texts that EVAL has brought, and of those that SCRIPT LOAD has. */
+  #evaluatedBytes = 0;
+  #loadedBytes = 0;
+
+  constructor(tablesOfEngine: Tables) {
+    this.#tables = tablesOfEngine;
+    this.#rows = new Rows(tablesOfEngine);
+  }
+
+  get count(): number {
+    return this.#known.size;
+  }
+
+  get bytes(): number {
+    return this.#evaluatedBytes + this.#loadedBytes;
+  }
+
+  has(name: string): boolean {
+    return this.#known.has(name);
+  }
+
+  /** The text of a script. Undefined: it is not known. */
+  textOf(name: string): string | undefined {
+    if (!this.#known.has(name)) return undefined;
+    this.#rows.seek(tables.scripts, keyOf(name));
+    const { bytes, from, to } = this.#rows.readValue(found);
+    return bytes.toString("latin1", from + headBytes, to);
+  }
+
+  /** Whether SCRIPT LOAD may bring another script of this length. */
+  hasRoomFor(bytes: number): boolean {
+    return this.#loadedBytes + bytes + bytesBeside <= limits.scriptsBytesMax;
+  }
+
+  /** Adds a script, or notes its use. `isLoaded`: by SCRIPT LOAD. */
+  add(name: string, text: string, isLoaded: boolean): void {
+    const known = this.#known.get(name);
+    if (known !== undefined && (known.isLoaded || !isLoaded)) {
+      this.use(name);
+      return;
+    }
+    if (known !== undefined) this.#remove(name, known);
+    this.#note(name, { bytes: text.length, isLoaded, usedAt: ++this.#lastUse });
+    this.#write(name, text);
+    while (
+      this.#evaluated.size > limits.scriptsEvaluatedMax ||
+      this.#evaluatedBytes > limits.scriptsEvaluatedBytesMax
+    ) {
+      const [oldest, script] = this.#evaluated.entries().next().value!;
+      this.#remove(oldest, script);
+      this.evicted++;
+    }
+  }
+
+  /**
+   * Notes that a script runs. Only one that may soon have to give way gets a new place, so that scripts in steady use cost no change of the
+   * state.
+   */
+  use(name: string): void {
+    const script = this.#evaluated.get(name);
+    if (script === undefined || this.#lastUse - script.usedAt <= limits.scriptsEvaluatedMax / 2) return;
+    const text = this.textOf(name)!;
+    this.#evaluated.delete(name);
+    this.#evaluated.set(name, script);
+    script.usedAt = ++this.#lastUse;
+    this.#write(name, text);
+  }
+
+  flush(): void {
+    for (const [name, script] of this.#known) this.#remove(name, script);
+    this.#lastUse = 0;
+  }
+
+  /** Reads from the rows what is kept beside them, after a snapshot was loaded or a transaction undone. */
+  reload(): void {
+    this.#known.clear();
+    this.#evaluated.clear();
+    this.#evaluatedBytes = 0;
+    this.#loadedBytes = 0;
+    this.#lastUse = 0;
+    const scripts: [string, KnownScript][] = [];
+    const rows = this.#rows;
+    for (rows.seek(tables.scripts, row.clear()); rows.isAt(tables.scripts); rows.next()) {
+      const name = rows.readKey(found).copy().toString("hex");
+      const { bytes, from, length } = rows.readValue(found);
+      const isLoaded = bytes[from + 6] === 1;
+      scripts.push([name, { bytes: length - headBytes, isLoaded, usedAt: readNumber(found, 0) }]);
+    }
+    scripts.sort(([, a], [, b]) => a.usedAt - b.usedAt);
+    for (const [name, script] of scripts) this.#note(name, script);
+    this.#lastUse = scripts.at(-1)?.[1].usedAt ?? 0;
+  }
+
+  #note(name: string, script: KnownScript): void {
+    this.#known.set(name, script);
+    if (script.isLoaded) this.#loadedBytes += script.bytes + bytesBeside;
+    else {
+      this.#evaluated.set(name, script);
+      this.#evaluatedBytes += script.bytes;
+    }
+  }
+
+  #remove(name: string, { isLoaded, bytes }: KnownScript): void {
+    this.#known.delete(name);
+    this.#tables.delete(tables.scripts, keyOf(name));
+    if (isLoaded) this.#loadedBytes -= bytes + bytesBeside;
+    else {
+      this.#evaluated.delete(name);
+      this.#evaluatedBytes -= bytes;
+    }
+  }
+
+  #write(name: string, text: string): void {
+    const { usedAt, isLoaded } = this.#known.get(name)!;
+    const bytes = Buffer.from(text, "latin1");
+    value.clear().number(usedAt).byte(Number(isLoaded)).rest(bytes, 0, bytes.length);
+    this.#tables.set(tables.scripts, keyOf(name), value);
+  }
+}
+
+function keyOf(name: string): RowKey {
+  const hash = Buffer.from(name, "hex");
+  return row.clear().rest(hash, 0, hash.length);
+}
+
+const headBytes = 7;
+/** What a loaded script takes besides its text. */
+const bytesBeside = 256;
+const row: RowKey = new RowKey();
+const value: RowKey = new RowKey();
+const found: Span = new Span();

@@ -1,0 +1,216 @@
+import { assert } from "../../../base/assert.ts";
+import { limits } from "../../../base/limits.ts";
+import { reached } from "../../../base/reached.ts";
+import { endsAt, type Moment } from "../../storage/keys/shared.ts";
+import type { SessionOwners } from "./owners.ts";
+import { SessionQueue } from "./session-queue.ts";
+
+/**
+ * Makes writes idempotent: remembers which writes of a client, or which batches of a node, were applied. The client or
+ * the node gives each a sequence number.
+ *
+ *     sequence   1 … low − 1       finished: never applied from now on
+ *                low …             in `replies`: applied; the client may still ask for the reply
+ *                                  else: not applied yet
+ */
+export class Session {
+  /** The revision of the write that opened the session. No other session ever gets it, also not after a restore. */
+  readonly id: number;
+  readonly ttlMs: number;
+  /** Cluster time at which the session expires. Each use sets it to `ttlMs` from then. */
+  deadline: number;
+  /** The lowest sequence that may still be applied or asked for. Never goes back. */
+  low = 1;
+  /** Replies by sequence, in the format of kept-reply.ts as latin1; undefined: the reply was too long to be kept. */
+  readonly replies: Map<number, string | undefined> = new Map();
+  /** Bytes of memory that `replies` take. */
+  replyBytes = 0;
+  /** Place of the session in SessionQueue. */
+  place = 0;
+
+  constructor(id: number, ttlMs: number, deadline: number) {
+    this.id = id;
+    this.ttlMs = ttlMs;
+    this.deadline = deadline;
+  }
+}
+
+/** Receives each session just before its first change, while an image is taken: image.ts. */
+export interface SessionSaver {
+  save(session: Session): void;
+}
+
+/** Whether a numbered batch of a node is applied: only "apply" says so, the others name the reason against it. */
+export type Admission = "apply" | "duplicate" | "gap" | "unknown";
+
+/**
+ * All sessions. Expired ones are removed in the order of their deadlines (ties by id), a bounded number at a time. Which
+ * ones are removed already is therefore state, and part of a snapshot.
+ *
+ * Every member checks the limits of sessions while it applies a write. They belong to engine version 1, and can change
+ * only with a later version.
+ */
+export class Sessions {
+  /** Set while an image is taken that still needs sessions. */
+  saver: SessionSaver | undefined = undefined;
+
+  readonly #moment: Moment;
+  readonly #owners: SessionOwners;
+  readonly #byId = new Map<number, Session>();
+  readonly #queue = new SessionQueue();
+  #replyBytes = 0;
+
+  constructor(moment: Moment, owners: SessionOwners) {
+    this.#moment = moment;
+    this.#owners = owners;
+  }
+
+  get size(): number {
+    return this.#byId.size;
+  }
+
+  /** The earliest deadline in cluster time; Infinity without sessions. */
+  get earliestDeadline(): number {
+    return this.#queue.first?.deadline ?? Number.POSITIVE_INFINITY;
+  }
+
+  get residentBytes(): number {
+    return this.#replyBytes + this.#byId.size * sessionBytes;
+  }
+
+  /** All sessions, in no particular order. */
+  all(): IterableIterator<Session> {
+    return this.#byId.values();
+  }
+
+  /** The error for a client that opens a session while too many are open; "" where another one may be opened. */
+  get openRefusal(): string {
+    if (this.#byId.size < limits.sessionsMax) return "";
+    return `BUSY ${limits.sessionsMax} sessions are open, and no more may be: close some, or wait until they expire`;
+  }
+
+  open(id: number, ttlMs: number): void {
+    this.#add(new Session(id, ttlMs, this.#moment.now + ttlMs));
+  }
+
+  /** Finds an open session. Undefined if it was never opened, is closed, or has expired. */
+  find(id: number): Session | undefined {
+    const session = this.#byId.get(id);
+    return session === undefined || session.deadline <= this.#moment.now ? undefined : session;
+  }
+
+  /** Prolongs a session, and forgets its replies below `low`, which the client does not need any more. */
+  use(session: Session, low: number): void {
+    this.saver?.save(session);
+    session.deadline = this.#moment.now + session.ttlMs;
+    this.#queue.putOff(session);
+    if (low <= session.low) return;
+    for (const sequence of passedBy(session, low)) this.#forget(session, sequence);
+    session.low = low;
+  }
+
+  /** The error for a new write whose reply might not fit into the session; "" where the write may be applied. */
+  writeRefusal(session: Session): string {
+    if (session.replies.size >= limits.sessionRepliesMax)
+      return `BUSY the session has ${limits.sessionRepliesMax} replies that may be asked for, ${tooMany}`;
+    if (session.replyBytes + largestReply > limits.sessionBytesMax)
+      return `BUSY the session's replies take ${session.replyBytes} bytes of ${limits.sessionBytesMax}, ${tooMany}`;
+    if (this.#replyBytes + largestReply > limits.sessionsBytesMax)
+      return `BUSY the replies of all sessions take ${this.#replyBytes} bytes of ${limits.sessionsBytesMax}, ${tooMany}`;
+    return "";
+  }
+
+  /** Keeps the reply of an applied write, after `use`. `reply` is undefined if it is too long to be kept. */
+  keep(session: Session, sequence: number, reply: string | undefined): void {
+    assert(!session.replies.has(sequence) && sequence >= session.low, "a write is applied once");
+    const bytes = replyBytes(reply);
+    session.replies.set(sequence, reply);
+    session.replyBytes += bytes;
+    this.#replyBytes += bytes;
+  }
+
+  close(session: Session): void {
+    this.saver?.save(session);
+    this.#remove(session);
+  }
+
+  /** Removes up to `most` expired sessions. Returns how many were removed. */
+  expire(most: number): number {
+    let removed = 0;
+    for (; removed < most; removed++) {
+      const { first } = this.#queue;
+      if (first === undefined || first.deadline > this.#moment.now) break;
+      this.close(first);
+    }
+    return removed;
+  }
+
+  /**
+   * Decides whether a numbered batch of a node is applied. Only the next one of its session is, so that no batch is
+   * applied twice, left out, or in another order. Its replies are not kept.
+   */
+  admit(id: number, sequence: number): Admission {
+    const session = this.find(id);
+    if (session === undefined) return "unknown";
+    const { low } = session;
+    this.use(session, sequence === low ? low + 1 : low);
+    if (sequence === low) return "apply";
+    reached(sequence < low ? "forwarded-again-and-applied-once" : "forwarded-out-of-order");
+    return sequence < low ? "duplicate" : "gap";
+  }
+
+  /** Adds a session from a snapshot. Returns false if its id exists already. */
+  restore(session: Session): boolean {
+    if (this.#byId.has(session.id)) return false;
+    for (const reply of session.replies.values()) session.replyBytes += replyBytes(reply);
+    this.#replyBytes += session.replyBytes;
+    this.#add(session);
+    return true;
+  }
+
+  clear(): void {
+    this.#byId.clear();
+    this.#queue.clear();
+    this.#replyBytes = 0;
+  }
+
+  #add(session: Session): void {
+    assert(!this.#byId.has(session.id), "no two sessions have the same id");
+    this.#byId.set(session.id, session);
+    this.#queue.add(session);
+    endsAt(this.#moment, session.deadline);
+  }
+
+  #remove(session: Session): void {
+    this.#byId.delete(session.id);
+    this.#owners.remove(session.id);
+    this.#queue.remove(session);
+    this.#replyBytes -= session.replyBytes;
+  }
+
+  #forget(session: Session, sequence: number): void {
+    const bytes = replyBytes(session.replies.get(sequence));
+    if (!session.replies.delete(sequence)) return;
+    session.replyBytes -= bytes;
+    this.#replyBytes -= bytes;
+  }
+}
+
+/** Sequences below `low` that may have a reply. Goes over the sequences or over the replies, whichever are fewer. */
+function passedBy(session: Session, low: number): number[] {
+  const from = session.low;
+  const { replies } = session;
+  if (low - from > replies.size) return [...replies.keys()].filter((sequence) => sequence < low);
+  return Array.from({ length: low - from }, (_, i) => from + i);
+}
+
+function replyBytes(reply: string | undefined): number {
+  return replyOverhead + (reply?.length ?? 0);
+}
+
+/** Memory of a kept reply beside its bytes: an entry of a map, headers of objects. */
+const replyOverhead = 64;
+/** Memory of a session beside its replies. */
+const sessionBytes = 256;
+const largestReply: number = replyOverhead + limits.sessionReplyBytesMax;
+const tooMany = "and no more may be kept: raise the lowest outstanding sequence, or wait";

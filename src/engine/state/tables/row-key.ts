@@ -1,0 +1,90 @@
+import { copyBytes } from "../../../base/words.ts";
+import { Span } from "../../storage/trees/item.ts";
+
+/**
+ * Builds the key of a row from parts, so that rows stand in the order of their parts: whole numbers by their value, texts by
+ * their bytes.
+ *
+ *     whole number   6 bytes, highest first
+ *     text           its bytes, each 0 as 0 255, then 0 0: so "a" with anything behind it stands before "a!"
+ */
+export class RowKey extends Span {
+  #room: Buffer = Buffer.alloc(256);
+
+  constructor() {
+    super();
+    this.set(this.#room, 0, 0);
+  }
+
+  clear(): this {
+    this.to = 0;
+    return this;
+  }
+
+  byte(value: number): this {
+    this.#grow(1);
+    this.#room[this.to++] = value;
+    return this;
+  }
+
+  number(value: number): this {
+    this.#grow(6);
+    this.view.setUint16(this.to, Math.floor(value / 2 ** 32));
+    this.view.setUint32(this.to + 2, value);
+    this.to += 6;
+    return this;
+  }
+
+  text(bytes: Buffer, from: number, to: number): this {
+    this.#grow(2 * (to - from) + 2);
+    for (let i = from; i < to; i++) {
+      this.#room[this.to++] = bytes[i]!;
+      if (bytes[i] === 0) this.#room[this.to++] = 255;
+    }
+    this.view.setUint16(this.to, 0);
+    this.to += 2;
+    return this;
+  }
+
+  /** Adds bytes as they are, at the end of the key. */
+  rest(bytes: Buffer, from: number, to: number): this {
+    this.#grow(to - from);
+    copyBytes(bytes, from, to, this.#room, this.to);
+    this.to += to - from;
+    return this;
+  }
+
+  #grow(bytes: number): void {
+    if (this.to + bytes <= this.#room.length) return;
+    const grown = Buffer.alloc((this.to + bytes) * 2);
+    this.#room.copy(grown, 0, 0, this.to);
+    this.#room = grown;
+    this.set(grown, 0, this.to);
+  }
+}
+
+/** Reads a whole number of a key. */
+export function readNumber({ view, from }: Span, at: number): number {
+  return view.getUint16(from + at) * 2 ** 32 + view.getUint32(from + at + 2);
+}
+
+/** Reads a text of a key, from `at` on. The number and the texts behind it begin at `textEnd`. */
+export function readText(key: Span, at: number): Buffer {
+  const { bytes, from } = key;
+  const end = from + textEnd(key, at) - 2;
+  const plain = bytes.subarray(from + at, end);
+  if (!plain.includes(0)) return Buffer.from(plain);
+  const parts: number[] = [];
+  for (let i = from + at; i < end; i++) {
+    parts.push(bytes[i]!);
+    if (bytes[i] === 0) i++;
+  }
+  return Buffer.from(parts);
+}
+
+/** The place behind a text of a key, counted from the key's first byte. */
+export function textEnd({ bytes, from, to }: Span, at: number): number {
+  let i = from + at;
+  for (; i < to; i++) if (bytes[i] === 0 && bytes[++i] === 0) break;
+  return i + 1 - from;
+}

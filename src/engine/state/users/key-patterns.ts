@@ -1,0 +1,79 @@
+import { Glob } from "../../../base/glob.ts";
+import { prefixEnd } from "../../../base/prefix-end.ts";
+import type { KeyRange } from "../history/key-range.ts";
+
+interface Pattern {
+  readonly glob: Glob;
+  readonly rights: number;
+  /** The pattern ends with a star: with a text, it matches all that begin with that text. */
+  readonly isOpenEnded: boolean;
+  /** What stands before that star, if it has no special character. */
+  readonly prefix: Buffer | undefined;
+}
+
+/** The key patterns of one selector. `rights` are READ, WRITE or both. */
+export class KeyPatterns {
+  readonly #patterns: readonly Pattern[];
+
+  constructor(rightsByPattern: ReadonlyMap<string, number>) {
+    this.#patterns = [...rightsByPattern].map(([text, rights]) => ({
+      glob: new Glob(Buffer.from(text, "latin1")),
+      rights,
+      // A star behind "[" may be a member of a set.
+      isOpenEnded: /^(?:[^\\[]|\\.)*\*$/s.test(text),
+      prefix: /^[^\\[?*]*\*$/.test(text) ? Buffer.from(text.slice(0, -1), "latin1") : undefined,
+    }));
+  }
+
+  /** Whether the key bytes[from, to) may be used. */
+  allowsKey(bytes: Uint8Array, from: number, to: number, rights: number): boolean {
+    return this.#patterns.some((pattern) => gives(pattern, rights) && pattern.glob.matches(bytes, from, to));
+  }
+
+  /** Whether one pattern allows every key that begins with a prefix. */
+  allowsPrefix(prefix: Buffer, rights: number): boolean {
+    return this.#patterns.some(
+      (pattern) =>
+        pattern.isOpenEnded && gives(pattern, rights) && pattern.glob.matches(prefix, 0, prefix.length),
+    );
+  }
+
+  /** Whether one pattern allows every key that a range can have. */
+  allowsRange(range: KeyRange, rights: number): boolean {
+    const { from, to } = range;
+    if (to?.equals(keyBehind(from))) return this.allowsKey(from, 0, from.length, rights);
+    return this.allowsPrefix(sharedPrefix(range), rights);
+  }
+
+  /** The first key behind an allowed one that has to be checked again. */
+  nextDoubtful(allowed: Buffer, rights: number): Buffer {
+    for (const pattern of this.#patterns) {
+      const { prefix } = pattern;
+      if (gives(pattern, rights) && prefix?.equals(allowed.subarray(0, prefix.length)))
+        return prefixEnd(prefix) ?? keyBehind(allowed);
+    }
+    return keyBehind(allowed);
+  }
+}
+
+function gives(pattern: Pattern, rights: number): boolean {
+  return (pattern.rights & rights) === rights;
+}
+
+function keyBehind(key: Buffer): Buffer {
+  return Buffer.concat([key, Buffer.alloc(1)]);
+}
+
+/** The longest text with which all keys of a range begin. */
+function sharedPrefix({ from, to }: KeyRange): Buffer {
+  let length = 0;
+  if (to !== undefined) {
+    while (length < from.length && from[length] === to[length]) length++;
+    // The end is no key of the range: all keys from "app/x" up to "app0" begin with "app/".
+    const endsPrefix = to.length === length + 1 && from[length] === to[length]! - 1;
+    if (!endsPrefix) return from.subarray(0, length);
+    length++;
+  }
+  while (from[length] === 255) length++;
+  return from.subarray(0, length);
+}

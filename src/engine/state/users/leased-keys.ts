@@ -1,0 +1,32 @@
+import { Span } from "../../storage/trees/item.ts";
+import type { LeaseId } from "../leases.ts";
+import { RowKey } from "../tables/row-key.ts";
+import { Rows, type Tables, tables } from "../tables/tables.ts";
+import type { KeyPatterns } from "./key-patterns.ts";
+
+/** Compares the keys of leases with the patterns of users. */
+export class LeasedKeys {
+  readonly #rows: Rows;
+
+  constructor(tablesOfEngine: Tables) {
+    this.#rows = new Rows(tablesOfEngine);
+  }
+
+  /** Whether all keys of a lease may be used, in whatever database. All keys with an allowed prefix are passed in one step. */
+  areAllowed(id: LeaseId, patterns: KeyPatterns, rights: number): boolean {
+    const rows = this.#rows;
+    // A row has the lease, one byte for the database, and the key.
+    const keyAt = id.length + 1;
+    for (let next = id; ; ) {
+      rows.seek(tables.leased, sought.clear().rest(next, 0, next.length));
+      if (!rows.isAt(tables.leased)) return true;
+      const row = rows.readKey(found).copy();
+      if (!id.equals(row.subarray(0, id.length))) return true;
+      if (!patterns.allowsKey(row, keyAt, row.length, rights)) return false;
+      next = Buffer.concat([row.subarray(0, keyAt), patterns.nextDoubtful(row.subarray(keyAt), rights)]);
+    }
+  }
+}
+
+const sought: RowKey = new RowKey();
+const found: Span = new Span();

@@ -1,0 +1,159 @@
+import { Glob } from "../../../base/glob.ts";
+import type { Arguments } from "../../../protocol/arguments.ts";
+import { categories, categoriesOf } from "../../../protocol/commands/categories.ts";
+import { keyPositions, keySpecsOf } from "../../../protocol/commands/keys.ts";
+import type { Command, KeyUse } from "../../../protocol/commands/row.ts";
+import { commandNamed, commands } from "../../../protocol/commands/table.ts";
+import { broughtBy } from "../../version.ts";
+import { KeyPatterns } from "./key-patterns.ts";
+import type { LeasedKeys } from "./leased-keys.ts";
+import { reachedKeyChecks } from "./reached-keys.ts";
+import { READ, type SelectorRules, WRITE } from "./selector-rules.ts";
+
+/** Why a command is denied. The reasons that come later are nearer to being allowed: ACL LOG and errors name the latest one. */
+export interface Denial {
+  readonly reason: "command" | "key" | "channel";
+  /** Index of the argument with the key or the channel; 0 for a command. */
+  readonly at: number;
+}
+
+interface Pattern {
+  readonly glob: Glob;
+  readonly text: string;
+}
+
+/**
+ * The rules of one selector in a form in which a command is checked quickly. All members check what a script does, so a rule that is known
+ * today keeps its meaning until all members have a higher engine version.
+ */
+export class Permissions {
+  /** Nothing is denied. */
+  readonly isAll: boolean;
+  readonly #rules: SelectorRules;
+  readonly #allowed: Uint8Array = new Uint8Array(commands.length);
+  /** First arguments with which a command is allowed that is denied otherwise, by its id: SELECT 0. */
+  readonly #firstArguments: Map<number, string[]> = new Map();
+  readonly #keys: KeyPatterns;
+  readonly #leased: LeasedKeys;
+  readonly #channels: readonly Pattern[];
+
+  constructor(rules: SelectorRules, leased: LeasedKeys) {
+    this.#leased = leased;
+    this.#rules = rules;
+    if (rules.allowsCommands) this.#allowed.fill(1);
+    for (const rule of rules.commands) this.#apply(rule);
+    this.#keys = new KeyPatterns(rules.keys);
+    this.#channels = [...rules.channels].map(patternOf);
+    this.isAll =
+      rules.allowsKeys && rules.allowsChannels && this.#allowed.every((isAllowed) => isAllowed === 1);
+  }
+
+  #apply(rule: string): void {
+    const isAllowed = rule.startsWith("+");
+    const name = rule.slice(1);
+    if (name.startsWith("@")) {
+      for (const command of commands)
+        if (categoriesOf(command).includes(name.slice(1))) this.#change(command, isAllowed);
+      return;
+    }
+    const command = commandNamed(name);
+    if (command !== undefined) {
+      this.#change(command, isAllowed);
+      return;
+    }
+    const [outer, argument] = name.split("|") as [string, string];
+    const id = commandNamed(outer)?.id;
+    if (id !== undefined) this.#firstArguments.set(id, [...(this.#firstArguments.get(id) ?? []), argument]);
+  }
+
+  #change(command: Command, isAllowed: boolean): void {
+    for (const { id } of [command, ...command.children]) {
+      this.#allowed[id] = isAllowed ? 1 : 0;
+      this.#firstArguments.delete(id);
+    }
+  }
+
+  /** Returns why a command is denied by the rules of an engine version; undefined: it is allowed. */
+  check(command: Command, args: Arguments, version: number): Denial | undefined {
+    if (this.isAll || command.flags.includes("no_auth")) return undefined;
+    if (!this.#allowsCommand(command, args)) return { reason: "command", at: 0 };
+    return this.#deniedKey(command, args, version) ?? this.#deniedChannel(command, args);
+  }
+
+  #allowsCommand({ id }: Command, args: Arguments): boolean {
+    if (this.#allowed[id] === 1) return true;
+    const words = this.#firstArguments.get(id);
+    return words !== undefined && args.count > 1 && words.some((word) => args.is(1, word));
+  }
+
+  #deniedKey(command: Command, args: Arguments, version: number): Denial | undefined {
+    if (this.#rules.allowsKeys) return undefined;
+    const useByOptions = version >= broughtBy.containment ? command.keyUseByOptions?.(args, 0) : undefined;
+    for (const spec of keySpecsOf(command)) {
+      const rights = rightsFor(useByOptions ?? spec.use);
+      if (spec.use === "not_key") continue;
+      for (const at of keyPositions(spec, args, 0) ?? [])
+        if (!this.#keys.allowsKey(args.bytes, args.start[at]!, args.end[at]!, rights))
+          return { reason: "key", at };
+    }
+    const at = reachedKeyChecks[command.id]?.(args, this.#keys, this.#leased);
+    return at === undefined ? undefined : { reason: "key", at };
+  }
+
+  #deniedChannel({ name }: Command, args: Arguments): Denial | undefined {
+    const count = this.#rules.allowsChannels ? 0 : (channelsOf[name] ?? 0);
+    const end = count < 0 ? args.count : 1 + count;
+    for (let at = 1; at < end; at++)
+      if (!this.allowsChannel(args.text(at), name === "psubscribe")) return { reason: "channel", at };
+    return undefined;
+  }
+
+  /** Whether a channel may be used. A pattern to subscribe to must stand in the rules as it is. */
+  allowsChannel(name: string, isPattern: boolean): boolean {
+    if (this.#rules.allowsChannels) return true;
+    if (isPattern) return this.#channels.some(({ text }) => text === name);
+    const bytes = Buffer.from(name, "latin1");
+    return this.#channels.some(({ glob }) => glob.matches(bytes, 0, bytes.length));
+  }
+}
+
+/** Returns what is wrong with the names of commands and categories in the rules of a selector, or "". */
+export function unknownIn({ commands: rules }: SelectorRules): string {
+  for (const rule of rules) {
+    const name = rule.slice(1);
+    if (name.startsWith("@") ? categories.includes(name.slice(1)) : commandNamed(name) !== undefined)
+      continue;
+    const words = name.split("|");
+    const outer = commandNamed(words[0]!);
+    if (words.length === 3 && commandNamed(`${words[0]}|${words[1]}`) !== undefined) return ofSubcommand;
+    if (outer === undefined || words.length !== 2 || !rule.startsWith("+")) return unknownName;
+    if (words[1] === "") return "Syntax error";
+    // The second word of DEBUG is an argument for Redis.
+    if (outer.children.length > 0 && outer.parsesWords !== true) return unknownName;
+  }
+  return "";
+}
+
+const unknownName = "Unknown command or category name in ACL";
+const ofSubcommand = "Allowing first-arg of a subcommand is not supported";
+
+/** Number of channels in the arguments of a command; -1: all arguments. */
+const channelsOf: Readonly<Record<string, number>> = {
+  ...{ publish: 1, spublish: 1, subscribe: -1, ssubscribe: -1, psubscribe: -1 },
+};
+
+/** What a command must be allowed to do with a key, by its use in Redis' words. */
+function rightsFor(use: KeyUse): number {
+  let rights = rightsByUse.get(use);
+  if (rights === undefined) {
+    rights = (use.includes("access") ? READ : 0) | (/insert|delete|update/.test(use) ? WRITE : 0);
+    rightsByUse.set(use, rights);
+  }
+  return rights;
+}
+
+const rightsByUse: Map<KeyUse, number> = new Map();
+
+function patternOf(text: string): Pattern {
+  return { glob: new Glob(Buffer.from(text, "latin1")), text };
+}

@@ -1,0 +1,108 @@
+import { parseInt64 } from "../../../base/int64.ts";
+import { viewOf } from "../../../base/words.ts";
+import type { Arguments } from "../../../protocol/arguments.ts";
+import type { Command } from "../../../protocol/commands/row.ts";
+import { commands } from "../../../protocol/commands/table.ts";
+import { readRangeWords } from "../history/range-words.ts";
+import type { KeyPatterns } from "./key-patterns.ts";
+import type { LeasedKeys } from "./leased-keys.ts";
+import { READ, WRITE } from "./selector-rules.ts";
+
+/** Returns the index of the argument that leads to a forbidden key, 0 if the command as a whole does, or undefined. */
+type Check = (args: Arguments, patterns: KeyPatterns, leased: LeasedKeys) => number | undefined;
+
+/** Checks for commands that reach keys which their key specifications do not name, by the ids of commands. */
+export const reachedKeyChecks: readonly (Check | undefined)[] = commands.map(checkOf);
+
+function checkOf({ fullName, storeWords, arity, route, isWrite }: Command): Check | undefined {
+  if (storeWords !== undefined) return destinations(storeWords, -arity);
+  if (fullName.startsWith("etcd|") && route !== "local") return allKeys(isWrite ? READ | WRITE : READ);
+  switch (fullName) {
+    case "range":
+    case "changes":
+    case "watchkeys":
+      return range;
+    case "sort":
+    case "sort_ro":
+      return sortOptions;
+    case "lease|keys":
+      return keysOfLease(READ);
+    case "lease|set":
+    case "lease|renew":
+    case "lease|revoke":
+      return keysOfLease(WRITE);
+    case "lock|acquire":
+    case "lock|try":
+      return placeInQueue;
+    case "lock|release":
+      return keysOfQueue(WRITE);
+    case "lock|holder":
+      return keysOfQueue(READ);
+    case "backup|begin":
+    case "backup|read":
+      return allKeys(READ);
+    default:
+      return undefined;
+  }
+}
+
+function range(args: Arguments, patterns: KeyPatterns): number | undefined {
+  const words = readRangeWords(args, 1);
+  return words === undefined || patterns.allowsRange(words.range, READ) ? undefined : 2;
+}
+
+function allKeys(rights: number): Check {
+  return (_, patterns) => (patterns.allowsPrefix(Buffer.alloc(0), rights) ? undefined : 0);
+}
+
+function keysOfLease(rights: number, at: number = 2): Check {
+  return ({ bytes, start, end, count }, patterns, leased) => {
+    const number = count > at ? parseInt64(bytes, start[at]!, end[at]!) : undefined;
+    if (number === undefined) return undefined;
+    const id = Buffer.alloc(8);
+    viewOf(id).setBigInt64(0, BigInt(number));
+    return leased.areAllowed(id, patterns, rights) ? undefined : at;
+  };
+}
+
+/** LOCK attaches a key below the lock's name to a lease, which only users with the right to that key may renew from then on. */
+function placeInQueue(args: Arguments, patterns: KeyPatterns, leased: LeasedKeys): number | undefined {
+  if (args.count < 4) return undefined;
+  return keysOfQueue(WRITE)(args, patterns, leased) ?? keysOfLease(WRITE, 3)(args, patterns, leased);
+}
+
+/** The queue of a lock is the keys below its name. */
+function keysOfQueue(rights: number): Check {
+  return (args, patterns) =>
+    args.count < 3 || patterns.allowsPrefix(Buffer.concat([args.copyOf(2), Buffer.from("/")]), rights)
+      ? undefined
+      : 2;
+}
+
+/** GEORADIUS stores behind the last of these words, while its key specification names the key behind the first. */
+function destinations(storeWords: readonly string[], firstOption: number): Check {
+  const words = storeWords.map((word) => word.toLowerCase());
+  return (args, patterns) => {
+    for (let at = firstOption; at + 1 < args.count; at++)
+      if (words.some((word) => args.is(at, word)) && !mayWrite(args, ++at, patterns)) return at;
+    return undefined;
+  };
+}
+
+/** BY and GET put an element in the place of their star, so they can read any key that begins as they do. */
+function sortOptions(args: Arguments, patterns: KeyPatterns): number | undefined {
+  let destination: number | undefined;
+  for (let at = 2; at + 1 < args.count; at++) {
+    if (args.is(at, "store")) destination = ++at;
+    else if (args.is(at, "by") || args.is(at, "get")) {
+      const pattern = args.copyOf(++at);
+      const star = pattern.indexOf("*");
+      if (star >= 0 && !patterns.allowsPrefix(pattern.subarray(0, star), READ)) return at;
+    }
+  }
+  return destination === undefined || mayWrite(args, destination, patterns) ? undefined : destination;
+}
+
+function mayWrite({ bytes, start, end }: Arguments, at: number, patterns: KeyPatterns): boolean {
+  return patterns.allowsKey(bytes, start[at]!, end[at]!, WRITE);
+}

@@ -1,0 +1,45 @@
+import type { Arguments } from "../../../protocol/arguments.ts";
+import type { Command } from "../../../protocol/commands/row.ts";
+import { engineVersionMax } from "../../version.ts";
+import type { LeasedKeys } from "./leased-keys.ts";
+import { type Denial, Permissions } from "./permissions.ts";
+import { UserRules } from "./user-rules.ts";
+
+/** A user, ready for checks. */
+export interface User {
+  readonly name: string;
+  readonly rules: UserRules;
+  /** A command is allowed if one of them allows it. */
+  readonly permissions: readonly Permissions[];
+  readonly isAll: boolean;
+}
+
+export function userOf(name: string, text: string, leased: LeasedKeys): User {
+  const rules = UserRules.from(text);
+  const permissions = rules.selectors.map((selector) => new Permissions(selector, leased));
+  return { name, rules, permissions, isAll: permissions.some(({ isAll }) => isAll) };
+}
+
+/**
+ * Why a user may not execute a command. Of several selectors, the one that comes nearest to allowing it counts. Code that runs
+ * while a log entry is applied must pass the engine's `version`, so that old entries keep their results.
+ */
+export function denialOf(
+  user: User,
+  command: Command,
+  args: Arguments,
+  version: number = engineVersionMax,
+): Denial | undefined {
+  let nearest: Denial = noUser;
+  for (const permissions of user.permissions) {
+    const denial = permissions.check(command, args, version);
+    if (denial === undefined) return undefined;
+    const nearer = reasons.indexOf(denial.reason) - reasons.indexOf(nearest.reason);
+    if (nearer > 0 || (nearer === 0 && denial.at > nearest.at)) nearest = denial;
+  }
+  return nearest;
+}
+
+const reasons: readonly Denial["reason"][] = ["command", "key", "channel"];
+/** A user that was removed may do nothing. */
+export const noUser: Denial = { reason: "command", at: 0 };

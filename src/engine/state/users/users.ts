@@ -1,0 +1,103 @@
+import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
+import { Span } from "../../storage/trees/item.ts";
+import { SessionOwners } from "../sessions/owners.ts";
+import { RowKey } from "../tables/row-key.ts";
+import { Rows, type Tables, tables } from "../tables/tables.ts";
+import { LeasedKeys } from "./leased-keys.ts";
+import type { Denial } from "./permissions.ts";
+import { type User, userOf } from "./rights.ts";
+
+/** What a script was not allowed to do. */
+export interface DeniedToScript {
+  readonly reason: Denial["reason"];
+  /** The command, the key or the channel, as latin1 text. */
+  readonly object: string;
+  readonly user: string;
+  /** Takes the reply of the client that runs the script. At members that only follow, no client has it. */
+  readonly out: ReplyWriter;
+}
+
+/**
+ * The users of the cluster, by name, with their rules as text (user-rules.ts). They are state like keys: a user that was made at one
+ * member exists at all, also after a restart. The user "default" stands here only after it was changed.
+ */
+export class Users {
+  /** Grows whenever users may have changed, so that the server knows when to read them again. */
+  changes = 0;
+  /** Hears what scripts are denied. Not part of the state. */
+  onDenied: (denied: DeniedToScript) => void = () => {};
+  /** Users whose scripts have run, ready for checks, as they were after so many changes. */
+  readonly #ready: Map<string, User> = new Map();
+  #readySince = 0;
+  readonly #tables: Tables;
+  readonly #rows: Rows;
+  readonly leasedKeys: LeasedKeys;
+  readonly sessionOwners: SessionOwners;
+
+  constructor(tablesOfEngine: Tables) {
+    this.#tables = tablesOfEngine;
+    this.#rows = new Rows(tablesOfEngine);
+    this.leasedKeys = new LeasedKeys(tablesOfEngine);
+    this.sessionOwners = new SessionOwners(tablesOfEngine);
+  }
+
+  /** The rules of a user; undefined: there is no such user. Names and rules are latin1 text. */
+  find(name: string): string | undefined {
+    if (!this.#rows.seek(tables.users, keyOf(name))) return undefined;
+    return textOf(this.#rows.readValue(found));
+  }
+
+  /** A user, ready for checks. One who was removed may do nothing. */
+  rightsOf(name: string): User {
+    if (this.#readySince !== this.changes) this.#ready.clear();
+    this.#readySince = this.changes;
+    const ready = this.#ready.get(name);
+    if (ready !== undefined) return ready;
+    const rules = this.find(name) ?? (name === defaultUser ? defaultRules : undefined);
+    const user = userOf(name, rules ?? "", this.leasedKeys);
+    if (rules !== undefined) this.#ready.set(name, user);
+    return user;
+  }
+
+  /** All users in the order of their names. */
+  all(): (readonly [name: string, rules: string])[] {
+    const rows = this.#rows;
+    const users: (readonly [string, string])[] = [];
+    for (rows.seek(tables.users, row.clear()); rows.isAt(tables.users); rows.next())
+      users.push([textOf(rows.readKey(found)), textOf(rows.readValue(found))]);
+    return users;
+  }
+
+  set(name: string, rules: string): void {
+    const bytes = Buffer.from(rules, "latin1");
+    this.#tables.set(tables.users, keyOf(name), value.set(bytes, 0, bytes.length));
+    this.changes++;
+  }
+
+  remove(name: string): boolean {
+    this.changes++;
+    return this.#tables.delete(tables.users, keyOf(name));
+  }
+}
+
+export const defaultUser = "default";
+/**
+ * A role of etcd's API stands among the users, with this in front of its name. No user's name has a space. A role has no password
+ * and may do nothing itself.
+ */
+export const roleMark = " ";
+/** The rules of the user "default" until somebody changes them: it may do everything. */
+export const defaultRules = "on nopass ~* &* +@all";
+
+function keyOf(name: string): Span {
+  const bytes = Buffer.from(name, "latin1");
+  return row.clear().rest(bytes, 0, bytes.length);
+}
+
+function textOf({ bytes, from, to }: Span): string {
+  return bytes.toString("latin1", from, to);
+}
+
+const row: RowKey = new RowKey();
+const found: Span = new Span();
+const value: Span = new Span();

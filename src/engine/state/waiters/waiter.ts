@@ -1,0 +1,71 @@
+import { Arguments } from "../../../protocol/arguments.ts";
+import { writeText } from "../../../protocol/text-bytes.ts";
+import { readWholeCommand } from "../../../protocol/whole-command.ts";
+import type { Span } from "../../storage/trees/item.ts";
+import { type RowKey, readNumber } from "../tables/row-key.ts";
+
+/** A client's command that waits until one of its keys has something for it. */
+export interface Waiter {
+  /** The revision of the command, so that waiters stand in the order in which they began. */
+  readonly id: number;
+  readonly db: number;
+  /** What the keys must hold: a number of `kinds` (../collections/head.ts). */
+  readonly kind: number;
+  /** Cluster time at which the command ends with nothing; 0: never. */
+  readonly deadline: number;
+  /** The member to which the client is connected. */
+  readonly member: string;
+  /** The number under which a session keeps the reply (../sessions/session.ts). Session 0: there is none. */
+  readonly session: number;
+  readonly sequence: number;
+  /** The command, with its keys at [firstKey, endKey). */
+  readonly args: Arguments;
+  readonly firstKey: number;
+  readonly endKey: number;
+}
+
+/**
+ * The value of a waiter's row, whose key is the id:
+ *
+ *     deadline, session, sequence, firstKey, endKey   whole numbers of a row (../tables/row-key.ts)
+ *     db, kind, length of `member`                    a byte each
+ *     member, command                                 text; RESP
+ */
+export function writeWaiter(into: RowKey, waiter: Waiter): RowKey {
+  const { deadline, session, sequence, firstKey, endKey, db, kind, args, member } = waiter;
+  const name = Buffer.from(member);
+  into.clear().number(deadline).number(session).number(sequence).number(firstKey).number(endKey);
+  into.byte(db).byte(kind).byte(name.length).rest(name, 0, name.length);
+  into.rest(head, 0, writeText(head, 0, `*${args.count}\r\n`));
+  return into.rest(args.bytes, firstBulk(args), args.to);
+}
+
+export function readWaiter(id: number, row: Span): Waiter {
+  const bytes = row.copy();
+  const nameEnd = namesAt + 3 + bytes[namesAt + 2]!;
+  const args = new Arguments();
+  readWholeCommand(bytes, nameEnd, args);
+  return {
+    id,
+    db: bytes[namesAt]!,
+    kind: bytes[namesAt + 1]!,
+    deadline: readNumber(row, 0),
+    member: bytes.toString("utf8", namesAt + 3, nameEnd),
+    session: readNumber(row, 6),
+    sequence: readNumber(row, 12),
+    args,
+    firstKey: readNumber(row, 18),
+    endKey: readNumber(row, 24),
+  };
+}
+
+/** Returns where the bulk of the first argument begins. A command behind KVORUM WAIT has no array header of its own. */
+export function firstBulk({ bytes, start }: Arguments): number {
+  let at = start[0]! - 1;
+  while (bytes[at] !== DOLLAR) at--;
+  return at;
+}
+
+const DOLLAR = 36;
+const namesAt = 30;
+const head: Buffer = Buffer.alloc(16);

@@ -1,0 +1,268 @@
+import { limits } from "../../../base/limits.ts";
+import { u48Max } from "../../../base/numbers.ts";
+import type { Arguments } from "../../../protocol/arguments.ts";
+import type { Execution } from "../../executor/execution.ts";
+import type { Moment } from "../../storage/keys/shared.ts";
+import { Span } from "../../storage/trees/item.ts";
+import { RowKey, readNumber, readText, textEnd } from "../tables/row-key.ts";
+import { Rows, type Tables, tables } from "../tables/tables.ts";
+import { type Callers, noCallers } from "./callers.ts";
+import { readWaiter, type Waiter, writeWaiter } from "./waiter.ts";
+
+/** For whom a command may wait. */
+export interface Caller {
+  /** The member to which the client is connected. */
+  readonly member: string;
+  /** Cluster time at which the waiting ends; 0: as the command says. */
+  readonly deadline: number;
+  /** The number of the command in a session; session 0: it has none. */
+  readonly session: number;
+  readonly sequence: number;
+}
+
+/** Stands for a kind of value where XREADGROUP waits. It also waits for the end of its stream, whatever the key holds then. */
+export const groupReaders = 254;
+/** The argument of a waiting XREADGROUP that names the group. */
+export const groupAt = 2;
+
+/** What a command waits for: keys at [firstKey, endKey) of its arguments that hold a value of this kind. */
+export interface Wanted {
+  readonly kind: number;
+  readonly firstKey: number;
+  readonly endKey: number;
+  /** 0: for ever. */
+  readonly timeoutMs: number;
+  /** The command as it is carried out later, if it was given differently. */
+  readonly args?: Arguments;
+}
+
+/** A key that has changed while commands waited for it. */
+export interface ReadyKey {
+  readonly db: number;
+  readonly key: Buffer;
+}
+
+/**
+ * The commands that wait (BLPOP and its like), in the order in which they began. They are rows of the engine's tables, and so a
+ * part of the state like keys: every member gives an element to the same client.
+ *
+ *     BLPOP q 5 ──► begin ──► waiter                      LPUSH q a ──► changed ──► ready keys ──► serving.ts
+ */
+export class Waiters {
+  count = 0;
+  /** Cluster time at which the next waiter ends with nothing; Infinity: none does. */
+  earliest: number = Number.POSITIVE_INFINITY;
+  /** Set while a command runs that may wait: on its own, not in a transaction or a script. */
+  caller: Caller | undefined;
+  /** The waiter that began last. The replica sets this to 0 when it has noted whose it is. */
+  begun = 0;
+  /** The clients of this member. Not part of the state. */
+  callers: Callers = noCallers;
+
+  readonly #tables: Tables;
+  readonly #moment: Moment;
+  readonly #rows: Rows;
+  #ready: ReadyKey[] = [];
+
+  constructor(tablesOfEngine: Tables, moment: Moment) {
+    this.#tables = tablesOfEngine;
+    this.#moment = moment;
+    this.#rows = new Rows(tablesOfEngine);
+  }
+
+  /**
+   * Lets a command wait that has found nothing. Returns false, and answers nothing, if it must not wait: then it is answered at
+   * once.
+   */
+  begin(x: Execution, { kind, firstKey, endKey, timeoutMs, args = x.args }: Wanted): boolean {
+    const { caller } = this;
+    if (caller === undefined) return false;
+    if (args.to - args.from > limits.waiterBytesMax) {
+      x.out.error(`TOO_LARGE a command that waits may have ${limits.waiterBytesMax} bytes`);
+      return true;
+    }
+    if (this.count >= limits.waitersMax) {
+      x.out.error(`BUSY ${limits.waitersMax} commands wait already, and no more may: try again later`);
+      return true;
+    }
+    const { member, session, sequence } = caller;
+    const until = caller.deadline || (timeoutMs === 0 ? 0 : x.now + timeoutMs);
+    const id = this.#moment.revision;
+    const deadline = until > u48Max ? 0 : until;
+    this.#add({ id, db: x.db, kind, deadline, member, session, sequence, args, firstKey, endKey });
+    // The id is the revision of this command, so the command must take one.
+    x.changed = true;
+    this.begun = id;
+    return true;
+  }
+
+  #add(waiter: Waiter): void {
+    const { id, deadline, session, sequence, firstKey, endKey } = waiter;
+    this.#tables.set(tables.waiters, row.clear().number(id), writeWaiter(value, waiter));
+    for (let key = firstKey; key < endKey; key++)
+      this.#tables.add(tables.awaited, this.#keyOf(waiter, key), value.clear().number(key));
+    if (deadline > 0) this.#tables.set(tables.waitEnds, row.clear().number(deadline).number(id), nothing);
+    if (session > 0)
+      this.#tables.set(
+        tables.numberedWaits,
+        row.clear().number(session).number(sequence),
+        value.clear().number(id),
+      );
+    this.count++;
+    if (deadline > 0) this.earliest = Math.min(this.earliest, deadline);
+  }
+
+  /** Removes a waiter that is served or has ended. */
+  remove(waiter: Waiter): void {
+    const { id, deadline, session, sequence, firstKey, endKey } = waiter;
+    this.#tables.delete(tables.waiters, row.clear().number(id));
+    for (let key = firstKey; key < endKey; key++)
+      this.#tables.delete(tables.awaited, this.#keyOf(waiter, key));
+    if (deadline > 0) this.#tables.delete(tables.waitEnds, row.clear().number(deadline).number(id));
+    if (session > 0) this.#tables.delete(tables.numberedWaits, row.clear().number(session).number(sequence));
+    this.count--;
+    if (deadline > 0 && deadline <= this.earliest) this.#readEarliest();
+  }
+
+  /** The row by which a waiter is found for one of its keys: database, key, kind, for a group's readers its name, id. */
+  #keyOf({ id, db, kind, args }: Waiter, key: number): RowKey {
+    row.clear().byte(db).text(args.bytes, args.start[key]!, args.end[key]!).byte(kind);
+    if (kind === groupReaders) row.text(args.bytes, args.start[groupAt]!, args.end[groupAt]!);
+    return row.number(id);
+  }
+
+  find(id: number): Waiter | undefined {
+    if (this.count === 0 || !this.#rows.seek(tables.waiters, row.clear().number(id))) return undefined;
+    return readWaiter(id, this.#rows.readValue(found));
+  }
+
+  /** The waiter under this number of a session. */
+  findNumbered(session: number, sequence: number): Waiter | undefined {
+    if (this.count === 0) return undefined;
+    const isThere = this.#rows.seek(tables.numberedWaits, row.clear().number(session).number(sequence));
+    return isThere ? this.find(readNumber(this.#rows.readValue(found), 0)) : undefined;
+  }
+
+  /** The groups for whose entries in this key commands wait. */
+  groupsOf({ db, key }: ReadyKey): readonly Buffer[] {
+    const groups: Buffer[] = [];
+    const rows = this.#rows;
+    const start = (): RowKey => row.clear().byte(db).text(key, 0, key.length).byte(groupReaders);
+    const { length } = start();
+    for (rows.seek(tables.awaited, row); this.count > 0 && rows.isAt(tables.awaited); ) {
+      if (!rows.readKey(found).beginsWith(start(), length)) break;
+      const group = readText(found, length);
+      groups.push(group);
+      // Behind all waiters of this group: no id begins with 255.
+      rows.seek(tables.awaited, row.text(group, 0, group.length).byte(255));
+    }
+    return groups;
+  }
+
+  /**
+   * The first waiter behind `after` for this key that wants a value of this kind, or entries of this group, and the place of the key in
+   * its command.
+   */
+  next(
+    { db, key }: ReadyKey,
+    kind: number,
+    after: number,
+    group?: Buffer,
+  ): { readonly waiter: Waiter; readonly key: number } | undefined {
+    if (this.count === 0) return undefined;
+    const rows = this.#rows;
+    row.clear().byte(db).text(key, 0, key.length).byte(kind);
+    if (group !== undefined) row.text(group, 0, group.length);
+    const { length } = row;
+    rows.seek(tables.awaited, row.number(after + 1));
+    if (!rows.isAt(tables.awaited) || !rows.readKey(found).beginsWith(row, length)) return undefined;
+    const id = readNumber(found, length);
+    const place = readNumber(rows.readValue(found), 0);
+    return { waiter: this.find(id)!, key: place };
+  }
+
+  /** All waiters, in the order in which they began. */
+  all(): Waiter[] {
+    const ids: number[] = [];
+    const rows = this.#rows;
+    if (this.count > 0)
+      for (rows.seek(tables.waiters, row.clear()); rows.isAt(tables.waiters); rows.next())
+        ids.push(readNumber(rows.readKey(found), 0));
+    return ids.map((id) => this.find(id)!);
+  }
+
+  /** The waiter whose time has ended first; undefined: none has. */
+  firstOver(): Waiter | undefined {
+    if (this.earliest > this.#moment.now) return undefined;
+    this.#rows.seek(tables.waitEnds, row.clear());
+    return this.find(readNumber(this.#rows.readKey(found), 6));
+  }
+
+  // Changes of keys
+
+  /** A key is set, changed or removed. The caller has seen that `count` is not 0. */
+  changed(db: number, key: Span): void {
+    const { bytes, from, to } = key;
+    const rows = this.#rows;
+    rows.seek(tables.awaited, row.clear().byte(db).text(bytes, from, to));
+    if (!rows.isAt(tables.awaited) || !rows.readKey(found).beginsWith(row, row.length)) return;
+    const last = this.#ready.at(-1);
+    if (last?.db === db && last.key.compare(bytes, from, to) === 0) return;
+    this.#ready.push({ db, key: key.copy() });
+  }
+
+  /** All keys of a database have become others. */
+  databaseChanged(db: number): void {
+    const rows = this.#rows;
+    if (this.count === 0) return;
+    for (rows.seek(tables.awaited, row.clear().byte(db)); rows.isAt(tables.awaited); ) {
+      rows.readKey(found);
+      if (found.bytes[found.from] !== db) break;
+      const key = readText(found, 1);
+      this.#ready.push({ db, key });
+      // Behind all waiters for this key: no kind has the number 255.
+      rows.seek(
+        tables.awaited,
+        row
+          .clear()
+          .rest(found.bytes, found.from, found.from + textEnd(found, 1))
+          .byte(255),
+      );
+    }
+  }
+
+  /** Whether waiters may be served now. */
+  get hasReady(): boolean {
+    return this.#ready.length > 0;
+  }
+
+  takeReady(): readonly ReadyKey[] {
+    const ready = this.#ready;
+    this.#ready = [];
+    return ready;
+  }
+
+  /** Reads from the rows what is kept beside them, after a snapshot was loaded or a transaction undone. */
+  reload(): void {
+    this.#ready = [];
+    const rows = this.#rows;
+    rows.seek(tables.waiters, row.clear());
+    const before = rows.rank;
+    rows.seek(tables.awaited, row.clear());
+    this.count = rows.rank - before;
+    this.#readEarliest();
+  }
+
+  #readEarliest(): void {
+    const rows = this.#rows;
+    rows.seek(tables.waitEnds, row.clear());
+    this.earliest = rows.isAt(tables.waitEnds)
+      ? readNumber(rows.readKey(found), 0)
+      : Number.POSITIVE_INFINITY;
+  }
+}
+
+const row: RowKey = new RowKey();
+const value: RowKey = new RowKey();
+const found: Span = new Span();
+const nothing: Span = new Span();

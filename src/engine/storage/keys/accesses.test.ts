@@ -1,0 +1,70 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Accesses } from "./accesses.ts";
+import { Index } from "./index.ts";
+import { SegmentPool } from "./index-table.ts";
+
+const startMs = Date.UTC(2030, 0, 1);
+
+/** Keys with the hashes 1, 2 and 3. */
+function someKeys(): { db: number; uses: Index } {
+  const uses = new Index(new SegmentPool(), 8, (a, b) => a < b);
+  for (const hash of [1, 2, 3]) uses.insert(hash, hash);
+  return { db: 0, uses };
+}
+
+test("a policy that is set before any time is known tells what is used from what is not", () => {
+  const accesses = new Accesses();
+  const keys = someKeys();
+  accesses.begin("lru", Number.NEGATIVE_INFINITY);
+  assert.equal(accesses.idleMs(keys, 1, Number.NEGATIVE_INFINITY), 0);
+  accesses.used(keys, 1, startMs);
+  accesses.used(keys, 2, startMs);
+  accesses.used(keys, 2, startMs + 8_000);
+  assert.equal(accesses.idleMs(keys, 1, startMs + 16_000), 16_000);
+  assert.equal(accesses.idleMs(keys, 2, startMs + 16_000), 8_000);
+  accesses.brought(keys, 3, 4_000, -1, startMs + 16_000);
+  assert.equal(accesses.idleMs(keys, 3, startMs + 16_000), 4_000);
+  assert.ok(accesses.coldness(keys, 1, startMs + 16_000) > accesses.coldness(keys, 2, startMs + 16_000));
+});
+
+test("a frequency falls with the minutes without use, also where no time was known at first", () => {
+  const accesses = new Accesses();
+  const keys = someKeys();
+  accesses.begin("lfu", Number.NEGATIVE_INFINITY);
+  accesses.logFactor = 0;
+  for (let i = 0; i < 20; i++) accesses.used(keys, 1, startMs);
+  const before = accesses.frequency(keys, 1, startMs);
+  assert.ok(before > 15, `${before} after 20 uses`);
+  assert.equal(accesses.frequency(keys, 1, startMs + 600_000), before - 10);
+});
+
+test("each key keeps its own cell while the index grows and shrinks", () => {
+  const { uses } = someKeys();
+  const hashOf = (key: number): number => Math.imul(key, 0x9e3779b1) & 0x7fffffff;
+  const keys = Array.from({ length: 50_000 }, (_, i) => 10 + i);
+  for (const key of keys) {
+    uses.insert(hashOf(key), key);
+    assert.equal(uses.useOf(hashOf(key)), 0);
+    uses.setUse(hashOf(key), key);
+  }
+  for (const key of keys) {
+    assert.equal(uses.useOf(hashOf(key)), key);
+    uses.remove(hashOf(key), key);
+  }
+});
+
+for (const kind of ["lru", "lfu"] as const)
+  test(`another member hears of a key that is read without a rest: ${kind}`, () => {
+    const [reader, other] = [new Accesses(), new Accesses()];
+    const [here, there] = [someKeys(), someKeys()];
+    for (const accesses of [reader, other]) accesses.begin(kind, startMs);
+    reader.isShared = true;
+    const endMs = startMs + 10_000;
+    for (let nowMs = startMs; nowMs <= endMs; nowMs += 10) {
+      reader.used(here, 1, nowMs);
+      other.heard([there], reader.takeNews(), nowMs);
+    }
+    if (kind === "lru") assert.ok(other.idleMs(there, 1, endMs) <= 1_024);
+    else assert.equal(other.frequency(there, 1, endMs), reader.frequency(here, 1, endMs));
+  });

@@ -1,0 +1,97 @@
+import { halfSipHash } from "../../../base/half-sip-hash.ts";
+import { limits } from "../../../base/limits.ts";
+import { viewOf } from "../../../base/words.ts";
+import type { Arena } from "../memory/arena.ts";
+import {
+  bytesOf,
+  compareKeys,
+  firstByte,
+  firstWord,
+  headerBytes,
+  keyLength,
+  keyLengthAt,
+  keyStart,
+  modifiedOf,
+  viewOfPage,
+  wordsOf,
+} from "../memory/record.ts";
+import { Index } from "./index.ts";
+import type { SegmentPool } from "./index-table.ts";
+
+/** Finds the records of keys: by a keyed hash in the index, and then by their bytes. */
+export class KeyFinder {
+  readonly index: Index;
+  readonly #arena: Arena;
+  #key0: number;
+  #key1: number;
+
+  constructor(arena: Arena, segments: SegmentPool, [key0, key1]: readonly [number, number]) {
+    this.#arena = arena;
+    this.index = new Index(segments, limits.migratedPerWrite, (a, b) => compareKeys(arena, a, b) < 0);
+    this.#key0 = key0;
+    this.#key1 = key1;
+  }
+
+  /** Clients choose the names of keys. Without the hash key they cannot choose many with one hash. */
+  get hashKey(): readonly [number, number] {
+    return [this.#key0, this.#key1];
+  }
+
+  set hashKey([key0, key1]: readonly [number, number]) {
+    this.#key0 = key0;
+    this.#key1 = key1;
+  }
+
+  hash(bytes: Buffer, start: number, end: number): number {
+    return halfSipHash(this.#key0, this.#key1, viewOf(bytes), start, end);
+  }
+
+  hashOf(handle: number): number {
+    const start = keyStart(this.#arena, handle);
+    const page = viewOfPage(this.#arena, handle);
+    return halfSipHash(this.#key0, this.#key1, page, start, start + keyLength(this.#arena, handle));
+  }
+
+  /** The record of a key with this hash, also of one that has expired; 0 where there is none. */
+  locate(hash: number, bytes: Buffer, start: number, end: number): number {
+    const table = this.index.tableOf(hash);
+    let slot = table.seek(table.home(hash), hash);
+    while (slot >= 0) {
+      const handle = table.handleAt(slot);
+      if (this.#keyIs(handle, bytes, start, end)) return handle;
+      slot = table.seek(slot + 1, hash);
+    }
+    return 0;
+  }
+
+  /** A record with this hash that was written at a revision; 0 where there is none. */
+  writtenAt(hash: number, revision: number): number {
+    const table = this.index.tableOf(hash);
+    for (let slot = table.seek(table.home(hash), hash); slot >= 0; slot = table.seek(slot + 1, hash)) {
+      const handle = table.handleAt(slot);
+      if (modifiedOf(this.#arena, handle) === revision) return handle;
+    }
+    return 0;
+  }
+
+  #keyIs(handle: number, bytes: Buffer, start: number, end: number): boolean {
+    const words = wordsOf(this.#arena, handle);
+    const at = firstWord(handle);
+    if (keyLengthAt(words, at) !== end - start) return false;
+    const first = firstByte(handle) + headerBytes(words[at]!);
+    if (end - start > loopBytesMax) {
+      return bytesOf(this.#arena, handle).compare(bytes, start, end, first, first + end - start) === 0;
+    }
+    // The stored key begins at a 32-bit word. The key of the request may begin at any byte, so read it by a DataView.
+    const view = viewOf(bytes);
+    let word = first >> 2;
+    let i = start;
+    for (const whole = end - 3; i < whole; i += 4) if (words[word++] !== view.getInt32(i, true)) return false;
+    const stored = bytesOf(this.#arena, handle);
+    for (let p = word << 2; i < end; i++) if (stored[p++] !== bytes[i]) return false;
+    return true;
+  }
+}
+
+/** Up to this length, a loop compares keys faster than a native call. */
+const loopBytesMax = 40;

@@ -1,0 +1,310 @@
+import { assert } from "../../../base/assert.ts";
+import { makePage, type Page, type PagePool, pageBytes, pageOf } from "./pages.ts";
+import { classBytes, classes, classOf, placeBytes, slabBytesMax } from "./size-classes.ts";
+
+/**
+ * Gives records places in large buffers, and names each place by a 32-bit handle. Handle 0 names no place.
+ *
+ *     handle:  [ page, 15 bits | unit of 8 bytes in that page, 17 bits ]
+ *
+ *     page of one size class (1 MiB):  [slot][slot][free][slot][free]|…never used…
+ *                                             first free ──► next ──► 0     ^top
+ *     page of one large record:        [ record ………………………… ]  a buffer of its own
+ *
+ * All slots of a page have one size class. A page goes back to the pool with its last record. The first word of a free
+ * slot is `freeMark`, by which a walk over a page knows it; the second word leads to the next free slot.
+ */
+export class Arena {
+  /** The bytes of each page, by page number. */
+  readonly bytes: Buffer[] = [noPage];
+  /** The memory of `bytes` as aligned words of 32 bits, by page number. */
+  readonly words: Int32Array[] = [noWords];
+  /** The memory of `bytes` for words at any byte, by page number. */
+  readonly views: DataView[] = [noView];
+  /** Bytes of memory that hold or held records, which the operating system therefore counts. */
+  residentBytes = 0;
+  /** Bytes of all places that hold a record. */
+  usedBytes = 0;
+
+  readonly #pool: PagePool;
+  readonly #pages: PageInfo[] = [{ ...unusedPage }];
+  /** Numbers of the pages with free slots, for each class. The last page is filled next. */
+  readonly #open: number[][] = new Array<number[]>(classes).fill(noneOpen);
+  /** Page numbers that can be used again. */
+  readonly #vacant: number[] = [];
+
+  /** Whether a value was ever lent. */
+  hasLent = false;
+
+  constructor(pool: PagePool) {
+    this.#pool = pool;
+  }
+
+  /** A place for `size` bytes, or 0 where no page number is left. */
+  allocate(size: number): number {
+    if (size > slabBytesMax) return this.#allocateLarge(size);
+    const sizeClass = classOf(size);
+    const open = this.#open[sizeClass]!;
+    let number = open.length > 0 ? open[open.length - 1]! : 0;
+    if (number === 0) {
+      number = this.#openPage(sizeClass);
+      if (number === 0) return 0;
+    }
+    const page = this.#pages[number]!;
+    const bytes = classBytes[sizeClass]!;
+    let unit = page.free;
+    if (unit >= 0) {
+      page.free = this.words[number]![unit * 2 + 1]!;
+    } else {
+      unit = page.top >>> 3;
+      page.top += bytes;
+      this.residentBytes += bytes;
+    }
+    page.live++;
+    this.usedBytes += bytes;
+    if (page.free < 0 && page.top + bytes > pageBytes) {
+      open.pop();
+      page.open = false;
+    }
+    return (number << 17) | unit;
+  }
+
+  /** Makes a place for a large record of a buffer, which the caller gives away. Returns 0 where no page number is left. */
+  adopt(bytes: Buffer): number {
+    return this.#placeLarge(this.#takeNumber(), () => pageOf(bytes));
+  }
+
+  free(handle: number): void {
+    const number = handle >>> 17;
+    const page = this.#pages[number]!;
+    assert(page.live > 0, "a place is freed once");
+    page.live--;
+    if (page.sizeClass === largeClass) {
+      this.#closeLarge(number, page);
+      return;
+    }
+    this.usedBytes -= classBytes[page.sizeClass]!;
+    const unit = handle & 0x1ffff;
+    const words = this.words[number]!;
+    words[unit * 2] = freeMark;
+    words[unit * 2 + 1] = page.free;
+    page.free = unit;
+    if (!page.open) {
+      page.open = true;
+      this.#open[page.sizeClass]!.push(number);
+    }
+    if (page.live === 0) this.#closePage(number, page);
+  }
+
+  /** How many more pages this arena can take. */
+  get pagesLeft(): number {
+    return this.#vacant.length + this.#pool.numbers - this.bytes.length;
+  }
+
+  /** Whether `size` bytes, at most slabBytesMax, fit without taking another page. */
+  hasPlace(size: number): boolean {
+    return this.#open[classOf(size)]!.length > 0;
+  }
+
+  /** Bytes that fit into a place. */
+  capacityOf(handle: number): number {
+    const number = handle >>> 17;
+    const { sizeClass } = this.#pages[number]!;
+    return sizeClass === largeClass ? this.bytes[number]!.length : classBytes[sizeClass]!;
+  }
+
+  /** Notes that a reply is sent from the memory of a large record: its value must not be changed in place any more. */
+  lend(handle: number): void {
+    this.#pages[handle >>> 17]!.isLent = true;
+    this.hasLent = true;
+  }
+
+  isLent(handle: number): boolean {
+    // Every write asks this, and most nodes never lend a value: spare them a look at the page.
+    return this.hasLent && this.#pages[handle >>> 17]!.isLent;
+  }
+
+  /** Whether the record has a buffer of its own. That buffer is never used again after the record is freed. */
+  isLarge(handle: number): boolean {
+    return this.#pages[handle >>> 17]!.sizeClass === largeClass;
+  }
+
+  /** Frees all records and gives their pages back. No handle is valid after this. */
+  clear(): void {
+    for (let number = 1; number < this.bytes.length; number++) {
+      const { sizeClass } = this.#pages[number]!;
+      if (sizeClass < 0 || sizeClass === largeClass) continue;
+      this.#pool.give(this.#pageOf(number));
+    }
+    this.bytes.length = 1;
+    this.words.length = 1;
+    this.views.length = 1;
+    this.#pages.length = 1;
+    this.#vacant.length = 0;
+    for (const open of this.#open) open.length = 0;
+    this.residentBytes = 0;
+    this.usedBytes = 0;
+    this.#pool.leave(this);
+  }
+
+  /**
+   * Finds a page whose records take less than `fraction` of it. Looks at `looks` pages a call, and goes on there with the
+   * next call. Returns 0 if none of them is sparse.
+   */
+  sparsePage(fraction: number, looks: number): number {
+    for (let i = 0; i < looks; i++) {
+      this.#cursor = this.#cursor + 1 < this.bytes.length ? this.#cursor + 1 : 1;
+      const page = this.#pages[this.#cursor];
+      if (page === undefined || page.sizeClass < 0 || page.top < pageBytes / 2) continue;
+      const open = this.#open[page.sizeClass]!;
+      // Leave the page that is filled next.
+      if (open.length < 2 || open[open.length - 1] === this.#cursor) continue;
+      if (page.live * classBytes[page.sizeClass]! < page.top * fraction) return this.#cursor;
+    }
+    return 0;
+  }
+
+  #cursor = 0;
+
+  /** The first record of a page from `unit` on, or 0 if there is none. */
+  nextInPage(number: number, unit: number): number {
+    const page = this.#pages[number]!;
+    if (page.sizeClass < 0) return 0;
+    const words = this.words[number]!;
+    const step = classBytes[page.sizeClass]! >>> 3;
+    for (let at = Math.ceil(unit / step) * step; at * 8 < page.top; at += step) {
+      if (words[at * 2] !== freeMark) return (number << 17) | at;
+    }
+    return 0;
+  }
+
+  /** Keeps new records out of a page that is being emptied. */
+  avoid(number: number): void {
+    const page = this.#pages[number]!;
+    if (page.sizeClass < 0 || !page.open) return;
+    const open = this.#open[page.sizeClass]!;
+    const at = open.indexOf(number);
+    open.splice(at, 1);
+    open.unshift(number);
+  }
+
+  #openPage(sizeClass: number): number {
+    const number = this.#takeNumber();
+    if (number === 0) return 0;
+    this.#install(number, this.#pool.take(), sizeClass);
+    const open = this.#open[sizeClass]!;
+    if (open === noneOpen) this.#open[sizeClass] = [number];
+    else open.push(number);
+    return number;
+  }
+
+  #closePage(number: number, page: PageInfo): void {
+    const open = this.#open[page.sizeClass]!;
+    open.splice(open.indexOf(number), 1);
+    this.residentBytes -= page.top;
+    this.#pool.give(this.#pageOf(number));
+    this.#retire(number, page);
+  }
+
+  #pageOf(number: number): Page {
+    const { top, touchedBefore } = this.#pages[number]!;
+    const touchedBytes = Math.max(top, touchedBefore);
+    return {
+      bytes: this.bytes[number]!,
+      words: this.words[number]!,
+      view: this.views[number]!,
+      touchedBytes,
+    };
+  }
+
+  #allocateLarge(size: number): number {
+    return this.#placeLarge(this.#takeNumber(), () => makePage(placeBytes(size)));
+  }
+
+  #placeLarge(number: number, make: () => Page): number {
+    if (number === 0) return 0;
+    const large = make();
+    this.#install(number, large, largeClass);
+    const page = this.#pages[number]!;
+    page.live = 1;
+    page.open = false;
+    this.residentBytes += large.bytes.length;
+    this.usedBytes += large.bytes.length;
+    return number << 17;
+  }
+
+  #closeLarge(number: number, page: PageInfo): void {
+    const { length } = this.bytes[number]!;
+    this.residentBytes -= length;
+    this.usedBytes -= length;
+    this.#retire(number, page);
+  }
+
+  #install(number: number, page: Page, sizeClass: number): void {
+    if (this.bytes.length === 1) this.#pool.join(this);
+    this.bytes[number] = page.bytes;
+    this.words[number] = page.words;
+    this.views[number] = page.view;
+    this.#pages[number] = {
+      sizeClass,
+      live: 0,
+      free: -1,
+      top: 0,
+      touchedBefore: page.touchedBytes,
+      open: true,
+      isLent: false,
+    };
+    this.#pool.counted();
+  }
+
+  #retire(number: number, page: PageInfo): void {
+    page.sizeClass = -1;
+    page.open = false;
+    this.bytes[number] = noPage;
+    this.words[number] = noWords;
+    this.views[number] = noView;
+    this.#vacant.push(number);
+    this.#pool.counted();
+  }
+
+  #takeNumber(): number {
+    const vacant = this.#vacant.pop();
+    if (vacant !== undefined) return vacant;
+    return this.bytes.length < this.#pool.numbers ? this.bytes.length : 0;
+  }
+}
+
+interface PageInfo {
+  /** Index of the page's size class, `largeClass`, or -1 where the page number is vacant. */
+  sizeClass: number;
+  /** Number of records in the page. */
+  live: number;
+  /** Unit of the first free slot below `top`, or -1. */
+  free: number;
+  /** Bytes of the page from here on were never used. */
+  top: number;
+  /** Bytes that had been written when the page came from the pool. */
+  touchedBefore: number;
+  /** Whether the page is in `#open`, the lists of pages with free slots. */
+  open: boolean;
+  isLent: boolean;
+}
+
+/** First word of a free slot. No record begins with it, since no value is that long. */
+const freeMark: number = 0x1fffffff;
+
+const largeClass = classes;
+/** The open pages of a class that has had none yet: engines have many arenas, most of them empty. Nothing is added to this list. */
+const noneOpen: number[] = [];
+const noPage: Buffer = Buffer.alloc(0);
+const noWords: Int32Array = new Int32Array(0);
+const noView: DataView = new DataView(noPage.buffer, 0, 0);
+const unusedPage: PageInfo = {
+  sizeClass: -1,
+  live: 0,
+  free: -1,
+  top: 0,
+  touchedBefore: 0,
+  open: false,
+  isLent: false,
+};

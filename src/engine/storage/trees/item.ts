@@ -1,0 +1,66 @@
+import { compareRanges, copyBytes, viewOf } from "../../../base/words.ts";
+
+/** A range of bytes in a buffer that belongs to somebody else: an argument of a request, or an element in the engine's memory. */
+export class Span {
+  bytes: Buffer = noBytes;
+  view: DataView = noView;
+  from = 0;
+  to = 0;
+
+  get length(): number {
+    return this.to - this.from;
+  }
+
+  set(bytes: Buffer, from: number, to: number, view: DataView = viewOf(bytes)): this {
+    this.bytes = bytes;
+    this.view = view;
+    this.from = from;
+    this.to = to;
+    return this;
+  }
+
+  /** Names the same bytes as another span. */
+  assign({ bytes, from, to, view }: Span): this {
+    return this.set(bytes, from, to, view);
+  }
+
+  /** Copies the bytes, for a caller that needs them after the next change. */
+  copy(): Buffer {
+    const copy = Buffer.allocUnsafe(this.length);
+    copyBytes(this.bytes, this.from, this.to, copy, 0);
+    return copy;
+  }
+
+  /** Whether this span begins with the first `length` bytes of another one. */
+  beginsWith({ view, from }: Span, length: number): boolean {
+    if (this.length < length) return false;
+    return compareRanges(this.view, this.from, this.from + length, view, from, from + length) === 0;
+  }
+}
+
+/** How the items of a pack look, and in which order they stand: pack.ts. */
+export interface Shape {
+  /** Bytes of numbers in front of the key, by which the items are ordered: 0 (none), 4 (a hash) or 8 (a score). */
+  readonly prefixBytes: 0 | 4 | 8;
+  /** Whether a value follows the key. */
+  readonly isValued: boolean;
+  /**
+   * New items mostly come behind all others with their prefix. So a full leaf stays full, and a new one begins, where other shapes split
+   * the leaf in the middle.
+   */
+  readonly growsAtEnds?: true;
+}
+
+/** An element on its way into a collection, or the element that is looked for. One object is filled again and again. */
+export class Item {
+  /** The numbers of the prefix: a hash in `high`, or the two halves of a score (scores.ts). */
+  high = 0;
+  low = 0;
+  readonly key: Span = new Span();
+  readonly value: Span = new Span();
+  /** The time at which a field of a hash expires, in the form of ../keys/deadline.ts; 0: never. */
+  deadline = 0;
+}
+
+const noBytes: Buffer = Buffer.alloc(0);
+const noView: DataView = new DataView(noBytes.buffer, 0, 0);

@@ -1,0 +1,302 @@
+import { assert } from "../../../base/assert.ts";
+import { emptied } from "../../../base/emptied.ts";
+import { Arena } from "../memory/arena.ts";
+import type { PagePool } from "../memory/pages.ts";
+import { firstByte } from "../memory/record.ts";
+import { HeldNodes, type Hold } from "./held-nodes.ts";
+import type { Item, Shape } from "./item.ts";
+import { Pack, stride } from "./pack.ts";
+
+/**
+ * A node of a tree: a pack in a place of its own.
+ *
+ *     0  u32  revision of the write that made the node, low 32 bits
+ *     4  u16  the same, high 16 bits
+ *     6  u16  number of items
+ *     8  u32  bytes of the items
+ *    12  …    items
+ */
+export class Node extends Pack {
+  /** The node's place in the arena. */
+  handle = 0;
+  /** Bytes of the place. */
+  capacity = 0;
+
+  /** Bytes of the node as it is. */
+  get size(): number {
+    return nodeHeaderBytes + this.end - this.first;
+  }
+
+  /** Writes the number of items and their bytes into the header, after a change. */
+  keep(): void {
+    const start = this.first - nodeHeaderBytes;
+    this.view.setUint16(start + 6, this.count, true);
+    this.view.setUint32(start + 8, this.end - this.first, true);
+  }
+
+  // An upper node. The value of an item has 8 bytes: the node below, and the number of elements under it.
+
+  get child(): number {
+    return this.view.getUint32(this.#afterChild(this.at) - 8, true);
+  }
+
+  get below(): number {
+    return this.view.getUint32(this.#afterChild(this.at) - 4, true);
+  }
+
+  setChild(handle: number, below: number): void {
+    const end = this.#afterChild(this.at);
+    this.view.setUint32(end - 8, handle, true);
+    this.view.setUint32(end - 4, below, true);
+  }
+
+  /** Notes that the present child has more elements below it, or fewer. */
+  addBelow(change: number): void {
+    const at = this.#afterChild(this.at) - 4;
+    this.view.setUint32(at, this.view.getUint32(at, true) + change, true);
+  }
+
+  /** The place after an item: its value has one byte for the length, and 8 more. */
+  #afterChild(at: number): number {
+    return this.afterKey(at) + 9;
+  }
+
+  /** Goes to the child under which an item belongs. Returns the number of elements before that child. */
+  seekChild(item: Item): number {
+    const { view } = this;
+    let before = 0;
+    let { first: at } = this;
+    let slot = 0;
+    for (; slot + stride < this.count; slot += stride) {
+      let ahead = at;
+      let passed = 0;
+      for (let i = 0; i < stride; i++) {
+        ahead = this.#afterChild(ahead);
+        passed += view.getUint32(ahead - 4, true);
+      }
+      if (this.compare(ahead, item) > 0) break;
+      at = ahead;
+      before += passed;
+    }
+    let next = this.#afterChild(at);
+    // The key of the first child is never looked at: what is smaller belongs there, too.
+    for (; slot + 1 < this.count && this.compare(next, item) <= 0; slot++) {
+      before += view.getUint32(next - 4, true);
+      at = next;
+      next = this.#afterChild(at);
+    }
+    this.at = at;
+    this.slot = slot;
+    return before;
+  }
+
+  /** Goes to the child that has the element with this number, or to the last one. Returns the number of elements before that child. */
+  seekRank(rank: number): number {
+    const { view } = this;
+    let before = 0;
+    let { first: at } = this;
+    let next = this.#afterChild(at);
+    let slot = 0;
+    for (; slot + 1 < this.count; slot++) {
+      const below = view.getUint32(next - 4, true);
+      if (rank < before + below) break;
+      before += below;
+      at = next;
+      next = this.#afterChild(at);
+    }
+    this.at = at;
+    this.slot = slot;
+    return before;
+  }
+}
+
+export const nodeHeaderBytes = 12;
+/** A node does not grow beyond this, but for one large element. About what a processor searches in 50 ns. */
+export const nodeBytesMax = 1016;
+/** An upper node with fewer children grows rather than being split, if their keys are long. */
+export const childrenMin = 4;
+
+/** What decides who still needs a node: the running transaction, and the image that is being taken. A keyspace has both. */
+export interface Readers {
+  readonly moment: { readonly revision: number; readonly isUndoable: boolean };
+  readonly saver: { readonly revision: number } | undefined;
+}
+
+/**
+ * The nodes of all large collections of a keyspace. A node that a transaction or an image may still need is never changed:
+ * a tree writes a copy, and the old node is freed later. The revision in a node's header tells its age, so there are no
+ * marks to set or to clear:
+ *
+ *     in a transaction       nodes of earlier revisions stay as they are, until it is committed
+ *     while an image is taken  nodes up to the image's revision stay, until the image has ended
+ *     while a long read goes on  the same (held-nodes.ts)
+ *
+ * A tree that is dropped is freed a few nodes at a time, so that deleting a million elements holds nobody up.
+ */
+export class Nodes {
+  readonly #arena: Arena;
+  readonly #readers: Readers;
+  /** Nodes that the running transaction has written. */
+  #made: Set<number> = new Set();
+  /** Nodes that the running transaction does not need any more. */
+  readonly #replaced: number[] = [];
+  /** Trees that the running transaction has dropped: `#bin` has the same form. */
+  readonly #dropped: number[] = [];
+  /** Nodes that only the image needs, which is being taken. */
+  #ofImage: number[] = [];
+  readonly #held = new HeldNodes();
+  /** Nodes to be freed, three numbers each: the node, the levels below it, and the bytes of its items' prefixes. */
+  #bin: number[] = [];
+
+  constructor(pages: PagePool, readers: Readers) {
+    this.#arena = new Arena(pages);
+    this.#readers = readers;
+  }
+
+  get residentBytes(): number {
+    return this.#arena.residentBytes;
+  }
+
+  get usedBytes(): number {
+    return this.#arena.usedBytes;
+  }
+
+  /** Opens the node at a handle. */
+  open(node: Node, handle: number, shape: Shape): void {
+    const page = handle >>> 17;
+    const view = this.#arena.views[page]!;
+    const start = firstByte(handle);
+    const first = start + nodeHeaderBytes;
+    const end = first + view.getUint32(start + 8, true);
+    node.open(this.#arena.bytes[page]!, view, first, end, view.getUint16(start + 6, true), shape);
+    node.handle = handle;
+    node.capacity = this.#arena.capacityOf(handle);
+  }
+
+  /** Makes an empty node with a place of at least `bytes`. */
+  allocate(bytes: number): number {
+    const handle = this.#arena.allocate(bytes);
+    assert(handle !== 0, "a write was proposed without asking Engine.hasRoomFor");
+    const view = this.#arena.views[handle >>> 17]!;
+    const start = firstByte(handle);
+    const { revision, isUndoable } = this.#readers.moment;
+    view.setUint32(start, revision % 2 ** 32, true);
+    view.setUint16(start + 4, Math.floor(revision / 2 ** 32), true);
+    view.setUint16(start + 6, 0, true);
+    view.setUint32(start + 8, 0, true);
+    if (isUndoable) this.#made.add(handle);
+    return handle;
+  }
+
+  /** Keeps all nodes as they are at a revision, for a long read that calls `endRead`. */
+  beginRead(revision: number): Hold {
+    return this.#held.begin(revision);
+  }
+
+  /** Ends a long read. The nodes that only it needed are freed, a few with each write. */
+  endRead(hold: Hold): void {
+    for (const handle of this.#held.end(hold)) this.#bin.push(handle, 0, unread);
+  }
+
+  /** Whether a long read goes on. */
+  get isHeld(): boolean {
+    return this.#held.upTo >= 0;
+  }
+
+  /** Whether a node must stay as it is, since the running transaction may be undone, or an image or a long read needs the node. */
+  isShared(handle: number): boolean {
+    const { moment, saver } = this.#readers;
+    const { upTo } = this.#held;
+    if (!moment.isUndoable && saver === undefined && upTo < 0) return false;
+    const revision = this.#revisionOf(handle);
+    if (moment.isUndoable && revision !== moment.revision) return true;
+    return revision <= upTo || (saver !== undefined && revision <= saver.revision);
+  }
+
+  /** Frees a node that its tree has replaced, as soon as nothing else needs it. */
+  release(handle: number): void {
+    // A node that the running transaction has made itself is needed by nothing else.
+    if (this.#readers.moment.isUndoable && !this.#made.delete(handle)) this.#replaced.push(handle);
+    else this.#free(handle);
+  }
+
+  /** Frees a whole tree, a few nodes with each write. */
+  drop(root: number, height: number, { prefixBytes }: Shape): void {
+    const list = this.#readers.moment.isUndoable ? this.#dropped : this.#bin;
+    if (root !== 0) list.push(root, height, prefixBytes);
+  }
+
+  /** Ends a transaction that succeeded. */
+  commit(): void {
+    if (this.#made.size + this.#replaced.length + this.#dropped.length === 0) return;
+    for (const handle of this.#replaced) this.#free(handle);
+    for (const number of this.#dropped) this.#bin.push(number);
+    this.#forgetTransaction();
+  }
+
+  /** Undoes the running transaction: the nodes that it has written go, and the ones before them are as they were. */
+  undo(): void {
+    for (const handle of this.#made) this.#arena.free(handle);
+    this.#forgetTransaction();
+  }
+
+  #forgetTransaction(): void {
+    this.#made = emptied(this.#made);
+    this.#replaced.length = 0;
+    this.#dropped.length = 0;
+  }
+
+  /** Frees the nodes that only the image needed, now that it has ended: a few with each write. */
+  imageEnded(): void {
+    for (const handle of this.#ofImage) this.#bin.push(handle, 0, 0);
+    this.#ofImage = [];
+  }
+
+  get hasGarbage(): boolean {
+    return this.#bin.length > 0;
+  }
+
+  /** Frees up to `most` nodes of dropped trees. */
+  tidy(most: number): void {
+    for (let freed = 0; freed < most && this.#bin.length > 0; freed++) {
+      const prefixBytes = this.#bin.pop()!;
+      const levels = this.#bin.pop()!;
+      const handle = this.#bin.pop()!;
+      if (levels > 0) this.#binChildren(handle, levels - 1, prefixBytes as Shape["prefixBytes"]);
+      this.#free(handle, prefixBytes !== unread);
+    }
+  }
+
+  #binChildren(handle: number, levels: number, prefixBytes: Shape["prefixBytes"]): void {
+    this.open(parent, handle, { prefixBytes, isValued: true });
+    for (; parent.slot < parent.count; parent.forward()) this.#bin.push(parent.child, levels, prefixBytes);
+  }
+
+  /** Gives all memory back. No tree is valid after this. */
+  clear(): void {
+    this.#arena.clear();
+    this.#forgetTransaction();
+    this.#ofImage = [];
+    this.#held.clear();
+    this.#bin = [];
+  }
+
+  /** Frees a node unless an image needs it, or a long read, which `mayBeRead` lets be asked. */
+  #free(handle: number, mayBeRead: boolean = this.isHeld): void {
+    const { saver } = this.#readers;
+    if (saver !== undefined && this.#revisionOf(handle) <= saver.revision) this.#ofImage.push(handle);
+    else if (mayBeRead && this.#revisionOf(handle) <= this.#held.upTo) this.#held.add(handle);
+    else this.#arena.free(handle);
+  }
+
+  #revisionOf(handle: number): number {
+    const view = this.#arena.views[handle >>> 17]!;
+    const start = firstByte(handle);
+    return view.getUint32(start, true) + view.getUint16(start + 4, true) * 2 ** 32;
+  }
+}
+
+/** Stands in the bin for the bytes of prefixes: the reads that needed this node have ended. */
+const unread = -1;
+/** The upper node whose children are put into the bin. */
+const parent: Node = new Node();

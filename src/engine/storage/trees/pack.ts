@@ -1,0 +1,423 @@
+import { compareRanges, copyRange } from "../../../base/words.ts";
+import { type Item, type Shape, Span } from "./item.ts";
+import { compareScores } from "./scores.ts";
+
+/**
+ * Elements side by side in one piece of memory: a whole small collection in its record, or one node of a large
+ * collection's tree. An element costs one byte beside its own; there is no object for it.
+ *
+ *     item       prefix | text: key | text: value        the shape says which of them there are
+ *     prefix     hash i32, or the two halves of a score i32 i32
+ *     text       length u8 (below 253) | bytes
+ *                254 | length u16 | bytes
+ *                255 | length u32 | bytes
+ *                253 | deadline f64 | text              a field of a hash that expires
+ *
+ * A pack is read from its front. It is a kilobyte or a few, so a search takes some tens of nanoseconds and touches memory in
+ * the order in which a processor fetches it.
+ */
+export class Pack {
+  bytes: Buffer = noBytes;
+  view: DataView = noView;
+  /** First byte of the first item, and the byte after the last one. */
+  first = 0;
+  end = 0;
+  count = 0;
+  /** The item that was found, or the place where an item belongs: its first byte, and the number of items before it. */
+  at = 0;
+  slot = 0;
+  prefixBytes = 0;
+  isValued = false;
+
+  /** Places of items, for steps backwards: offsets[slot] is known for slots below `#indexed`. */
+  #offsets: Int32Array = noOffsets;
+  #indexed = 0;
+
+  open(bytes: Buffer, view: DataView, first: number, end: number, count: number, shape: Shape): void {
+    this.bytes = bytes;
+    this.view = view;
+    this.first = first;
+    this.end = end;
+    this.count = count;
+    this.at = first;
+    this.slot = 0;
+    this.prefixBytes = shape.prefixBytes;
+    this.isValued = shape.isValued;
+    this.#indexed = 0;
+  }
+
+  /** The pack now stands elsewhere, in the same form. */
+  moveTo(bytes: Buffer, view: DataView, first: number): void {
+    const by = first - this.first;
+    this.bytes = bytes;
+    this.view = view;
+    this.first = first;
+    this.end += by;
+    this.at += by;
+    this.#indexed = 0;
+  }
+
+  /** The place after an item. */
+  after(at: number): number {
+    const next = this.afterKey(at);
+    return this.isValued ? this.#afterText(next) : next;
+  }
+
+  /** Counts the items of bytes that are not trusted. Returns false if they do not end where the last item ends. */
+  countItems(): boolean {
+    let { first: at } = this;
+    try {
+      for (this.count = 0; at < this.end; this.count++) at = this.after(at);
+    } catch (error) {
+      // A length that was to be read stands beyond the end of the bytes.
+      if (error instanceof RangeError) return false;
+      throw error;
+    }
+    return at === this.end;
+  }
+
+  /** The place after the key of an item: that of its value. */
+  afterKey(at: number): number {
+    return this.#afterText(at + this.prefixBytes);
+  }
+
+  #afterText(at: number): number {
+    const length = this.bytes[at]!;
+    return length < timedMark ? at + 1 + length : this.#afterLongText(at, length);
+  }
+
+  #afterLongText(at: number, mark: number): number {
+    if (mark === timedMark) return this.#afterText(at + 9);
+    if (mark === shortMark) return at + 3 + this.view.getUint16(at + 1, true);
+    return at + 5 + this.view.getUint32(at + 1, true);
+  }
+
+  /**
+   * The place after `count` texts from a place on, if all of them are short, so that they can be answered as they stand; else 0. For a
+   * pack without prefixes.
+   */
+  afterShortTexts(at: number, count: number): number {
+    const { bytes } = this;
+    let next = at;
+    for (let left = count; left > 0; left--) {
+      const length = bytes[next]!;
+      if (length >= shortTextEnd) return 0;
+      next += 1 + length;
+    }
+    return next;
+  }
+
+  /** Goes to the item after the present one. */
+  forward(): void {
+    this.at = this.after(this.at);
+    this.slot++;
+  }
+
+  /** Goes to the item before the present one, which is not the first. */
+  back(): void {
+    this.toSlot(this.slot - 1);
+  }
+
+  /** Goes to an item by its number; `count` is the place after the last one. */
+  toSlot(slot: number): void {
+    if (slot === this.count) this.at = this.end;
+    else if (slot === 0) this.at = this.first;
+    else {
+      if (slot >= this.#indexed) this.#index(slot);
+      this.at = this.#offsets[slot]!;
+    }
+    this.slot = slot;
+  }
+
+  #index(slot: number): void {
+    if (this.#offsets.length <= slot) {
+      const known = this.#offsets;
+      this.#offsets = new Int32Array(Math.max(64, slot * 2));
+      this.#offsets.set(known);
+    }
+    if (this.#indexed === 0) {
+      this.#offsets[0] = this.first;
+      this.#indexed = 1;
+    }
+    let at = this.#offsets[this.#indexed - 1]!;
+    for (; this.#indexed <= slot; this.#indexed++) {
+      at = this.after(at);
+      this.#offsets[this.#indexed] = at;
+    }
+  }
+
+  /** Finds an item among those that are ordered by prefix and key. If there is none, goes to where it belongs. */
+  seek(item: Item): boolean {
+    let { first: at } = this;
+    let order = 1;
+    let slot = 0;
+    for (; slot + stride < this.count; slot += stride) {
+      let ahead = at;
+      for (let i = 0; i < stride; i++) ahead = this.after(ahead);
+      if (this.compare(ahead, item) > 0) break;
+      at = ahead;
+    }
+    for (; slot < this.count; slot++) {
+      order = this.compare(at, item);
+      if (order >= 0) break;
+      at = this.after(at);
+    }
+    this.at = at;
+    this.slot = slot;
+    return order === 0 && slot < this.count;
+  }
+
+  /** Finds an item by its key alone, in a pack of any order. If there is none, goes to the end. */
+  search(key: Span): boolean {
+    const { bytes, prefixBytes, isValued, count } = this;
+    const length = key.to - key.from;
+    let { first: at } = this;
+    for (let slot = 0; slot < count; slot++) {
+      const text = at + prefixBytes;
+      const stored = bytes[text]!;
+      const isSame =
+        stored < timedMark
+          ? stored === length && this.#holds(text + 1, key)
+          : length >= timedMark && this.compareKey(at, key) === 0;
+      if (isSame) {
+        this.at = at;
+        this.slot = slot;
+        return true;
+      }
+      at = stored < timedMark ? text + 1 + stored : this.#afterLongText(text, stored);
+      if (isValued) at = this.#afterText(at);
+    }
+    this.at = at;
+    this.slot = count;
+    return false;
+  }
+
+  /** Whether the bytes from a place on are those of a key of the same length, which is below `timedMark`. */
+  #holds(from: number, key: Span): boolean {
+    const { view } = this;
+    const { view: other, to } = key;
+    let at = from;
+    let i = key.from;
+    for (; i + 4 <= to; i += 4, at += 4)
+      if (view.getInt32(at, true) !== other.getInt32(i, true)) return false;
+    for (; i < to; i++, at++) if (view.getUint8(at) !== other.getUint8(i)) return false;
+    return true;
+  }
+
+  /** Orders an item here and another one: by prefix, then by key. Less than 0 where the item here comes first. */
+  compare(at: number, item: Item): number {
+    const { view, prefixBytes } = this;
+    if (prefixBytes === 4) {
+      const high = view.getInt32(at, true);
+      if (high !== item.high) return high < item.high ? -1 : 1;
+    } else if (prefixBytes === 8) {
+      const order = compareScores(view.getInt32(at, true), view.getInt32(at + 4, true), item.high, item.low);
+      if (order !== 0) return order;
+    }
+    return this.compareKey(at, item.key);
+  }
+
+  /** Orders the key of an item here and another key by their bytes. */
+  compareKey(at: number, key: Span): number {
+    const from = at + this.prefixBytes + 1;
+    const length = this.bytes[from - 1]!;
+    if (length > loopBytesMax) return this.#compareLongKey(at, key);
+    return compareRanges(this.view, from, from + length, key.view, key.from, key.to);
+  }
+
+  #compareLongKey(at: number, key: Span): number {
+    this.readKey(at, stored);
+    if (key.length > loopBytesMax)
+      return this.bytes.compare(key.bytes, key.from, key.to, stored.from, stored.to);
+    return compareRanges(this.view, stored.from, stored.to, key.view, key.from, key.to);
+  }
+
+  readKey(at: number, into: Span): void {
+    this.#readText(at + this.prefixBytes, into);
+  }
+
+  readValue(at: number, into: Span): void {
+    this.#readValueAt(this.afterKey(at), into);
+  }
+
+  #readValueAt(at: number, into: Span): void {
+    this.#readText(this.bytes[at] === timedMark ? at + 9 : at, into);
+  }
+
+  /** Reads the key and the value of the present item, and goes to the next one. */
+  take(key: Span, value: Span): void {
+    this.readKey(this.at, key);
+    this.#readValueAt(key.to, value);
+    this.at = value.to;
+    this.slot++;
+  }
+
+  /** The deadline of a field; 0: none. */
+  deadlineAt(at: number): number {
+    const value = this.afterKey(at);
+    return this.bytes[value] === timedMark ? this.view.getFloat64(value + 1, true) : 0;
+  }
+
+  /** Reads an item whole, so that it can be written elsewhere. */
+  readItem(at: number, into: Item): void {
+    if (this.prefixBytes > 0) into.high = this.view.getInt32(at, true);
+    into.low = this.prefixBytes > 4 ? this.view.getInt32(at + 4, true) : 0;
+    this.readKey(at, into.key);
+    into.deadline = 0;
+    if (!this.isValued) return;
+    into.deadline = this.deadlineAt(at);
+    this.readValue(at, into.value);
+  }
+
+  #readText(at: number, into: Span): void {
+    const mark = this.bytes[at]!;
+    let from = at + 1;
+    let length = mark;
+    if (mark === shortMark) {
+      length = this.view.getUint16(from, true);
+      from += 2;
+    } else if (mark === longMark) {
+      length = this.view.getUint32(from, true);
+      from += 4;
+    }
+    into.bytes = this.bytes;
+    into.view = this.view;
+    into.from = from;
+    into.to = from + length;
+  }
+
+  /** Bytes that an item takes here. */
+  bytesFor(item: Item): number {
+    return itemBytes(item, this);
+  }
+
+  /**
+   * Writes an item in front of the present one. There must be room for it after `end`; the caller keeps `end` and `count`
+   * where the pack's owner has them.
+   */
+  insert(item: Item): void {
+    const size = this.bytesFor(item);
+    const { at } = this;
+    this.#shift(at, at + size);
+    this.count++;
+    this.#forgetFrom(this.slot);
+    this.#write(item);
+  }
+
+  #write(item: Item): void {
+    const { at, view } = this;
+    if (this.prefixBytes > 0) view.setInt32(at, item.high, true);
+    if (this.prefixBytes > 4) view.setInt32(at + 4, item.low, true);
+    const value = this.#writeText(at + this.prefixBytes, item.key);
+    if (this.isValued) this.#writeValue(value, item);
+  }
+
+  /** Writes an item over the present one if it has the same length. Returns false, and changes nothing, if it has not. */
+  overwrite(item: Item): boolean {
+    if (this.after(this.at) - this.at !== this.bytesFor(item)) return false;
+    this.#write(item);
+    return true;
+  }
+
+  /**
+   * Makes the value of the present item longer. The caller has made room after `end`, and writes what the value has at its end from
+   * now on.
+   */
+  lengthenValue(more: number): void {
+    const at = this.afterKey(this.at);
+    this.#readText(at, stored);
+    const { from, to } = stored;
+    const length = to - from + more;
+    const start = at + textBytes(length) - length;
+    this.#shift(to, start + length);
+    if (start !== from) this.bytes.copyWithin(start, from, to);
+    this.#writeLength(at, length);
+    this.#forgetFrom(this.slot + 1);
+  }
+
+  /** Takes out the present item and `more` after it. */
+  remove(more: number = 0): void {
+    let to = this.after(this.at);
+    for (let i = 0; i < more; i++) to = this.after(to);
+    this.#shift(to, this.at);
+    this.count -= 1 + more;
+    this.#forgetFrom(this.slot);
+  }
+
+  #forgetFrom(slot: number): void {
+    if (this.#indexed > slot) this.#indexed = slot;
+  }
+
+  /** Moves everything from a place on to another place. */
+  #shift(from: number, to: number): void {
+    const { bytes, end } = this;
+    if (from < end) bytes.copyWithin(to, from, end);
+    this.end = end + to - from;
+  }
+
+  #writeValue(at: number, { value, deadline }: Item): void {
+    if (deadline === 0) {
+      this.#writeText(at, value);
+      return;
+    }
+    this.view.setUint8(at, timedMark);
+    this.view.setFloat64(at + 1, deadline, true);
+    this.#writeText(at + 9, value);
+  }
+
+  /** Writes a text and returns the place after it. */
+  #writeText(at: number, text: Span): number {
+    const length = text.to - text.from;
+    const start = this.#writeLength(at, length);
+    copyRange(text.bytes, text.view, text.from, text.to, this.bytes, this.view, start);
+    return start + length;
+  }
+
+  /** Writes the length of a text and returns the place of the text. */
+  #writeLength(at: number, length: number): number {
+    const { view } = this;
+    if (length < timedMark) {
+      view.setUint8(at, length);
+      return at + 1;
+    }
+    if (length < 65_536) {
+      view.setUint8(at, shortMark);
+      view.setUint16(at + 1, length, true);
+      return at + 3;
+    }
+    view.setUint8(at, longMark);
+    view.setUint32(at + 1, length, true);
+    return at + 5;
+  }
+}
+
+/** Bytes that an item takes in a pack of this shape. */
+function itemBytes(
+  { key, value, deadline }: Item,
+  { prefixBytes, isValued }: Pick<Pack, "prefixBytes" | "isValued">,
+): number {
+  const bytes = prefixBytes + textBytes(key.to - key.from);
+  return isValued ? bytes + textBytes(value.to - value.from) + (deadline === 0 ? 0 : 9) : bytes;
+}
+
+function textBytes(length: number): number {
+  if (length < timedMark) return length + 1;
+  return length + (length < 65_536 ? 3 : 5);
+}
+
+/** A text with fewer bytes stands right behind one byte with its length. */
+export const shortTextEnd = 253;
+/** First bytes of texts whose length is not that byte. */
+const timedMark: number = shortTextEnd;
+const shortMark = 254;
+const longMark = 255;
+/** A search compares one of so many items until it is near its place: passing an item costs less than comparing its key. */
+export const stride = 5;
+/** Longer keys are compared by one native call. */
+const loopBytesMax = 128;
+
+const noOffsets: Int32Array = new Int32Array(0);
+const noBytes: Buffer = Buffer.alloc(0);
+const noView: DataView = new DataView(noBytes.buffer, 0, 0);
+/** The key that is compared. */
+const stored: Span = new Span();

@@ -1,0 +1,564 @@
+import { limits } from "../../../base/limits.ts";
+import { addWork } from "../../commands/shared/added-work.ts";
+import type { Execution } from "../../executor/execution.ts";
+import type { Keyspace } from "../../storage/keys/keyspace.ts";
+import { bytesOf, isCollection, valueLength, valueStart, viewOfPage } from "../../storage/memory/record.ts";
+import {
+  encodingShift,
+  itemBytesAt,
+  type Kind,
+  kinds,
+  openTree,
+  secondShapes,
+  smallHeadBytes,
+  smallShapes,
+  treeBit,
+  treeHeadBytes,
+  treeShapes,
+  writeTrees,
+} from "../../storage/trees/head.ts";
+import { Item, type Span } from "../../storage/trees/item.ts";
+import { Pack } from "../../storage/trees/pack.ts";
+import { Tree } from "../../storage/trees/tree.ts";
+import { SecondTree } from "./second-tree.ts";
+
+/** The steps of an argument cover a search through this many elements, which is also Redis' largest default for a packed value. */
+const shortPackElements = 512;
+const stepsPerSearchedElement = 4;
+
+/**
+ * The elements of one collection, small or large, behind one face. An object opens one collection after another:
+ *
+ *     open ──► find, seekRank ──► read `pack` at `pack.at`, forward, back
+ *                             └─► insert, replace, remove        the last element takes the key along
+ *
+ * The first change in a command gives the key its next version and its revision, and tells listeners.
+ */
+export class Elements {
+  readonly kind: Kind;
+  /** Number of elements; 0: the key is absent. */
+  count = 0;
+  /** Whether the elements are in a tree. */
+  isTree = false;
+  /** The pack with the present element: the small collection, or a leaf. */
+  pack: Pack;
+  /** The element to look for or to write. Methods without an argument use it. */
+  readonly item: Item = new Item();
+  /** The second tree of a large collection: the members of a sorted set by hash, or the fields of a hash that expire by deadline. */
+  readonly members: Tree = new Tree();
+  keyspace!: Keyspace;
+
+  readonly #second = new SecondTree(this.members);
+  readonly #small: Pack = new Pack();
+  readonly #tree: Tree = new Tree();
+  #x!: Writer;
+  /** The key's record; 0: the key is absent. */
+  #handle = 0;
+  /** Index of the argument that names the key. */
+  #key = 0;
+  #encoding = 0;
+  /** Bytes of the items in the first tree. */
+  #treeBytes = 0;
+  #isTouched = false;
+  /** Set while changes of the trees are kept from the key's record: `openAside`. */
+  #aside: "unchanged" | "changed" | undefined = undefined;
+  /** Bytes of elements that the command is about to add. */
+  #expected = 0;
+  /** The deadline that the key gets if the first element creates it. */
+  #deadline = 0;
+
+  constructor(kind: Kind) {
+    this.kind = kind;
+    this.pack = this.#small;
+  }
+
+  /** Opens the collection of the key that an argument names. Returns false if the key holds something else. */
+  open(x: Execution, key: number): boolean {
+    const { args, keyspace } = x;
+    const isOpen = this.openAt(x, keyspace, keyspace.find(args.bytes, args.start[key]!, args.end[key]!), key);
+    if (this.count > shortPackElements && !this.isTree) this.#countSearches(x);
+    return isOpen;
+  }
+
+  /** Counts a linear search through the pack for each further argument of a command with one key. */
+  #countSearches(x: Execution): void {
+    if (this.kind === kinds.list || x.command.lastKey !== 1 || x.command.keyCount !== undefined) return;
+    addWork(x, Math.max(0, x.args.count - 4) * (this.count - shortPackElements) * stepsPerSearchedElement);
+  }
+
+  /** Opens the collection of a record; 0: the key that the argument `key` names is absent. */
+  openAt(x: Writer, keyspace: Keyspace, handle: number, key: number): boolean {
+    this.#x = x;
+    this.#key = key;
+    this.#isTouched = false;
+    this.#expected = 0;
+    this.#deadline = 0;
+    return this.openRecord(keyspace, handle);
+  }
+
+  /**
+   * Opens an empty collection, for a command that stores a result. Its first element puts it in the place of whatever the key
+   * that an argument names holds. Without any, the key stays as it is. `deadline` is that of the key; 0: none.
+   */
+  openNew(x: Execution, key: number, deadline: number = 0): void {
+    this.openAt(x, x.keyspace, 0, key);
+    this.#deadline = deadline;
+  }
+
+  /**
+   * Opens the large collection that another object has open, for a write in slices. Such a write is a transaction, so the trees
+   * change copies of their nodes. The key's record leads readers to the old nodes until `putInPlace`. Not for hashes.
+   */
+  openAside(x: Writer, other: Elements): void {
+    this.openAt(x, other.keyspace, other.#handle, other.#key);
+    this.#aside = "unchanged";
+  }
+
+  /** Gives the key what was changed since `openAside`. */
+  putInPlace(): void {
+    const aside = this.#aside;
+    if (aside === undefined) return;
+    this.#aside = undefined;
+    // The record may have moved before the first slice.
+    const { args } = this.#x;
+    this.#handle = this.keyspace.locate(args.bytes, args.start[this.#key]!, args.end[this.#key]!);
+    if (aside === "unchanged") return;
+    this.touch();
+    this.#keepTree();
+  }
+
+  /** Opens the collection of a record to read it. */
+  openRecord(keyspace: Keyspace, handle: number): boolean {
+    this.keyspace = keyspace;
+    this.#handle = handle;
+    this.#encoding = 0;
+    this.isTree = false;
+    this.count = 0;
+    if (handle === 0) return true;
+    const { arena } = keyspace;
+    if (!isCollection(arena, handle)) return false;
+    const view = viewOfPage(arena, handle);
+    const start = valueStart(arena, handle);
+    const form = view.getUint8(start);
+    if ((form & 7) !== this.kind) return false;
+    this.#encoding = form >>> encodingShift;
+    if ((form & treeBit) === 0) {
+      this.#openSmall();
+      return true;
+    }
+    this.isTree = true;
+    openTree(this.#tree, keyspace.nodes, view, start);
+    this.count = this.#tree.count;
+    this.#treeBytes = view.getFloat64(start + itemBytesAt(this.kind), true);
+    this.pack = this.#tree.leaf;
+    if (secondShapes[this.kind] !== undefined) openTree(this.members, keyspace.nodes, view, start, true);
+    return true;
+  }
+
+  /** The record of the key; 0: the key is absent. Good until the next change. */
+  get handle(): number {
+    return this.#handle;
+  }
+
+  /** What Redis' limits would make of the collection: a number that each kind reads in its own way. */
+  get encoding(): number {
+    return this.#encoding;
+  }
+
+  /** Bytes of all elements, as they stand in the packs. */
+  get bytes(): number {
+    if (this.isTree) return this.#treeBytes;
+    return this.count === 0 ? 0 : this.#small.end - this.#small.first;
+  }
+
+  /** How many of `count` elements from a rank on fit into so many bytes. The place is lost: seek again. */
+  countWithin(rank: number, count: number, bytes: number): number {
+    if (this.bytes <= bytes) return count;
+    this.seekRank(rank);
+    for (let passed = 0, room = bytes; passed < count && this.isAtElement; ) {
+      const { pack } = this;
+      const { at, slot } = pack;
+      if (pack.end - at <= room) pack.toSlot(pack.count);
+      else pack.forward();
+      room -= pack.at - at;
+      if (room < 0) return passed;
+      passed += pack.slot - slot;
+    }
+    return count;
+  }
+
+  /** Announces bytes that the command is about to add, so that they get their place at once. */
+  expect(bytes: number): void {
+    if (this.isTree) return;
+    const before = this.#handle === 0 ? smallHeadBytes : valueLength(this.keyspace.arena, this.#handle);
+    this.#expected = Math.min(before + bytes, limits.smallCollectionBytesMax);
+  }
+
+  /** The number of elements before the present one. */
+  get rank(): number {
+    return this.isTree ? this.#tree.rank : this.#small.slot;
+  }
+
+  /** Goes to the element with so many before it; `count`: behind the last one. */
+  seekRank(rank: number): void {
+    if (this.isTree) this.#tree.seekRank(rank);
+    else if (this.count > 0) this.#small.toSlot(rank);
+  }
+
+  /**
+   * Finds the element with the key, and for a sorted set also the score, of `item`. If there is none, goes to where the item
+   * belongs. Not for lists.
+   */
+  find(): boolean {
+    if (this.count === 0) return false;
+    if (this.isTree) {
+      this.#giveHash(this.item);
+      return this.#tree.seek(this.item);
+    }
+    return this.kind === kinds.zset ? this.#small.seek(this.item) : this.#small.search(this.item.key);
+  }
+
+  /** Goes to the first element of a large set or hash whose hash is at least this one. */
+  seekHash(hash: number): void {
+    const { item } = this;
+    item.high = hash;
+    item.key.to = item.key.from;
+    this.#tree.seek(item);
+  }
+
+  /** The hash of the present element of a large set or hash. */
+  get hash(): number {
+    return this.pack.view.getInt32(this.pack.at, true);
+  }
+
+  /** Whether there is a present element. Call this after `forward`, and after `seekRank` or `find` that may lead to an end. */
+  get isAtElement(): boolean {
+    if (this.isTree) return this.#tree.settle();
+    return this.count > 0 && this.#small.slot < this.#small.count;
+  }
+
+  forward(): void {
+    this.pack.forward();
+  }
+
+  /** Goes to the element before the present one. Returns false before the first one. */
+  back(): boolean {
+    if (this.isTree) return this.#tree.back();
+    if (this.#small.slot === 0) return false;
+    this.#small.back();
+    return true;
+  }
+
+  /** Adds `item` in front of the present element, which it then is itself. */
+  insert(): void {
+    const { item } = this;
+    if (this.#handle === 0) this.#create();
+    const wasTree = this.isTree;
+    if (!wasTree) {
+      const bytes = this.#small.bytesFor(item);
+      const size = smallHeadBytes + this.#small.end - this.#small.first + bytes;
+      if (size <= limits.smallCollectionBytesMax) {
+        this.#resize(size);
+        this.#small.insert(item);
+        this.#keepSmall();
+        return;
+      }
+      this.#unpack();
+    }
+    this.touch();
+    this.#tree.insert(item);
+    this.#treeBytes += this.pack.bytesFor(item);
+    if (wasTree) this.#enter(item);
+    else this.#enterNew(item);
+    this.#keepTree();
+  }
+
+  /** Writes `item` in the place of the present element, whose order it has. */
+  replace(): void {
+    this.touch();
+    if (this.isTree) {
+      if (this.kind === kinds.hash) this.#second.leaveDeadline(this.pack);
+      this.#treeBytes += this.pack.bytesFor(this.item) - this.#bytesOfNext(1);
+      this.#tree.replace(this.item);
+      this.#enter(this.item);
+      this.#keepTree();
+      return;
+    }
+    if (this.#small.overwrite(this.item)) return;
+    this.#small.remove();
+    this.count--;
+    this.insert();
+  }
+
+  /** Gives the present element of a sorted set the score of `item`, which is the same member, and moves it to its new place. */
+  move(): void {
+    const { item } = this;
+    this.touch();
+    if (!this.isTree) {
+      this.#small.remove();
+      this.#small.seek(item);
+      this.#small.insert(item);
+      return;
+    }
+    const tree = this.#tree;
+    if (this.#staysInPlace()) tree.replace(item);
+    else {
+      tree.remove();
+      tree.seek(item);
+      tree.insert(item);
+    }
+    this.#enter(item);
+    this.#keepTree();
+  }
+
+  /** Whether the element after the present one shows that a higher score changes no order, as it often is with counters. */
+  #staysInPlace(): boolean {
+    const { leaf } = this.#tree;
+    if (this.count === 1) return true;
+    if (leaf.slot + 1 === leaf.count || leaf.compare(leaf.at, this.item) > 0) return false;
+    return leaf.compare(leaf.after(leaf.at), this.item) > 0;
+  }
+
+  /**
+   * Removes the present element, and up to `most` − 1 after it as far as they are near. Returns how many were removed. The
+   * place is lost: seek again. The last element takes the key along. Fields of a hash are removed one by one.
+   */
+  remove(most: number = 1): number {
+    this.touch();
+    if (this.isTree) {
+      if (this.kind === kinds.hash) this.#second.leaveDeadline(this.pack);
+      this.#treeBytes -= this.#bytesOfNext(most);
+      const removed = this.#tree.remove(most);
+      this.#keepTree();
+      return removed;
+    }
+    const removed = Math.min(most, this.#small.count - this.#small.slot);
+    this.#small.remove(removed - 1);
+    if (this.#small.count > 0) this.#resize(smallHeadBytes + this.#small.end - this.#small.first);
+    this.#keepSmall();
+    return removed;
+  }
+
+  /** Bytes of up to `most` elements from the present one on, as far as they are in its pack. */
+  #bytesOfNext(most: number): number {
+    const { pack } = this;
+    if (most >= pack.count - pack.slot) return pack.end - pack.at;
+    let end = pack.at;
+    for (let left = most; left > 0; left--) end = pack.after(end);
+    return end - pack.at;
+  }
+
+  /** Sets what OBJECT ENCODING answers, if that goes up: Redis never goes back to a smaller form. */
+  raiseEncoding(encoding: number): void {
+    if (encoding <= this.#encoding) return;
+    this.#encoding = encoding;
+    if (this.#handle !== 0 && this.count > 0) this.#writeForm();
+  }
+
+  /** Removes all elements with the key, as a command that changes the collection: listeners hear of the change and of the end. */
+  empty(): void {
+    this.putInPlace();
+    this.touch();
+    this.clear();
+  }
+
+  /** Removes the key with all its elements. */
+  clear(): void {
+    this.#x.changed = true;
+    this.keyspace.remove(this.#handle);
+    this.#handle = 0;
+    this.count = 0;
+    this.isTree = false;
+  }
+
+  /** Appends the elements of a pack from a snapshot, which come after all that are here. The key keeps its version. */
+  append(from: Pack): void {
+    const tree = this.#tree;
+    tree.seekRank(tree.count);
+    this.#treeBytes += from.end - from.at;
+    for (; from.slot < from.count; from.forward()) {
+      from.readItem(from.at, moving);
+      tree.insert(moving);
+      tree.leaf.forward();
+      this.#enterNew(moving);
+    }
+    this.#keepTree();
+  }
+
+  /** Finds a member of a small sorted set, which is in the order of scores. */
+  searchSmall(member: Span): boolean {
+    return this.#small.search(member);
+  }
+
+  /** Before the first change of a command: the key gets its next version, and listeners hear of it. */
+  touch(): void {
+    if (this.#isTouched) return;
+    if (this.#aside !== undefined) this.#aside = "changed";
+    else this.#resize(valueLength(this.keyspace.arena, this.#handle));
+  }
+
+  /** Gives the record a value of this length, and opens the small collection in its new place. */
+  #resize(size: number): void {
+    const { keyspace } = this;
+    const before = this.#handle;
+    const grows = size > valueLength(keyspace.arena, before);
+    const room = grows ? Math.max(this.#expected, size + (size >> 3)) : this.#expected;
+    if (this.#isTouched) this.#handle = keyspace.resizeCollection(before, size, room);
+    else this.#handle = keyspace.touchCollection(before, size, room);
+    this.#isTouched = true;
+    this.#x.changed = true;
+    if (!this.isTree && this.#handle !== before) this.#reopenSmall();
+  }
+
+  #create(): void {
+    const { args } = this.#x;
+    const [from, to] = [args.start[this.#key]!, args.end[this.#key]!];
+    this.#handle = this.keyspace.putCollection(
+      args.bytes,
+      from,
+      to,
+      smallHeadBytes,
+      Math.max(this.#expected, smallHeadBytes + this.#itemBytes()),
+      this.#deadline,
+    );
+    this.#isTouched = true;
+    this.#x.changed = true;
+    this.#writeForm();
+    viewOfPage(this.keyspace.arena, this.#handle).setUint16(
+      valueStart(this.keyspace.arena, this.#handle) + 1,
+      0,
+      true,
+    );
+    this.#openSmall();
+  }
+
+  #itemBytes(): number {
+    const bytes = this.item.key.length + this.item.value.length + 20;
+    return bytes <= limits.smallCollectionBytesMax ? bytes : 0;
+  }
+
+  #openSmall(): void {
+    const { arena } = this.keyspace;
+    const handle = this.#handle;
+    const view = viewOfPage(arena, handle);
+    const start = valueStart(arena, handle);
+    this.count = view.getUint16(start + 1, true);
+    const end = start + valueLength(arena, handle);
+    this.#small.open(
+      bytesOf(arena, handle),
+      view,
+      start + smallHeadBytes,
+      end,
+      this.count,
+      smallShapes[this.kind]!,
+    );
+    this.pack = this.#small;
+  }
+
+  /** The record has moved: the present element is in the same place of the pack. */
+  #reopenSmall(): void {
+    const { arena } = this.keyspace;
+    this.#small.moveTo(
+      bytesOf(arena, this.#handle),
+      viewOfPage(arena, this.#handle),
+      valueStart(arena, this.#handle) + smallHeadBytes,
+    );
+  }
+
+  #keepSmall(): void {
+    const { count } = this.#small;
+    this.count = count;
+    const { arena } = this.keyspace;
+    viewOfPage(arena, this.#handle).setUint16(valueStart(arena, this.#handle) + 1, count, true);
+    if (count === 0) this.clear();
+  }
+
+  #keepTree(): void {
+    const tree = this.#tree;
+    this.count = tree.count;
+    if (this.#aside !== undefined) return;
+    writeTrees(this.keyspace.arena, this.#handle, this.kind, tree, this.members, this.#treeBytes);
+    if (tree.count === 0) this.clear();
+  }
+
+  #writeForm(): void {
+    const { arena } = this.keyspace;
+    const form = this.kind | (this.isTree ? treeBit : 0) | (this.#encoding << encodingShift);
+    viewOfPage(arena, this.#handle).setUint8(valueStart(arena, this.#handle), form);
+  }
+
+  /** Makes a tree of a small collection that has become too large, and goes to where `item` belongs. */
+  #unpack(): void {
+    const small = this.#small;
+    const tree = this.#tree;
+    const { slot, count } = small;
+    const { nodes } = this.keyspace;
+    tree.open(nodes, treeShapes[this.kind]!, 0, 0, 0);
+    const second = secondShapes[this.kind];
+    if (second !== undefined) this.members.open(nodes, second, 0, 0, 0);
+    small.toSlot(0);
+    this.#treeBytes = 0;
+    for (; small.slot < count; small.forward()) {
+      small.readItem(small.at, moving);
+      if (this.kind === kinds.list) tree.seekRank(tree.count);
+      else {
+        this.#giveHash(moving);
+        tree.seek(moving);
+      }
+      tree.insert(moving);
+      this.#treeBytes += tree.leaf.bytesFor(moving);
+      this.#enterNew(moving);
+    }
+    this.isTree = true;
+    this.pack = tree.leaf;
+    this.#expected = 0;
+    this.#resize(treeHeadBytes(this.kind));
+    this.#writeForm();
+    if (this.kind === kinds.list) tree.seekRank(slot);
+    else {
+      this.#giveHash(this.item);
+      tree.seek(this.item);
+    }
+  }
+
+  /** Sets and hashes that are trees are in the order of hashes. */
+  #giveHash(item: Item): void {
+    if (this.kind !== kinds.zset) item.high = this.hashOf(item.key);
+  }
+
+  /** The hash of an element, by which sets, hashes and the members of sorted sets are ordered. */
+  hashOf({ bytes, from, to }: Span): number {
+    return this.keyspace.hashElement(bytes, from, to);
+  }
+
+  /**
+   * Looks for a member of a large sorted set in the tree of members. Call this before `insert`, `replace` and `removeMember`, which
+   * change that tree in the place that was found.
+   */
+  findMember(key: Span): boolean {
+    return this.#second.findMember(key, this.hashOf(key));
+  }
+
+  /** Removes the member that was found from the tree of members. */
+  removeMember(): void {
+    this.touch();
+    this.members.remove();
+  }
+
+  /** Looks for the place of an element in the second tree, and enters it there. */
+  #enterNew(item: Item): void {
+    if (this.kind === kinds.zset) this.findMember(item.key);
+    this.#enter(item);
+  }
+
+  /** Enters an element into the second tree, as far as it belongs there. In a sorted set its member was looked for. */
+  #enter(item: Item): void {
+    if (this.kind === kinds.zset) this.#second.scoreMember(item, this.hashOf(item.key));
+    else if (item.deadline !== 0) this.#second.enterDeadline(item);
+  }
+}
+
+/** What a collection needs to know of the command that changes it, and tells it. */
+export type Writer = Pick<Execution, "args" | "changed">;
+
+const moving: Item = new Item();

@@ -1,0 +1,135 @@
+import type { Keyspace } from "../../storage/keys/keyspace.ts";
+import { endsAt } from "../../storage/keys/shared.ts";
+import { bytesOf, keyLength, keyStart, viewOfPage } from "../../storage/memory/record.ts";
+import { deadlineShape, seekPoint, seekSpan, setDeadline } from "../../storage/trees/deadline-order.ts";
+import { kinds } from "../../storage/trees/head.ts";
+import { Item, Span } from "../../storage/trees/item.ts";
+import { Tree } from "../../storage/trees/tree.ts";
+import { Elements } from "./elements.ts";
+
+/**
+ * The hashes of a keyspace that have fields which expire, in the order of deadlines. A hash has an entry for its earliest
+ * deadline of each kind (../keys/deadline.ts), with its key. The order of its fields is in the hash itself, so that it is renamed,
+ * copied or deleted at the cost of two entries, however many of its fields expire.
+ *
+ * A hash leaves before a deadline in it changes, and is entered again afterwards.
+ */
+export class ExpiringHashes {
+  /** Number of hashes. */
+  size = 0;
+  readonly #keyspace: Keyspace;
+  readonly #tree = new Tree();
+  /** The earliest span to live, in cluster time, and the earliest point of the calendar, in wall time; Infinity: none. */
+  #span = Number.POSITIVE_INFINITY;
+  #point = Number.POSITIVE_INFINITY;
+  /** The tree as the running transaction has found it; undefined while it has not changed. */
+  #before: (Pick<Tree, "root" | "height" | "count"> & { readonly size: number }) | undefined;
+
+  constructor(keyspace: Keyspace) {
+    this.#keyspace = keyspace;
+    this.clear();
+  }
+
+  /** The earliest deadline, in cluster time; Infinity where there is none. */
+  get earliest(): number {
+    return Math.min(this.#span, this.earliestPoint);
+  }
+
+  /** The earliest point of the calendar, in cluster time; Infinity where there is none. */
+  get earliestPoint(): number {
+    return this.#point - this.#keyspace.moment.wallAheadMs;
+  }
+
+  /** The record of the hash with the earliest deadline. Only where there is one. */
+  first(): number {
+    const tree = this.#tree;
+    if (this.earliestPoint < this.#span) seekPoint(tree);
+    else seekSpan(tree);
+    tree.leaf.readKey(tree.leaf.at, key);
+    return this.#keyspace.locate(key.bytes, key.from, key.to);
+  }
+
+  /** Enters a hash with its present deadlines. */
+  enter(handle: number): void {
+    const changed = this.#forEach(handle, (isThere) => {
+      if (!isThere) this.#tree.insert(entry);
+      return !isThere;
+    });
+    if (changed) this.size++;
+  }
+
+  /** Takes out a hash, whose deadlines are still those with which it was entered. */
+  leave(handle: number): void {
+    const changed = this.#forEach(handle, (isThere) => {
+      if (isThere) this.#tree.remove();
+      return isThere;
+    });
+    if (changed) this.size--;
+  }
+
+  /** Seeks the entry of each kind that a hash has or would have. Returns whether `change` has changed one of them. */
+  #forEach(handle: number, change: (isThere: boolean) => boolean): boolean {
+    const { arena, moment } = this.#keyspace;
+    const tree = this.#tree;
+    const { root, height, count } = tree;
+    if (moment.isUndoable) this.#before ??= { root, height, count, size: this.size };
+    elements.openRecord(this.#keyspace, handle);
+    const start = keyStart(arena, handle);
+    key.set(bytesOf(arena, handle), start, start + keyLength(arena, handle), viewOfPage(arena, handle));
+    let changed = false;
+    for (const deadline of earliestOf(elements)) {
+      if (deadline === 0) continue;
+      setDeadline(entry, deadline, key);
+      if (change(tree.seek(entry))) changed = true;
+    }
+    this.#readEarliest();
+    return changed;
+  }
+
+  #readEarliest(): void {
+    this.#span = seekSpan(this.#tree) || Number.POSITIVE_INFINITY;
+    this.#point = -seekPoint(this.#tree) || Number.POSITIVE_INFINITY;
+    endsAt(this.#keyspace.moment, this.earliest);
+  }
+
+  /** Ends a transaction that succeeded. */
+  commit(): void {
+    this.#before = undefined;
+  }
+
+  /** Undoes the running transaction, whose nodes are gone already. */
+  undo(): void {
+    if (this.#before === undefined) return;
+    const { root, height, count, size } = this.#before;
+    this.size = size;
+    this.#tree.open(this.#keyspace.nodes, deadlineShape, root, height, count);
+    this.#before = undefined;
+    this.#readEarliest();
+  }
+
+  /** Forgets all hashes, whose nodes are gone already. */
+  clear(): void {
+    this.size = 0;
+    this.#tree.open(this.#keyspace.nodes, deadlineShape, 0, 0, 0);
+    this.#before = undefined;
+    this.#readEarliest();
+  }
+}
+
+/** The earliest deadline of each kind in a hash; 0: none. */
+function earliestOf({ isTree, members, pack, count }: Elements): readonly [span: number, point: number] {
+  if (isTree) return [seekSpan(members), seekPoint(members)];
+  let span = 0;
+  let point = 0;
+  let at = pack.first;
+  for (let slot = 0; slot < count; slot++, at = pack.after(at)) {
+    const deadline = pack.deadlineAt(at);
+    if (deadline > 0 && (span === 0 || deadline < span)) span = deadline;
+    else if (deadline < 0 && (point === 0 || deadline > point)) point = deadline;
+  }
+  return [span, point];
+}
+
+const elements: Elements = new Elements(kinds.hash);
+const key: Span = new Span();
+const entry: Item = new Item();

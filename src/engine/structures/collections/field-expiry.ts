@@ -1,0 +1,62 @@
+import { Arguments } from "../../../protocol/arguments.ts";
+import { clusterTimeOf } from "../../storage/keys/deadline.ts";
+import type { Keyspace } from "../../storage/keys/keyspace.ts";
+import { countPassed, seekPoint, seekSpan } from "../../storage/trees/deadline-order.ts";
+import { kinds } from "../../storage/trees/head.ts";
+import { Elements, type Writer } from "./elements.ts";
+
+/** Counts the fields of a hash that have expired and are not removed yet. */
+export function countExpired(elements: Elements): number {
+  const { moment } = elements.keyspace;
+  const expired = countUpTo(elements, moment.now);
+  if (moment.estimate > moment.now && countUpTo(elements, moment.estimate) > expired)
+    moment.metOverdue = true;
+  return expired;
+}
+
+function countUpTo({ isTree, members, pack, count, keyspace }: Elements, timeMs: number): number {
+  const { wallAheadMs } = keyspace.moment;
+  if (isTree) return countPassed(members, timeMs, wallAheadMs);
+  let passed = 0;
+  let at = pack.first;
+  for (let slot = 0; slot < count; slot++, at = pack.after(at)) {
+    const deadline = pack.deadlineAt(at);
+    if (deadline !== 0 && clusterTimeOf(deadline, wallAheadMs) <= timeMs) passed++;
+  }
+  return passed;
+}
+
+/**
+ * Removes up to `most` fields that have expired from the hash whose turn it is, and the key with the last field. Returns how
+ * many were removed.
+ */
+export function removeExpiredFields(keyspace: Keyspace, most: number): number {
+  const { expiring } = keyspace;
+  const handle = expiring.first();
+  elements.openAt(nobody, keyspace, handle, 0);
+  expiring.leave(handle);
+  let removed = 0;
+  for (; removed < most && seekExpired(); removed++) elements.remove();
+  if (elements.count > 0) expiring.enter(elements.handle);
+  return removed;
+}
+
+/** Goes to a field that has expired. Returns false if there is none. */
+function seekExpired(): boolean {
+  const { keyspace, members, item, count } = elements;
+  if (elements.isTree) {
+    if (!keyspace.isOver(seekSpan(members)) && !keyspace.isOver(seekPoint(members))) return false;
+    members.leaf.readKey(members.leaf.at, item.key);
+    return elements.find();
+  }
+  for (let slot = 0; slot < count; slot++) {
+    elements.seekRank(slot);
+    const { pack } = elements;
+    if (keyspace.isOver(pack.deadlineAt(pack.at))) return true;
+  }
+  return false;
+}
+
+const elements: Elements = new Elements(kinds.hash);
+/** Stands where a command would: fields expire without one. */
+const nobody: Writer = { args: new Arguments(), changed: false };

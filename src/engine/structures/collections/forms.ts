@@ -1,0 +1,130 @@
+import { parseInt64 } from "../../../base/int64.ts";
+import { ListpackWriter } from "../../../rdb/packed/write-listpack.ts";
+import type { Keyspace } from "../../storage/keys/keyspace.ts";
+import { collectionEncodingOf, type Kind, kindOf, kinds, timedEncoding } from "../../storage/trees/head.ts";
+import { Span } from "../../storage/trees/item.ts";
+import { Elements } from "./elements.ts";
+
+/**
+ * Up to which sizes Redis keeps the small forms of collections, by the settings that say so there. Here they change no collection,
+ * only what OBJECT ENCODING answers. Entries are elements; bytes are those of the longest element.
+ */
+export interface FormLimits {
+  hashEntries: number;
+  hashBytes: number;
+  intsetEntries: number;
+  setEntries: number;
+  setBytes: number;
+  zsetEntries: number;
+  zsetBytes: number;
+  /** Elements of a list; if negative, a size in bytes: −1 is 4 KiB, and each further one doubles it, up to −5. */
+  listSize: number;
+}
+
+/**
+ * Redis' defaults. When a collection outgrows them, its record notes that for good, since Redis never goes back to a small form.
+ * So they are a part of the state, and answers by them are the same on all members.
+ */
+export const usualForms: Readonly<FormLimits> = {
+  ...{ hashEntries: 512, hashBytes: 64, intsetEntries: 512, setEntries: 128, setBytes: 64 },
+  ...{ zsetEntries: 128, zsetBytes: 64, listSize: -2 },
+};
+
+/** Redis' name for the form that a collection would have there under these limits. */
+export function formNameOf(keyspace: Keyspace, handle: number, forms: Readonly<FormLimits>): string {
+  const { arena } = keyspace;
+  const kind = kindOf(arena, handle) as Kind;
+  if (kind === kinds.stream) return "stream";
+  const elements = elementsByKind[kind]!;
+  elements.openRecord(keyspace, handle);
+  if (kind === kinds.list) return isLong(elements, forms.listSize) ? "quicklist" : "listpack";
+  const usual = collectionEncodingOf(arena, handle);
+  const own = limitsOf(kind, forms);
+  const [entries, bytes, intsetEntries] = limitsOf(kind, usualForms);
+  if (own[0] === entries && own[1] === bytes && own[2] === intsetEntries) return usual;
+  const names = formNames[kind]!;
+  // What has outgrown the usual limits has outgrown lower ones, too, although it may have shrunk since.
+  const least = own[0] <= entries && own[1] <= bytes && own[2] <= intsetEntries ? names.indexOf(usual) : 0;
+  const name = names[Math.max(least, formNumber(elements, own))]!;
+  return name === "listpack" && kind === kinds.hash && (elements.encoding & timedEncoding) !== 0
+    ? "listpackex"
+    : name;
+}
+
+/** The most entries and bytes of a listpack, and the most entries of an intset. */
+function limitsOf(kind: Kind, forms: Readonly<FormLimits>): readonly [number, number, number] {
+  if (kind === kinds.hash) return [forms.hashEntries, forms.hashBytes, 0];
+  if (kind === kinds.zset) return [forms.zsetEntries, forms.zsetBytes, 0];
+  return [forms.setEntries, forms.setBytes, forms.intsetEntries];
+}
+
+/** The forms of each kind, smallest first. */
+const formNames: readonly (readonly string[])[] = [
+  [],
+  [],
+  ["intset", "listpack", "hashtable"],
+  ["", "listpack", "hashtable"],
+  ["", "listpack", "skiplist"],
+];
+
+/** The place in `formNames` of the smallest form that has room. */
+function formNumber(elements: Elements, limits: readonly [number, number, number]): number {
+  const [entriesMax, bytesMax, intsetEntriesMax] = limits;
+  if (elements.kind === kinds.set && elements.count <= intsetEntriesMax && isOfNumbers(elements)) return 0;
+  return fits(elements, entriesMax, bytesMax) ? 1 : 2;
+}
+
+/** Whether a collection has no more elements than these, and none that is longer. */
+function fits(elements: Elements, entriesMax: number, bytesMax: number): boolean {
+  if (elements.count > Math.min(entriesMax, entriesLookedAt)) return false;
+  const isValued = elements.kind === kinds.hash;
+  for (elements.seekRank(0); elements.isAtElement; elements.forward()) {
+    const { pack } = elements;
+    pack.readKey(pack.at, present);
+    if (present.length > bytesMax) return false;
+    if (!isValued) continue;
+    pack.readValue(pack.at, present);
+    if (present.length > bytesMax) return false;
+  }
+  return true;
+}
+
+function isOfNumbers(elements: Elements): boolean {
+  if (elements.count > entriesLookedAt) return false;
+  for (elements.seekRank(0); elements.isAtElement; elements.forward()) {
+    const { pack } = elements;
+    pack.readKey(pack.at, present);
+    if (parseInt64(present.bytes, present.from, present.to) === undefined) return false;
+  }
+  return true;
+}
+
+/** Whether Redis would keep a list as several packs. */
+function isLong(elements: Elements, listSize: number): boolean {
+  if (listSize >= 0 && elements.count > Math.max(1, listSize)) return true;
+  const bytesMax = listSize >= 0 ? safeBytesMax : leastBytesMax << Math.min(-listSize - 1, 4);
+  packed.clear();
+  for (elements.seekRank(0); elements.isAtElement && packed.out.end < bytesMax; elements.forward()) {
+    const { pack } = elements;
+    pack.readKey(pack.at, present);
+    if (present.length >= bytesMax) return true;
+    packed.text(present.bytes, present.from, present.to);
+  }
+  return packed.out.end >= bytesMax;
+}
+
+/** A larger collection has no small form, whatever the settings allow: so many elements are looked at in a millisecond. */
+const entriesLookedAt = 20_000;
+const leastBytesMax = 4_096;
+/** Bytes of one pack of a list where its elements are counted. */
+const safeBytesMax = 8_192;
+/** Tells how many bytes elements take in Redis. */
+const packed: ListpackWriter = new ListpackWriter();
+const present: Span = new Span();
+const elementsByKind: readonly (Elements | undefined)[] = [
+  undefined,
+  new Elements(kinds.list),
+  new Elements(kinds.set),
+  new Elements(kinds.hash),
+  new Elements(kinds.zset),
+];

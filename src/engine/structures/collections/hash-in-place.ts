@@ -1,0 +1,65 @@
+import { viewOf } from "../../../base/words.ts";
+import type { Arena } from "../../storage/memory/arena.ts";
+import {
+  bytesOf,
+  collectionFlag,
+  etcdFlags,
+  firstByte,
+  firstWord,
+  headerBytes,
+  keyLengthAt,
+  lengthMask,
+  viewOfPage,
+  wordsOf,
+} from "../../storage/memory/record.ts";
+import { encodingShift, kinds, smallHeadBytes, timedEncoding, treeBit } from "../../storage/trees/head.ts";
+import { shortTextEnd } from "../../storage/trees/pack.ts";
+
+/**
+ * Finds the value of a field where it stands in the record of a hash. Most hashes are small and no field of them expires: one request
+ * then needs one look through their bytes, which takes less time than to open the hash (hash.ts).
+ *
+ * Returns the first byte of the value in the page of the record, behind the byte with its length; `absent` if there is no such field; or
+ * `elsewhere` if the record must be opened to tell, since it is no such hash or has long texts.
+ */
+export function findInPlace(arena: Arena, handle: number, field: Buffer, from: number, to: number): number {
+  const words = wordsOf(arena, handle);
+  const word = firstWord(handle);
+  const word0 = words[word]!;
+  if ((word0 & etcdFlags) !== collectionFlag) return elsewhere;
+  const page = viewOfPage(arena, handle);
+  const start = firstByte(handle) + headerBytes(word0) + keyLengthAt(words, word);
+  if ((page.getUint8(start) & formMask) !== kinds.hash) return elsewhere;
+  const end = start + (word0 & lengthMask);
+  const length = to - from;
+  const other = viewOf(field);
+  for (let at = start + smallHeadBytes; at < end; ) {
+    const fieldLength = page.getUint8(at++);
+    if (fieldLength >= shortTextEnd) return elsewhere;
+    const value = at + fieldLength;
+    const valueLength = page.getUint8(value);
+    if (valueLength >= shortTextEnd) return elsewhere;
+    if (fieldLength === length && isSame(page, at, other, from, to)) return value + 1;
+    at = value + 1 + valueLength;
+  }
+  return absent;
+}
+
+export const absent = 0;
+export const elsewhere = -1;
+
+/** What tells a small hash without deadlines from all other collections. */
+const formMask: number = 7 | treeBit | (timedEncoding << encodingShift);
+
+function isSame(page: DataView, place: number, other: DataView, from: number, to: number): boolean {
+  let at = place;
+  let i = from;
+  for (; i + 4 <= to; i += 4, at += 4) if (page.getInt32(at, true) !== other.getInt32(i, true)) return false;
+  for (; i < to; i++, at++) if (page.getUint8(at) !== other.getUint8(i)) return false;
+  return true;
+}
+
+/** The length of the value that `findInPlace` has found. */
+export function lengthInPlace(arena: Arena, handle: number, value: number): number {
+  return bytesOf(arena, handle)[value - 1]!;
+}

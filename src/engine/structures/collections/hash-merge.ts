@@ -1,0 +1,80 @@
+import type { Span } from "../../storage/trees/item.ts";
+import type { HashWalk } from "./hash-walk.ts";
+
+/**
+ * Goes through the members of several sets side by side, in the order of their hashes, which is that of large sets in memory. So the
+ * members that sets have in common meet without a search:
+ *
+ *     first    a   c d   g
+ *     second     b   d e g
+ *     next()   a b c d e g       `found` sets have d
+ */
+export class HashMerge {
+  /** How many sets have the present member. */
+  found = 0;
+  /** The sets that have the present member, in the order of their numbers; behind them, what earlier members have left. */
+  readonly having: HashWalk[] = [];
+  /** The sets that have only later members: a heap, whose first one has the next member. */
+  readonly #heap: HashWalk[] = [];
+
+  /** Adds a set whose members are still to come. */
+  add(walk: HashWalk): void {
+    if (walk.settle()) this.#push(walk);
+  }
+
+  /** Goes to the next member. Returns false behind the last one. */
+  next(): boolean {
+    const { having } = this;
+    for (let i = 0; i < this.found; i++) if (having[i]!.next()) this.#push(having[i]!);
+    this.found = 0;
+    if (this.#heap.length === 0) return false;
+    const first = this.#pop();
+    having[this.found++] = first;
+    for (let other = this.#heap[0]; other !== undefined; other = this.#heap[0]) {
+      if (other.hash !== first.hash || other.compareMembers(first) !== 0) break;
+      having[this.found++] = this.#pop();
+    }
+    return true;
+  }
+
+  /** Reads the present member. */
+  read(into: Span): Span {
+    const { pack } = this.having[0]!;
+    pack.readKey(pack.at, into);
+    return into;
+  }
+
+  get hash(): number {
+    return this.having[0]!.hash;
+  }
+
+  #push(walk: HashWalk): void {
+    const heap = this.#heap;
+    let at = heap.length;
+    heap.push(walk);
+    while (at > 0) {
+      const above = (at - 1) >> 1;
+      if (heap[above]!.compare(walk) <= 0) break;
+      heap[at] = heap[above]!;
+      at = above;
+    }
+    heap[at] = walk;
+  }
+
+  /** Takes out the first one. */
+  #pop(): HashWalk {
+    const heap = this.#heap;
+    const first = heap[0]!;
+    const last = heap.pop()!;
+    if (heap.length === 0) return first;
+    let at = 0;
+    for (let below = 1; below < heap.length; below = 2 * at + 1) {
+      if (below + 1 < heap.length && heap[below + 1]!.compare(heap[below]!) < 0) below++;
+      if (last.compare(heap[below]!) <= 0) break;
+      heap[at] = heap[below]!;
+      at = below;
+    }
+    heap[at] = last;
+    return first;
+  }
+}

@@ -1,0 +1,128 @@
+import { viewOf } from "../../../base/words.ts";
+import type { Keyspace } from "../../storage/keys/keyspace.ts";
+import { valueStart, viewOfPage } from "../../storage/memory/record.ts";
+import {
+  isTree,
+  type Kind,
+  kindOf,
+  kinds,
+  openTree,
+  secondShapes,
+  treeShapes,
+} from "../../storage/trees/head.ts";
+import { Item, Span } from "../../storage/trees/item.ts";
+import { Pack } from "../../storage/trees/pack.ts";
+import { scoreOf } from "../../storage/trees/scores.ts";
+import { Tree } from "../../storage/trees/tree.ts";
+import { Elements } from "./elements.ts";
+
+/**
+ * Goes through the members of one set or sorted set in the order of their hashes. The set must not change meanwhile, but its record
+ * may move.
+ */
+export class HashWalk {
+  /** The number of the set among those that are merged. */
+  readonly index: number;
+  /** The pack with the present member, which stands at `pack.at`. */
+  readonly pack: Pack;
+  /** The hash of the present member. */
+  hash = 0;
+  /** Undefined: the set is small, and `pack` has all of it. */
+  readonly #tree: Tree | undefined;
+
+  /** Opens the set of a record. Call `settle` before the first member is read. */
+  constructor(keyspace: Keyspace, handle: number, index: number) {
+    const { arena, nodes } = keyspace;
+    const kind = kindOf(arena, handle) as Kind;
+    this.index = index;
+    if (!isTree(arena, handle)) {
+      this.pack = inOrder(keyspace, handle, kind);
+      return;
+    }
+    this.#tree = new Tree();
+    openTree(this.#tree, nodes, viewOfPage(arena, handle), valueStart(arena, handle), kind === kinds.zset);
+    this.#tree.seekRank(0);
+    this.pack = this.#tree.leaf;
+  }
+
+  /** The score of the present member: 1 in a set, as Redis has it. */
+  get score(): number {
+    const { pack } = this;
+    if (!pack.isValued) return 1;
+    const at = pack.after(pack.at) - 8;
+    return scoreOf(pack.view.getInt32(at, true), pack.view.getInt32(at + 4, true));
+  }
+
+  /** Goes to the next member. Returns false behind the last one. */
+  next(): boolean {
+    this.pack.forward();
+    return this.settle();
+  }
+
+  /** Returns whether there is a present member, and reads its hash. */
+  settle(): boolean {
+    const { pack } = this;
+    if (pack.slot === pack.count && this.#tree?.settle() !== true) return false;
+    this.hash = pack.view.getInt32(pack.at, true);
+    return true;
+  }
+
+  /** Orders the present members of two sets; by the numbers of the sets where both are the same. */
+  compare(other: HashWalk): number {
+    if (this.hash !== other.hash) return this.hash < other.hash ? -1 : 1;
+    return this.compareMembers(other) || this.index - other.index;
+  }
+
+  /** Orders the present members, which have the same hash. */
+  compareMembers(other: HashWalk): number {
+    other.pack.readKey(other.pack.at, compared);
+    return this.pack.compareKey(this.pack.at, compared);
+  }
+}
+
+/** Copies the members of a small collection in the order of their hashes, in the form that they have in a tree. */
+function inOrder(keyspace: Keyspace, handle: number, kind: Kind): Pack {
+  const elements = new Elements(kind);
+  elements.openRecord(keyspace, handle);
+  const { pack: small, count } = elements;
+  const order = new Float64Array(count);
+  for (let slot = 0; slot < count; slot++, small.forward()) {
+    small.readKey(small.at, item.key);
+    // Hash and slot fit into the 53 bits of a number side by side.
+    order[slot] = elements.hashOf(item.key) * slotsMax + slot;
+  }
+  order.sort();
+  const isSorted = kind === kinds.zset;
+  const bytes = Buffer.allocUnsafeSlow(small.end - small.first + count * roomForHash);
+  const pack = new Pack();
+  pack.open(bytes, viewOf(bytes), 0, 0, 0, isSorted ? secondShapes[kind]! : treeShapes[kind]!);
+  for (const place of order) {
+    const hash = Math.floor(place / slotsMax);
+    small.toSlot(place - hash * slotsMax);
+    small.readItem(small.at, item);
+    scoreView.setInt32(0, item.high, true);
+    scoreView.setInt32(4, item.low, true);
+    item.value.set(score, 0, 8, scoreView);
+    item.high = hash;
+    // Members with the same hash are in the order of their bytes.
+    pack.toSlot(pack.count);
+    while (pack.slot > 0) {
+      pack.back();
+      if (pack.compare(pack.at, item) > 0) continue;
+      pack.forward();
+      break;
+    }
+    pack.insert(item);
+  }
+  pack.toSlot(0);
+  return pack;
+}
+
+const compared: Span = new Span();
+const item: Item = new Item();
+const score: Buffer = Buffer.alloc(8);
+const scoreView: DataView = viewOf(score);
+/** More than a small collection can have. */
+const slotsMax = 65_536;
+/** Bytes of a hash and of a score with its length, less than which the score takes in a small sorted set. */
+const roomForHash = 13;

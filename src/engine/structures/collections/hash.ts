@@ -1,0 +1,184 @@
+import { assert } from "../../../base/assert.ts";
+import type { Execution } from "../../executor/execution.ts";
+import { kinds, timedEncoding } from "../../storage/trees/head.ts";
+import { Span } from "../../storage/trees/item.ts";
+import { Elements } from "./elements.ts";
+import { countExpired } from "./field-expiry.ts";
+
+/** Up to these limits Redis keeps the small form, which OBJECT ENCODING names. */
+const listpackFieldsMax = 512;
+export const listpackBytesMax = 64;
+
+/**
+ * A hash: fields with values. A small one has them in the order in which they came, a large one in the order of hashes.
+ *
+ * A field may have a deadline (../keys/deadline.ts). From then on it is absent here, although its removal may take a moment.
+ */
+export class Hash {
+  readonly elements: Elements = new Elements(kinds.hash);
+  /** Number of fields that the command is about to set. */
+  #expected = 0;
+  /** Whether the hash has left the order of deadlines, since a deadline in it is being changed. */
+  #hasLeft = false;
+  #isHeld = false;
+
+  /** Opens the hash that an argument names. Returns false if the key holds something else. */
+  open(x: Execution, key: number): boolean {
+    const { args, keyspace } = x;
+    return this.openAt(x, key, keyspace.find(args.bytes, args.start[key]!, args.end[key]!));
+  }
+
+  /** Opens the hash that an argument names, and whose record was found already; 0: the key is absent. */
+  openAt(x: Execution, key: number, handle: number): boolean {
+    assert(!this.#hasLeft, "a command that holds a hash releases it");
+    this.#expected = 0;
+    return this.elements.openAt(x, x.keyspace, handle, key);
+  }
+
+  /** Number of fields. */
+  get count(): number {
+    const { elements } = this;
+    return this.#isTimed ? elements.count - countExpired(elements) : elements.count;
+  }
+
+  /** Whether a field was ever given a deadline. */
+  get #isTimed(): boolean {
+    return (this.elements.encoding & timedEncoding) !== 0;
+  }
+
+  /** Finds a field, which is then the present element. */
+  find(field: Span): boolean {
+    this.elements.item.key.assign(field);
+    return this.elements.find() && this.isLive;
+  }
+
+  /** Goes to the first field. Returns false if there is none. */
+  first(): boolean {
+    this.elements.seekRank(0);
+    return this.#skipExpired();
+  }
+
+  /** Goes to the field after the present one. Returns false behind the last one. */
+  next(): boolean {
+    this.elements.forward();
+    return this.#skipExpired();
+  }
+
+  /** Reads the field and the value of the present element, and goes to the one after it. Returns false behind the last one. */
+  take(field: Span, value: Span): boolean {
+    this.elements.pack.take(field, value);
+    return this.#skipExpired();
+  }
+
+  #skipExpired(): boolean {
+    const { elements } = this;
+    while (elements.isAtElement) {
+      if (this.isLive) return true;
+      elements.forward();
+    }
+    return false;
+  }
+
+  /** Whether the present element has not expired. Only `find`, `first` and `next` look at that themselves. */
+  get isLive(): boolean {
+    return !this.#isTimed || !this.elements.keyspace.isOver(this.deadline);
+  }
+
+  /** The deadline of the present element; 0: none. */
+  get deadline(): number {
+    const { pack } = this.elements;
+    return pack.deadlineAt(pack.at);
+  }
+
+  /** Reads the field and the value of the present element. */
+  readField(into: Span): void {
+    const { pack } = this.elements;
+    pack.readKey(pack.at, into);
+  }
+
+  readValue(into: Span): void {
+    const { pack } = this.elements;
+    pack.readValue(pack.at, into);
+  }
+
+  /** Announces the fields and values that the arguments [from, to) of a request name in turn, and that are set next. */
+  expect({ args }: Execution, from: number, to: number): void {
+    this.#expected = (to - from) / 2;
+    if (this.#expected === 1) return;
+    let bytes = 0;
+    for (let i = from; i < to; i++) bytes += 1 + args.lengthOf(i);
+    this.elements.expect(bytes);
+  }
+
+  /** Gives a field a value and a deadline; 0: none. Returns whether the field is new. */
+  set(field: Span, value: Span, deadline: number = 0): boolean {
+    this.elements.item.key.assign(field);
+    const isThere = this.elements.find();
+    const isNew = !isThere || !this.isLive;
+    this.#write(isThere, field, value, deadline);
+    return isNew;
+  }
+
+  /** Writes a field in the place that a search has found. */
+  #write(isThere: boolean, field: Span, value: Span, deadline: number): void {
+    const { elements } = this;
+    const { item } = elements;
+    if (deadline !== 0 || (isThere && this.#isTimed && this.deadline !== 0)) this.#leaveOrder();
+    item.value.assign(value);
+    item.deadline = deadline;
+    if (isThere) elements.replace();
+    else elements.insert();
+    if ((elements.encoding & 1) === 0 && this.#isLarge(field, value))
+      elements.raiseEncoding(elements.encoding | 1);
+    if (deadline !== 0) elements.raiseEncoding(elements.encoding | timedEncoding);
+    this.#enterOrder();
+  }
+
+  /** Gives a field that `find` has found another deadline; 0: none. */
+  expire(field: Span, deadline: number): void {
+    this.readValue(present);
+    // The value moves within its pack, where a deadline takes room.
+    const value = present.copy();
+    this.#write(true, field, present.set(value, 0, value.length), deadline);
+  }
+
+  /** Removes a field. Returns false if there is none. */
+  remove(field: Span): boolean {
+    if (!this.find(field)) return false;
+    if (this.#isTimed && this.deadline !== 0) this.#leaveOrder();
+    this.elements.remove();
+    this.#enterOrder();
+    return true;
+  }
+
+  /** Begins several changes, after which `release` gives the hash its new place in the order of deadlines once. */
+  hold(): void {
+    this.#isHeld = true;
+  }
+
+  release(): void {
+    this.#isHeld = false;
+    this.#enterOrder();
+  }
+
+  #leaveOrder(): void {
+    const { handle, keyspace } = this.elements;
+    if (!this.#hasLeft && handle !== 0) keyspace.expiring.leave(handle);
+    this.#hasLeft = true;
+  }
+
+  #enterOrder(): void {
+    if (!this.#hasLeft || this.#isHeld) return;
+    const { handle, keyspace } = this.elements;
+    if (handle !== 0) keyspace.expiring.enter(handle);
+    this.#hasLeft = false;
+  }
+
+  #isLarge(field: Span, value: Span): boolean {
+    // Redis takes its large form for so many fields in one command, also if some are the same.
+    if (Math.max(this.elements.count, this.#expected) > listpackFieldsMax) return true;
+    return field.length > listpackBytesMax || value.length > listpackBytesMax;
+  }
+}
+
+const present: Span = new Span();

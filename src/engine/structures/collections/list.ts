@@ -1,0 +1,75 @@
+import type { Execution } from "../../executor/execution.ts";
+import { kinds } from "../../storage/trees/head.ts";
+import { Span } from "../../storage/trees/item.ts";
+import { Elements } from "./elements.ts";
+
+/** A list: elements in the order that clients give them. */
+export class List {
+  readonly elements: Elements = new Elements(kinds.list);
+
+  /** Opens the list that an argument names. Returns false if the key holds something else. */
+  open(x: Execution, key: number): boolean {
+    return this.elements.open(x, key);
+  }
+
+  get count(): number {
+    return this.elements.count;
+  }
+
+  /** Adds an element with so many before it. */
+  insert(rank: number, element: Span): void {
+    const { elements } = this;
+    elements.seekRank(rank);
+    elements.item.key.assign(element);
+    elements.insert();
+  }
+
+  /** Reads the element with so many before it. */
+  readAt(rank: number, into: Span): Span {
+    this.elements.seekRank(rank);
+    return this.read(into);
+  }
+
+  /** Reads the present element. */
+  read(into: Span): Span {
+    const { pack } = this.elements;
+    pack.readKey(pack.at, into);
+    return into;
+  }
+
+  /** Goes to the element after the present one. Returns false behind the last one. */
+  next(): boolean {
+    this.elements.forward();
+    return this.elements.isAtElement;
+  }
+
+  /** Whether the present element is equal to another one. */
+  isAt(element: Span): boolean {
+    const { length } = this.read(present);
+    const { pack } = this.elements;
+    return length === element.length && pack.compareKey(pack.at, element) === 0;
+  }
+
+  /** Writes an element in the place of another one. */
+  set(rank: number, element: Span): void {
+    const { elements } = this;
+    elements.seekRank(rank);
+    elements.item.key.assign(element);
+    elements.replace();
+  }
+
+  /** Removes elements from one rank on. */
+  remove(rank: number, count: number): void {
+    if (count === this.count) {
+      this.elements.empty();
+      return;
+    }
+    for (let left = count; left > 0; ) {
+      this.elements.seekRank(rank);
+      left -= this.elements.remove(left);
+    }
+  }
+}
+
+/** The element that is compared. */
+const present: Span = new Span();

@@ -1,0 +1,87 @@
+import type { Keyspace } from "../../storage/keys/keyspace.ts";
+import type { RecordFacts } from "../../storage/keys/shared.ts";
+import { bytesOf, keyLength, keyStart, valueStart, viewOfPage } from "../../storage/memory/record.ts";
+import {
+  isTree,
+  type Kind,
+  kindOf,
+  kinds,
+  mayExpireInPart,
+  openTree,
+  treeHeadBytes,
+  treeShapes,
+} from "../../storage/trees/head.ts";
+import { Pack } from "../../storage/trees/pack.ts";
+import { Tree } from "../../storage/trees/tree.ts";
+import { Stream } from "../streams/stream.ts";
+import { Elements } from "./elements.ts";
+
+/**
+ * Walks through the leaves of a large collection as it was when the walk began. The caller makes sure that no node changes or
+ * goes meanwhile: an image does, as the saver of its keyspace (nodes.ts).
+ */
+export class TreeWalk {
+  readonly db: number;
+  readonly key: Buffer;
+  readonly #tree = new Tree();
+
+  constructor(db: number, { arena, nodes }: Keyspace, handle: number) {
+    const key = keyStart(arena, handle);
+    this.db = db;
+    this.key = Buffer.from(bytesOf(arena, handle).subarray(key, key + keyLength(arena, handle)));
+    openTree(this.#tree, nodes, viewOfPage(arena, handle), valueStart(arena, handle));
+    this.#tree.seekRank(0);
+  }
+
+  /** The present leaf. */
+  get pack(): Pack {
+    return this.#tree.leaf;
+  }
+
+  /** Goes to the next leaf. Returns false behind the last one. */
+  next(): boolean {
+    const { leaf } = this.#tree;
+    leaf.toSlot(leaf.count);
+    return this.#tree.settle();
+  }
+}
+
+/**
+ * Adds the record of a large collection from a snapshot, without its elements, which are counted as they come. `head` is the part of its
+ * value that snapshots have. Returns false if the key exists already.
+ */
+export function restoreTree(keyspace: Keyspace, facts: RecordFacts, key: Buffer, head: Buffer): boolean {
+  const record = Buffer.alloc(key.length + treeHeadBytes(head[0]! & 7));
+  key.copy(record);
+  head.copy(record, key.length);
+  record.fill(0, key.length + 1, key.length + 5);
+  return keyspace.restore(facts, record, 0, key.length, record.length) !== 0;
+}
+
+/**
+ * Appends elements from a snapshot to the collection of a key, in their order. Returns false if the key holds no large
+ * collection, or the elements are damaged.
+ */
+export function appendElements(keyspace: Keyspace, key: Buffer, bytes: Buffer): boolean {
+  const handle = keyspace.locate(key, 0, key.length);
+  if (handle === 0 || !isTree(keyspace.arena, handle)) return false;
+  const kind = kindOf(keyspace.arena, handle) as Kind;
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  from.open(bytes, view, 0, bytes.length, 0, treeShapes[kind]!);
+  if (!from.countItems()) return false;
+  if (kind === kinds.stream) {
+    stream.openRecord(keyspace, handle);
+    stream.append(from);
+    return true;
+  }
+  const elements = new Elements(kind);
+  elements.openRecord(keyspace, handle);
+  const isTimed = mayExpireInPart(keyspace.arena, handle);
+  if (isTimed) keyspace.expiring.leave(handle);
+  elements.append(from);
+  if (isTimed) keyspace.expiring.enter(handle);
+  return true;
+}
+
+const from: Pack = new Pack();
+const stream: Stream = new Stream();

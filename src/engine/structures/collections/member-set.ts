@@ -1,0 +1,136 @@
+import { parseInt64 } from "../../../base/int64.ts";
+import type { Execution } from "../../executor/execution.ts";
+import { kinds } from "../../storage/trees/head.ts";
+import { Span } from "../../storage/trees/item.ts";
+import { Elements } from "./elements.ts";
+
+/** Up to these limits Redis keeps the small form, which OBJECT ENCODING names. */
+const intsetMembersMax = 512;
+const listpackMembersMax = 128;
+const listpackBytesMax = 64;
+
+/**
+ * A set of members. A small one has them in the order in which they came, or by value while all are whole numbers, as in Redis.
+ * A large one has them in the order of their hashes.
+ */
+export class MemberSet {
+  readonly elements: Elements = new Elements(kinds.set);
+
+  /** Opens the set that an argument names. Returns false if the key holds something else. */
+  open(x: Execution, key: number): boolean {
+    return this.elements.open(x, key);
+  }
+
+  get count(): number {
+    return this.elements.count;
+  }
+
+  /** Announces the members that the arguments from `first` on name, and that are added next. */
+  expect({ args }: Execution, first: number): void {
+    const { elements } = this;
+    const given = args.count - first;
+    if (given === 1) return;
+    elements.expect(args.to - args.start[first]!);
+    const isOfNumbers =
+      elements.encoding === 0 &&
+      (elements.count > 0 || isNumber(args.bytes, args.start[first]!, args.end[first]!));
+    // Redis takes its large form for so many, also if some are the same.
+    if (given > (isOfNumbers ? intsetMembersMax : listpackMembersMax)) elements.raiseEncoding(2);
+  }
+
+  /** Looks for a member, which is then the present element. If there is none, goes to where it belongs. */
+  has(member: Span): boolean {
+    const { elements } = this;
+    elements.item.key.assign(member);
+    if (elements.encoding > 0 || elements.isTree || elements.count === 0) return elements.find();
+    return this.#findNumber(member);
+  }
+
+  /** Looks for a member of a small set whose members are whole numbers in rising order. */
+  #findNumber(member: Span): boolean {
+    const { elements } = this;
+    if (!isNumber(member.bytes, member.from, member.to)) {
+      elements.seekRank(elements.count);
+      return false;
+    }
+    const { pack } = elements;
+    elements.seekRank(0);
+    for (; pack.slot < pack.count; pack.forward()) {
+      pack.readKey(pack.at, present);
+      const order = compareNumbers(present, member);
+      if (order >= 0) return order === 0;
+    }
+    return false;
+  }
+
+  /** Adds a member. Returns false if the set has it already. */
+  add(member: Span): boolean {
+    if (this.has(member)) return false;
+    const { elements } = this;
+    elements.insert();
+    if (elements.encoding < 2) elements.raiseEncoding(this.#encodingWith(member));
+    return true;
+  }
+
+  /** Removes a member. Returns false if there is none. */
+  remove(member: Span): boolean {
+    if (!this.has(member)) return false;
+    this.elements.remove();
+    return true;
+  }
+
+  /** Reads the member with so many before it. */
+  readAt(rank: number, into: Span): Span {
+    this.elements.seekRank(rank);
+    return this.read(into);
+  }
+
+  /** Reads the present member. */
+  read(into: Span): Span {
+    const { pack } = this.elements;
+    pack.readKey(pack.at, into);
+    return into;
+  }
+
+  /** The hash of the present member. */
+  get hash(): number {
+    const { elements } = this;
+    return elements.isTree ? elements.hash : elements.hashOf(this.read(present));
+  }
+
+  /** Goes to the first member. Returns false if there is none. */
+  first(): boolean {
+    this.elements.seekRank(0);
+    return this.elements.isAtElement;
+  }
+
+  /** Goes to the member after the present one. Returns false behind the last one. */
+  next(): boolean {
+    this.elements.forward();
+    return this.elements.isAtElement;
+  }
+
+  #encodingWith(member: Span): number {
+    const { count, encoding } = this.elements;
+    if (encoding === 0 && isNumber(member.bytes, member.from, member.to))
+      return count > intsetMembersMax ? 2 : 0;
+    return count > listpackMembersMax || member.length > listpackBytesMax ? 2 : 1;
+  }
+}
+
+/** Whether Redis would keep a member as a number: the text is the only one for its number of 64 bits. */
+function isNumber(bytes: Buffer, from: number, to: number): boolean {
+  return parseInt64(bytes, from, to) !== undefined;
+}
+
+/** Orders two whole numbers by their texts, which have no leading zeros. */
+function compareNumbers(a: Span, b: Span): number {
+  const isNegative = a.bytes[a.from] === MINUS;
+  if (isNegative !== (b.bytes[b.from] === MINUS)) return isNegative ? -1 : 1;
+  const order = a.length - b.length || a.bytes.compare(b.bytes, b.from, b.to, a.from, a.to);
+  return isNegative ? -order : order;
+}
+
+const MINUS = 45;
+/** The member that is compared. */
+const present: Span = new Span();

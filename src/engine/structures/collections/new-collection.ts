@@ -1,0 +1,54 @@
+import type { Execution } from "../../executor/execution.ts";
+import type { Keyspace } from "../../storage/keys/keyspace.ts";
+import { valueStart, viewOfPage } from "../../storage/memory/record.ts";
+import {
+  encodingShift,
+  type Kind,
+  secondShapes,
+  treeBit,
+  treeHeadBytes,
+  treeShapes,
+  writeTrees,
+} from "../../storage/trees/head.ts";
+import { TreeBuilder } from "../../storage/trees/tree-builder.ts";
+
+/**
+ * A large collection that is built aside, in any number of turns. When it is complete, it takes the place of whatever its key
+ * holds. So readers see the old value until then.
+ */
+export class NewCollection {
+  /** The elements in their order. */
+  readonly elements: TreeBuilder;
+  /** Of a sorted set, its members by hash, each with its score as value. */
+  readonly members: TreeBuilder;
+  readonly #kind: Kind;
+
+  constructor({ nodes }: Keyspace, kind: Kind) {
+    this.#kind = kind;
+    this.elements = new TreeBuilder(nodes, treeShapes[kind]!);
+    this.members = new TreeBuilder(nodes, secondShapes[kind] ?? treeShapes[kind]!);
+  }
+
+  /** Puts the collection under the key that an argument names. It has one element at least. */
+  put(x: Execution, key: number, encoding: number, deadline: number = 0): void {
+    const { args, keyspace } = x;
+    const { arena } = keyspace;
+    const bytes = treeHeadBytes(this.#kind);
+    this.elements.end();
+    if (this.members.count > 0) this.members.end();
+    const handle = keyspace.putCollection(
+      args.bytes,
+      args.start[key]!,
+      args.end[key]!,
+      bytes,
+      bytes,
+      deadline,
+    );
+    viewOfPage(arena, handle).setUint8(
+      valueStart(arena, handle),
+      this.#kind | treeBit | (encoding << encodingShift),
+    );
+    writeTrees(arena, handle, this.#kind, this.elements, this.members, this.elements.bytes);
+    x.changed = true;
+  }
+}

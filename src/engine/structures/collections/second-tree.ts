@@ -1,0 +1,60 @@
+import { setDeadline } from "../../storage/trees/deadline-order.ts";
+import { Item, type Span } from "../../storage/trees/item.ts";
+import type { Pack } from "../../storage/trees/pack.ts";
+import type { Tree } from "../../storage/trees/tree.ts";
+
+/**
+ * Keeps the second tree of a large collection in step with the first one:
+ *
+ *     sorted set   all members by hash, each with its score: the first tree is in the order of scores
+ *     hash         the fields that expire, by deadline (deadline-order.ts)
+ */
+export class SecondTree {
+  readonly #tree: Tree;
+  /** Whether the sorted set has the member that was looked for. */
+  #isMember = false;
+
+  constructor(tree: Tree) {
+    this.#tree = tree;
+  }
+
+  /** Looks for a member of a sorted set. `scoreMember` then changes the place that was found. */
+  findMember(key: Span, hash: number): boolean {
+    entry.high = hash;
+    entry.key.assign(key);
+    this.#isMember = this.#tree.seek(entry);
+    return this.#isMember;
+  }
+
+  /** Gives the member that was looked for the score of an item. */
+  scoreMember({ high, low, key }: Item, hash: number): void {
+    entry.high = hash;
+    entry.key.assign(key);
+    scoreView.setInt32(0, high, true);
+    scoreView.setInt32(4, low, true);
+    if (this.#isMember) this.#tree.replace(entry);
+    else this.#tree.insert(entry);
+  }
+
+  /** Enters a field of a hash into the order of deadlines. */
+  enterDeadline({ key, deadline }: Item): void {
+    setDeadline(entry, deadline, key);
+    this.#tree.seek(entry);
+    this.#tree.insert(entry);
+  }
+
+  /** Takes the field of a hash at which a pack is out of the order of deadlines, if it has a deadline. */
+  leaveDeadline(pack: Pack): void {
+    const deadline = pack.deadlineAt(pack.at);
+    if (deadline === 0) return;
+    pack.readKey(pack.at, entry.key);
+    setDeadline(entry, deadline, entry.key);
+    if (this.#tree.seek(entry)) this.#tree.remove();
+  }
+}
+
+/** The item of the tree that is sought or written. */
+const entry: Item = new Item();
+const score: Buffer = Buffer.alloc(8);
+const scoreView: DataView = new DataView(score.buffer, score.byteOffset, 8);
+entry.value.set(score, 0, 8, scoreView);

@@ -1,0 +1,268 @@
+import type { Execution } from "../../executor/execution.ts";
+import { kinds } from "../../storage/trees/head.ts";
+import { Span } from "../../storage/trees/item.ts";
+import { scoreOf, setScore } from "../../storage/trees/scores.ts";
+import { Elements } from "./elements.ts";
+
+/** Up to these limits Redis keeps the small form, which OBJECT ENCODING names. */
+const listpackMembersMax = 128;
+const listpackBytesMax = 64;
+
+/** A sorted set: members with scores, in the order of scores, and of the members' bytes where scores are equal. */
+export class SortedSet {
+  readonly elements: Elements = new Elements(kinds.zset);
+  /** The score of the member that `find` has found. */
+  score = 0;
+  #isFound = false;
+  #high = 0;
+  #low = 0;
+
+  /** Opens the sorted set that an argument names. Returns false if the key holds something else. */
+  open(x: Execution, key: number): boolean {
+    return this.elements.open(x, key);
+  }
+
+  get count(): number {
+    return this.elements.count;
+  }
+
+  /** Finds the score of a member. Where the set is large, the member does not become the present element: see `rankOf`. */
+  find(member: Span): boolean {
+    this.#isFound = this.#find(member);
+    return this.#isFound;
+  }
+
+  #find(member: Span): boolean {
+    const { elements } = this;
+    if (elements.count === 0) return false;
+    if (elements.isTree) {
+      if (!elements.findMember(member)) return false;
+      this.readScoreOfMember();
+      return true;
+    }
+    if (!elements.searchSmall(member)) return false;
+    this.readScore();
+    return true;
+  }
+
+  /** Reads the score of the present element into `score`. */
+  readScore(): void {
+    const { view, at } = this.elements.pack;
+    this.#read(view.getInt32(at, true), view.getInt32(at + 4, true));
+  }
+
+  /** Reads the score of the present one of a large set's members by hash. */
+  readScoreOfMember(): void {
+    const { leaf } = this.elements.members;
+    leaf.readValue(leaf.at, value);
+    const { view, from } = value;
+    this.#read(view.getInt32(from, true), view.getInt32(from + 4, true));
+  }
+
+  /** Reads the member of the present element. */
+  readMember(into: Span): void {
+    const { pack } = this.elements;
+    pack.readKey(pack.at, into);
+  }
+
+  #read(high: number, low: number): void {
+    this.#high = high;
+    this.#low = low;
+    this.score = scoreOf(high, low);
+  }
+
+  /** Announces members that are added next: those that every `step` arguments from `first` on a request names. */
+  expect({ args }: Execution, first: number, step: number): void {
+    let bytes = 0;
+    for (let i = first; i < args.count; i += step) bytes += 9 + args.lengthOf(i);
+    this.elements.expect(bytes);
+  }
+
+  /** Gives a member a score. Returns whether the member is new. */
+  set(member: Span, score: number): boolean {
+    const isNew = !this.find(member);
+    if (isNew || this.score !== score) this.put(member, score);
+    return isNew;
+  }
+
+  /** Gives the member that `find` has just looked for a score. If it has one already, the new one is another. */
+  put(member: Span, score: number): void {
+    const { elements } = this;
+    const { item } = elements;
+    const isNew = !this.#isFound;
+    const isLarge = elements.encoding === 1 || (isNew && this.#makesLarge(member));
+    if (!isNew && elements.isTree) this.#goTo(member);
+    item.key.assign(member);
+    // Redis keeps the sign of zero in its large form only.
+    setScore(item, isLarge ? score : score + 0);
+    if (!isNew) {
+      elements.move();
+      return;
+    }
+    elements.find();
+    elements.insert();
+    if (isLarge) elements.raiseEncoding(1);
+  }
+
+  /** Adds a member that comes after all others, to a set that a command makes. */
+  append(member: Span, score: number): void {
+    const { elements } = this;
+    elements.seekRank(elements.count);
+    if (elements.isTree) elements.findMember(member);
+    const isLarge = elements.encoding === 1 || this.#makesLarge(member);
+    elements.item.key.assign(member);
+    setScore(elements.item, isLarge ? score : score + 0);
+    elements.insert();
+    if (isLarge) elements.raiseEncoding(1);
+  }
+
+  /** Whether a new member makes the set too large for Redis' small form. */
+  #makesLarge(member: Span): boolean {
+    return this.count >= listpackMembersMax || member.length > listpackBytesMax;
+  }
+
+  /** Removes a member. Returns false if there is none. */
+  remove(member: Span): boolean {
+    if (!this.find(member)) return false;
+    const { elements } = this;
+    if (elements.isTree) {
+      this.#goTo(member);
+      elements.removeMember();
+    }
+    elements.remove();
+    return true;
+  }
+
+  /**
+   * Visits the elements with ranks from `from` up to, and without, `to`, until `visit` returns false. Nothing may change
+   * meanwhile.
+   */
+  forEach(
+    from: number,
+    to: number,
+    isReversed: boolean,
+    visit: (member: Span, score: number) => boolean,
+  ): boolean {
+    if (from >= to) return true;
+    const { elements } = this;
+    elements.seekRank(isReversed ? to - 1 : from);
+    for (let left = to - from; left > 0 && elements.isAtElement; left--) {
+      this.readMember(visited);
+      this.readScore();
+      if (!visit(visited, this.score)) return false;
+      if (!isReversed) elements.forward();
+      else if (left > 1) elements.back();
+    }
+    return true;
+  }
+
+  /** Removes the elements from one rank on. */
+  removeRange(rank: number, count: number): void {
+    const { elements } = this;
+    for (let left = count; left > 0; ) {
+      elements.seekRank(rank);
+      left -= elements.remove(elements.isTree ? this.#removeMembers(left) : left);
+    }
+  }
+
+  /** Removes the elements of a leaf from the tree of members, from the present one on. Returns how many they are. */
+  #removeMembers(most: number): number {
+    const { elements } = this;
+    const { pack } = elements;
+    const { slot, at } = pack;
+    let removed = 0;
+    for (; removed < most && pack.slot < pack.count; removed++, pack.forward()) {
+      pack.readKey(pack.at, value);
+      elements.findMember(value);
+      elements.removeMember();
+    }
+    pack.slot = slot;
+    pack.at = at;
+    return removed;
+  }
+
+  /** The number of elements before a member that `find` has found. */
+  rankOf(member: Span): number {
+    if (this.elements.isTree) this.#goTo(member);
+    return this.elements.rank;
+  }
+
+  #goTo(member: Span): void {
+    const { item } = this.elements;
+    item.high = this.#high;
+    item.low = this.#low;
+    item.key.assign(member);
+    this.elements.find();
+  }
+
+  /** The number of elements with a smaller score, or with `isAbove` also those with the same one. */
+  rankOfScore(score: number, isAbove: boolean): number {
+    const { elements } = this;
+    if (elements.count === 0) return 0;
+    const { item } = elements;
+    setScore(item, score + 0);
+    // The smallest score above it: the next of the 64-bit numbers that scores are here.
+    if (isAbove) {
+      item.low = (item.low + 1) | 0;
+      if (item.low === 0) item.high++;
+    }
+    item.key.to = item.key.from;
+    elements.find();
+    return elements.rank;
+  }
+
+  /**
+   * The number of elements whose member comes before another one, or with `isAbove` is equal. Where not all scores are the same, the
+   * members need not be in order: then, as in Redis, it is the number of elements in front of the first one that comes later, and a
+   * part that begins there (`isStart`) is empty if the last element comes before.
+   */
+  rankOfMember(member: Span, isAbove: boolean, isStart: boolean): number {
+    const { elements } = this;
+    if (elements.count === 0) return 0;
+    const last = this.#scoreAt(elements.count - 1);
+    if (!Object.is(this.#scoreAt(0), last)) {
+      if (isStart && !this.#isLater(elements.count - 1, member, isAbove)) return elements.count;
+      return this.#rankAmongScores(member, isAbove);
+    }
+    this.#goTo(member);
+    const { rank } = elements;
+    if (!isAbove || !elements.isAtElement) return rank;
+    const { pack, item } = elements;
+    return pack.compare(pack.at, item) === 0 ? rank + 1 : rank;
+  }
+
+  #scoreAt(rank: number): number {
+    this.elements.seekRank(rank);
+    this.readScore();
+    return this.score;
+  }
+
+  /** Looks at each element of a small set; halves a large one, as if its members were in order. */
+  #rankAmongScores(member: Span, isAbove: boolean): number {
+    const { count, isTree } = this.elements;
+    if (!isTree) {
+      let rank = 0;
+      while (rank < count && !this.#isLater(rank, member, isAbove)) rank++;
+      return rank;
+    }
+    let [from, to] = [0, count];
+    while (from < to) {
+      const middle = (from + to) >>> 1;
+      if (this.#isLater(middle, member, isAbove)) to = middle;
+      else from = middle + 1;
+    }
+    return from;
+  }
+
+  /** Whether the element with so many before it has a member that comes after another one, or without `isAbove` is equal. */
+  #isLater(rank: number, { bytes, from, to }: Span, isAbove: boolean): boolean {
+    this.elements.seekRank(rank);
+    this.readMember(visited);
+    const order = visited.bytes.compare(bytes, from, to, visited.from, visited.to);
+    return isAbove ? order > 0 : order >= 0;
+  }
+}
+
+const visited: Span = new Span();
+/** The score of a member, or a member that is removed. */
+const value: Span = new Span();

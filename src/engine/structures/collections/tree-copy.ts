@@ -1,0 +1,73 @@
+import { limits } from "../../../base/limits.ts";
+import type { Keyspace } from "../../storage/keys/keyspace.ts";
+import { valueStart, viewOfPage } from "../../storage/memory/record.ts";
+import { upperShapes } from "../../storage/trees/border.ts";
+import { isTree, kindOf, savedTreeBytes, secondShapes, treeShapes } from "../../storage/trees/head.ts";
+import type { Shape } from "../../storage/trees/item.ts";
+import { Node } from "../../storage/trees/nodes.ts";
+import { copyTree } from "../../storage/trees/tree.ts";
+
+/** One tree of a collection. `at` is the place of its height and its root in the collection's head. */
+interface Root {
+  readonly at: number;
+  readonly shape: Shape;
+  readonly height: number;
+  handle: number;
+}
+
+/** Copies the trees of a large collection, in any number of turns, also into another keyspace. Other values have no trees. */
+export class TreeCopy {
+  readonly #from: Keyspace;
+  readonly #to: Keyspace;
+  readonly #roots: Root[] = [];
+  /** Bytes that were copied since the last pause. */
+  #bytes = 0;
+
+  constructor(from: Keyspace, handle: number, to: Keyspace) {
+    this.#from = from;
+    this.#to = to;
+    const { arena } = from;
+    if (!isTree(arena, handle)) return;
+    const kind = kindOf(arena, handle);
+    const view = viewOfPage(arena, handle);
+    const start = valueStart(arena, handle);
+    for (const [at, shape] of [
+      [savedTreeBytes(kind), treeShapes[kind]],
+      [10, secondShapes[kind]],
+    ] as const) {
+      if (shape === undefined) continue;
+      const root = view.getUint32(start + at + 1, true);
+      if (root !== 0) this.#roots.push({ at, shape, height: view.getUint8(start + at), handle: root });
+    }
+  }
+
+  /** Copies all nodes, with pauses. The trees must not change meanwhile. */
+  *steps(): Generator<void, void> {
+    for (const root of this.#roots) root.handle = yield* this.#copy(root.handle, root.height, root.shape);
+  }
+
+  /** Gives the new trees to a record to which the collection's head was copied. */
+  giveTo(copy: number): void {
+    const { arena } = this.#to;
+    for (const { at, handle } of this.#roots)
+      viewOfPage(arena, copy).setUint32(valueStart(arena, copy) + at + 1, handle, true);
+  }
+
+  *#copy(handle: number, height: number, shape: Shape): Generator<void, number> {
+    if (this.#bytes >= limits.elementsPerSlice * bytesPerElement) {
+      this.#bytes = 0;
+      yield;
+    }
+    // With the height 0 the node is copied alone, and still leads to the old children.
+    const copy = copyTree(this.#from.nodes, this.#to.nodes, shape, handle, 0);
+    const node = new Node();
+    this.#to.nodes.open(node, copy, upperShapes[shape.prefixBytes]);
+    this.#bytes += node.size;
+    for (; height > 0 && node.slot < node.count; node.forward())
+      node.setChild(yield* this.#copy(node.child, height - 1, shape), node.below);
+    return copy;
+  }
+}
+
+/** Bytes that are copied in the time that other commands take for an element. */
+const bytesPerElement = 64;

@@ -1,0 +1,100 @@
+import { murmurHash64 } from "../../../base/murmur-hash.ts";
+
+/**
+ * A HyperLogLog is a string in Redis' own form. Each element belongs to one of 16,384 registers by its hash, and has a rank by
+ * the zeros in the rest of the hash. A register keeps the highest rank, from which `estimate` tells the number of elements.
+ *
+ *     "HYLL" | encoding 1 byte | 0 0 0 | the last estimate, 8 bytes | registers
+ *
+ *     dense    6 bits for each register, the first one in the lowest bits
+ *     sparse   runs of equal registers: sparse.ts
+ *
+ * The highest bit of the last estimate says that registers have changed since.
+ */
+export const registerCount = 16_384;
+export const headerBytes = 16;
+export const denseBytes: number = headerBytes + (registerCount * 6) / 8;
+
+const encodingAt = 4;
+const estimateAt = 8;
+const dense = 0;
+const sparse = 1;
+
+/** Whether bytes [start, end) are a HyperLogLog by their header. A sparse one may still have wrong runs. */
+export function isSketch(bytes: Uint8Array, start: number, end: number): boolean {
+  if (end - start < headerBytes) return false;
+  for (let i = 0; i < magic.length; i++) if (bytes[start + i] !== magic[i]) return false;
+  const encoding = bytes[start + encodingAt];
+  return encoding === sparse || (encoding === dense && end - start === denseBytes);
+}
+
+/** "HYLL". */
+const magic: readonly number[] = [72, 89, 76, 76];
+
+export function isDense(bytes: Uint8Array, start: number): boolean {
+  return bytes[start + encodingAt] === dense;
+}
+
+/** Writes the header of a sparse HyperLogLog without elements. */
+export function writeHeader(bytes: Uint8Array): void {
+  bytes.fill(0, 0, headerBytes);
+  bytes.set(magic);
+  bytes[encodingAt] = sparse;
+}
+
+export function markDense(bytes: Uint8Array): void {
+  bytes[encodingAt] = dense;
+}
+
+/** Says that the last estimate is no longer right. */
+export function markChanged(bytes: Uint8Array, start: number): void {
+  bytes[start + headerBytes - 1]! |= 0x80;
+}
+
+/** Where the last estimate stands, a little-endian number of 64 bits; -1 if registers have changed since. */
+export function lastEstimateAt(bytes: Uint8Array, start: number): number {
+  return bytes[start + headerBytes - 1]! >= 0x80 ? -1 : start + estimateAt;
+}
+
+const seed = 0xadc83b19;
+const hash = new Int32Array(2);
+const indexBits = 14;
+
+/** Finds the register and the rank of an element. Returns both in one number: see `indexOf` and `rankOf`. */
+export function placeOf(bytes: DataView, start: number, end: number): number {
+  murmurHash64(bytes, start, end - start, seed, hash);
+  const [low, high] = [hash[0]!, hash[1]!];
+  const first = low >>> indexBits;
+  const zeros = first !== 0 ? trailingZeros(first) : 32 - indexBits + trailingZeros(high);
+  return (low & (registerCount - 1)) | ((zeros + 1) << indexBits);
+}
+
+export function indexOf(place: number): number {
+  return place & (registerCount - 1);
+}
+
+export function rankOf(place: number): number {
+  return place >>> indexBits;
+}
+
+/** The number of zeros below the lowest 1; 32 for a word without any. */
+function trailingZeros(word: number): number {
+  return word === 0 ? 32 : 31 - Math.clz32(word & -word);
+}
+
+/** A register of a dense HyperLogLog. */
+export function registerOf(bytes: Uint8Array, start: number, index: number): number {
+  const bit = index * 6;
+  const at = start + headerBytes + (bit >>> 3);
+  return ((bytes[at]! | (bytes[at + 1]! << 8)) >>> (bit & 7)) & 63;
+}
+
+export function setRegister(bytes: Uint8Array, start: number, index: number, rank: number): void {
+  const bit = index * 6;
+  const shift = bit & 7;
+  const at = start + headerBytes + (bit >>> 3);
+  const pair = ((bytes[at]! | (bytes[at + 1]! << 8)) & ~(63 << shift)) | (rank << shift);
+  bytes[at] = pair;
+  // The last register ends with its byte, behind which other data begins.
+  if (shift > 2) bytes[at + 1] = pair >>> 8;
+}

@@ -1,0 +1,200 @@
+import { limits } from "../../../base/limits.ts";
+import {
+  denseBytes,
+  headerBytes,
+  isDense,
+  markChanged,
+  markDense,
+  registerCount,
+  registerOf,
+  setRegister,
+  writeHeader,
+} from "./registers.ts";
+import {
+  eachRun,
+  longRun,
+  runBytes,
+  runLength,
+  runRank,
+  runRankMax,
+  runValuesMax,
+  runZerosMax,
+  shortRunLengths,
+  valueRun,
+} from "./sparse.ts";
+
+/** A sparse HyperLogLog that is longer than this has too many runs: each has a register at least. */
+const sparseBytesMax: number = headerBytes + 2 * registerCount;
+
+/**
+ * A copy of a HyperLogLog that a command changes before it writes it back. Changes lead to the same bytes as in Redis, where
+ * runs are split and joined step by step, so that a value depends on the order of its elements.
+ */
+export class Sketch {
+  /** The value is bytes[0, length). */
+  bytes: Buffer = Buffer.alloc(sparseBytesMax + 8);
+  length = 0;
+  #spare: Buffer = Buffer.alloc(sparseBytesMax + 8);
+  /** Where the search for registers from #resumeIndex on may begin: at the run in #resumeAt, which begins with #resumeFirst. */
+  #resumeIndex = 0;
+  #resumeAt = headerBytes;
+  #resumeFirst = 0;
+
+  /** Begins without elements. */
+  clear(): void {
+    writeHeader(this.bytes);
+    this.length = headerBytes + writeZeros(this.bytes, headerBytes, registerCount);
+    this.#resume(0, headerBytes, 0);
+  }
+
+  /** Copies bytes [start, end). Returns false if they are too many for a sparse HyperLogLog. */
+  load(bytes: Buffer, start: number, end: number): boolean {
+    if (end - start > sparseBytesMax) return false;
+    bytes.copy(this.bytes, 0, start, end);
+    this.length = end - start;
+    this.#resume(0, headerBytes, 0);
+    return true;
+  }
+
+  get isDense(): boolean {
+    return isDense(this.bytes, 0);
+  }
+
+  /** Raises a register to a rank that is higher. Returns whether it was lower before; undefined if the runs are corrupted. */
+  raise(index: number, rank: number): boolean | undefined {
+    if (this.isDense) return this.#raiseDense(index, rank);
+    const raised = rank <= runRankMax ? this.#raiseSparse(index, rank) : "no room";
+    if (raised !== "no room") return raised;
+    return this.makeDense() ? this.#raiseDense(index, rank) : undefined;
+  }
+
+  /** Gives each register its own place. Returns false if the runs are corrupted. */
+  makeDense(): boolean {
+    if (this.isDense) return true;
+    const target = this.#spare.fill(0, 0, denseBytes);
+    this.bytes.copy(target, 0, 0, headerBytes);
+    markDense(target);
+    const isWhole = eachRun(this.bytes, 0, this.length, (first, length, rank) => {
+      if (rank === 0) return;
+      for (let i = first; i < first + length; i++) setRegister(target, 0, i, rank);
+    });
+    if (!isWhole) return false;
+    this.#spare = this.bytes;
+    this.bytes = target;
+    this.length = denseBytes;
+    return true;
+  }
+
+  /** Gives all registers their ranks, a byte for each, in the dense form. */
+  setAll(ranks: Uint8Array): void {
+    const { bytes } = this;
+    markDense(bytes);
+    this.length = denseBytes;
+    for (let at = headerBytes, i = 0; i < registerCount; at += 3, i += 4) {
+      const four = ranks[i]! | (ranks[i + 1]! << 6) | (ranks[i + 2]! << 12) | (ranks[i + 3]! << 18);
+      bytes[at] = four;
+      bytes[at + 1] = four >>> 8;
+      bytes[at + 2] = four >>> 16;
+    }
+  }
+
+  #raiseDense(index: number, rank: number): boolean {
+    if (rank <= registerOf(this.bytes, 0, index)) return false;
+    setRegister(this.bytes, 0, index, rank);
+    markChanged(this.bytes, 0);
+    return true;
+  }
+
+  #resume(index: number, at: number, first: number): void {
+    this.#resumeIndex = index;
+    this.#resumeAt = at;
+    this.#resumeFirst = first;
+  }
+
+  #raiseSparse(index: number, rank: number): boolean | undefined | "no room" {
+    const { bytes, length } = this;
+    if (index < this.#resumeIndex) this.#resume(0, headerBytes, 0);
+    let at = this.#resumeAt;
+    /** Registers between the beginning of the run at `at` and the one that is looked for. */
+    let left = index - this.#resumeFirst;
+    // The two runs before the one that has the register. A change may join the nearer one, but never the other.
+    let nearer = -1;
+    let farther = -1;
+    while (at < length) {
+      const short = shortRunLengths[bytes[at]!]!;
+      const count = short === 0 ? runLength(bytes, at, length) : short;
+      if (left < count) break;
+      left -= count;
+      farther = nearer;
+      nearer = at;
+      at += short === 0 ? 2 : 1;
+    }
+    if (at >= length) return undefined;
+    if (farther < 0) this.#resume(0, headerBytes, 0);
+    else {
+      const between = runLength(bytes, farther, length) + runLength(bytes, nearer, length);
+      this.#resume(index, farther, index - left - between);
+    }
+    const old = runRank(bytes, at);
+    if (old >= rank) return false;
+    if (!this.#split(at, old, left, rank, runLength(bytes, at, length) - left - 1)) return "no room";
+    this.#joinRuns(nearer < 0 ? headerBytes : nearer);
+    markChanged(bytes, 0);
+    return true;
+  }
+
+  /** Puts a run of one register in the place of one that has `left` registers before it and `right` behind it. */
+  #split(at: number, old: number, left: number, rank: number, right: number): boolean {
+    let size = writeRun(parts, 0, old, left);
+    size += writeRun(parts, size, rank, 1);
+    size += writeRun(parts, size, old, right);
+    const { bytes } = this;
+    const replaced = runBytes(bytes, at);
+    const length = this.length + size - replaced;
+    if (size > replaced && length > limits.sparseSketchBytesMax) return false;
+    bytes.copyWithin(at + size, at + replaced, this.length);
+    for (let i = 0; i < size; i++) bytes[at + i] = parts[i]!;
+    this.length = length;
+    return true;
+  }
+
+  /** Joins neighbours of the same rank. Looks at five runs from `from` on, no more: Redis does so, and the bytes depend on it. */
+  #joinRuns(from: number): void {
+    const { bytes } = this;
+    let at = from;
+    for (let looks = 0; looks < 5 && at < this.length; looks++) {
+      const next = at + runBytes(bytes, at);
+      const rank = runRank(bytes, at);
+      const isPair = rank > 0 && next < this.length && runRank(bytes, next) === rank;
+      const joined = isPair ? runLength(bytes, at, next) + runLength(bytes, next, this.length) : Infinity;
+      if (joined <= runValuesMax) {
+        writeRun(bytes, at, rank, joined);
+        bytes.copyWithin(next, next + 1, this.length);
+        this.length--;
+      } else {
+        at = next;
+      }
+    }
+  }
+}
+
+/** The runs that take the place of one. */
+const parts = new Uint8Array(8);
+
+/** Writes `count` registers of the same rank as one run, and returns its bytes. */
+function writeRun(bytes: Uint8Array, at: number, rank: number, count: number): number {
+  if (count === 0) return 0;
+  if (rank === 0) return writeZeros(bytes, at, count);
+  bytes[at] = valueRun | ((rank - 1) << 2) | (count - 1);
+  return 1;
+}
+
+function writeZeros(bytes: Uint8Array, at: number, count: number): number {
+  if (count <= runZerosMax) {
+    bytes[at] = count - 1;
+    return 1;
+  }
+  bytes[at] = longRun | ((count - 1) >>> 8);
+  bytes[at + 1] = count - 1;
+  return 2;
+}

@@ -1,0 +1,235 @@
+import { joinInt64 } from "../../../base/int64.ts";
+import { StreamId } from "../../../base/stream-id.ts";
+import { viewOf } from "../../../base/words.ts";
+import { writeNumber } from "../../../protocol/text-bytes.ts";
+import { backBytes, listpackHeadBytes } from "../../../rdb/packed/listpack.ts";
+import { entryFlags } from "../../../rdb/packed/stream-node.ts";
+import { Span } from "../../storage/trees/item.ts";
+import type { Pack } from "../../storage/trees/pack.ts";
+
+/**
+ * Reads the entries of a block, which has the form of Redis' nodes (../../rdb/packed/stream-node.ts). It stands in memory that was
+ * written here, so nothing is checked.
+ *
+ *     open ──► first, last ──► id, isDeleted, fields ──► readField, readValue … ──► next, back
+ */
+export class Block {
+  /** Number of entries, and of deleted ones among them that still take room. */
+  count = 0;
+  deleted = 0;
+  /** The present entry. */
+  readonly id: StreamId = new StreamId();
+  isDeleted = false;
+  /** Number of its fields. */
+  fields = 0;
+  /** Place of the block's bytes in its leaf, and of the present entry. */
+  from = 0;
+  at = 0;
+
+  readonly #first: StreamId = new StreamId();
+  #bytes: Buffer = noBytes;
+  #view: DataView = viewOf(noBytes);
+  /** Place of the end mark. */
+  #end = 0;
+  /** The fields of the block: their number, the first one, and the first entry behind them. */
+  #sharedFields = 0;
+  #sharedAt = 0;
+  #entriesAt = 0;
+  #hasSharedFields = false;
+  /** The next shared field, the next text of the entry, and how many of its texts come after that. */
+  #fieldAt = 0;
+  #textAt = 0;
+  #textsLeft = 0;
+
+  /** Opens the block in the present row of a leaf. */
+  open(leaf: Pack): void {
+    leaf.readKey(leaf.at, span);
+    this.#first.read(span.view, span.from);
+    leaf.readValue(leaf.at, span);
+    const { view } = span;
+    this.#bytes = span.bytes;
+    this.#view = view;
+    this.from = span.from;
+    this.#end = span.to - 1;
+    // The three numbers are below 128, but for the last one.
+    let at = span.from + listpackHeadBytes;
+    this.count = view.getUint8(at);
+    this.deleted = view.getUint8(at + 2);
+    at += 4;
+    this.#sharedFields = numberAt(view, at);
+    at = partAfter(view, at);
+    this.#sharedAt = at;
+    for (let i = 0; i < this.#sharedFields; i++) at = partAfter(view, at);
+    this.#entriesAt = at + 2;
+  }
+
+  /** The id with which the block begins. */
+  get firstId(): StreamId {
+    return this.#first;
+  }
+
+  /** Bytes of the block as Redis counts them. */
+  get size(): number {
+    return this.#end + 1 - this.from;
+  }
+
+  first(): void {
+    this.#read(this.#entriesAt);
+  }
+
+  /** Goes to the next entry, which may be deleted. Returns false behind the last one. */
+  next(): boolean {
+    let at = this.#textAt;
+    for (let left = this.#textsLeft; left > 0; left--) at = partAfter(this.#view, at);
+    // Behind the texts stands the number of parts.
+    at = partAfter(this.#view, at);
+    if (at === this.#end) return false;
+    this.#read(at);
+    return true;
+  }
+
+  last(): void {
+    this.at = this.#end;
+    this.back();
+  }
+
+  /** Goes to the entry before the present one, which may be deleted. Returns false before the first one. */
+  back(): boolean {
+    let at = partBefore(this.#view, this.at);
+    const parts = numberAt(this.#view, at);
+    if (parts === 0) return false;
+    for (let i = 0; i < parts; i++) at = partBefore(this.#view, at);
+    this.#read(at);
+    return true;
+  }
+
+  #read(at: number): void {
+    const view = this.#view;
+    const flags = view.getUint8(at);
+    this.at = at;
+    this.isDeleted = (flags & entryFlags.deleted) !== 0;
+    this.#hasSharedFields = (flags & entryFlags.sameFields) !== 0;
+    this.id.assign(this.#first);
+    const time = at + 2;
+    if (view.getUint8(time) === longNumber)
+      this.id.addTime(view.getInt32(time + 5, true), view.getInt32(time + 1, true));
+    else this.#addTime(numberAt(view, time));
+    const sequence = partAfter(view, time);
+    if (view.getUint8(sequence) === longNumber)
+      this.id.addSequence(view.getInt32(sequence + 5, true), view.getInt32(sequence + 1, true));
+    else this.#addSequence(numberAt(view, sequence));
+    this.#textAt = partAfter(view, sequence);
+    this.#fieldAt = this.#sharedAt;
+    this.fields = this.#sharedFields;
+    this.#textsLeft = this.fields;
+    if (this.#hasSharedFields) return;
+    this.fields = numberAt(view, this.#textAt);
+    this.#textAt = partAfter(view, this.#textAt);
+    this.#textsLeft = 2 * this.fields;
+  }
+
+  #addTime(ms: number): void {
+    if (ms !== 0) this.id.addTime(ms < 0 ? -1 : 0, ms);
+  }
+
+  #addSequence(more: number): void {
+    if (more !== 0) this.id.addSequence(more < 0 ? -1 : 0, more);
+  }
+
+  /** Reads the next field of the present entry, and `readValue` the value behind it. Both are called in turn. */
+  readField(into: EntryText): void {
+    if (this.#hasSharedFields) {
+      into.read(this.#bytes, this.#view, this.#fieldAt);
+      this.#fieldAt = partAfter(this.#view, this.#fieldAt);
+    } else this.readValue(into);
+  }
+
+  readValue(into: EntryText): void {
+    into.read(this.#bytes, this.#view, this.#textAt);
+    this.#textAt = partAfter(this.#view, this.#textAt);
+    this.#textsLeft--;
+  }
+
+  /** Whether texts of a request, every second one from `first` on, are the fields of the block. */
+  hasFields(bytes: Buffer, start: Int32Array, end: Int32Array, first: number, fields: number): boolean {
+    if (fields !== this.#sharedFields) return false;
+    let at = this.#sharedAt;
+    for (let i = 0; i < fields; i++) {
+      const [from, to] = [start[first + 2 * i]!, end[first + 2 * i]!];
+      shared.read(this.#bytes, this.#view, at);
+      if (shared.length !== to - from) return false;
+      if (bytes.compare(shared.bytes, shared.from, shared.to, from, to) !== 0) return false;
+      at = partAfter(this.#view, at);
+    }
+    return true;
+  }
+}
+
+/** A field or a value. Numbers are kept as such, and are written out here. Good until the next change of any key. */
+export class EntryText extends Span {
+  readonly #digits: Buffer = Buffer.alloc(digitsMax);
+  readonly #digitsView: DataView = viewOf(this.#digits);
+
+  read(bytes: Buffer, view: DataView, at: number): void {
+    const first = view.getUint8(at);
+    if (first >= 0x80 && first < 0xc0) this.set(bytes, at + 1, at + 1 + (first & 63), view);
+    else if (first >= 0xe0 && first < 0xf0)
+      this.set(bytes, at + 2, at + 2 + (((first & 15) << 8) | view.getUint8(at + 1)), view);
+    else if (first === 0xf0) this.set(bytes, at + 5, at + 5 + view.getUint32(at + 1, true), view);
+    else
+      this.#write(
+        first === longNumber
+          ? joinInt64(view.getInt32(at + 5, true), view.getUint32(at + 1, true))
+          : numberAt(view, at),
+      );
+  }
+
+  #write(value: number | bigint): void {
+    const digits = this.#digits;
+    const length =
+      typeof value === "number" ? writeNumber(digits, 0, value) : digits.write(String(value), 0, "latin1");
+    this.set(digits, 0, length, this.#digitsView);
+  }
+}
+
+/** The form of a number in 64 bits. */
+const longNumber = 0xf4;
+
+/** Reads a number of up to 32 bits. */
+function numberAt(view: DataView, at: number): number {
+  const first = view.getUint8(at);
+  if (first < 0x80) return first;
+  if (first < 0xe0) return (((first << 8) | view.getUint8(at + 1)) << 19) >> 19;
+  if (first === 0xf1) return view.getInt16(at + 1, true);
+  return first === 0xf2 ? view.getInt32(at, true) >> 8 : view.getInt32(at + 1, true);
+}
+
+/** The place behind a part of a listpack: its form and bytes, and their length once more. */
+function partAfter(view: DataView, at: number): number {
+  const first = view.getUint8(at);
+  if (first < 0x80) return at + 2;
+  if (first < 0xc0) return at + 2 + (first & 63);
+  if (first < 0xe0) return at + 3;
+  if (first > 0xf0) return at + (first === longNumber ? 10 : first - 0xed);
+  const size =
+    first < 0xf0 ? 2 + (((first & 15) << 8) | view.getUint8(at + 1)) : 5 + view.getUint32(at + 1, true);
+  return at + size + backBytes(size);
+}
+
+/** The place of the part that ends here: its length is read backwards, 7 bits a byte. */
+function partBefore(view: DataView, end: number): number {
+  let at = end - 1;
+  let byte = view.getUint8(at);
+  let size = byte & 127;
+  for (let unit = 128; byte >= 128; unit *= 128) {
+    byte = view.getUint8(--at);
+    size += (byte & 127) * unit;
+  }
+  return at - size;
+}
+
+/** Characters of the longest number of 64 bits, with its sign. */
+const digitsMax = 20;
+const noBytes: Buffer = Buffer.alloc(0);
+const span: Span = new Span();
+const shared: EntryText = new EntryText();

@@ -1,0 +1,102 @@
+import type { StreamId } from "../../../base/stream-id.ts";
+import { copyRange, viewOf } from "../../../base/words.ts";
+import { listpackEnd, listpackHeadBytes } from "../../../rdb/packed/listpack.ts";
+import {
+  entryFlags,
+  type NewEntry,
+  nodeBytesMax,
+  nodeEntriesMax,
+  writeEntry,
+  writeNode,
+} from "../../../rdb/packed/stream-node.ts";
+import { ListpackWriter } from "../../../rdb/packed/write-listpack.ts";
+import { Span } from "../../storage/trees/item.ts";
+import { Block } from "./block.ts";
+import { EntryWalk } from "./entry-walk.ts";
+import { blocksPart, IdKey } from "./rows.ts";
+import type { Stream } from "./stream.ts";
+
+/** Adds an entry behind all others. Its id is greater than that of any entry there ever was. */
+export function addEntry(stream: Stream, entry: NewEntry): void {
+  stream.touch();
+  const { facts } = stream;
+  if (stream.lastBlock() && hasRoom(stream, entry)) appendTo(stream, entry);
+  else addBlock(stream, entry);
+  facts.length++;
+  facts.countAdded();
+  facts.lastId.assign(entry.id);
+  stream.keep();
+  stream.tellWaiters();
+}
+
+/** Whether an entry goes into the present block, which is the last one. Opens it. */
+function hasRoom({ tree }: Stream, { texts, first, fields }: NewEntry): boolean {
+  block.open(tree.leaf);
+  let size = block.size;
+  for (let i = first; i < first + 2 * fields; i++) size += texts.end[i]! - texts.start[i]!;
+  return size < nodeBytesMax && block.count + block.deleted < nodeEntriesMax;
+}
+
+function addBlock(stream: Stream, entry: NewEntry): void {
+  writeNode(packed, entry);
+  const { bytes, end } = packed.out;
+  const { tree, row } = stream;
+  tree.seekRank(tree.count);
+  row.high = blocksPart;
+  row.key.assign(idKey.of(entry.id));
+  row.value.set(bytes, 0, end);
+  tree.insert(row);
+}
+
+/** Appends an entry to the present block, which is open. */
+function appendTo({ tree }: Stream, entry: NewEntry): void {
+  const { texts, first, fields } = entry;
+  const hasSameFields = block.hasFields(texts.bytes, texts.start, texts.end, first, fields);
+  packed.clear();
+  writeEntry(packed, entry, block.firstId, hasSameFields);
+  const { bytes, end } = packed.out;
+  const more = end - listpackHeadBytes;
+  tree.edit(more);
+  const { leaf } = tree;
+  leaf.readValue(leaf.at, value);
+  const { view, from, to } = value;
+  copyRange(bytes, viewOf(bytes), listpackHeadBytes, end, leaf.bytes, view, to - more - 1);
+  view.setUint8(to - 1, listpackEnd);
+  view.setUint32(from, to - from, true);
+  view.setUint16(from + 4, view.getUint16(from + 4, true) + packed.count, true);
+  view.setUint8(from + countAt, block.count + 1);
+}
+
+/** Deletes the entry with an id. Returns false if there is none. After the last one, the caller has to call `keep`. */
+export function deleteEntry(stream: Stream, id: StreamId): boolean {
+  if (!walk.find(stream, id)) return false;
+  stream.touch();
+  const { facts, tree } = stream;
+  facts.length--;
+  if (id.compare(facts.deletedId) > 0) facts.deletedId.assign(id);
+  if (walk.block.count === 1) tree.remove();
+  else {
+    const at = walk.block.at - walk.block.from;
+    tree.edit();
+    markDeleted(tree.leaf, at);
+  }
+  return true;
+}
+
+/** Marks the entry that stands `at` bytes behind the beginning of the present block. */
+export function markDeleted(leaf: Stream["tree"]["leaf"], at: number): void {
+  leaf.readValue(leaf.at, value);
+  const { view, from } = value;
+  view.setUint8(from + at, view.getUint8(from + at) | entryFlags.deleted);
+  view.setUint8(from + countAt, view.getUint8(from + countAt) - 1);
+  view.setUint8(from + countAt + 2, view.getUint8(from + countAt + 2) + 1);
+}
+
+/** Place of the number of entries in a block. That of deleted ones follows. */
+const countAt = listpackHeadBytes;
+
+const block: Block = new Block();
+const walk: EntryWalk = new EntryWalk();
+const value: Span = new Span();
+const idKey: IdKey = new IdKey();
+const packed: ListpackWriter = new ListpackWriter();

@@ -1,0 +1,69 @@
+import type { StreamId } from "../../../base/stream-id.ts";
+import { Block } from "./block.ts";
+import type { Stream } from "./stream.ts";
+
+/**
+ * Goes through the entries of a stream, forward or backwards, and passes over deleted ones. `block` reads the present entry. It is good
+ * until the next change of any key, and until its stream looks for something else.
+ */
+export class EntryWalk {
+  readonly block: Block = new Block();
+  #stream!: Stream;
+
+  /** The id of the present entry. */
+  get id(): StreamId {
+    return this.block.id;
+  }
+
+  /** Goes to the first entry that has this id or a later one. */
+  seek(stream: Stream, from: StreamId): boolean {
+    this.#stream = stream;
+    if (stream.facts.length === 0 || !(stream.seekBlock(from) || stream.firstBlock())) return false;
+    this.block.open(stream.tree.leaf);
+    // Consumers that keep up ask for the last entries, which are found sooner from the end.
+    if (stream.tree.rank === stream.tree.count - 1 && from.compare(this.block.firstId) > 0) {
+      this.block.last();
+      while (this.id.compare(from) > 0 && this.block.back());
+    } else this.block.first();
+    let isThere = !this.block.isDeleted || this.next();
+    while (isThere && this.id.compare(from) < 0) isThere = this.next();
+    return isThere;
+  }
+
+  /** Goes to the last entry that has this id or an earlier one. */
+  seekBack(stream: Stream, from: StreamId): boolean {
+    this.#stream = stream;
+    if (stream.facts.length === 0 || !stream.seekBlock(from)) return false;
+    this.block.open(stream.tree.leaf);
+    this.block.last();
+    let isThere = !this.block.isDeleted || this.back();
+    while (isThere && this.id.compare(from) > 0) isThere = this.back();
+    return isThere;
+  }
+
+  /** Finds the entry with an id. */
+  find(stream: Stream, id: StreamId): boolean {
+    return this.seek(stream, id) && this.id.compare(id) === 0;
+  }
+
+  next(): boolean {
+    const { block } = this;
+    while (block.next()) if (!block.isDeleted) return true;
+    const { tree } = this.#stream;
+    tree.leaf.forward();
+    // Blocks are the last rows of a stream, and each of them has an entry.
+    if (!tree.settle()) return false;
+    block.open(tree.leaf);
+    block.first();
+    return !block.isDeleted || this.next();
+  }
+
+  back(): boolean {
+    const { block } = this;
+    while (block.back()) if (!block.isDeleted) return true;
+    if (!this.#stream.backToBlock()) return false;
+    block.open(this.#stream.tree.leaf);
+    block.last();
+    return !block.isDeleted || this.back();
+  }
+}

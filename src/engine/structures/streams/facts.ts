@@ -1,0 +1,52 @@
+import { addInt64, type Int64, joinInt64 } from "../../../base/int64.ts";
+import { StreamId } from "../../../base/stream-id.ts";
+
+/**
+ * What a stream is beside its rows. It stands in the value of the key's record (../collections/head.ts):
+ *
+ *     0  f64  number of entries
+ *     8  …    the last id that an entry got, 16 bytes
+ *    24  …    the greatest id that XDEL has deleted, 16 bytes
+ *    40  i64  how many entries were ever added
+ *    48  u32  the number that the last group or consumer got (rows.ts)
+ */
+export class StreamFacts {
+  length = 0;
+  readonly lastId: StreamId = new StreamId();
+  readonly deletedId: StreamId = new StreamId();
+  added: Int64 = 0;
+  lastNumber = 0;
+
+  clear(): void {
+    this.length = 0;
+    this.lastId.fill(0);
+    this.deletedId.fill(0);
+    this.added = 0;
+    this.lastNumber = 0;
+  }
+
+  /** Counts an entry that was added. The count begins anew behind 2^63 − 1, as in Redis. */
+  countAdded(): void {
+    this.added = addInt64(this.added, 1) ?? -(2n ** 63n);
+  }
+
+  read(view: DataView, at: number): void {
+    this.length = view.getFloat64(at, true);
+    this.lastId.read(view, at + 8);
+    this.deletedId.read(view, at + 24);
+    this.added = joinInt64(view.getInt32(at + 44, true), view.getUint32(at + 40, true));
+    this.lastNumber = view.getUint32(at + 48, true);
+  }
+
+  write(view: DataView, at: number): void {
+    const { added } = this;
+    view.setFloat64(at, this.length, true);
+    this.lastId.write(view, at + 8);
+    this.deletedId.write(view, at + 24);
+    if (typeof added === "number") {
+      view.setUint32(at + 40, added, true);
+      view.setInt32(at + 44, Math.floor(added / 2 ** 32), true);
+    } else view.setBigInt64(at + 40, added, true);
+    view.setUint32(at + 48, this.lastNumber, true);
+  }
+}

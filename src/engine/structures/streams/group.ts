@@ -1,0 +1,136 @@
+import { addInt64, type Int64, joinInt64 } from "../../../base/int64.ts";
+import { StreamId } from "../../../base/stream-id.ts";
+import { viewOf } from "../../../base/words.ts";
+import { Span } from "../../storage/trees/item.ts";
+import { EntryWalk } from "./entry-walk.ts";
+import { groupsPart, numberMax } from "./rows.ts";
+import type { Stream } from "./stream.ts";
+
+/**
+ * A group of consumers, each of whom gets other entries of the stream. One object reads one group after another. Its row is:
+ *
+ *     0  u32  number of the group
+ *     4  …    the last id that a consumer got, 16 bytes
+ *    20  i64  how many entries there ever were up to that id; -1: unknown
+ */
+export class Group {
+  number = 0;
+  readonly lastId: StreamId = new StreamId();
+  /** How many entries there ever were up to the last id, as far as that is known; -1: it is not. */
+  entriesRead: Int64 = unknown;
+  readonly name: Span = new Span();
+
+  /** Finds the group with a name. Returns false if there is none. */
+  find(stream: Stream, name: Span): boolean {
+    this.name.assign(name);
+    if (!stream.seek(groupsPart, name)) return false;
+    this.read(stream);
+    return true;
+  }
+
+  /** Reads the present row of a stream, which is that of a group. */
+  read({ tree }: Stream): void {
+    const { leaf } = tree;
+    leaf.readKey(leaf.at, this.name);
+    leaf.readValue(leaf.at, row);
+    const { view, from } = row;
+    this.number = view.getUint32(from, true);
+    this.lastId.read(view, from + 4);
+    this.entriesRead = joinInt64(view.getInt32(from + 24, true), view.getUint32(from + 20, true));
+  }
+
+  /** Adds a group of this name, which there is not yet. The stream was touched, and is to be kept. */
+  add(stream: Stream, name: Span, lastId: StreamId, entriesRead: Int64): void {
+    this.number = takeNumber(stream, name);
+    this.lastId.assign(lastId);
+    this.setEntriesRead(stream, entriesRead);
+    this.write(stream, name);
+  }
+
+  /** Sets how many entries there were up to the last id, as a client says. They are not more than there ever were. */
+  setEntriesRead({ facts }: Stream, read: Int64): void {
+    this.entriesRead = read > facts.added ? facts.added : read;
+  }
+
+  /** Writes the row of the group with this name. */
+  write(stream: Stream, name: Span): void {
+    view.setUint32(0, this.number, true);
+    this.lastId.write(view, 4);
+    const { entriesRead } = this;
+    if (typeof entriesRead === "number") {
+      view.setUint32(20, entriesRead, true);
+      view.setInt32(24, Math.floor(entriesRead / 2 ** 32), true);
+    } else view.setBigInt64(20, entriesRead, true);
+    stream.write(stream.seek(groupsPart, name), written);
+  }
+
+  /** Notes that a consumer has got an entry behind all that any of them had before. */
+  advance(stream: Stream, id: StreamId, firstId: StreamId): void {
+    const isCounted = this.entriesRead !== unknown && this.lastId.compare(firstId) >= 0;
+    if (isCounted && !hasGapBehind(stream, this.lastId))
+      this.entriesRead = addInt64(this.entriesRead, 1) ?? unknown;
+    else if (stream.facts.added !== 0) this.entriesRead = entriesUpTo(stream, id, firstId);
+    this.lastId.assign(id);
+  }
+
+  /** How many entries the group has not got yet; undefined where deleted ones hide it. */
+  lag(stream: Stream, firstId: StreamId): Int64 | undefined {
+    const { length, added, deletedId } = stream.facts;
+    if (added === 0 || length === 0) return 0;
+    if (this.lastId.compare(firstId) < 0 && deletedId.compare(firstId) < 0) return length;
+    const isKnown = this.entriesRead !== unknown && !hasGapBehind(stream, this.lastId);
+    const read = isKnown ? this.entriesRead : entriesUpTo(stream, this.lastId, firstId);
+    return read === unknown ? undefined : difference(added, read);
+  }
+}
+
+/** Stands for a number of entries that is not known. */
+export const unknown = -1;
+
+/** Gives a new group or consumer its number, and notes whose it is. */
+export function takeNumber(stream: Stream, name: Span): number {
+  const { facts } = stream;
+  do facts.lastNumber = facts.lastNumber >= numberMax ? 1 : facts.lastNumber + 1;
+  while (stream.seek(facts.lastNumber));
+  stream.write(false, name);
+  return facts.lastNumber;
+}
+
+/** The number of pending entries of a group or a consumer. */
+export function pendingOf(stream: Stream, number: number): number {
+  return stream.rowsBefore(number + 1) - stream.rowsBefore(number) - 1;
+}
+
+/** Reads the id of the first entry; 0-0 where there is none. */
+export function readFirstId(stream: Stream, into: StreamId): StreamId {
+  return walk.seek(stream, into.fill(0)) ? into.assign(walk.id) : into.fill(0);
+}
+
+/** Whether an entry behind this id may have been deleted. */
+function hasGapBehind({ facts }: Stream, id: StreamId): boolean {
+  return facts.length > 0 && !facts.deletedId.isZero && id.compare(facts.deletedId) <= 0;
+}
+
+/** How many entries there ever were up to an id, where that follows from the ends of the stream; else -1. */
+function entriesUpTo({ facts }: Stream, id: StreamId, firstId: StreamId): Int64 {
+  const { length, added, lastId, deletedId } = facts;
+  const order = id.compare(lastId);
+  if (added === 0) return 0;
+  if (length === 0 && order <= 0) return added;
+  if (!id.isZero && id.compare(deletedId) < 0) return unknown;
+  if (order >= 0) return order === 0 ? added : unknown;
+  const place = id.compare(firstId);
+  if (place > 0 || !(deletedId.isZero || deletedId.compare(firstId) < 0)) return unknown;
+  return difference(added, place === 0 ? length - 1 : length);
+}
+
+function difference(a: Int64, b: Int64): Int64 {
+  if (typeof a === "number" && typeof b === "number") return a - b;
+  return addInt64(a, -BigInt(b)) ?? unknown;
+}
+
+const row: Span = new Span();
+const bytes: Buffer = Buffer.alloc(28);
+const view: DataView = viewOf(bytes);
+const written: Span = new Span().set(bytes, 0, bytes.length, view);
+const walk: EntryWalk = new EntryWalk();

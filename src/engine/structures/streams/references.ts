@@ -1,0 +1,92 @@
+import { limits } from "../../../base/limits.ts";
+import { StreamId } from "../../../base/stream-id.ts";
+import { stepsPerChange } from "../../executor/work.ts";
+import { Span } from "../../storage/trees/item.ts";
+import { deleteEntry } from "./entries.ts";
+import { EntryWalk } from "./entry-walk.ts";
+import { Group } from "./group.ts";
+import { Pending } from "./pending.ts";
+import { groupsPart, IdKey } from "./rows.ts";
+import type { Stream } from "./stream.ts";
+import { type Trim, trimBlocksBefore } from "./trim.ts";
+
+/** What must be known of a group to tell which entries it refers to. */
+export type Reader = Pick<Group, "number" | "lastId">;
+
+export function readGroups(stream: Stream): readonly Reader[] {
+  const groups: Group[] = [];
+  stream.seek(groupsPart);
+  for (; stream.isAt(groupsPart); stream.tree.leaf.forward()) {
+    const group = new Group();
+    group.read(stream);
+    groups.push(group);
+  }
+  return groups;
+}
+
+/** Whether a group has the entry pending, or is still to get it. */
+export function isNeeded(stream: Stream, id: StreamId, groups: readonly Reader[]): boolean {
+  return groups.some(({ number, lastId }) => id.compare(lastId) > 0 || pending.find(stream, number, id));
+}
+
+/**
+ * Trims with DELREF or ACKED, and adds the steps to `counter`. Whole blocks go at once up to the first entry that is pending. From there
+ * on entries go one by one, a bounded number of them. Returns how many went. Then the caller has to call `keep`.
+ */
+export function trimByReferences(stream: Stream, trim: Trim, counter: { work: number }): number {
+  const { facts } = stream;
+  const { length } = facts;
+  if (trim.by === "nothing" || length === 0 || (trim.by === "length" && length <= trim.length)) return 0;
+  const groups = readGroups(stream);
+  const isAcked = trim.references === "acked";
+  // With ACKED, nothing goes that a group is still to get.
+  const last = new StreamId().fill(-1);
+  if (isAcked) for (const { lastId } of groups) if (lastId.compare(last) < 0) last.assign(lastId);
+  trimBlocksBefore(stream, trim, firstPending(stream, groups, last));
+  const deletedId = new StreamId().assign(facts.deletedId);
+  const blockId = new StreamId().fill(-1);
+  const id = new StreamId();
+  const lookups = Math.max(1, groups.length);
+  counter.work += groups.length * stepsPerChange;
+  for (let left = limits.trimmedReferencesMax; left > 0 && walk.seek(stream, id); left -= lookups) {
+    id.assign(walk.id);
+    const isFarEnough = trim.by === "length" ? facts.length <= trim.length : id.compare(trim.id) >= 0;
+    if (isFarEnough || id.compare(last) > 0) break;
+    // As in Redis, LIMIT leaves a block alone unless all its entries would fit.
+    const isNewBlock = blockId.compare(walk.block.firstId) !== 0;
+    if (isNewBlock && trim.limit > 0 && length - facts.length + walk.block.count > trim.limit) break;
+    blockId.assign(walk.block.firstId);
+    counter.work += (1 + lookups) * stepsPerChange;
+    if (!isAcked || !isNeeded(stream, id, groups)) {
+      deleteEntry(stream, id);
+      if (!isAcked)
+        for (const { number } of groups) if (pending.find(stream, number, id)) pending.remove(stream);
+    }
+    if (!id.forward()) break;
+  }
+  // Only XDEL and its like count as deletions.
+  facts.deletedId.assign(deletedId);
+  return length - facts.length;
+}
+
+/** The least id of an entry that is pending in a group, or `otherwise` if that is less. */
+function firstPending(stream: Stream, groups: readonly Reader[], otherwise: StreamId): StreamId {
+  const least = new StreamId().assign(otherwise);
+  const found = new StreamId();
+  // Groups may have entries pending that are gone.
+  if (!walk.seek(stream, found)) return least;
+  firstKey.of(walk.id);
+  for (const { number } of groups) {
+    stream.seek(number, firstKey);
+    if (!stream.isAt(number)) continue;
+    const { leaf } = stream.tree;
+    leaf.readKey(leaf.at, key);
+    if (found.read(key.view, key.from).compare(least) < 0) least.assign(found);
+  }
+  return least;
+}
+
+const pending: Pending = new Pending();
+const walk: EntryWalk = new EntryWalk();
+const firstKey: IdKey = new IdKey();
+const key: Span = new Span();

@@ -1,0 +1,42 @@
+import { StreamId, streamIdBytes } from "../../../base/stream-id.ts";
+import { Span } from "../../storage/trees/item.ts";
+import { Consumer } from "./consumer.ts";
+import { type Group, pendingOf } from "./group.ts";
+import { groupsPart, IdKey } from "./rows.ts";
+import type { Stream } from "./stream.ts";
+
+/** Removes a group that was found, with its consumers and all that is pending. Returns how many consumers they were. */
+export function removeGroup(stream: Stream, group: Group, name: Span): number {
+  const consumers: number[] = [];
+  stream.seek(-group.number);
+  for (; stream.isAt(-group.number); stream.tree.leaf.forward()) {
+    consumer.read(stream);
+    consumers.push(consumer.number);
+  }
+  for (const number of [...consumers, group.number, -group.number]) stream.removePart(number);
+  if (stream.seek(groupsPart, name)) stream.tree.remove();
+  return consumers.length;
+}
+
+/** Removes a consumer that was found, with all that it has pending. Returns how many entries they were. */
+export function removeConsumer(stream: Stream, group: Group, { number }: Consumer, name: Span): number {
+  const count = pendingOf(stream, number);
+  const ids = Buffer.allocUnsafe(count * streamIdBytes);
+  stream.seek(number, leastId);
+  for (let at = 0; at < ids.length; at += streamIdBytes, stream.tree.leaf.forward()) {
+    stream.isAt(number);
+    const { leaf } = stream.tree;
+    leaf.readKey(leaf.at, key);
+    key.bytes.copy(ids, at, key.from, key.to);
+  }
+  for (let at = 0; at < ids.length; at += streamIdBytes)
+    if (stream.seek(group.number, key.set(ids, at, at + streamIdBytes))) stream.tree.remove();
+  stream.removePart(number);
+  if (stream.seek(-group.number, name)) stream.tree.remove();
+  return count;
+}
+
+const consumer: Consumer = new Consumer();
+const key: Span = new Span();
+/** Stands behind the name of a consumer, and before all that it has pending. */
+const leastId: IdKey = new IdKey().of(new StreamId());

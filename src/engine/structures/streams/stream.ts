@@ -1,0 +1,190 @@
+import type { StreamId } from "../../../base/stream-id.ts";
+import type { Execution } from "../../executor/execution.ts";
+import type { Keyspace } from "../../storage/keys/keyspace.ts";
+import { isCollection, valueStart, viewOfPage } from "../../storage/memory/record.ts";
+import { kinds, savedTreeBytes, treeBit, treeHeadBytes, treeShapes } from "../../storage/trees/head.ts";
+import { Item, type Span } from "../../storage/trees/item.ts";
+import type { Pack } from "../../storage/trees/pack.ts";
+import { Tree } from "../../storage/trees/tree.ts";
+import { StreamFacts } from "./facts.ts";
+import { blocksPart, IdKey, noKey } from "./rows.ts";
+
+/**
+ * One stream: its facts and its tree of rows (rows.ts). An object opens one stream after another:
+ *
+ *     open ──► seek, seekBlock ──► read `tree.leaf`
+ *                              └─► touch ──► change facts and rows ──► keep
+ *
+ * A stream without entries stays until its key is deleted.
+ */
+export class Stream {
+  readonly facts: StreamFacts = new StreamFacts();
+  readonly tree: Tree = new Tree();
+  /** The row to look for or to write. */
+  readonly row: Item = new Item();
+  keyspace!: Keyspace;
+  #x!: Pick<Execution, "args" | "changed">;
+  /** The key's record; 0: the key is absent. */
+  #handle = 0;
+  /** Index of the argument that names the key. */
+  #key = 0;
+  #isTouched = false;
+  /** The deadline that the key gets if it is made; 0: none. */
+  #deadline = 0;
+
+  /** Opens the stream of the key that an argument names. Returns false if the key holds something else. */
+  open(x: Execution, key: number): boolean {
+    const { args, keyspace } = x;
+    this.openNew(x, key);
+    return this.openRecord(keyspace, keyspace.find(args.bytes, args.start[key]!, args.end[key]!));
+  }
+
+  /** Opens an empty stream, which `touch` puts in the place of whatever the key that an argument names holds. */
+  openNew(x: Execution, key: number, deadline: number = 0): void {
+    this.#x = x;
+    this.#key = key;
+    this.#isTouched = false;
+    this.#deadline = deadline;
+    this.openRecord(x.keyspace, 0);
+  }
+
+  /** Opens the stream of a record; 0: an empty one. */
+  openRecord(keyspace: Keyspace, handle: number): boolean {
+    this.keyspace = keyspace;
+    this.#handle = handle;
+    if (handle === 0) {
+      this.facts.clear();
+      this.tree.open(keyspace.nodes, shape, 0, 0, 0);
+      return true;
+    }
+    const { arena } = keyspace;
+    if (!isCollection(arena, handle)) return false;
+    const view = viewOfPage(arena, handle);
+    const start = valueStart(arena, handle);
+    if ((view.getUint8(start) & 7) !== kinds.stream) return false;
+    const height = start + savedTreeBytes(kinds.stream);
+    this.facts.read(view, start + factsAt);
+    this.tree.open(
+      keyspace.nodes,
+      shape,
+      view.getUint32(height + 1, true),
+      view.getUint8(height),
+      view.getUint32(start + 1, true),
+    );
+    return true;
+  }
+
+  get exists(): boolean {
+    return this.#handle !== 0;
+  }
+
+  /** Before the first change of a command: makes the key if it is absent, else gives it its next version. Listeners hear of that. */
+  touch(): void {
+    if (this.#isTouched) return;
+    const { keyspace } = this;
+    this.#isTouched = true;
+    this.#x.changed = true;
+    if (this.exists) {
+      this.#handle = keyspace.touchCollection(this.#handle, headBytes, headBytes);
+      return;
+    }
+    const { bytes, start, end } = this.#x.args;
+    const [from, to] = [start[this.#key]!, end[this.#key]!];
+    this.#handle = keyspace.putCollection(bytes, from, to, headBytes, headBytes, this.#deadline);
+    const { arena } = keyspace;
+    viewOfPage(arena, this.#handle).setUint8(valueStart(arena, this.#handle), kinds.stream | treeBit);
+    this.keep();
+  }
+
+  /** After the stream was touched: tells commands that wait for it that it has a new entry, or has lost a group. */
+  tellWaiters(): void {
+    this.keyspace.tellWaiters(this.#handle);
+  }
+
+  /** Writes facts and root into the key's record, after changes. */
+  keep(): void {
+    const { arena } = this.keyspace;
+    const { tree } = this;
+    const view = viewOfPage(arena, this.#handle);
+    const start = valueStart(arena, this.#handle);
+    const height = start + savedTreeBytes(kinds.stream);
+    view.setUint32(start + 1, tree.count, true);
+    this.facts.write(view, start + factsAt);
+    view.setUint8(height, tree.height);
+    view.setUint32(height + 1, tree.root, true);
+  }
+
+  /** Finds a row. If there is none, goes to where it belongs. */
+  seek(part: number, key: Span = noKey): boolean {
+    this.row.high = part;
+    this.row.key.assign(key);
+    return this.tree.seek(this.row);
+  }
+
+  /** Whether there is a present row, and it has this number. Call this after `seek`, and after going forward. */
+  isAt(part: number): boolean {
+    if (!this.tree.settle()) return false;
+    const { view, at } = this.tree.leaf;
+    return view.getInt32(at, true) === part;
+  }
+
+  /** The number of rows before the first one that has this number or a higher one. */
+  rowsBefore(part: number): number {
+    this.seek(part);
+    return this.tree.root === 0 ? 0 : this.tree.rank;
+  }
+
+  /** Removes all rows with a number. Many cost hardly more than a few. */
+  removePart(part: number): void {
+    const first = this.rowsBefore(part);
+    this.tree.removeRange(first, this.rowsBefore(part + 1) - first);
+  }
+
+  /** Writes the row that `seek` has just looked for. */
+  write(isThere: boolean, value: Span): void {
+    this.row.value.assign(value);
+    if (isThere) this.tree.replace(this.row);
+    else this.tree.insert(this.row);
+  }
+
+  /** Goes to the last block that begins with this id, or with an earlier one. Returns false if there is none. */
+  seekBlock(id: StreamId): boolean {
+    return this.seek(blocksPart, idKey.of(id)) || this.backToBlock();
+  }
+
+  /** Goes to the block before the present row. Returns false if there is none. */
+  backToBlock(): boolean {
+    return this.tree.root !== 0 && this.tree.back() && this.isAt(blocksPart);
+  }
+
+  /** Goes to the first block. Returns false if there is none. */
+  firstBlock(): boolean {
+    this.seek(blocksPart);
+    return this.isAt(blocksPart);
+  }
+
+  /** Goes to the last block. Returns false if there is none. */
+  lastBlock(): boolean {
+    const { tree } = this;
+    if (tree.count === 0) return false;
+    tree.seekRank(tree.count - 1);
+    return this.isAt(blocksPart);
+  }
+
+  /** Appends rows from a snapshot, which come after all that are here. The key keeps its version. */
+  append(from: Pack): void {
+    const { tree, row } = this;
+    tree.seekRank(tree.count);
+    for (; from.slot < from.count; from.forward()) {
+      from.readItem(from.at, row);
+      tree.insert(row);
+      tree.leaf.forward();
+    }
+    this.keep();
+  }
+}
+
+const shape = treeShapes[kinds.stream]!;
+const headBytes: number = treeHeadBytes(kinds.stream);
+const factsAt = 5;
+const idKey: IdKey = new IdKey();

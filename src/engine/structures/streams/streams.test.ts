@@ -1,0 +1,163 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { stringRows } from "../../../protocol/commands/families/string.ts";
+import type { CommandRow } from "../../../protocol/commands/row.ts";
+import { stringCommands } from "../../commands/string/strings.ts";
+import type { Execution } from "../../executor/execution.ts";
+
+/** TIRE: takes so much work that the transaction around it is undone. */
+const row: CommandRow = {
+  ...{ name: "tire", arity: 1, flags: ["write"], group: "string", since: "kvorum" },
+  ...{ summary: "Takes much work", complexity: "O(1)", syntax: "", route: "write" },
+};
+const run = (x: Execution): void => {
+  x.work = 1e9;
+  x.out.ok();
+};
+(stringRows as CommandRow[]).push(row);
+Object.assign(stringCommands, { tire: { run, room: "none", changes: "nothing" } });
+const { EngineClient } = await import("../../../../test/support/engine/harness.ts");
+const { Engine } = await import("../../engine.ts");
+const { Image } = await import("../../snapshot/image.ts");
+const { loadChunk } = await import("../../snapshot/chunk.ts");
+const { stateHash } = await import("../../snapshot/state-hash.ts");
+type Client = InstanceType<typeof EngineClient>;
+type Engine = InstanceType<typeof Engine>;
+type Random = (below: number) => number;
+
+function chance(seed: number): Random {
+  let state = seed;
+  return (below) => {
+    state = (Math.imul(state, 1103515245) + 12345) & 0x7fffffff;
+    return (state >>> 8) % below;
+  };
+}
+
+/** Entries by the sequence of their id, 1-SEQUENCE, as XRANGE shows them. */
+type Model = Map<number, string>;
+
+function shown(model: Model): string {
+  return `[${[...model].map(([sequence, texts]) => `["1-${sequence}", ${texts}]`).join(", ")}]`;
+}
+
+/** Changes a stream and its model by a random command. Returns the words, for a caller that carries them out. */
+function step(random: Random, model: Model, last: { id: number }, growth: number): (string | number)[] {
+  const share = random(20);
+  if (share < growth) {
+    last.id += 1 + random(3);
+    const value =
+      random(50) === 0 ? "v".repeat(random(9000)) : String(random(2) === 0 ? random(1e6) : "text");
+    const fields = random(4) === 0 ? ["other", value] : ["a", value, "b", `${random(300)}`];
+    model.set(last.id, `[${fields.map((text) => `"${text}"`).join(", ")}]`);
+    return ["XADD", "s", `1-${last.id}`, ...fields];
+  }
+  const ids = [...model.keys()];
+  if (share < 18) {
+    const gone = Array.from({ length: 1 + random(4) }, () => ids[random(ids.length)] ?? 1);
+    for (const id of gone) model.delete(id);
+    return ["XDEL", "s", ...gone.map((id) => `1-${id}`)];
+  }
+  const stay = Math.floor((model.size * (5 + random(6))) / 10);
+  for (const id of ids.slice(0, model.size - stay)) model.delete(id);
+  const first = ids[ids.length - stay];
+  return random(2) === 0 || first === undefined
+    ? ["XTRIM", "s", "MAXLEN", stay]
+    : ["XTRIM", "s", "MINID", `1-${first}`];
+}
+
+interface Taken {
+  readonly image: InstanceType<typeof Image>;
+  readonly shown: string;
+  readonly hash: string;
+  readonly chunks: Buffer[];
+}
+
+/** Takes a few more chunks of an image. When it is complete, loads it and compares. Returns undefined then. */
+function goOn(taken: Taken, engine: Engine, steps: number): Taken | undefined {
+  const { image, chunks } = taken;
+  const goesOn = image.next(steps);
+  for (let chunk = image.take(); chunk !== undefined; chunk = image.take()) chunks.push(Buffer.concat(chunk));
+  if (goesOn) return taken;
+  image.close();
+  const other = new EngineClient(new Engine([1, 2]));
+  other.engine.begin(image.revision, image.now, [0], engine.version, 0);
+  for (const chunk of chunks) loadChunk(other.engine, chunk);
+  assert.equal(stateHash(other.engine), taken.hash);
+  assert.equal(other.run("XRANGE", "s", "-", "+"), taken.shown);
+  return undefined;
+}
+
+function check(client: Client, model: Model): void {
+  assert.equal(client.run("XRANGE", "s", "-", "+"), shown(model));
+  assert.equal(client.run("XLEN", "s"), String(model.size));
+  assert.equal(client.run("XREVRANGE", "s", "+", "-"), shown(new Map([...model].reverse())));
+}
+
+test("random changes, undone transactions and images leave what a simple model has", () => {
+  for (let seed = 1; seed <= 4; seed++) {
+    const random = chance(seed * 7919);
+    const client = new EngineClient();
+    const { engine } = client;
+    engine.raiseVersion(3);
+    let model: Model = new Map();
+    const last = { id: 0 };
+    let taken: Taken | undefined;
+    client.run("XADD", "s", "0-1", "a", "b");
+    client.run("XDEL", "s", "0-1");
+    for (let i = 0; i < 600; i++) {
+      const growth = i % 300 < 200 ? 17 : 10;
+      const isUndone = random(8) === 0;
+      const [before, lastBefore] = [new Map(model), last.id];
+      const commands = Array.from({ length: 1 + random(12) }, () => step(random, model, last, growth));
+      if (isUndone) {
+        client.transaction(...commands, ["TIRE"]);
+        model = before;
+        last.id = lastBefore;
+      } else if (random(4) === 0) client.transaction(...commands);
+      else for (const words of commands) client.run(...words);
+      if (taken !== undefined) taken = goOn(taken, engine, 1 + random(5));
+      else if (random(20) === 0)
+        taken = { hash: stateHash(engine), image: new Image(engine), shown: shown(model), chunks: [] };
+      if (i % 60 === 0) check(client, model);
+    }
+    while (taken !== undefined) taken = goOn(taken, engine, 50);
+    check(client, model);
+    client.run("DEL", "s");
+    for (let i = 0; i < 100; i++) engine.tidy();
+    assert.equal(engine.keyspaces[0]!.nodes.usedBytes, 0, "no node is left behind");
+  }
+});
+
+test("a long stream is trimmed and deleted at once, and its memory is given back later", () => {
+  const client = new EngineClient();
+  const add = (count: number): void => {
+    for (let i = 0; i < count; i++) client.run("XADD", "s", "*", "field", "some value", "n", i);
+  };
+  add(30_000);
+  const { nodes } = client.engine.keyspaces[0]!;
+  const { usedBytes } = nodes;
+  assert.equal(client.run("XTRIM", "s", "MAXLEN", 50), "29950");
+  assert.ok(nodes.usedBytes > usedBytes / 2, "nodes are freed with later writes");
+  for (let i = 0; i < 100; i++) client.engine.tidy();
+  assert.ok(nodes.usedBytes < 8_192);
+  assert.equal(client.run("XRANGE", "s", "-", "+", "COUNT", 1).includes('"29950"'), true);
+  add(20_000);
+  client.run("DEL", "s");
+  for (let i = 0; i < 100; i++) client.engine.tidy();
+  assert.equal(nodes.usedBytes, 0);
+});
+
+test("entries take no more memory than in Redis", () => {
+  const client = new EngineClient();
+  for (let i = 0; i < 10_000; i++) {
+    const texts = ["temperature", 20 + (i % 10), "humidity", 40 + (i % 30), "name", `sensor-${i % 100}`];
+    client.run("XADD", "s", `${i + 1}-0`, ...texts);
+  }
+  const { usedBytes } = client.engine.keyspaces[0]!.nodes;
+  assert.ok(usedBytes < redisBytes, `${usedBytes} bytes`);
+  const told = Number(client.run("MEMORY", "USAGE", "s"));
+  assert.ok(Math.abs(told - usedBytes) < usedBytes / 10, `MEMORY USAGE tells ${told} of ${usedBytes} bytes`);
+});
+
+/** What MEMORY USAGE of Redis 7.2 tells of the same entries. */
+const redisBytes = 318_068;
