@@ -10,30 +10,29 @@ function parse(text: string): number | undefined {
 
 test("numbers are read as strtod reads them", () => {
   const values = {
-    ...{
-      "0": 0,
-      "-0": -0,
-      "+5": 5,
-      "5.": 5,
-      ".5": 0.5,
-      "-.5": -0.5,
-      "007": 7,
-      "3.14": 3.14,
-      "1e3": 1000,
-      "-1E-3": -0.001,
-    },
-    ...{ "0x10": 16, "-0x1.8p1": -3, "0x.8": 0.5, "0X1P-1074": 5e-324, "0x0p5": 0, "5e-324": 5e-324 },
-    ...{
-      inf: Number.POSITIVE_INFINITY,
-      "-Infinity": Number.NEGATIVE_INFINITY,
-      "+INF": Number.POSITIVE_INFINITY,
-    },
-    ...{
-      "9007199254740993": 9007199254740992,
-      "0.1000000000000000055511151231257827": 0.1,
-      "0e5": 0,
-      "0.000000000000000000": 0,
-    },
+    "0": 0,
+    "-0": -0,
+    "+5": 5,
+    "5.": 5,
+    ".5": 0.5,
+    "-.5": -0.5,
+    "007": 7,
+    "3.14": 3.14,
+    "1e3": 1000,
+    "-1E-3": -0.001,
+    "0x10": 16,
+    "-0x1.8p1": -3,
+    "0x.8": 0.5,
+    "0X1P-1074": 5e-324,
+    "0x0p5": 0,
+    "5e-324": 5e-324,
+    inf: Number.POSITIVE_INFINITY,
+    "-Infinity": Number.NEGATIVE_INFINITY,
+    "+INF": Number.POSITIVE_INFINITY,
+    "9007199254740993": 9007199254740992,
+    "0.1000000000000000055511151231257827": 0.1,
+    "0e5": 0,
+    "0.000000000000000000": 0,
   };
   for (const [text, value] of Object.entries(values)) assert.ok(Object.is(parse(text), value), text);
 });

@@ -85,11 +85,15 @@ export class EtcdServer implements CallHost {
     this.#guard = new PortGuard(server);
     this.#ownClient = new Client(server, this.#outputPool);
     this.#services = new Services({
-      ...{ server, random, watches: server.watches },
+      server,
+      random,
+      watches: server.watches,
       answers: this.answers,
       ownClient: this.#ownClient,
       address: () => this.address,
-      ...{ secret, changes, hasPeerTls },
+      secret,
+      changes,
+      hasPeerTls,
     });
     this.#firstRanges = new FirstRanges(server.replica.changes, server.watches);
     this.#gateway = new Gateway(this, pagesOf(server));
@@ -100,7 +104,9 @@ export class EtcdServer implements CallHost {
   /** Opens the port, and returns its number. `announced` is where clients reach it, if that is another address. */
   async listen({ host, port }: Address, announced: Address | undefined): Promise<number> {
     this.#listener = await this.#server.parts.net.listen({
-      ...{ host, port, flag: "--etcd-listen" },
+      host,
+      port,
+      flag: "--etcd-listen",
       // HTTP/2 serves only gRPC, whose clients offer nothing else. Browsers and curl offer both.
       protocols: ["http/1.1", "h2", "http/1.0"],
       keepAliveMs: this.#server.settings.tcpKeepAliveMs,

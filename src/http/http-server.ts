@@ -50,7 +50,9 @@ export class HttpServer {
   /** Opens the port, and returns its number. `announced` is where browsers reach it, if that is another address. */
   async listen({ host, port }: Address, announced: Address | undefined): Promise<number> {
     this.#listener = await this.#server.parts.net.listen({
-      ...{ host, port, flag: "--http-listen" },
+      host,
+      port,
+      flag: "--http-listen",
       protocols: ["http/1.1", "http/1.0"],
       keepAliveMs: this.#server.settings.tcpKeepAliveMs,
       answerProbe: (first) => this.#answerProbe(first),
@@ -128,7 +130,8 @@ export class HttpServer {
         const denied = denials[await this.#accessOf(request)];
         if (denied !== undefined) return denied;
         return {
-          ...{ status: 200, type: "text/plain; version=0.0.4; charset=utf-8" },
+          status: 200,
+          type: "text/plain; version=0.0.4; charset=utf-8",
           text: metricsOf(this.#server),
         };
       }
@@ -220,7 +223,8 @@ const deniedTexts = {
 const denials: Readonly<Record<Access, Answer | undefined>> = {
   allowed: undefined,
   unknown: {
-    ...{ status: 401, text: `${deniedTexts.unknown}\n` },
+    status: 401,
+    text: `${deniedTexts.unknown}\n`,
     headers: loginChallenge,
   },
   forbidden: { status: 403, text: `${deniedTexts.forbidden}\n` },

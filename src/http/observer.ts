@@ -80,7 +80,9 @@ function memberOf(server: ServerContext, standing: Standing, member: MemberStand
   const { health } = server.parts;
   const isSeen = standing.leader === standing.self && member !== standing.self;
   return {
-    ...{ id, isVoter, isAwaited: decodeAbout(about)?.incarnation === "" },
+    id,
+    isVoter,
+    isAwaited: decodeAbout(about)?.incarnation === "",
     ...(client && { client: formatAddress(client) }),
     ...(http && { http: formatAddress(http) }),
     ...(health && { isConnected: health.isConnected(id), alarms: health.alarmsOf(id) }),

@@ -68,7 +68,9 @@ class BackupDirectory implements BackupPlace {
     for (const found of await this.names())
       if (found.endsWith(".partial") && isOwn(found.slice(0, -".partial".length))) await this.remove(found);
     return writeNewFile({
-      ...{ disk, file: join(this.#path, name), isForced: true },
+      disk,
+      file: join(this.#path, name),
+      isForced: true,
       fill: (out) => copy(snapshot, out, throwIfClosed),
       check: (partial) => verifySnapshot(disk, partial, throwIfClosed),
     });

@@ -162,13 +162,12 @@ test("the data directory is the one that was meant", () => {
 
 test("spaces around a value do not count, except in a password", () => {
   const environment = {
-    ...{
-      KVORUM_ID: "n7 ",
-      KVORUM_LISTEN: " 127.0.0.1:7000\r",
-      KVORUM_TIMEOUT: "5 ",
-      KVORUM_INSECURE: "yes ",
-    },
-    ...{ KVORUM_FSYNC: "interval ", KVORUM_REQUIREPASS: "secret " },
+    KVORUM_ID: "n7 ",
+    KVORUM_LISTEN: " 127.0.0.1:7000\r",
+    KVORUM_TIMEOUT: "5 ",
+    KVORUM_INSECURE: "yes ",
+    KVORUM_FSYNC: "interval ",
+    KVORUM_REQUIREPASS: "secret ",
   };
   const { config } = read({ environment });
   assert.deepEqual([config.id, config.port, config.server.idleMsMax], ["n7", 7000, 5_000]);
@@ -211,14 +210,15 @@ test("all problems are listed at once, each with its place", () => {
 test("variables that are no settings get one warning, with the nearest name", () => {
   const { config, warnings } = read({
     environment: {
-      ...{
-        KVORUM_UID: "1000",
-        KVORUM_DB: "0",
-        KVORUM_LISTN: "x",
-        KVORUM_PORT: "7000",
-        KVORUM_DATADIR: "/data",
-      },
-      ...{ KVORUM_PASSWORD: "x", KVORUM_CONNECT: "a:1", KVORUM_SOURCE_PASSWORD: "y", KVORUM_EMPTY: "" },
+      KVORUM_UID: "1000",
+      KVORUM_DB: "0",
+      KVORUM_LISTN: "x",
+      KVORUM_PORT: "7000",
+      KVORUM_DATADIR: "/data",
+      KVORUM_PASSWORD: "x",
+      KVORUM_CONNECT: "a:1",
+      KVORUM_SOURCE_PASSWORD: "y",
+      KVORUM_EMPTY: "",
     },
   });
   assert.equal(config.port, 6379);

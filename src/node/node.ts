@@ -119,7 +119,9 @@ export async function startNode(
     if (etcd !== undefined) await etcd.listen(config.etcdListen!, config.etcdAnnounce);
     if (sentinel !== undefined) await sentinel.listen(config.sentinelListen!, config.sentinelAnnounce);
     await store.listen(server.port, {
-      ...{ etcd: etcd?.address, sentinel: sentinel?.address, http: http?.address },
+      etcd: etcd?.address,
+      sentinel: sentinel?.address,
+      http: http?.address,
     });
   } catch (error) {
     await http?.close();

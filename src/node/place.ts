@@ -114,7 +114,8 @@ export class Place {
   /** Sets the addresses of this node, once its ports are open. */
   reachedAt({ client, peers, etcd, sentinel, http }: OpenPorts): void {
     this.#reached = {
-      ...{ client: formatAddress(client), peers: peers.map(formatAddress) },
+      client: formatAddress(client),
+      peers: peers.map(formatAddress),
       ...(etcd && { etcd: formatAddress(etcd) }),
       ...(sentinel && { sentinel: formatAddress(sentinel) }),
       ...(http && { http: formatAddress(http) }),
@@ -137,7 +138,9 @@ export class Place {
       const { nodeId, incarnation } = this.#parts.directory.identity;
       return await found({
         ...this.#parts,
-        ...{ id: nodeId, incarnation, listed },
+        id: nodeId,
+        incarnation,
+        listed,
         addresses: () => this.#addresses,
         ask: (at, question) => this.network.ask(at, question),
         isWanted: () => this.#isWanted,

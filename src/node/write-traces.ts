@@ -71,11 +71,19 @@ export class WriteTraces implements WriteTracer {
     const traceId = this.#id(16);
     const parent = this.#id(8);
     const span = (name: string, fromMs: number, toMs: number): Span => ({
-      ...{ traceId, spanId: this.#id(8), parentSpanId: parent, name, kind: kinds.internal },
+      traceId,
+      spanId: this.#id(8),
+      parentSpanId: parent,
+      name,
+      kind: kinds.internal,
       ...between(fromMs, toMs),
     });
     this.#spans.push({
-      ...{ traceId, spanId: parent, name: "write", kind: kinds.server, ...between(offeredMs, endMs) },
+      traceId,
+      spanId: parent,
+      name: "write",
+      kind: kinds.server,
+      ...between(offeredMs, endMs),
       attributes: [
         numberOf("kvorum.commands", way.writes),
         numberOf("kvorum.bytes", way.bytes),

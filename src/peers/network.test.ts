@@ -301,12 +301,20 @@ class Peer {
   private constructor(id: string, options: PeerOptions) {
     const { hints: _, told, ...self } = options;
     this.#self = {
-      ...{ id, cluster, incarnation, boot: 1, peer: told ?? "127.0.0.1:1", client: "127.0.0.1:2" },
+      id,
+      cluster,
+      incarnation,
+      boot: 1,
+      peer: told ?? "127.0.0.1:1",
+      client: "127.0.0.1:2",
       ...self,
     };
     const note = (line: string): void => void this.log.push(line);
     this.network = new PeerNetwork(() => this.#self, {
-      ...{ net: systemNet, dialer: systemDialer, clock: systemClock, random: systemRandom },
+      net: systemNet,
+      dialer: systemDialer,
+      clock: systemClock,
+      random: systemRandom,
       logger: { ...silentLogger, info: note },
       secret: options.secret ?? "secret",
       ...(options.hints && { hints: options.hints }),

@@ -51,8 +51,10 @@ export class StreamWriter implements StreamSink {
     if (first === undefined) return;
     const pack = this.#pack;
     const newEntryOf = ({ id, texts }: StreamEntry) => ({
-      ...{ id, texts: textsOf(texts) },
-      ...{ first: 0, fields: texts.length / 2 },
+      id,
+      texts: textsOf(texts),
+      first: 0,
+      fields: texts.length / 2,
     });
     writeHead(pack, newEntryOf(first), this.#entries.length);
     for (const entry of this.#entries)

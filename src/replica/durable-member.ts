@@ -148,12 +148,21 @@ export class DurableMember implements Persistence, ConsensusKeeper {
     this.#logger = logger;
     this.#options = options;
     this.guard = new StateGuard({
-      ...{ engine, directory, clock, logger, member: this.member, id: directory.identity.nodeId },
+      engine,
+      directory,
+      clock,
+      logger,
+      member: this.member,
+      id: directory.identity.nodeId,
       intervalMs: options.stateCheckIntervalMs ?? 0,
       snapshotter: () => this.#snapshotter!,
     });
     this.#upkeep = new DiskUpkeep({
-      ...{ engine, clock, logger, member: this.member, persistence: this },
+      engine,
+      clock,
+      logger,
+      member: this.member,
+      persistence: this,
       snapshotLogBytes: options.snapshotLogBytes,
     });
   }

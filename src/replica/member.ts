@@ -139,11 +139,18 @@ export class Member implements Replica, Administration, ConsensusHost {
       isHeld: (voters, index) => this.#quorums.isHeld(voters, index),
     });
     this.waiting = new WaitingClients({
-      ...{ id: options.id, engine, clock, kept: this.#kept },
+      id: options.id,
+      engine,
+      clock,
+      kept: this.#kept,
       offer: (args, db, origin) => queue.addWrite(args, db, origin, this.#quorums.wanted(0), pagesPerWait),
     });
     this.#proposer = new Proposer({
-      ...{ ...options, engine, clock, time, queue },
+      ...options,
+      engine,
+      clock,
+      time,
+      queue,
       consensus: () => (this.#condition.isLoading ? undefined : this.#consensus),
       onReads: (batch) => {
         this.#quorums.ask(batch);
@@ -171,17 +178,24 @@ export class Member implements Replica, Administration, ConsensusHost {
       appliedIndex: () => this.appliedIndex,
     });
     this.#writes = new Writes({
-      ...{ ...options, engine, clock, queue, waiting: this.waiting },
-      ...{ quorums: this.#quorums, condition: this.#condition },
+      ...options,
+      engine,
+      clock,
+      queue,
+      waiting: this.waiting,
+      quorums: this.#quorums,
+      condition: this.#condition,
       consensus: () => this.#consensus!,
     });
     this.#reads = new Reads({ engine, clock, time, queue, freshMs: () => this.#loop.freshMs });
     this.#changes = new MembershipChanges({
-      ...{ ...options, clock },
+      ...options,
+      clock,
       consensus: () => (this.#condition.isLoading || this.#condition.hasFailed ? undefined : this.#consensus),
     });
     this.#ownEntries = new OwnEntries({
-      ...{ engine, time },
+      engine,
+      time,
       consensus: () => this.#consensus!,
       applied: () => this.#loop.applied,
     });

@@ -67,7 +67,9 @@ export class MemoryReplica implements Replica {
     this.#longReads = new LongReads(clock, () => this.#learnTime());
     this.#longWrite = new WriteInSlices(clock);
     this.waiting = new WaitingClients({
-      ...{ id: "memory", engine, clock },
+      id: "memory",
+      engine,
+      clock,
       offer: (args, db, origin) => this.#offer(args, db, origin),
     });
     this.store = new EngineView(engine, () => this.#learnTime());

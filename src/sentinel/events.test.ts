@@ -10,8 +10,11 @@ function instance(port: number, isUp: boolean = true): Instance {
 }
 
 const calm: Sight = {
-  ...{ leader: one, lastLeader: one, quorum: 2 },
-  ...{ replicas: [instance(6380), instance(6381)], sentinels: [instance(26380), instance(26381)] },
+  leader: one,
+  lastLeader: one,
+  quorum: 2,
+  replicas: [instance(6380), instance(6381)],
+  sentinels: [instance(26380), instance(26381)],
 };
 
 test("a leader that is gone and comes back", () => {

@@ -28,8 +28,14 @@ export class Leadership implements Origin {
   constructor(server: ServerContext) {
     this.#server = server;
     this.#request = {
-      ...{ command: commandNamed("exists")!, args: anyRead, db: 0, origin: this },
-      ...{ readMode: "linearizable", readQuorum: 0, readLagMs: 0, writeQuorum: 0 },
+      command: commandNamed("exists")!,
+      args: anyRead,
+      db: 0,
+      origin: this,
+      readMode: "linearizable",
+      readQuorum: 0,
+      readLagMs: 0,
+      writeQuorum: 0,
     };
   }
 

@@ -93,7 +93,10 @@ export class SentinelServer implements SentinelHost {
   async listen({ host, port }: Address, announced: Address | undefined): Promise<void> {
     const { parts, settings } = this.server;
     this.#listener = await parts.net.listen({
-      ...{ host, port, flag: "--sentinel-listen", keepAliveMs: settings.tcpKeepAliveMs },
+      host,
+      port,
+      flag: "--sentinel-listen",
+      keepAliveMs: settings.tcpKeepAliveMs,
       accept: (stream) => this.#accept(stream),
     });
     const own = { host, port: this.#listener.port };

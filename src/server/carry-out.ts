@@ -27,8 +27,14 @@ class OneCommand implements Origin {
 
   offer(): void {
     const verdict = this.#replica.submit({
-      ...{ command: this.#command, args: this.#args, db: 0, origin: this },
-      ...{ readMode: "linearizable", readQuorum: 0, readLagMs: 0, writeQuorum: 0 },
+      command: this.#command,
+      args: this.#args,
+      db: 0,
+      origin: this,
+      readMode: "linearizable",
+      readQuorum: 0,
+      readLagMs: 0,
+      writeQuorum: 0,
     });
     this.isWaiting = verdict !== DONE && verdict !== FULL;
     if (verdict === DONE) this.answered();

@@ -28,8 +28,14 @@ export class OwnCommands implements Origin {
     const name = command.fullName.split("|").map((word) => Buffer.from(word));
     this.out.truncate(0);
     const verdict = this.#replica.submit({
-      ...{ command, args: encodeArguments([...name, ...words]), db, origin: this },
-      ...{ readMode: "linearizable", readQuorum: 0, readLagMs: 0, writeQuorum: 0 },
+      command,
+      args: encodeArguments([...name, ...words]),
+      db,
+      origin: this,
+      readMode: "linearizable",
+      readQuorum: 0,
+      readLagMs: 0,
+      writeQuorum: 0,
     });
     if (verdict === LATER) this.#pending++;
     const reply = this.out.buffer.toString("latin1", 0, this.out.length);

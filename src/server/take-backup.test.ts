@@ -14,7 +14,9 @@ test("a snapshot that is damaged or truncated on the node's disk fails verificat
   const bytes = await held.read(0, held.bytes);
   await held.release();
   const snapshotOf = (file: Buffer): HeldSnapshot => ({
-    ...{ index: held.index, bytes: held.bytes, release: async () => {} },
+    index: held.index,
+    bytes: held.bytes,
+    release: async () => {},
     read: async (offset, length, into) => into!.subarray(0, file.copy(into!, 0, offset, offset + length)),
   });
   await assert.rejects(

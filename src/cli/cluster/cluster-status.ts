@@ -147,7 +147,10 @@ class Survey {
     const said = isAwaited ? "has not joined yet" : (this.#known.get(id) ?? (await this.askAt(client)));
     const address = client === "" && typeof said !== "string" ? said.client : client;
     return {
-      ...{ id, kind: row.kind === "voter" ? "voter" : "learner", address, isAwaited },
+      id,
+      kind: row.kind === "voter" ? "voter" : "learner",
+      address,
+      isAwaited,
       ...(typeof row.lag_entries === "number" && {
         lag: { entries: row.lag_entries, bytes: Number(row.lag_bytes), ms: Number(row.lag_ms) },
         heardMs: Number(row.heard_ms),
@@ -190,10 +193,20 @@ function answerOf(fields: Fields): Answer {
   const text = (name: string): string => String(fields[name] ?? "");
   const number = (name: string): number => Number(fields[name] ?? 0);
   return {
-    ...{ id: text("id"), client: text("client"), leader: text("leader"), role: text("role") },
-    ...{ state: text("state"), version: text("version"), disk: text("disk"), fsync: text("fsync") },
-    ...{ term: number("term"), commit: number("commit"), applied: number("applied"), last: number("last") },
-    ...{ logBytes: number("log_bytes"), dataBytes: number("data_bytes") },
+    id: text("id"),
+    client: text("client"),
+    leader: text("leader"),
+    role: text("role"),
+    state: text("state"),
+    version: text("version"),
+    disk: text("disk"),
+    fsync: text("fsync"),
+    term: number("term"),
+    commit: number("commit"),
+    applied: number("applied"),
+    last: number("last"),
+    logBytes: number("log_bytes"),
+    dataBytes: number("data_bytes"),
     writeQuorum: number("write_quorum"),
     // Releases before 0.2.0 report no alarms, only the error with which they refuse commands.
     alarms:

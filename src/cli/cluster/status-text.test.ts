@@ -6,8 +6,17 @@ import { statusText } from "./status-text.ts";
 
 const plain = colors.createColors(false);
 const report: NodeReport = {
-  ...{ role: "follower", state: "ok", version: "1.0.0", term: 1, commit: 1, applied: 1, last: 1 },
-  ...{ disk: "ok", fsync: "always", logBytes: 0, dataBytes: 0 },
+  role: "follower",
+  state: "ok",
+  version: "1.0.0",
+  term: 1,
+  commit: 1,
+  applied: 1,
+  last: 1,
+  disk: "ok",
+  fsync: "always",
+  logBytes: 0,
+  dataBytes: 0,
 };
 const lag = { entries: 0, bytes: 0, ms: 0 };
 

@@ -70,7 +70,10 @@ async function recover({ data, forceNewCluster, yes, json }: RecoverOptions): Pr
 async function open(directory: string): Promise<Survivor> {
   const bar = await progressBar("reading");
   return Survivor.open({
-    ...{ disk: systemDisk, clock: systemClock, random: systemRandom, directory },
+    disk: systemDisk,
+    clock: systemClock,
+    random: systemRandom,
+    directory,
     onProgress: (part) => bar.update(part, 1),
   }).finally(bar.stop);
 }

@@ -63,7 +63,11 @@ export class ClientCore implements Coordinator, Listening {
     this.#readConsistency = readConsistency(settings.consistency);
     this.#writeConsistency = writeConsistency(settings.consistency);
     this.#dispatcher = new Dispatcher({
-      ...{ settings, outside, chance, cluster: this.#cluster, telemetry: this.#telemetry },
+      settings,
+      outside,
+      chance,
+      cluster: this.#cluster,
+      telemetry: this.#telemetry,
       openSession: () => this.#openSession(),
     });
     if (settings.caches) this.#cache = new ReadCache(this, this.signal, outside.clock);

@@ -135,7 +135,15 @@ export class ClientNode {
       if (!this.#isProbing && !this.breaker.tries(nowMs())) throw this.#resting();
       const options = {
         ...this.address,
-        ...{ username, password, name, setup, tls, connectMs, silenceMs, heartbeatMs, isPatient },
+        username,
+        password,
+        name,
+        setup,
+        tls,
+        connectMs,
+        silenceMs,
+        heartbeatMs,
+        isPatient,
         ...({ bulkForm: "text", callMs: 0 } as const),
         ...(listener && {
           bulkForm: listener.bulkForm,

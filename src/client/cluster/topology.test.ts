@@ -106,7 +106,10 @@ test("KVORUM STATUS is read, of a member and of a node in memory; what is none o
     ["members", []],
   ]);
   assert.deepEqual(reportIn(alone), {
-    ...{ id: "n1", cluster: "", term: 0, leaderId: "n1" },
+    id: "n1",
+    cluster: "",
+    term: 0,
+    leaderId: "n1",
     members: [{ id: "n1", client: undefined }],
   });
   assert.equal(reportIn("OK"), undefined);

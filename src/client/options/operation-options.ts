@@ -38,7 +38,10 @@ const ofScores: NamesOf<ScoreConditions> = { ifAbsent: 0, ifPresent: 0, ifGreate
 const ofRange: NamesOf<RangeOptions<unknown>> = { min: 0, max: 0, reverse: 0, offset: 0, limit: 0 };
 const ofStream: NamesOf<Omit<AddOptions, keyof OperationOptions>> = { maxLength: 0 };
 const ofStreamRange: NamesOf<Omit<StreamRangeOptions<"text">, keyof OperationOptions | "as">> = {
-  ...{ from: 0, to: 0, reverse: 0, limit: 0 },
+  from: 0,
+  to: 0,
+  reverse: 0,
+  limit: 0,
 };
 const ofConsume: NamesOf<ConsumeOptions> = { count: 0, takeOver: 0, signal: 0 };
 const ofAcquire: NamesOf<AcquireOptions> = { timeout: 0, signal: 0, node: 0 };
@@ -46,7 +49,13 @@ const ofAcquire: NamesOf<AcquireOptions> = { timeout: 0, signal: 0, node: 0 };
 const ofWatch: NamesOf<WatchOptions> = { as: 0, since: 0, initial: 0, signal: 0, onInterrupted: 0 };
 const ofSubscribe: NamesOf<SubscribeOptions> = { as: 0, pattern: 0, signal: 0 };
 const ofKeyRange: NamesOf<Omit<KeyRangeOptions, keyof OperationOptions>> = {
-  ...{ as: 0, from: 0, to: 0, reverse: 0, limit: 0, at: 0, history: 0 },
+  as: 0,
+  from: 0,
+  to: 0,
+  reverse: 0,
+  limit: 0,
+  at: 0,
+  history: 0,
 };
 const ofKeyLease: NamesOf<LeaseOptions> = { ttl: 0 };
 const ofQueue: NamesOf<QueueOptions> = { ttl: 0, wait: 0, signal: 0 };

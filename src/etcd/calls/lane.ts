@@ -57,8 +57,14 @@ export class RequestLane implements Origin {
     this.#store = store;
     this.out = new ReplyWriter(pool);
     this.#request = {
-      ...{ command: undefined as unknown as Command, args, db: 0, origin: this, readMode },
-      ...{ readQuorum: 0, readLagMs: 0, writeQuorum: 0 },
+      command: undefined as unknown as Command,
+      args,
+      db: 0,
+      origin: this,
+      readMode,
+      readQuorum: 0,
+      readLagMs: 0,
+      writeQuorum: 0,
     };
   }
 

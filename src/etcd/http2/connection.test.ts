@@ -61,7 +61,9 @@ const host: Http2Host = {
 };
 let connection: Http2Connection;
 const listener = await systemNet.listen({
-  ...{ host: "127.0.0.1", port: 0, keepAliveMs: 0 },
+  host: "127.0.0.1",
+  port: 0,
+  keepAliveMs: 0,
   accept: (stream) => {
     connection = new Http2Connection(stream, host);
     return connection;

@@ -23,8 +23,12 @@ test("a message has the bytes of Protocol Buffers", () => {
   const bytes = bytesOf("PutRequest", { key: Buffer.from("a"), lease: -1n, prev_kv: true });
   equal(bytes.toString("hex"), "0a0161" + "18ffffffffffffffffff01" + "2001");
   deepEqual(decode("PutRequest", bytes), {
-    ...{ key: Buffer.from("a"), value: Buffer.alloc(0), lease: -1n },
-    ...{ prev_kv: true, ignore_value: false, ignore_lease: false },
+    key: Buffer.from("a"),
+    value: Buffer.alloc(0),
+    lease: -1n,
+    prev_kv: true,
+    ignore_value: false,
+    ignore_lease: false,
   });
 });
 

@@ -95,7 +95,9 @@ function makeField(name: string, number: number, kind: string): Field {
   const words = Object.hasOwn(enums, item) ? enums[item as EnumName] : undefined;
   const isMessage = Object.hasOwn(tables, item);
   return {
-    ...{ name, number, words },
+    name,
+    number,
+    words,
     camelName: name.replace(/_([a-z])/g, (_, letter) => letter.toUpperCase()),
     isList: kind !== item,
     message: isMessage ? (item as MessageName) : "",

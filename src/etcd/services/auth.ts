@@ -43,14 +43,16 @@ export class Auth {
         }),
       ),
       AuthStatus: unary(host, "Nothing", "AuthStatusResponse", async () => ({
-        ...{ revision: host.revision, response: { enabled: this.#isOn, authRevision: 1n } },
+        revision: host.revision,
+        response: { enabled: this.#isOn, authRevision: 1n },
       })),
       AuthEnable: change(host, "Nothing", () => this.#enable()),
       AuthDisable: change(host, "Nothing", () =>
         changeUser(server, defaultUser, "reset", ...defaultRules.split(" ")),
       ),
       UserList: unary(host, "Nothing", "AuthUserListResponse", async () => ({
-        ...{ revision: host.revision, response: { users: this.#names } },
+        revision: host.revision,
+        response: { users: this.#names },
       })),
       UserGet: unary(host, "AuthUserGetRequest", "AuthUserGetResponse", async ({ name }) => {
         const user = this.#known(name);

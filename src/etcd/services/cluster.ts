@@ -46,7 +46,9 @@ export function clusterService(
       const peer = addressIn(peerURLs[0] ?? "");
       const id = freeId(members().map((member) => member.id));
       const about = encodeAbout({
-        ...{ peer: formatAddress(peer), client: formatAddress(clientOf(peer)), incarnation: "" },
+        peer: formatAddress(peer),
+        client: formatAddress(clientOf(peer)),
+        incarnation: "",
         ...(isLearner ? {} : { wantsVote: true as const }),
       });
       await change(host, { type: "addLearner", id, about });

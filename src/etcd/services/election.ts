@@ -29,7 +29,9 @@ export function electionService(host: Host): Readonly<Record<string, Method>> {
       return { revision, response: { kv } };
     }),
     Observe: {
-      ...{ request: "LeaderRequest", response: "LeaderResponse", isMany: true },
+      request: "LeaderRequest",
+      response: "LeaderResponse",
+      isMany: true,
       answer(call, bytes, from, to) {
         const { name } = decode("LeaderRequest", bytes, from, to);
         observe(new WaitingLine(name, call, host), call, host).catch((error) => call.refused(errorOf(error)));

@@ -9,7 +9,8 @@ import type { MessageName } from "../messages/schema.ts";
 /** A method whose requests the store answers as they are. */
 export function stored(word: Word, request: MessageName, response: MessageName): Method {
   return {
-    ...{ request, response },
+    request,
+    response,
     answer(call, bytes, from, to) {
       if (to - from > limits.etcdRequestBytesMax) throw tooLarge;
       call.client.ask(word, bytes, from, to, call);
@@ -18,7 +19,8 @@ export function stored(word: Word, request: MessageName, response: MessageName):
 }
 
 const range: Method = {
-  ...{ request: "RangeRequest", response: "RangeResponse" },
+  request: "RangeRequest",
+  response: "RangeResponse",
   answer(call, bytes, from, to) {
     call.client.ask("range", bytes, from, to, call, isSerializable(bytes, from, to));
   },

@@ -13,7 +13,9 @@ export function leaseService(answering: Answering & { newLease(): bigint }): Rec
     }),
     LeaseRevoke: stored("leaserevoke", "LeaseRevokeRequest", "HeaderOnly"),
     LeaseKeepAlive: {
-      ...{ request: "LeaseKeepAliveRequest", response: "LeaseKeepAliveResponse", isMany: true },
+      request: "LeaseKeepAliveRequest",
+      response: "LeaseKeepAliveResponse",
+      isMany: true,
       open: (call) => new KeepAlives(call, answering.answers),
     },
     LeaseTimeToLive: stored("leasetimetolive", "LeaseTimeToLiveRequest", "LeaseTimeToLiveResponse"),

@@ -141,8 +141,12 @@ export class WaitingLine {
   /** Keys of the line in the order in which they were created, up to a revision; 0: all. */
   #read(order: number, limit: bigint, createdMax: bigint): Promise<Replied<"range">> {
     return this.#call.client.request("range", {
-      ...{ key: this.#prefix, range_end: endOfPrefix(this.#prefix), limit },
-      ...{ sort_target: sortCreated, sort_order: order, max_create_revision: createdMax },
+      key: this.#prefix,
+      range_end: endOfPrefix(this.#prefix),
+      limit,
+      sort_target: sortCreated,
+      sort_order: order,
+      max_create_revision: createdMax,
     });
   }
 

@@ -25,7 +25,8 @@ export function maintenanceService(
       return { revision: host.revision, response: { alarms: alarmsOf(server) } };
     }),
     Status: forAllUsers(host, "Nothing", "StatusResponse", async () => ({
-      ...{ revision: host.revision, response: statusOf(server) },
+      revision: host.revision,
+      response: statusOf(server),
     })),
     // Freed room is used again at once, so there is nothing to do.
     Defragment: unary(host, "Nothing", "HeaderOnly", async () => ({ revision: host.revision, response: {} })),
@@ -51,7 +52,9 @@ export function maintenanceService(
       );
     }),
     Snapshot: {
-      ...{ request: "Nothing", response: "SnapshotResponse", isMany: true },
+      request: "Nothing",
+      response: "SnapshotResponse",
+      isMany: true,
       answer: (call) => sendSnapshot(snapshots, call, replica, etcdVersion),
     },
   };

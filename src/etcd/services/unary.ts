@@ -32,7 +32,8 @@ export function unary<Request extends MessageName, Response extends MessageName>
   work: (message: Message<Request>, call: Call) => Promise<Answer<Response>>,
 ): Method {
   return {
-    ...{ request, response },
+    request,
+    response,
     answer(call, bytes, from, to) {
       work(decode(request, bytes, from, to), call).then(
         (answer) => {

@@ -17,7 +17,9 @@ export class WatchService implements WatchHost {
   readonly streams: Set<WatchStream> = new Set();
   readonly methods: Readonly<Record<string, Method>> = {
     Watch: {
-      ...{ request: "WatchRequest", response: "WatchResponse", isMany: true },
+      request: "WatchRequest",
+      response: "WatchResponse",
+      isMany: true,
       open: (call) => new WatchStream(call, this),
     },
   };

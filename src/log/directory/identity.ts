@@ -77,7 +77,11 @@ export async function readIdentity(disk: Disk, directory: string): Promise<Ident
   const { clusterId, nodeId, incarnation, boot, hashKey } = value;
   const { isRestoring, isRecovering, isUnbound, founders, joinedAt, isVoid, isOutdatedCopy } = value;
   return {
-    ...{ clusterId, nodeId, incarnation, boot, hashKey },
+    clusterId,
+    nodeId,
+    incarnation,
+    boot,
+    hashKey,
     ...(isRestoring && { isRestoring }),
     ...(isRecovering && { isRecovering }),
     ...(isUnbound && { isUnbound }),

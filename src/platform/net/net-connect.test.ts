@@ -114,7 +114,10 @@ test("small writes are sent at once, and silence is probed, with TLS and without
   ] as const) {
     const seen = new Recorder(1);
     const stream = systemDialer.connect({
-      ...{ host: "localhost", port, keepAliveMs: 7_000, handler: seen },
+      host: "localhost",
+      port,
+      keepAliveMs: 7_000,
+      handler: seen,
       ...options,
     });
     await seen.connect;

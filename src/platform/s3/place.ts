@@ -37,7 +37,9 @@ export function s3AccessOf(environment: Readonly<Record<string, string | undefin
   const [keyId, secret] = [first("AWS_ACCESS_KEY_ID"), first("AWS_SECRET_ACCESS_KEY")];
   if (keyId === "" || secret === "") return undefined;
   return {
-    ...{ keyId, secret, sessionToken: first("AWS_SESSION_TOKEN") },
+    keyId,
+    secret,
+    sessionToken: first("AWS_SESSION_TOKEN"),
     endpoint: first("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL").replace(/\/+$/, ""),
     region: first("AWS_REGION", "AWS_DEFAULT_REGION") || "us-east-1",
   };

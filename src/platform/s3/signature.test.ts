@@ -6,7 +6,9 @@ import { signedHeaders, type UnsignedRequest } from "./signature.ts";
 const access = {
   keyId: "AKIAIOSFODNN7EXAMPLE",
   secret: "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY",
-  ...{ sessionToken: "", endpoint: "", region: "us-east-1" },
+  sessionToken: "",
+  endpoint: "",
+  region: "us-east-1",
 };
 const host = "examplebucket.s3.amazonaws.com";
 const request = { method: "GET", path: "/", query: {}, headers: { host } };

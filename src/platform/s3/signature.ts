@@ -22,7 +22,10 @@ export async function signedHeaders(
 ): Promise<Record<string, string>> {
   const { SignatureV4 } = await import("@smithy/signature-v4");
   const signer = new SignatureV4({
-    ...{ service: "s3", region, sha256: Sha256, uriEscapePath: false },
+    service: "s3",
+    region,
+    sha256: Sha256,
+    uriEscapePath: false,
     credentials: { accessKeyId: keyId, secretAccessKey: secret, sessionToken },
   });
   const whole = { ...request, protocol: "https:", hostname: request.headers.host! };

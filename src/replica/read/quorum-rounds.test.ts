@@ -5,8 +5,13 @@ import { Batch, Slab } from "../write/batch.ts";
 import { type OwnState, QuorumRounds } from "./quorum-rounds.ts";
 
 const usual: OwnState = {
-  ...{ id: "n2", boot: 1, voters: ["n1", "n2", "n3"], lastIndex: 10, heldIndex: 10 },
-  ...{ configurationIndex: 1, knownConfigurationIndex: 1 },
+  id: "n2",
+  boot: 1,
+  voters: ["n1", "n2", "n3"],
+  lastIndex: 10,
+  heldIndex: 10,
+  configurationIndex: 1,
+  knownConfigurationIndex: 1,
 };
 
 interface Scene {
@@ -66,8 +71,14 @@ test("while this node's own log has newer members, no answer counts, and it tell
   assert.equal(batch.readIndex, Number.POSITIVE_INFINITY);
   rounds.requested({ type: "logEndRequest", from: "n1", to: "n2", boot: 3, round: 7 });
   assert.deepEqual(sent.at(-1), {
-    ...{ type: "logEnd", from: "n2", to: "n1", boot: 3, round: 7 },
-    ...{ lastIndex: 12, heldIndex: 10, configurationIndex: 12 },
+    type: "logEnd",
+    from: "n2",
+    to: "n1",
+    boot: 3,
+    round: 7,
+    lastIndex: 12,
+    heldIndex: 10,
+    configurationIndex: 12,
   });
   scene.own = { ...usual, configurationIndex: 12, knownConfigurationIndex: 12, lastIndex: 12 };
   rounds.begin(false);

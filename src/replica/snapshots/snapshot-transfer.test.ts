@@ -120,7 +120,12 @@ function quiet(): Promise<void> {
 
 function opened(disk: SimDisk, nodeId: string, ofCluster: string): Promise<DataDirectory> {
   return DataDirectory.open({
-    ...{ disk, directory, nodeId, clock: systemClock, random: fixedRandom(), logger: silentLogger },
+    disk,
+    directory,
+    nodeId,
+    clock: systemClock,
+    random: fixedRandom(),
+    logger: silentLogger,
     cluster: { clusterId: ofCluster, hashKey: [1, 2] },
   });
 }
@@ -142,8 +147,16 @@ async function save({ snapshots }: DataDirectory, index: number): Promise<void> 
 
 function metaOf({ keyspaces, revision, now, version }: Engine, index: number): SnapshotMeta {
   return {
-    ...{ format: snapshotFormat, clusterId, hashKey: [1, 2], index, term, revision, timeMs: now },
-    ...{ keys: keyspaces.map(({ records }) => records), sessions: 0, engineVersion: version },
+    format: snapshotFormat,
+    clusterId,
+    hashKey: [1, 2],
+    index,
+    term,
+    revision,
+    timeMs: now,
+    keys: keyspaces.map(({ records }) => records),
+    sessions: 0,
+    engineVersion: version,
     createdWallMs: 0,
   };
 }

@@ -201,7 +201,9 @@ function metaOf(
   const writtenMs = writtenMsOf(state);
   return {
     ...state,
-    ...{ clusterId, hashKey, ...place },
+    clusterId,
+    hashKey,
+    ...place,
     createdWallMs: writtenMs > 0 ? Math.min(writtenMs, clock.wallMs()) : clock.wallMs(),
   };
 }

@@ -93,8 +93,12 @@ export class StateCheck {
     const isOn = intervalMs > 0 && engine.version >= broughtBy.containment && members.length > 1;
     if (!isOn || !consensus.leads || !this.#canHash || !this.#isDue) return;
     const request: StateCheckRequest = {
-      ...{ type: "stateCheckRequest", from: id, to: id, term: consensus.term },
-      ...{ round: ++this.#roundsLed, index: consensus.status().lastIndex },
+      type: "stateCheckRequest",
+      from: id,
+      to: id,
+      term: consensus.term,
+      round: ++this.#roundsLed,
+      index: consensus.status().lastIndex,
     };
     this.#broadcast(request);
     this.requested(request);
@@ -190,8 +194,14 @@ export class StateCheck {
     // A cancelled hash says nothing about the cost of a whole one.
     const knownMs = hash === "" ? Math.max(costMs, this.#reports.get(id)?.costMs ?? 0) : costMs;
     const report: StateHashReport = {
-      ...{ type: "stateHashReport", from: id, to: id },
-      ...{ term, round, hash, costMs: Math.ceil(knownMs), hasCopies: this.#hasCopies },
+      type: "stateHashReport",
+      from: id,
+      to: id,
+      term,
+      round,
+      hash,
+      costMs: Math.ceil(knownMs),
+      hasCopies: this.#hasCopies,
     };
     this.#broadcast(report);
     this.reported(report);

@@ -47,10 +47,19 @@ class Node {
     const first = (): Batch | undefined => (this.#first?.isProposed === false ? this.#first : undefined);
     const queue = Object.defineProperty({ open: { isEmpty: true } }, "unproposed", { get: first });
     this.#proposer = new Proposer({
-      ...{ id: "n1", incarnation: "i", boot: 3, nodeSessionMs: 60_000, clock: this.clock, engine },
-      ...{ time: new ClusterTime(this.clock, engine, false), queue: queue as unknown as WriteQueue },
-      ...{ consensus: () => consensus as unknown as Consensus, isOutOfReach: () => false },
-      ...{ onReads() {}, onTurn() {}, onTerm() {} },
+      id: "n1",
+      incarnation: "i",
+      boot: 3,
+      nodeSessionMs: 60_000,
+      clock: this.clock,
+      engine,
+      time: new ClusterTime(this.clock, engine, false),
+      queue: queue as unknown as WriteQueue,
+      consensus: () => consensus as unknown as Consensus,
+      isOutOfReach: () => false,
+      onReads() {},
+      onTurn() {},
+      onTerm() {},
     });
   }
 

@@ -153,8 +153,14 @@ export class WriteQueue {
   #trace(batch: Batch, endMs: number): void {
     const { sinceMs, tracedMs, committedMs, writes, sealedBytes, index, error, refusal } = batch;
     this.tracer?.trace({
-      ...{ offeredMs: sinceMs, sealedMs: tracedMs, committedMs, endMs },
-      ...{ writes, bytes: sealedBytes, index, error: error ?? refusal },
+      offeredMs: sinceMs,
+      sealedMs: tracedMs,
+      committedMs,
+      endMs,
+      writes,
+      bytes: sealedBytes,
+      index,
+      error: error ?? refusal,
     });
   }
 

@@ -91,7 +91,9 @@ function memberStanding(server: ServerContext, status: NodeStatus, member: Membe
   const own = status.role === "leader" ? status.lastIndex : status.stableIndex;
   const known = id === status.leaderId ? status.commitIndex : 0;
   return {
-    ...{ id, isVoter, name: nodeName(server.parts.clusterId(), id) },
+    id,
+    isVoter,
+    name: nodeName(server.parts.clusterId(), id),
     client: (hasCome ? reachable(about.client) : undefined) ?? (isSelf ? ownAddress(server) : undefined),
     etcd: hasCome ? reachable(about.etcd) : undefined,
     sentinel: hasCome ? reachable(about.sentinel) : undefined,
@@ -123,9 +125,18 @@ function ownAddress({ host, port }: ServerContext): Address | undefined {
 /** The standing of a node with --memory: it leads itself, and its index is the number of its writes. */
 function aloneInMemory(server: ServerContext, id: string): Standing {
   const self: MemberStanding = {
-    ...{ id, isVoter: true, name: nodeName("", id), client: ownAddress(server), etcd: undefined },
-    ...{ sentinel: undefined, http: undefined, peer: undefined, peerPort: 0 },
-    ...{ index: server.replica.store.revision, link: "online", silentMs: 0 },
+    id,
+    isVoter: true,
+    name: nodeName("", id),
+    client: ownAddress(server),
+    etcd: undefined,
+    sentinel: undefined,
+    http: undefined,
+    peer: undefined,
+    peerPort: 0,
+    index: server.replica.store.revision,
+    link: "online",
+    silentMs: 0,
   };
   return { isCluster: false, term: 1, self, leader: self, members: [self] };
 }

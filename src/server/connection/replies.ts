@@ -40,7 +40,10 @@ export class ClientReplies extends ReplyWriter {
   #transactionStartMs = 0;
   /** How the connection answered before the transaction. */
   #before: Pick<ClientState, "db" | "replyMode"> & { readonly protocol: number; readonly muted: boolean } = {
-    ...{ db: 0, replyMode: "on", protocol: 2, muted: false },
+    db: 0,
+    replyMode: "on",
+    protocol: 2,
+    muted: false,
   };
 
   constructor(connection: Connection) {

@@ -46,8 +46,14 @@ export class EvictionLine implements Origin {
     if (this.isFull) return;
     const args = encodeArguments([Buffer.from("kvorum"), Buffer.from(name), ...words]);
     const verdict = this.#replica.submit({
-      ...{ command: commandOf(args), args, db, origin: this },
-      ...{ readMode: "linearizable", readQuorum: 0, readLagMs: 0, writeQuorum: majority },
+      command: commandOf(args),
+      args,
+      db,
+      origin: this,
+      readMode: "linearizable",
+      readQuorum: 0,
+      readLagMs: 0,
+      writeQuorum: majority,
     });
     this.isFull = verdict === FULL;
     // A failed disk refuses the client's write as well, and with a more accurate error than OOM.

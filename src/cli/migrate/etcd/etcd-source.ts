@@ -103,8 +103,11 @@ export class EtcdSource {
     let limit = pageKeysMin;
     for (let from = Buffer.from([0]); ; ) {
       const page = await this.#range({
-        ...{ key: from, range_end: Buffer.from([0]), keys_only: true },
-        ...{ limit: BigInt(limit), revision: BigInt(revision) },
+        key: from,
+        range_end: Buffer.from([0]),
+        keys_only: true,
+        limit: BigInt(limit),
+        revision: BigInt(revision),
       });
       for (const { key, create_revision, mod_revision } of page.kvs)
         keys.push({
@@ -212,8 +215,10 @@ function readUrl(text: string): SourceUrl {
   if (to === undefined) throw new UsageError(example);
   try {
     return {
-      ...{ protocol: protocol.toLowerCase(), to },
-      ...{ user: decodeURIComponent(user), secret: decodeURIComponent(secret) },
+      protocol: protocol.toLowerCase(),
+      to,
+      user: decodeURIComponent(user),
+      secret: decodeURIComponent(secret),
     };
   } catch {
     throw new UsageError(example);

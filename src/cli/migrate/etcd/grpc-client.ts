@@ -92,7 +92,10 @@ export class GrpcClient {
       if (this.#failure !== undefined) throw this.#failure;
       this.#waiting.add(reject);
       const stream = this.#session.request({
-        ...{ ":method": "POST", ":path": path, "content-type": "application/grpc", te: "trailers" },
+        ":method": "POST",
+        ":path": path,
+        "content-type": "application/grpc",
+        te: "trailers",
         ...(this.token !== "" && { token: this.token }),
       });
       const parts: Buffer[] = [];

@@ -101,7 +101,10 @@ function listInSlices(x: Execution, begin: Listing["begin"], write: Listing["wri
   const { elements } = hash;
   const isOver = x.keyspace.expiredNow();
   answerInSlices(x, elements, {
-    ...{ from: 0, to: elements.count, advice: "use HSCAN", begin },
+    from: 0,
+    to: elements.count,
+    advice: "use HSCAN",
+    begin,
     write: (out, pack) => {
       if (!isOver(pack.deadlineAt(pack.at))) write(out, pack);
     },

@@ -236,8 +236,14 @@ const tooManyBytes = `TOO_LARGE SORT may read ${limits.sortBytesMax} bytes throu
 function readOptions(x: Execution): SortOptions | undefined {
   const { args } = x;
   const options: SortOptions = {
-    ...{ isDescending: false, isAlpha: false, offset: 0, count: -1, by: undefined, isUnsorted: false },
-    ...{ gets: [], store: 0 },
+    isDescending: false,
+    isAlpha: false,
+    offset: 0,
+    count: -1,
+    by: undefined,
+    isUnsorted: false,
+    gets: [],
+    store: 0,
   };
   for (let i = 2; i < args.count; i++) {
     const left = args.count - i - 1;

@@ -139,7 +139,11 @@ const ofSubcommand = "Allowing first-arg of a subcommand is not supported";
 
 /** Number of channels in the arguments of a command; -1: all arguments. */
 const channelsOf: Readonly<Record<string, number>> = {
-  ...{ publish: 1, spublish: 1, subscribe: -1, ssubscribe: -1, psubscribe: -1 },
+  publish: 1,
+  spublish: 1,
+  subscribe: -1,
+  ssubscribe: -1,
+  psubscribe: -1,
 };
 
 /** What a command must be allowed to do with a key, by its use in Redis' words. */

@@ -12,8 +12,16 @@ import { SortedSet } from "./sorted-set.ts";
 
 /** PROBE key: runs the function that the test has set, in the place of a handler. */
 const row: CommandRow = {
-  ...{ name: "probe", arity: 2, flags: ["write"], keys: [1, 1, 1], group: "string", since: "kvorum" },
-  ...{ summary: "Runs a function of a test", complexity: "O(1)", syntax: "key", route: "write" },
+  name: "probe",
+  arity: 2,
+  flags: ["write"],
+  keys: [1, 1, 1],
+  group: "string",
+  since: "kvorum",
+  summary: "Runs a function of a test",
+  complexity: "O(1)",
+  syntax: "key",
+  route: "write",
 };
 let task: (x: Execution) => void = () => {};
 (stringRows as CommandRow[]).push(row);

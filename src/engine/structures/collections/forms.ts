@@ -26,8 +26,14 @@ export interface FormLimits {
  * So they are a part of the state, and answers by them are the same on all members.
  */
 export const usualForms: Readonly<FormLimits> = {
-  ...{ hashEntries: 512, hashBytes: 64, intsetEntries: 512, setEntries: 128, setBytes: 64 },
-  ...{ zsetEntries: 128, zsetBytes: 64, listSize: -2 },
+  hashEntries: 512,
+  hashBytes: 64,
+  intsetEntries: 512,
+  setEntries: 128,
+  setBytes: 64,
+  zsetEntries: 128,
+  zsetBytes: 64,
+  listSize: -2,
 };
 
 /** Redis' name for the form that a collection would have there under these limits. */

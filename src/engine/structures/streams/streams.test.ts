@@ -7,8 +7,15 @@ import type { Execution } from "../../executor/execution.ts";
 
 /** TIRE: takes so much work that the transaction around it is undone. */
 const row: CommandRow = {
-  ...{ name: "tire", arity: 1, flags: ["write"], group: "string", since: "kvorum" },
-  ...{ summary: "Takes much work", complexity: "O(1)", syntax: "", route: "write" },
+  name: "tire",
+  arity: 1,
+  flags: ["write"],
+  group: "string",
+  since: "kvorum",
+  summary: "Takes much work",
+  complexity: "O(1)",
+  syntax: "",
+  route: "write",
 };
 const run = (x: Execution): void => {
   x.work = 1e9;

@@ -87,11 +87,13 @@ export const etcdRows: readonly CommandRow[] = [
       },
       {
         ...read("roles", "Lists the roles with their key ranges", "O(N) where N is the number of users"),
-        ...{ arity: 2, syntax: "" },
+        arity: 2,
+        syntax: "",
       },
       {
         ...write("roleadd", "Creates a role with its key ranges", "O(N) where N is the number of users"),
-        ...{ arity: 4, syntax: "name ranges" },
+        arity: 4,
+        syntax: "name ranges",
       },
     ],
   },

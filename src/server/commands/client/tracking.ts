@@ -60,7 +60,11 @@ export function endTracking({ state, server }: Pick<ClientContext, "state" | "se
 /** Reads what stands behind ON or OFF, or returns an error. */
 function readOptions({ server }: ClientContext, args: Arguments): Options | string {
   const options: Options = {
-    ...{ redirect: 0, isBroadcast: false, optsIn: false, optsOut: false, noLoop: false },
+    redirect: 0,
+    isBroadcast: false,
+    optsIn: false,
+    optsOut: false,
+    noLoop: false,
     prefixes: [],
   };
   for (let i = 3; i < args.count; i++) {

@@ -41,7 +41,9 @@ function add(connection: ClientContext, args: Arguments): void {
   else {
     const peer = { ...client, port: peerPortFor(client.port) };
     const about = encodeAbout({
-      ...{ peer: formatAddress(peer), client: formatAddress(client), incarnation: "" },
+      peer: formatAddress(peer),
+      client: formatAddress(client),
+      incarnation: "",
       ...(isLearner ? {} : { wantsVote: true as const }),
     });
     administer(connection, (admin) => admin.changeMembers({ type: "addLearner", id, about }));

@@ -28,9 +28,14 @@ function figuresOf(server: ServerContext): Figures {
   let keys = 0;
   for (let db = 0; db < limits.databases; db++) keys += replica.store.keyspace(db).keys;
   return {
-    ...{ used, keys, peak: Math.max(used, stats.peakBytes), empty: server.budget.programBytes },
-    ...{ resident: parts.process.residentBytes(), dataset: replica.store.residentBytes },
-    ...{ clients: clientMemory.bytes, most: settings.maxmemoryBytes },
+    used,
+    keys,
+    peak: Math.max(used, stats.peakBytes),
+    empty: server.budget.programBytes,
+    resident: parts.process.residentBytes(),
+    dataset: replica.store.residentBytes,
+    clients: clientMemory.bytes,
+    most: settings.maxmemoryBytes,
   };
 }
 
