@@ -1,11 +1,12 @@
+import { family } from "../family.ts";
 import type { CommandRow } from "../row.ts";
 
 /** `queuedSince`: the engine version that brings users. */
-const own = { group: "server", since: "6.0.0", route: "local", queuedSince: 7 } as const;
+const own = { since: "6.0.0", route: "local", queuedSince: 7 } as const;
 const forAll = { ...own, flags: ["noscript", "loading", "stale"] } as const;
 const forAdmins = { ...own, flags: ["admin", "noscript", "loading", "stale"] } as const;
 
-export const aclRows: readonly CommandRow[] = [
+export const aclRows: readonly CommandRow[] = family("server", [
   {
     ...own,
     name: "acl",
@@ -124,4 +125,4 @@ export const aclRows: readonly CommandRow[] = [
       },
     ],
   },
-];
+]);

@@ -1,13 +1,13 @@
+import { type FamilyRow, family } from "../family.ts";
 import type { CommandFlag, CommandRow } from "../row.ts";
 
 const flags: readonly CommandFlag[] = ["admin", "noscript", "no_multi"];
 
-function row(name: string, arity: number, syntax: string, summary: string, complexity: string): CommandRow {
+function row(name: string, arity: number, syntax: string, summary: string, complexity: string): FamilyRow {
   return {
     name,
     arity,
     flags,
-    group: "server",
     since: "kvorum",
     summary,
     complexity,
@@ -17,7 +17,7 @@ function row(name: string, arity: number, syntax: string, summary: string, compl
 }
 
 /** Commands that `kvorum backup` sends to a node. */
-export const backupRows: readonly CommandRow[] = [
+export const backupRows: readonly CommandRow[] = family("server", [
   {
     ...row("backup", -2, "", "Reads a backup from a node", "Depends on the subcommand"),
     subcommands: [
@@ -39,4 +39,4 @@ export const backupRows: readonly CommandRow[] = [
       row("end", 3, "id", "Ends a backup", "O(1)"),
     ],
   },
-];
+]);

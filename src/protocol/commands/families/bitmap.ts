@@ -1,56 +1,49 @@
+import { family } from "../family.ts";
 import { keyUseOfBitfield } from "../key-use.ts";
 import type { CommandRow } from "../row.ts";
 
 /** Commands on single bits of strings. */
-export const bitmapRows: readonly CommandRow[] = [
+export const bitmapRows: readonly CommandRow[] = family("bitmap", [
   {
     name: "setbit",
     arity: 4,
     flags: ["write", "denyoom"],
     keys: [1, 1, 1],
     keyUse: ["RW access update"],
-    group: "bitmap",
     since: "2.2.0",
     summary: "Sets one bit of a value and tells what it was",
     complexity: "O(1)",
     syntax: "key offset value",
-    route: "write",
   },
   {
     name: "getbit",
     arity: 3,
     flags: ["readonly", "fast"],
     keys: [1, 1, 1],
-    group: "bitmap",
     since: "2.2.0",
     summary: "Gets one bit of a value",
     complexity: "O(1)",
     syntax: "key offset",
-    route: "read",
   },
   {
     name: "bitcount",
     arity: -2,
     flags: ["readonly"],
     keys: [1, 1, 1],
-    group: "bitmap",
     since: "2.6.0",
     summary: "Counts the bits that are 1 in a value, or in a part of it",
     complexity: "O(N) where N is the length of the part",
     syntax: "key [start end [BYTE | BIT]]",
-    route: "read",
   },
   {
     name: "bitpos",
     arity: -3,
     flags: ["readonly"],
     keys: [1, 1, 1],
-    group: "bitmap",
     since: "2.8.7",
     summary: "Finds the first bit that is 0, or 1, in a value or in a part of it",
     complexity: "O(N) where N is the length of the part",
     syntax: "key bit [start [end [BYTE | BIT]]]",
-    route: "read",
   },
   {
     name: "bitop",
@@ -58,7 +51,6 @@ export const bitmapRows: readonly CommandRow[] = [
     flags: ["write", "denyoom"],
     keys: [2, -1, 1],
     keyUse: ["OW update", "RO access"],
-    group: "bitmap",
     since: "2.6.0",
     summary:
       "Joins the bits of several values by AND, OR or XOR, or turns those of one over, and stores the result",
@@ -73,7 +65,6 @@ export const bitmapRows: readonly CommandRow[] = [
     keys: [1, 1, 1],
     keyUse: ["RW access update variable_flags"],
     keyUseByOptions: keyUseOfBitfield,
-    group: "bitmap",
     since: "3.2.0",
     summary: "Reads, sets and increments whole numbers of any width at any bit of a value",
     complexity: "O(N) where N is the number of operations",
@@ -86,11 +77,10 @@ export const bitmapRows: readonly CommandRow[] = [
     arity: -2,
     flags: ["readonly", "fast"],
     keys: [1, 1, 1],
-    group: "bitmap",
     since: "6.0.0",
     summary: "Reads whole numbers of any width at any bit of a value",
     complexity: "O(N) where N is the number of operations",
     syntax: "key [GET encoding offset [GET encoding offset ...]]",
     route: "read",
   },
-];
+]);

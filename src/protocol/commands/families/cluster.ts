@@ -1,12 +1,13 @@
+import { family } from "../family.ts";
 import type { CommandRow } from "../row.ts";
 
-const asked = { group: "cluster", route: "local", flags: ["stale"], syntax: "" } as const;
-const mode = { group: "cluster", route: "local", complexity: "O(1)" } as const;
+const asked = { route: "local", flags: ["stale"], syntax: "" } as const;
+const mode = { route: "local", complexity: "O(1)" } as const;
 const own = { ...mode, since: "kvorum", flags: ["stale", "fast"] } as const;
 const ofMembers = "O(N) where N is the number of members";
 
 /** Commands of Redis Cluster clients. A kvorum cluster answers as one shard, whose slots all belong to the leader. */
-export const clusterRows: readonly CommandRow[] = [
+export const clusterRows: readonly CommandRow[] = family("cluster", [
   {
     ...asked,
     name: "cluster",
@@ -146,4 +147,4 @@ export const clusterRows: readonly CommandRow[] = [
       },
     ],
   },
-];
+]);

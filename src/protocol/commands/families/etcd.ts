@@ -1,30 +1,29 @@
+import { type FamilyRow, family } from "../family.ts";
 import type { CommandFlag, CommandRow } from "../row.ts";
 
 const flags: readonly CommandFlag[] = ["admin", "noscript", "no_multi"];
-const shared = { group: "cluster", since: "kvorum", arity: 3, syntax: "request" } as const;
+const shared = { since: "kvorum", arity: 3, syntax: "request" } as const;
 
-function read(name: string, summary: string, complexity: string): CommandRow {
+function read(name: string, summary: string, complexity: string): FamilyRow {
   return { ...shared, name, summary, complexity, flags: ["readonly", ...flags], route: "read" };
 }
 
-function write(name: string, summary: string, complexity: string): CommandRow {
+function write(name: string, summary: string, complexity: string): FamilyRow {
   return { ...shared, name, summary, complexity, flags: ["write", "denyoom", ...flags], route: "write" };
 }
 
 /** A write that a full store takes, as etcd does: clients must be able to make room, and to keep their leases. */
-function upkeep(name: string, summary: string, complexity: string): CommandRow {
+function upkeep(name: string, summary: string, complexity: string): FamilyRow {
   return { ...write(name, summary, complexity), flags: ["write", ...flags] };
 }
 
 /** Commands by which a node passes on the requests of etcd's clients. */
-export const etcdRows: readonly CommandRow[] = [
+export const etcdRows: readonly CommandRow[] = family("cluster", [
   {
     name: "etcd",
     arity: -2,
     flags: ["no_multi"],
-    group: "cluster",
     since: "kvorum",
-    route: "local",
     summary: "Carries out requests of etcd's API, in Protocol Buffers",
     complexity: "Depends on the subcommand",
     syntax: "",
@@ -33,9 +32,7 @@ export const etcdRows: readonly CommandRow[] = [
         name: "help",
         arity: 2,
         flags: ["loading", "stale", "no_multi"],
-        group: "cluster",
         since: "kvorum",
-        route: "local",
         summary: "Lists the subcommands of ETCD",
         complexity: "O(1)",
         syntax: "",
@@ -97,4 +94,4 @@ export const etcdRows: readonly CommandRow[] = [
       },
     ],
   },
-];
+]);

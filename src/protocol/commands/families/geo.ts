@@ -1,13 +1,13 @@
+import { family } from "../family.ts";
 import type { CommandRow } from "../row.ts";
 
-export const geoRows: readonly CommandRow[] = [
+export const geoRows: readonly CommandRow[] = family("geo", [
   {
     name: "geoadd",
     arity: -5,
     flags: ["write", "denyoom"],
     keys: [1, 1, 1],
     keyUse: ["RW update"],
-    group: "geo",
     since: "3.2.0",
     summary: "Adds places, or moves them",
     complexity: "O(log N) for each place where N is the number of all places",
@@ -19,19 +19,16 @@ export const geoRows: readonly CommandRow[] = [
     arity: -4,
     flags: ["readonly"],
     keys: [1, 1, 1],
-    group: "geo",
     since: "3.2.0",
     summary: "Tells how far two places are apart",
     complexity: "O(1)",
     syntax: "key member1 member2 [M | KM | FT | MI]",
-    route: "read",
   },
   {
     name: "geohash",
     arity: -2,
     flags: ["readonly"],
     keys: [1, 1, 1],
-    group: "geo",
     since: "3.2.0",
     summary: "Gets the geohashes of places, by which other programs know them",
     complexity: "O(1) for each member",
@@ -43,7 +40,6 @@ export const geoRows: readonly CommandRow[] = [
     arity: -2,
     flags: ["readonly"],
     keys: [1, 1, 1],
-    group: "geo",
     since: "3.2.0",
     summary: "Gets the longitudes and latitudes of places",
     complexity: "O(1) for each member",
@@ -55,14 +51,12 @@ export const geoRows: readonly CommandRow[] = [
     arity: -7,
     flags: ["readonly"],
     keys: [1, 1, 1],
-    group: "geo",
     since: "6.2.0",
     summary: "Finds the places in a circle or in a box",
     complexity:
       "O(N + log M) where N is the number of places in the cells around the area and M the number of all places",
     syntax:
       "key <FROMMEMBER member | FROMLONLAT longitude latitude> <BYRADIUS radius <M | KM | FT | MI> | BYBOX width height <M | KM | FT | MI>> [ASC | DESC] [COUNT count [ANY]] [WITHCOORD] [WITHDIST] [WITHHASH]",
-    route: "read",
   },
   {
     name: "geosearchstore",
@@ -70,14 +64,12 @@ export const geoRows: readonly CommandRow[] = [
     flags: ["write", "denyoom"],
     keys: [1, 2, 1],
     keyUse: ["OW update", "RO access"],
-    group: "geo",
     since: "6.2.0",
     summary: "Stores the places in a circle or in a box as a new sorted set",
     complexity:
       "O(N + log M) where N is the number of places in the cells around the area and M the number of all places",
     syntax:
       "destination source <FROMMEMBER member | FROMLONLAT longitude latitude> <BYRADIUS radius <M | KM | FT | MI> | BYBOX width height <M | KM | FT | MI>> [ASC | DESC] [COUNT count [ANY]] [STOREDIST]",
-    route: "write",
   },
   {
     name: "georadius",
@@ -86,28 +78,24 @@ export const geoRows: readonly CommandRow[] = [
     keys: [1, 1, 1],
     storeWords: ["STORE", "STOREDIST"],
     keyUse: ["RO access"],
-    group: "geo",
     since: "3.2.0",
     summary: "Finds the places around a place, and may store them",
     complexity:
       "O(N + log M) where N is the number of places in the cells around the area and M the number of all places",
     syntax:
       "key longitude latitude radius <M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count [ANY]] [ASC | DESC] [STORE key] [STOREDIST key]",
-    route: "write",
   },
   {
     name: "georadius_ro",
     arity: -6,
     flags: ["readonly"],
     keys: [1, 1, 1],
-    group: "geo",
     since: "3.2.10",
     summary: "Finds the places around a place",
     complexity:
       "O(N + log M) where N is the number of places in the cells around the area and M the number of all places",
     syntax:
       "key longitude latitude radius <M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count [ANY]] [ASC | DESC]",
-    route: "read",
   },
   {
     name: "georadiusbymember",
@@ -116,27 +104,23 @@ export const geoRows: readonly CommandRow[] = [
     keys: [1, 1, 1],
     storeWords: ["STORE", "STOREDIST"],
     keyUse: ["RO access"],
-    group: "geo",
     since: "3.2.0",
     summary: "Finds the places around a member, and may store them",
     complexity:
       "O(N + log M) where N is the number of places in the cells around the area and M the number of all places",
     syntax:
       "key member radius <M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count [ANY]] [ASC | DESC] [STORE key] [STOREDIST key]",
-    route: "write",
   },
   {
     name: "georadiusbymember_ro",
     arity: -5,
     flags: ["readonly"],
     keys: [1, 1, 1],
-    group: "geo",
     since: "3.2.10",
     summary: "Finds the places around a member",
     complexity:
       "O(N + log M) where N is the number of places in the cells around the area and M the number of all places",
     syntax:
       "key member radius <M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count [ANY]] [ASC | DESC]",
-    route: "read",
   },
-];
+]);

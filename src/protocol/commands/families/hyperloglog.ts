@@ -1,14 +1,14 @@
+import { family } from "../family.ts";
 import type { CommandRow } from "../row.ts";
 
 /** Commands that estimate how many different elements they have seen. */
-export const hyperloglogRows: readonly CommandRow[] = [
+export const hyperloglogRows: readonly CommandRow[] = family("hyperloglog", [
   {
     name: "pfadd",
     arity: -2,
     flags: ["write", "denyoom", "fast"],
     keys: [1, 1, 1],
     keyUse: ["RW insert"],
-    group: "hyperloglog",
     since: "2.8.9",
     summary: "Adds elements to a HyperLogLog, creating the key where it is absent",
     complexity: "O(N) where N is the number of elements",
@@ -22,7 +22,6 @@ export const hyperloglogRows: readonly CommandRow[] = [
     flags: ["readonly"],
     keys: [1, -1, 1],
     keyUse: ["RW access"],
-    group: "hyperloglog",
     since: "2.8.9",
     summary: "Estimates how many different elements were added to one or several HyperLogLogs together",
     complexity: "O(N) where N is the number of keys",
@@ -35,7 +34,6 @@ export const hyperloglogRows: readonly CommandRow[] = [
     flags: ["write", "denyoom"],
     keys: [1, -1, 1],
     keyUse: ["RW access insert", "RO access"],
-    group: "hyperloglog",
     since: "2.8.9",
     summary: "Adds all that other HyperLogLogs have seen to one of them",
     complexity: "O(N) where N is the number of keys",
@@ -48,23 +46,19 @@ export const hyperloglogRows: readonly CommandRow[] = [
     flags: ["write", "denyoom", "admin"],
     keys: [2, 2, 1],
     keyUse: ["RW access"],
-    group: "hyperloglog",
     since: "2.8.9",
     summary: "Shows the inside of a HyperLogLog: GETREG, DECODE, ENCODING, or converts it: TODENSE",
     complexity: "O(1)",
     syntax: "subcommand key",
-    route: "write",
   },
   {
     name: "pfselftest",
     arity: 1,
     flags: ["admin"],
-    group: "hyperloglog",
     since: "2.8.9",
     summary: "Tests the estimates of HyperLogLogs",
     complexity: "O(1)",
     syntax: "",
-    route: "local",
     queuedSince: 4,
   },
-];
+]);

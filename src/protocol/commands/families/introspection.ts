@@ -1,35 +1,31 @@
+import { family } from "../family.ts";
 import type { CommandRow } from "../row.ts";
 
 /** COMMAND: what programs can ask about commands. */
-export const introspectionRows: readonly CommandRow[] = [
+export const introspectionRows: readonly CommandRow[] = family("server", [
   {
     name: "command",
     arity: -1,
     flags: ["loading", "stale"],
-    group: "server",
     since: "2.8.13",
     summary: "Describes all commands",
     complexity: "O(N) where N is the number of commands",
     syntax: "",
-    route: "local",
     categories: ["connection"],
     subcommands: [
       {
         name: "count",
         arity: 2,
         flags: ["loading", "stale"],
-        group: "server",
         since: "2.8.13",
         summary: "Counts the commands",
         complexity: "O(1)",
         syntax: "",
-        route: "local",
       },
       {
         name: "docs",
         arity: -2,
         flags: ["loading", "stale"],
-        group: "server",
         since: "7.0.0",
         summary: "Gives the documentation of commands",
         complexity: "O(N) where N is the number of commands to look up",
@@ -40,7 +36,6 @@ export const introspectionRows: readonly CommandRow[] = [
         name: "getkeys",
         arity: -4,
         flags: ["loading", "stale"],
-        group: "server",
         since: "2.8.13",
         summary: "Finds the keys in a command",
         complexity: "O(N) where N is the number of arguments of the command",
@@ -51,7 +46,6 @@ export const introspectionRows: readonly CommandRow[] = [
         name: "getkeysandflags",
         arity: -4,
         flags: ["loading", "stale"],
-        group: "server",
         since: "7.0.0",
         summary: "Finds the keys in a command and what it does with them",
         complexity: "O(N) where N is the number of arguments of the command",
@@ -62,18 +56,15 @@ export const introspectionRows: readonly CommandRow[] = [
         name: "help",
         arity: 2,
         flags: ["loading", "stale"],
-        group: "server",
         since: "5.0.0",
         summary: "Lists the subcommands of COMMAND",
         complexity: "O(1)",
         syntax: "",
-        route: "local",
       },
       {
         name: "info",
         arity: -2,
         flags: ["loading", "stale"],
-        group: "server",
         since: "2.8.13",
         summary: "Describes the given commands, or all",
         complexity: "O(N) where N is the number of commands to look up",
@@ -84,13 +75,11 @@ export const introspectionRows: readonly CommandRow[] = [
         name: "list",
         arity: -2,
         flags: ["loading", "stale"],
-        group: "server",
         since: "7.0.0",
         summary: "Lists the names of the commands",
         complexity: "O(N) where N is the number of commands",
         syntax: "[FILTERBY <MODULE module-name | ACLCAT category | PATTERN pattern>]",
-        route: "local",
       },
     ],
   },
-];
+]);

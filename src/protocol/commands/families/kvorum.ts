@@ -1,11 +1,12 @@
+import { family } from "../family.ts";
 import type { CommandFlag, CommandRow } from "../row.ts";
 
-const own = { group: "cluster", since: "kvorum", route: "local" } as const;
+const own = { since: "kvorum", route: "local" } as const;
 const ofMembers = { ...own, route: "write", isOfMembers: true } as const;
 const flags: readonly CommandFlag[] = ["admin", "noscript", "no_multi"];
 
 /** Commands for operators, which `kvorum status`, `kvorum member` and `kvorum transfer` send. */
-export const kvorumRows: readonly CommandRow[] = [
+export const kvorumRows: readonly CommandRow[] = family("cluster", [
   {
     ...own,
     name: "kvorum",
@@ -209,4 +210,4 @@ export const kvorumRows: readonly CommandRow[] = [
       },
     ],
   },
-];
+]);

@@ -1,6 +1,7 @@
+import { family } from "../family.ts";
 import type { CommandRow } from "../row.ts";
 
-const own = { group: "generic", since: "kvorum" } as const;
+const own = { since: "kvorum" } as const;
 /** The name of a lock counts as its key, for ACL and for clients that route by keys. */
 const named = {
   ...own,
@@ -10,7 +11,7 @@ const named = {
 const write = { ...named, arity: 4, syntax: "key lease", route: "write" } as const;
 
 /** Locks that leases hold: engine/commands/locks.ts, and server/commands/lock.ts for the wait. */
-export const lockRows: readonly CommandRow[] = [
+export const lockRows: readonly CommandRow[] = family("generic", [
   {
     ...own,
     name: "lock",
@@ -80,4 +81,4 @@ export const lockRows: readonly CommandRow[] = [
       },
     ],
   },
-];
+]);

@@ -1,9 +1,10 @@
+import { family } from "../family.ts";
 import type { CommandRow } from "../row.ts";
 
-const own = { group: "generic", since: "kvorum" } as const;
+const own = { since: "kvorum" } as const;
 
 /** Keys in order, their changes, and keys that end with their owner. */
-export const orderedRows: readonly CommandRow[] = [
+export const orderedRows: readonly CommandRow[] = family("generic", [
   {
     ...own,
     name: "range",
@@ -133,4 +134,4 @@ export const orderedRows: readonly CommandRow[] = [
       },
     ],
   },
-];
+]);

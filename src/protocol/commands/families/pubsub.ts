@@ -1,3 +1,4 @@
+import { family } from "../family.ts";
 import type { CommandRow } from "../row.ts";
 
 /** The engine version with which PUBLISH and its like may stand in a transaction: `applications` in engine/version.ts. */
@@ -5,7 +6,6 @@ const queuedSince = 7;
 
 const subscribing = {
   flags: ["pubsub", "noscript", "loading", "stale"],
-  group: "pubsub",
   complexity: "O(N) where N is the number of channels or patterns",
   route: "local",
   queuedSince,
@@ -13,7 +13,6 @@ const subscribing = {
 
 const showing = {
   flags: ["pubsub", "loading", "stale"],
-  group: "pubsub",
   route: "local",
   queuedSince,
 } as const satisfies Partial<CommandRow>;
@@ -21,7 +20,7 @@ const showing = {
 const shardChannels = { keys: [1, -1, 1], keyUse: ["not_key"] } as const satisfies Partial<CommandRow>;
 
 /** Messages from clients to clients. */
-export const pubsubRows: readonly CommandRow[] = [
+export const pubsubRows: readonly CommandRow[] = family("pubsub", [
   {
     name: "subscribe",
     whileSubscribed: true,
@@ -82,13 +81,11 @@ export const pubsubRows: readonly CommandRow[] = [
     name: "publish",
     arity: 3,
     flags: ["pubsub", "loading", "stale", "fast"],
-    group: "pubsub",
     since: "2.0.0",
     summary: "Sends a message to all subscribers of a channel, at all members",
     complexity: "O(N+M) where N is the number of subscribers and M the number of patterns that may match",
     syntax: "channel message",
     publishes: "channel",
-    route: "local",
     queuedSince,
   },
   {
@@ -97,25 +94,21 @@ export const pubsubRows: readonly CommandRow[] = [
     flags: ["pubsub", "loading", "stale", "fast"],
     keys: [1, 1, 1],
     keyUse: ["not_key"],
-    group: "pubsub",
     since: "7.0.0",
     summary: "Sends a message to all subscribers of a shard channel, at all members",
     complexity: "O(N) where N is the number of subscribers",
     syntax: "shardchannel message",
     publishes: "shard",
-    route: "local",
     queuedSince,
   },
   {
     name: "pubsub",
     arity: -2,
     flags: [],
-    group: "pubsub",
     since: "2.8.0",
     summary: "Tells who has subscribed to what",
     complexity: "Depends on the subcommand",
     syntax: "",
-    route: "local",
     queuedSince,
     subcommands: [
       {
@@ -175,4 +168,4 @@ export const pubsubRows: readonly CommandRow[] = [
       },
     ],
   },
-];
+]);

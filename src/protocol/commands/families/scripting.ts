@@ -1,6 +1,7 @@
+import { family } from "../family.ts";
 import type { CommandFlag, CommandRow, KeyUse } from "../row.ts";
 
-const shared = { group: "scripting", complexity: "Depends on the script" } as const;
+const shared = { complexity: "Depends on the script" } as const;
 /** The engine version that brings the commands which the connection answers. */
 const queuedSince = 7;
 const flags: readonly CommandFlag[] = [
@@ -27,7 +28,7 @@ const reads = { ...runs, keyUse: reading, flags: readingFlags, route: "read" } a
 const changesFunctions = { ...shared, since: "7.0.0", flags: ["write", known], route: "write" } as const;
 
 /** Lua scripts and functions: src/engine/scripts. */
-export const scriptingRows: readonly CommandRow[] = [
+export const scriptingRows: readonly CommandRow[] = family("scripting", [
   {
     ...runs,
     name: "eval",
@@ -265,4 +266,4 @@ export const scriptingRows: readonly CommandRow[] = [
       },
     ],
   },
-];
+]);

@@ -1,13 +1,14 @@
+import { family } from "../family.ts";
 import type { Command, CommandFlag, CommandRow } from "../row.ts";
 
 const flags: readonly CommandFlag[] = ["write", "noscript", "no_multi"];
-const own = { group: "transactions", since: "kvorum", complexity: "O(1)" } as const;
+const own = { since: "kvorum", complexity: "O(1)" } as const;
 
 /** Number of arguments of SESSION ID before the write. */
 export const numberArguments = 5;
 
 /** Commands for writes that are applied exactly once, however often a client sends them: engine/commands/sessions.ts. */
-export const sessionRows: readonly CommandRow[] = [
+export const sessionRows: readonly CommandRow[] = family("transactions", [
   {
     ...own,
     name: "session",
@@ -62,7 +63,7 @@ export const sessionRows: readonly CommandRow[] = [
       },
     ],
   },
-];
+]);
 
 /** Whether SESSION ID may number a command: a write or EXEC. Reads need no number, since repeating them is harmless. */
 export function mayBeNumbered({ isWrite, insideMulti, flags }: Command): boolean {

@@ -1,11 +1,11 @@
+import { family } from "../family.ts";
 import type { CommandRow } from "../row.ts";
 
-export const transactionsRows: readonly CommandRow[] = [
+export const transactionsRows: readonly CommandRow[] = family("transactions", [
   {
     name: "multi",
     arity: 1,
     flags: ["noscript", "loading", "stale", "fast", "allow_busy"],
-    group: "transactions",
     since: "1.2.0",
     summary: "Begins a transaction: the commands that follow are queued",
     complexity: "O(1)",
@@ -17,7 +17,6 @@ export const transactionsRows: readonly CommandRow[] = [
     name: "exec",
     arity: 1,
     flags: ["noscript", "loading", "stale", "skip_slowlog"],
-    group: "transactions",
     since: "1.2.0",
     summary: "Carries out the queued commands of a transaction at once",
     complexity: "Depends on the commands in the transaction",
@@ -30,7 +29,6 @@ export const transactionsRows: readonly CommandRow[] = [
     arity: -5,
     flags: ["readonly", "noscript", "fast"],
     keys: [1, -1, 5],
-    group: "transactions",
     since: "kvorum",
     summary:
       "Within MULTI: carries out the commands behind it only if all conditions hold, and gives 1; else those behind ELSE, and gives 0",
@@ -43,19 +41,16 @@ export const transactionsRows: readonly CommandRow[] = [
     name: "else",
     arity: 1,
     flags: ["readonly", "noscript", "fast"],
-    group: "transactions",
     since: "kvorum",
     summary: "Begins the commands that are carried out if the conditions of IF do not hold",
     complexity: "O(1)",
     syntax: "",
-    route: "read",
     insideMulti: "branch",
   },
   {
     name: "discard",
     arity: 1,
     flags: ["noscript", "loading", "stale", "fast", "allow_busy"],
-    group: "transactions",
     since: "2.0.0",
     summary: "Drops the queued commands of a transaction",
     complexity: "O(N) where N is the number of queued commands",
@@ -69,7 +64,6 @@ export const transactionsRows: readonly CommandRow[] = [
     flags: ["noscript", "loading", "stale", "fast", "allow_busy"],
     keys: [1, -1, 1],
     keyUse: ["RO"],
-    group: "transactions",
     since: "2.2.0",
     summary: "Makes the next EXEC depend on keys being unchanged",
     complexity: "O(N) where N is the number of keys",
@@ -81,11 +75,10 @@ export const transactionsRows: readonly CommandRow[] = [
     name: "unwatch",
     arity: 1,
     flags: ["noscript", "loading", "stale", "fast", "allow_busy"],
-    group: "transactions",
     since: "2.2.0",
     summary: "Forgets all watched keys",
     complexity: "O(1)",
     syntax: "",
     route: "transaction",
   },
-];
+]);
