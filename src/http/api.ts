@@ -1,41 +1,45 @@
 /**
- * What the page and a node say to each other. The page's own sources (../../page) import these types, so both are checked against the
- * same words. Times are in ms since 1970 by the clock of the node that tells them, unless their name says otherwise.
+ * The types of the HTTP API between the dashboard and a node. The dashboard imports them too, so both sides
+ * are checked against the same definitions. Unless a name says otherwise, timestamps are Unix milliseconds by
+ * the responding node's clock.
  */
 
 import type { Alarm } from "../base/health.ts";
 
-/** GET /api/overview?since=MS&event=NUMBER: a node, its cluster as it sees it, and what is new since an earlier answer. */
+/**
+ * The response to GET /api/overview?since=MS&event=NUMBER: the node's state, its view of the cluster, and the
+ * samples and events since an earlier response.
+ */
 export interface Overview {
   readonly nowMs: number;
   readonly id: string;
   readonly version: string;
   readonly startedMs: number;
   readonly role: "leader" | "follower" | "candidate" | "learner" | "loading";
-  /** Why this node cannot take reads and writes; "": it can. */
+  /** The reason why this node cannot serve reads and writes. Empty if it is ready. */
   readonly trouble: string;
   /** Conditions of this node that need attention. Absent in releases before 0.2.0. */
   readonly alarms?: readonly Alarm[];
   readonly cluster: ClusterFacts;
-  readonly figures: Figures;
+  readonly figures: NodeMetrics;
   readonly samples: readonly Sample[];
-  /** The number of the last event. */
+  /** The sequence number of the latest event. */
   readonly lastEvent: number;
-  readonly events: readonly Happening[];
+  readonly events: readonly ClusterEvent[];
 }
 
 export interface ClusterFacts {
-  /** "" for a node that belongs to none. */
+  /** The cluster ID. Empty if the node does not belong to a cluster. */
   readonly id: string;
   readonly term: number;
   /** Undefined while no leader is known. */
   readonly leader?: string;
-  /** Voters that have a write on their disks before it is answered. */
+  /** The number of voters that must have a write on disk before it is acknowledged. */
   readonly writeQuorum: number;
   readonly readMode: "linearizable" | "quorum" | "stale";
-  /** Voters that a read in the mode "quorum" asks. */
+  /** The number of voters that a read consults in "quorum" mode. */
   readonly readQuorum: number;
-  /** False: everything is in memory only. */
+  /** False if the data is kept in memory only. */
   readonly isDurable: boolean;
   readonly members: readonly MemberFacts[];
 }
@@ -43,16 +47,16 @@ export interface ClusterFacts {
 export interface MemberFacts {
   readonly id: string;
   readonly isVoter: boolean;
-  /** HOST:PORT for clients, and for browsers, as far as they are known. */
+  /** The member's client address and HTTP address as HOST:PORT, if known. */
   readonly client?: string;
   readonly http?: string;
-  /** A place is kept for this member, and it has not come yet. */
+  /** Whether the member has been added to the cluster but has not joined yet. */
   readonly isAwaited: boolean;
   /** Whether the answering node has a connection to this member. Absent in releases before 0.2.0. */
   readonly isConnected?: boolean;
   /** The alarms that this member has reported to the answering node. Absent in releases before 0.2.0. */
   readonly alarms?: readonly Alarm[];
-  /** The rest is known to the leader alone. */
+  /** The state of replication to this member. Only the leader reports this field and the following ones. */
   readonly link?: "online" | "loading" | "lost";
   readonly silentMs?: number;
   readonly lagEntries?: number;
@@ -60,44 +64,51 @@ export interface MemberFacts {
   readonly lagMs?: number;
 }
 
-export interface Figures {
+export interface NodeMetrics {
   readonly commitIndex: number;
   readonly appliedIndex: number;
   readonly lastIndex: number;
   readonly keys: number;
-  /** Memory of the keys and their values. */
+  /** Memory used by keys and values. */
   readonly dataBytes: number;
-  /** Memory in use, with that of the process and its clients. */
+  /** Total memory in use, including process overhead and client buffers. */
   readonly usedBytes: number;
-  /** 0: no limit. */
+  /** The memory limit (maxmemory), or 0 for no limit. */
   readonly usedBytesMax: number;
   readonly clients: number;
   readonly clientsMax: number;
   readonly logBytes: number;
-  /** "ok", "none" for a node without a disk, or the code of the error that has stopped all writing. */
+  /**
+   * The disk state: "ok", "none" for an in-memory node, or the code of the error that has stopped all writes.
+   */
   readonly disk: string;
-  /** When the last snapshot was finished; 0: never. */
+  /** When the last snapshot finished, or 0 if there has been none. */
   readonly snapshotMs: number;
 }
 
-/** What happened within one second. */
+/** The metrics of one second. */
 export interface Sample {
   readonly atMs: number;
-  /** Commands that were carried out, and those that were answered with an error. */
+  /** The number of commands executed. `errors` is the number of error replies. */
   readonly commands: number;
   readonly errors: number;
-  /** Half of all writes, and 99 of 100, were answered within so many ms; null: there was none. */
+  /**
+   * The median write latency in milliseconds; `slowWriteMs` is the p99. Both are null if there were no
+   * writes.
+   */
   readonly writeMs: number | null;
   readonly slowWriteMs: number | null;
-  /** The disk took so many ms for 99 of 100 writes of the log; null: there was none. */
+  /** The p99 latency of log writes to disk in milliseconds, or null if there were none. */
   readonly diskMs: number | null;
 }
 
-/** Something that an operator wants to know of afterwards. */
-export interface Happening {
-  /** Counts what has happened at this node. A happening that goes on gets a new number each time. */
+/** An entry in the dashboard's event list, such as an election or a disk failure. */
+export interface ClusterEvent {
+  /**
+   * The event's sequence number on this node. A recurring event gets a new number each time it is updated.
+   */
   readonly number: number;
-  /** Names what happened: members that tell of one event give it one key. */
+  /** Identifies the event. All members that report the same event use the same key. */
   readonly key: string;
   readonly atMs: number;
   readonly kind: "leader" | "member" | "snapshot" | "disk" | "refusal" | "node";
@@ -105,20 +116,23 @@ export interface Happening {
   readonly text: string;
 }
 
-/** A word of a command, or a text in a reply. Bytes that are no UTF-8 are in base64. */
+/** A command argument or a string in a reply. Bytes that are not valid UTF-8 are base64-encoded. */
 export type Text = string | { readonly base64: string };
 
-/** POST /api/commands: carries out commands one after the other, with the rights of the user who is logged in. */
+/**
+ * The body of POST /api/commands, which executes commands in order with the permissions of the logged-in
+ * user.
+ */
 export interface CommandsRequest {
   readonly db?: number;
   readonly commands: readonly (readonly Text[])[];
 }
 
-export interface CommandsAnswer {
+export interface CommandsResponse {
   readonly replies: readonly Value[];
 }
 
-/** A reply of RESP3 in JSON. Sets are arrays, and integers beyond 2^53 are decimal texts. */
+/** A RESP3 reply as JSON. Sets become arrays, and integers beyond 2^53 become decimal strings. */
 export type Value =
   | null
   | boolean
@@ -129,14 +143,14 @@ export type Value =
   | { readonly error: string };
 
 /**
- * POST /api/follow takes a CommandsRequest, too. The answer has a line of JSON for each reply, and for each message that is pushed later,
- * until the page closes the connection.
+ * One line of the response to POST /api/follow, which also takes a `CommandsRequest`. The response has a JSON
+ * line for each reply and each later push message, until the client closes the connection.
  */
 export type FollowLine = { readonly reply: Value } | { readonly push: readonly Value[] };
 
-/** The answer to whatever was refused. */
+/** The response body of a rejected request. */
 export interface Refusal {
   readonly error: string;
-  /** A name and a password would help. */
+  /** Whether logging in could make the request succeed. */
   readonly needsLogin: boolean;
 }

@@ -6,18 +6,18 @@ import { type Reply, ReplyError } from "../protocol/reply.ts";
 import type { RequestArgument } from "../protocol/request-encoder.ts";
 import { loginOf, senderOf } from "../server/access/http-login.ts";
 import type { ServerContext } from "../server/context.ts";
-import type { CommandsAnswer, CommandsRequest, FollowLine, Text } from "./api.ts";
+import type { CommandsRequest, CommandsResponse, FollowLine, Text } from "./api.ts";
 import { InnerClient } from "./inner-client.ts";
 import { bytesOf, isObject, isText, jsonOf } from "./json.ts";
 import { Refused } from "./refused.ts";
 import { isAtHome } from "./visitor.ts";
 
-/** Carries out the commands of a request by HTTP. Rejects with Refused. */
+/** Executes the commands in an HTTP request. Rejects with `HttpError`. */
 export async function answerCommands(
   server: ServerContext,
   request: IncomingMessage,
   stream: Stream,
-): Promise<CommandsAnswer> {
+): Promise<CommandsResponse> {
   const { db = 0, commands } = await wishIn(server, request, stream);
   const client = new InnerClient(server, stream, () => client.close(pushes));
   const tooLate = server.clock.after(limits.httpCommandMsMax, () => client.close(late));
@@ -33,7 +33,10 @@ export async function answerCommands(
   }
 }
 
-/** Carries out commands, and goes on with what they have pushed: a line of JSON for each message, until the page has heard enough. */
+/**
+ * Executes the commands in an HTTP request, then streams their replies and push messages as JSON lines until
+ * the client disconnects.
+ */
 export async function follow(
   server: ServerContext,
   request: IncomingMessage,
@@ -43,7 +46,7 @@ export async function follow(
   const { db = 0, commands } = await wishIn(server, request, stream);
   const tell = (line: FollowLine): void => {
     response.write(`${JSON.stringify(line)}\n`);
-    // The page may follow again from where it was.
+    // Disconnect a client that reads too slowly. It can reconnect and resume where it left off.
     if (response.writableLength > limits.httpUnreadBytesMax) response.destroy();
   };
   let early: (readonly Reply[])[] | undefined = [];
@@ -61,7 +64,10 @@ export async function follow(
   early = undefined;
 }
 
-/** Gives a client the rights of the user who sends a request. Rejects with Refused if that is nobody. */
+/**
+ * Authenticates `client` as the user who sent `request`, and selects `db`. Rejects with `HttpError` if that
+ * fails.
+ */
 async function logIn(
   server: ServerContext,
   client: InnerClient,
@@ -87,7 +93,10 @@ async function logIn(
   if (select instanceof ReplyError) throw new Refused(400, select.message);
 }
 
-/** Reads the body of a request. Only pages of this node can send this type without asking first. */
+/**
+ * Reads and validates the request body. Requiring a JSON content type forces a CORS preflight for
+ * cross-origin requests.
+ */
 async function wishIn(
   server: ServerContext,
   request: IncomingMessage,

@@ -1,31 +1,34 @@
 import { limits } from "../base/limits.ts";
 import type { Clock } from "../platform/clock.ts";
-import type { Happening } from "./api.ts";
+import type { ClusterEvent } from "./api.ts";
 
-export type News = Omit<Happening, "number" | "atMs">;
+export type News = Omit<ClusterEvent, "number" | "atMs">;
 
-/** The latest things that have happened. One that goes on is kept once, at its last time. */
+/**
+ * A bounded list of recent cluster events. A recurring event is stored once, with the time of its latest
+ * occurrence.
+ */
 export class Happenings {
   readonly #clock: Clock;
-  /** By key, in the order in which they happened. */
-  readonly #all = new Map<string, Happening>();
+  /** The events by key, in chronological order. */
+  readonly #all = new Map<string, ClusterEvent>();
   #last = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /** The number of the last one. */
+  /** The sequence number of the latest event. */
   get last(): number {
     return this.#last;
   }
 
-  get(key: string): Happening | undefined {
+  get(key: string): ClusterEvent | undefined {
     return this.#all.get(key);
   }
 
-  /** What happened after the event with this number, the oldest first. */
-  since(number: number): Happening[] {
+  /** Returns the events with a sequence number greater than `number`, oldest first. */
+  since(number: number): ClusterEvent[] {
     return [...this.#all.values()].filter((one) => one.number > number);
   }
 

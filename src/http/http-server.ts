@@ -9,9 +9,9 @@ import { type Access, accessOf, loginChallenge } from "../server/access/http-log
 import { unreadiness } from "../server/cluster/readiness.ts";
 import type { ServerContext } from "../server/context.ts";
 import { answerCommands, follow } from "./commands.ts";
+import { pageFile, pageHeaders } from "./dashboard-files.ts";
 import { metricsOf } from "./metrics.ts";
 import { Observer } from "./observer.ts";
-import { pageFile, pageHeaders } from "./page-files.ts";
 import { Refused } from "./refused.ts";
 import { isFromOwnPage } from "./visitor.ts";
 
@@ -22,9 +22,12 @@ interface Answer {
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-/** Serves monitoring and the page of the cluster by HTTP. */
+/** The HTTP server for health checks, metrics and the dashboard. */
 export class HttpServer {
-  /** Where browsers reach this port; undefined until it listens, or if nobody else could connect there. */
+  /**
+   * The address that browsers use to reach this port. Undefined before `listen`, or if it is a wildcard
+   * address and none was announced.
+   */
   address: Address | undefined;
   readonly #server: ServerContext;
   readonly #http: Server;
@@ -43,11 +46,15 @@ export class HttpServer {
       },
       (request, response) => void this.#serve(request, response),
     );
-    // The connections come from elsewhere, but the server's clock for slow requests starts when it begins to listen.
+    // Connections are injected from our own listener, but Node.js only starts enforcing request timeouts on
+    // the "listening" event.
     this.#http.emit("listening");
   }
 
-  /** Opens the port, and returns its number. `announced` is where browsers reach it, if that is another address. */
+  /**
+   * Starts listening and returns the port. `announced` is the address that browsers use, if it differs from
+   * the listen address.
+   */
   async listen({ host, port }: Address, announced: Address | undefined): Promise<number> {
     this.#listener = await this.#server.parts.net.listen({
       host,
@@ -80,7 +87,10 @@ export class HttpServer {
     return bridge;
   }
 
-  /** Closes the oldest connection of the host that has the most. If the newest were refused, one host could make all probes fail. */
+  /**
+   * Closes the oldest connection of the host that has the most connections. Rejecting new connections instead
+   * would let one host make all health checks fail.
+   */
   #makeRoom(): void {
     const counts = new Map<string, number>();
     for (const { remoteAddress } of this.#streams.values()) {
@@ -143,7 +153,10 @@ export class HttpServer {
     }
   }
 
-  /** Answers the page; undefined: the answer is under way. */
+  /**
+   * Handles a dashboard API request. Returns undefined if the response is being streamed or the connection
+   * has closed.
+   */
   async #answerPage(
     path: string,
     request: IncomingMessage,
@@ -177,7 +190,10 @@ export class HttpServer {
     }
   }
 
-  /** Supervisors have no certificate, so their two pages are answered without TLS whatever the port asks of others. */
+  /**
+   * Serves /healthz and /readyz over plain HTTP even if the port requires TLS, because health probes have no
+   * client certificate.
+   */
   #answerProbe(first: Buffer): string | undefined {
     const [, page] = /^GET \/(healthz|readyz)[ ?]/.exec(first.toString("latin1", 0, 16)) ?? [];
     if (page === undefined) return undefined;
@@ -196,7 +212,7 @@ export class HttpServer {
   }
 }
 
-/** An answer alone shows that the process works. */
+/** The liveness response. Responding at all shows that the process is working. */
 const healthy: Answer = { status: 200, text: "ok\n" };
 
 function json(value: unknown, status = 200): Answer {
@@ -208,7 +224,7 @@ function refusalOf(error: unknown): Answer {
   return { status: 500, text: `${error instanceof Error ? error.message : String(error)}\n` };
 }
 
-/** Lets the page of another member ask, with a login. */
+/** CORS preflight headers that let the dashboard served by another member send authenticated requests. */
 const preflight = {
   "access-control-allow-headers": "authorization, content-type",
   "access-control-allow-methods": "GET, POST",

@@ -13,8 +13,9 @@ interface Waiting {
 }
 
 /**
- * A client without a socket. The node serves it like any other one: with the rights of its user, a line in CLIENT LIST, and all bounds.
- * So a request by HTTP can do what a client of Redis can do, and no more.
+ * An in-process client without a socket. The node treats it like any other client: ACL permissions and all
+ * limits apply, and it appears in CLIENT LIST. An HTTP request can therefore do exactly what a Redis client
+ * can.
  */
 export class InnerClient implements Stream {
   readonly remoteAddress: string;
@@ -28,14 +29,14 @@ export class InnerClient implements Stream {
   readonly #waiting = new Fifo<Waiting>();
   #unread: Buffer = nothing;
   #isPaused = false;
-  /** Bytes of replies since the last call. */
+  /** The number of reply bytes received since the last `call`. */
   #replyBytes = 0;
   #end: Error | undefined;
-  /** Why the node has not taken this client. */
+  /** The error with which the node rejected this connection, if any. */
   #refusal: Refused | undefined;
   #whenClosed: () => void = () => {};
 
-  /** `from`: the connection on which the request came. `pushed` takes messages that answer no command. */
+  /** `from` is the connection that the HTTP request arrived on. `pushed` receives push messages. */
   constructor(server: ServerContext, from: Stream, pushed: (message: readonly Reply[]) => void) {
     this.#server = server;
     this.#pushed = pushed;
@@ -45,7 +46,7 @@ export class InnerClient implements Stream {
     this.#handler = server.accept(this);
   }
 
-  /** Carries out commands one after the other. Rejects when the connection ends before all are answered. */
+  /** Executes commands in order. Rejects if the connection closes before all replies have arrived. */
   call(commands: readonly (readonly RequestArgument[])[]): Promise<readonly Reply[]> {
     const replies = commands.map(
       () =>
@@ -60,18 +61,19 @@ export class InnerClient implements Stream {
     return Promise.all(replies);
   }
 
-  /** Ends the connection; commands that wait end with it. `why`: the error for calls that are not answered. */
+  /** Closes the connection and rejects all pending commands with `why`. */
   close(why: Error = this.#refusal ?? ended): void {
     if (this.#end !== undefined) return;
     this.#end = why;
     this.#unread = nothing;
     for (let one = this.#waiting.shift(); one !== undefined; one = this.#waiting.shift()) one.reject(why);
-    // The connection may be in the middle of its work.
+    // Defer the notification, because the server-side connection may be in the middle of processing a
+    // command.
     this.#server.clock.nextTurn(() => this.#handler.closed(undefined));
     this.#whenClosed();
   }
 
-  /** Calls `action` when the connection ends, or at once if it has. */
+  /** Calls `action` when the connection closes, or immediately if it is already closed. */
   whenClosed(action: () => void): void {
     if (this.#end === undefined) this.#whenClosed = action;
     else action();
@@ -107,7 +109,8 @@ export class InnerClient implements Stream {
 
   resume(): void {
     this.#isPaused = false;
-    // The connection expects no bytes within one of its own calls: a socket brings none then.
+    // Defer delivery: like a real socket, never deliver bytes from within a call made by the connection
+    // handler.
     if (this.#unread.length > 0) this.#server.clock.nextTurn(() => this.#feed());
   }
 
@@ -122,12 +125,12 @@ export class InnerClient implements Stream {
   #take(reply: Reply): void {
     const waiting = this.#waiting.shift();
     if (waiting !== undefined) waiting.resolve(reply);
-    // Nothing was asked yet: too many clients are connected.
+    // An error that arrives before any request means that the client limit has been reached.
     else if (reply instanceof ReplyError)
       this.#refusal = new Refused(503, reply.message.replace(/^[A-Z]+ /, ""));
   }
 
-  /** Hands over as many bytes at a time as a socket would, until the connection wants no more for now. */
+  /** Delivers request bytes in socket-sized chunks until the handler applies backpressure. */
   #feed(): void {
     while (this.#unread.length > 0 && !this.#isPaused) {
       const part = this.#unread.subarray(0, limits.turnBytesMax);

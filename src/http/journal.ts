@@ -2,20 +2,20 @@ import { version } from "../base/version.ts";
 import type { Trouble } from "../replica/contract.ts";
 import { type MemberStanding, type Standing, standingOf } from "../server/cluster/standing.ts";
 import type { ServerContext } from "../server/context.ts";
-import type { Happening } from "./api.ts";
+import type { ClusterEvent } from "./api.ts";
 import { Happenings } from "./happenings.ts";
 import { type Refusals, refusalsOf } from "./refusals.ts";
 
 /**
- * Writes down what happens in the cluster, as this node sees it, each thing with its reason. It compares the state that INFO and the
- * metrics show with the one at the look before.
+ * Records cluster events and their causes as seen by this node. It detects events by polling the state that
+ * INFO and the metrics expose, and comparing it with the previous poll.
  */
 export class Journal {
-  readonly happenings: Happenings;
+  readonly events: Happenings;
   readonly #server: ServerContext;
   readonly #id: string;
   #standing: Standing | undefined;
-  /** The last leader, also while there is none. */
+  /** The most recent leader. It is kept while the cluster has no leader. */
   #leader: string | undefined;
   #leaderlessMs: number | undefined;
   #trouble = "";
@@ -26,13 +26,16 @@ export class Journal {
   constructor(server: ServerContext) {
     this.#server = server;
     this.#id = server.parts.nodeId;
-    this.happenings = new Happenings(server.clock);
+    this.events = new Happenings(server.clock);
     this.#snapshotMs = server.replica.persistence?.lastSaveMs ?? 0;
     this.#refusals = refusalsOf(server);
-    this.#tell("start", "node", "plain", `${this.#id} has started (kvorum ${version})`);
+    this.#tell("start", "node", "plain", `${this.#id} started (kvorum ${version})`);
   }
 
-  /** Called often: an election takes a fraction of a second. */
+  /**
+   * Checks for state changes. Must be called frequently, because an election takes only a fraction of a
+   * second.
+   */
   look(): void {
     const [before, now] = [this.#standing, standingOf(this.#server)];
     if (now !== undefined) {
@@ -45,15 +48,18 @@ export class Journal {
     this.#lookAtSnapshots();
   }
 
-  /** Called now and then: what was refused for one reason is one thing, with a number that grows. */
+  /**
+   * Checks the rejection counters. All rejections with the same reason are merged into one event with a
+   * running count.
+   */
   lookAtRefusals(): void {
     const now = refusalsOf(this.#server);
     for (const [reason, { count, text }] of now) {
       const added = count - (this.#refusals.get(reason)?.count ?? 0);
       if (added <= 0) continue;
       const key = `${this.#id} ${reason}`;
-      const sum = added + Number.parseInt(this.happenings.get(key)?.text ?? "0", 10);
-      this.happenings.tell({ key, kind: "refusal", grade: "bad", text: `${sum} ${text}` });
+      const sum = added + Number.parseInt(this.events.get(key)?.text ?? "0", 10);
+      this.events.tell({ key, kind: "refusal", grade: "bad", text: `${sum} ${text}` });
     }
     this.#refusals = now;
   }
@@ -62,10 +68,10 @@ export class Journal {
     const nowMs = this.#server.clock.monotonicMs();
     this.#leaderlessMs ??= nowMs;
     const key = `no leader ${term}`;
-    // Most elections are over sooner, and need no line of their own.
-    if (nowMs - this.#leaderlessMs < leaderlessMsMin || this.happenings.get(key) !== undefined) return;
-    const text = "No leader: writes wait until a majority of the voters hear each other";
-    this.happenings.tell({ key, kind: "leader", grade: "bad", text });
+    // Most elections finish quickly and do not need a "no leader" event.
+    if (nowMs - this.#leaderlessMs < leaderlessMsMin || this.events.get(key) !== undefined) return;
+    const text = "No leader: writes wait until a majority of the voters can reach each other";
+    this.events.tell({ key, kind: "leader", grade: "bad", text });
   }
 
   #lookAtLeader({ term }: Standing, leader: string): void {
@@ -73,13 +79,13 @@ export class Journal {
     this.#leaderlessMs = undefined;
     this.#leader = leader;
     if (before === leader && this.#standing?.term === term) return;
-    let text = `${leader} leads`;
+    let text = `${leader} is the leader`;
     if (before !== undefined && before !== leader)
       text += this.#server.replica.status?.isHandedOver
-        ? `: ${before} has handed over to it`
-        : `: the others did not hear ${before} any more`;
-    // All members tell of the same election.
-    this.happenings.tell({ key: `term ${term}`, kind: "leader", grade: "good", text });
+        ? `: ${before} transferred leadership`
+        : `: the cluster lost contact with ${before}`;
+    // The key contains only the term, so that all members report an election under the same key.
+    this.events.tell({ key: `term ${term}`, kind: "leader", grade: "good", text });
   }
 
   #lookAtMembers(before: Standing, now: Standing): void {
@@ -88,10 +94,14 @@ export class Journal {
     for (const [id, member] of current) {
       const was = old.get(id);
       if (was === undefined)
-        this.#member(id, "good", `${id} is a member now${member.isVoter ? "" : ", without a vote"}`);
+        this.#member(id, "good", `${id} joined the cluster${member.isVoter ? "" : " as a learner"}`);
       else if (was.isVoter !== member.isVoter)
-        this.#member(id, "good", member.isVoter ? `${id} has caught up, and votes` : `${id} votes no longer`);
-      // Only a leader knows whom it reaches.
+        this.#member(
+          id,
+          "good",
+          member.isVoter ? `${id} caught up and is now a voter` : `${id} is no longer a voter`,
+        );
+      // Only the leader knows the replication state of other members.
       if (leads && was !== undefined && was.link !== member.link) this.#lookAtLink(was, member);
     }
     for (const id of old.keys())
@@ -99,24 +109,23 @@ export class Journal {
   }
 
   #lookAtLink({ link: before }: MemberStanding, { id, link }: MemberStanding): void {
-    if (link === "lost") this.#tell(`link ${id}`, "member", "bad", `${id} does not answer the leader`);
+    if (link === "lost") this.#tell(`link ${id}`, "member", "bad", `${id} is unreachable from the leader`);
     else if (link === "loading")
-      this.#tell(`link ${id}`, "member", "plain", `${id} lags behind the log, and gets a snapshot`);
-    else if (before !== "online")
-      this.#tell(`link ${id}`, "member", "good", `${id} follows the leader again`);
+      this.#tell(`link ${id}`, "member", "plain", `${id} is too far behind and is receiving a snapshot`);
+    else if (before !== "online") this.#tell(`link ${id}`, "member", "good", `${id} is replicating again`);
   }
 
-  /** All members tell of the same change in the same words. */
-  #member(id: string, grade: Happening["grade"], text: string): void {
+  /** Records a membership change, using the same key and text on every member. */
+  #member(id: string, grade: ClusterEvent["grade"], text: string): void {
     const place = this.#server.replica.status?.configurationIndex ?? 0;
-    this.happenings.tell({ key: `members ${id} ${place}`, kind: "member", grade, text });
+    this.events.tell({ key: `members ${id} ${place}`, kind: "member", grade, text });
   }
 
   #lookAtTrouble(): void {
     const text = textOf(this.#server.replica.trouble);
     if (text === this.#trouble) return;
     this.#trouble = text;
-    if (text === "") this.#tell("trouble", "disk", "good", `${this.#id} takes writes again`);
+    if (text === "") this.#tell("trouble", "disk", "good", `${this.#id} accepts writes again`);
     else this.#tell("trouble", "disk", "bad", `${this.#id}: ${text}`);
   }
 
@@ -125,17 +134,22 @@ export class Journal {
     if (persistence === undefined) return;
     const { lastSaveMs, lastSaveOk } = persistence;
     if (lastSaveMs > this.#snapshotMs && this.#snapshotMs > 0)
-      this.#tell("snapshot", "snapshot", "plain", `${this.#id} has written a snapshot`);
+      this.#tell("snapshot", "snapshot", "plain", `${this.#id} wrote a snapshot`);
     else if (!lastSaveOk && this.#snapshotOk)
-      this.#tell("snapshot", "snapshot", "bad", `${this.#id} could not write a snapshot: its log says why`);
+      this.#tell(
+        "snapshot",
+        "snapshot",
+        "bad",
+        `${this.#id} could not write a snapshot: see its log for the cause`,
+      );
     this.#snapshotMs = lastSaveMs;
     this.#snapshotOk = lastSaveOk;
   }
 
-  /** Something of which no other member tells. */
-  #tell(what: string, kind: Happening["kind"], grade: Happening["grade"], text: string): void {
+  /** Records an event that only this node reports. */
+  #tell(what: string, kind: ClusterEvent["kind"], grade: ClusterEvent["grade"], text: string): void {
     const key = `${this.#id} ${what} ${this.#server.clock.wallMs()}`;
-    this.happenings.tell({ key, kind, grade, text });
+    this.events.tell({ key, kind, grade, text });
   }
 }
 
@@ -143,7 +157,10 @@ function byId({ members }: Standing): ReadonlyMap<string, MemberStanding> {
   return new Map(members.map((member) => [member.id, member]));
 }
 
-/** Why writes are refused; "" while they are not, and while the node loads its data or looks for a leader. */
+/**
+ * Returns the disk problem (MISCONF) that causes writes to be rejected, or "" if there is none. Loading and
+ * elections do not count.
+ */
 function textOf(trouble: Trouble | undefined): string {
   const text = trouble?.everything ?? trouble?.everyWrite ?? trouble?.growth ?? "";
   return text.startsWith("MISCONF ") ? text.slice("MISCONF ".length) : "";

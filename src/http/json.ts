@@ -2,13 +2,13 @@ import { isUtf8 } from "node:buffer";
 import { type Reply, ReplyError, Verbatim } from "../protocol/reply.ts";
 import type { Text, Value } from "./api.ts";
 
-/** A reply as JSON can hold it. */
+/** Converts a reply to its JSON representation. */
 export function jsonOf(reply: Reply): Value {
   if (Buffer.isBuffer(reply)) return isUtf8(reply) ? reply.toString() : { base64: reply.toString("base64") };
   if (reply instanceof ReplyError) return { error: reply.message };
   if (reply instanceof Verbatim) return reply.text;
   if (typeof reply === "bigint") return `${reply}`;
-  // JSON has no word for them.
+  // JSON cannot represent infinity or NaN.
   if (typeof reply === "number" && !Number.isFinite(reply))
     return reply > 0 ? "inf" : reply < 0 ? "-inf" : "nan";
   if (reply instanceof Map) return { pairs: [...reply].map(([key, value]) => [jsonOf(key), jsonOf(value)]) };

@@ -9,7 +9,7 @@ import { lastSaveMs } from "../server/commands/persistence.ts";
 import type { ServerContext } from "../server/context.ts";
 import { endedConnectionsOf } from "./refusals.ts";
 
-/** All figures of a node, for Prometheus. docs/operations/monitoring.md says which of them call for action. */
+/** Renders all metrics of a node for Prometheus. docs/operations/monitoring.md lists the ones to alert on. */
 export function metricsOf(server: ServerContext): string {
   const text = new MetricsText();
   aboutProcess(text, server);
@@ -27,21 +27,18 @@ function aboutProcess(text: MetricsText, server: ServerContext): void {
   const { parts, stats, loop } = server;
   const { user, system } = parts.process.cpuSeconds();
   text
-    .gauge("kvorum_info", "The release that runs, and the id of the node.", [
-      1,
-      { version, node: parts.nodeId },
-    ])
-    .gauge("kvorum_ready", "Whether the node takes reads and writes.", [unreadiness(server) === ""])
-    .gauge("process_start_time_seconds", "When the process started, in seconds since 1970.", [
+    .gauge("kvorum_info", "The running version and the node ID.", [1, { version, node: parts.nodeId }])
+    .gauge("kvorum_ready", "Whether the node serves reads and writes.", [unreadiness(server) === ""])
+    .gauge("process_start_time_seconds", "Start time of the process, in Unix seconds.", [
       stats.startedWallMs / 1000,
     ])
-    .counter("process_cpu_seconds_total", "Processor time that the process has used.", [user + system])
-    .gauge("process_resident_memory_bytes", "Memory of the process.", [parts.process.residentBytes()])
-    .gauge(
-      "kvorum_event_loop_delay_seconds_max",
-      "The longest time for which all clients had to wait, in the last minute or so.",
-      [loop.recentDelayMsMax / 1000],
-    );
+    .counter("process_cpu_seconds_total", "Total user and system CPU time.", [user + system])
+    .gauge("process_resident_memory_bytes", "Resident memory size of the process.", [
+      parts.process.residentBytes(),
+    ])
+    .gauge("kvorum_event_loop_delay_seconds_max", "Longest event loop delay in about the last minute.", [
+      loop.recentDelayMsMax / 1000,
+    ]);
 }
 
 function aboutClients(text: MetricsText, server: ServerContext): void {
@@ -49,30 +46,32 @@ function aboutClients(text: MetricsText, server: ServerContext): void {
   const blocked = [...clients.values()].filter(({ isBlocked }) => isBlocked).length;
   text
     .gauge("kvorum_clients", "Connected clients.", [clients.size])
-    .gauge("kvorum_clients_max", "How many clients may be connected: maxclients.", [settings.maxclients])
-    .gauge("kvorum_clients_blocked", "Clients that wait in BLPOP or another command that blocks.", [blocked])
-    .gauge("kvorum_clients_memory_bytes", "Memory of requests and replies under way.", [clientMemory.bytes])
-    .counter("kvorum_connections_total", "Connections of clients.", [stats.acceptedClients])
+    .gauge("kvorum_clients_max", "Maximum number of connected clients (maxclients).", [settings.maxclients])
+    .gauge("kvorum_clients_blocked", "Clients waiting in a blocking command such as BLPOP.", [blocked])
+    .gauge("kvorum_clients_memory_bytes", "Memory used by in-flight requests and replies.", [
+      clientMemory.bytes,
+    ])
+    .counter("kvorum_connections_total", "Client connections accepted.", [stats.acceptedClients])
     .counter(
       "kvorum_connections_ended_total",
-      "Connections that the node has refused or cut off, by reason.",
+      "Connections rejected or closed by the node, by reason.",
       ...endedConnectionsOf(server).map(([reason, count]): Sample => [count, { reason }]),
     )
     .counter(
       "kvorum_logins_failed_total",
-      "Logins at any port that have failed: by a wrong name or password, or since too many others waited.",
+      "Failed logins on all ports, by reason: wrong credentials or too many pending logins.",
       [stats.wrongLogins, { reason: "wrong" }],
       [stats.busyLogins, { reason: "busy" }],
     )
     .gauge(
       "kvorum_certificate_expiry_time_seconds",
-      "When the certificates in a file for TLS expire, in seconds since 1970.",
+      "Expiry time of the certificates in each TLS file, in Unix seconds.",
       ...Object.entries(server.parts.tls?.certificates.expiryMs ?? {}).map(
         ([file, ms]): Sample => [ms / 1000, { file }],
       ),
     )
-    .counter("kvorum_received_bytes_total", "Bytes from clients.", [stats.receivedBytes])
-    .counter("kvorum_sent_bytes_total", "Bytes to clients.", [stats.sentBytes])
+    .counter("kvorum_received_bytes_total", "Bytes received from clients.", [stats.receivedBytes])
+    .counter("kvorum_sent_bytes_total", "Bytes sent to clients.", [stats.sentBytes])
     .gauge("kvorum_pubsub_channels", "Channels that have subscribers.", [messages.topics.channel.size])
     .gauge("kvorum_pubsub_patterns", "Patterns that have subscribers.", [messages.topics.pattern.size]);
 }
@@ -81,25 +80,21 @@ function aboutCommands(text: MetricsText, { stats, replica }: ServerContext): vo
   const byCommand = (counts: Float64Array): Sample[] =>
     commands.flatMap(({ id, fullName }) => (counts[id]! > 0 ? [[counts[id]!, { command: fullName }]] : []));
   text
-    .counter("kvorum_commands_total", "Commands that were carried out.", ...byCommand(stats.calls))
-    .counter(
-      "kvorum_commands_failed_total",
-      "Commands that were answered with an error.",
-      ...byCommand(stats.failed),
-    )
+    .counter("kvorum_commands_total", "Commands executed.", ...byCommand(stats.calls))
+    .counter("kvorum_commands_failed_total", "Commands that returned an error.", ...byCommand(stats.failed))
     .counter(
       "kvorum_commands_refused_total",
-      "Commands that were refused before they began.",
+      "Commands rejected before execution.",
       ...byCommand(stats.rejected),
     )
     .counter(
       "kvorum_errors_total",
-      "Errors that clients got, by the first word.",
+      "Error replies, by error code.",
       ...[...stats.errors].map(([code, count]): Sample => [count, { code }]),
     )
     .histogram(
       "kvorum_command_duration_seconds",
-      "Time that the node has spent on a command. Small fast commands are estimated from a part of them.",
+      "Command execution time. Small, fast commands are sampled.",
       ...commands.flatMap(({ id, fullName }) => {
         const times = stats.durations[id];
         return times === undefined ? [] : [[times, { command: fullName }] as const];
@@ -108,7 +103,7 @@ function aboutCommands(text: MetricsText, { stats, replica }: ServerContext): vo
   if (replica.writeTimes === undefined) return;
   text.histogram(
     "kvorum_write_duration_seconds",
-    "Time from a write until enough members have it on their disks and it is answered.",
+    "Write latency, until a quorum has the write on disk and it is acknowledged.",
     [replica.writeTimes],
   );
 }
@@ -127,22 +122,24 @@ function aboutData(text: MetricsText, server: ServerContext): void {
     )
     .gauge(
       "kvorum_keys_with_expiry",
-      "Keys that have a time to live, by database.",
+      "Keys with a TTL, by database.",
       ...filled.map(({ db, expires }): Sample => [expires, { db: `${db}` }]),
     )
-    .gauge("kvorum_revision", "How many changes the data has had.", [store.revision])
-    .gauge("kvorum_memory_data_bytes", "Memory of the data.", [store.residentBytes])
-    .gauge("kvorum_memory_used_bytes", "Memory in use, as it counts for maxmemory.", [server.usedBytes()])
-    .gauge("kvorum_memory_max_bytes", "The setting maxmemory; 0: no limit.", [settings.maxmemoryBytes])
-    .counter("kvorum_keys_expired_total", "Keys that were removed when their time was over.", [
+    .gauge("kvorum_revision", "Current revision of the data, which increases with each change.", [
+      store.revision,
+    ])
+    .gauge("kvorum_memory_data_bytes", "Memory used by the data.", [store.residentBytes])
+    .gauge("kvorum_memory_used_bytes", "Memory in use that counts toward maxmemory.", [server.usedBytes()])
+    .gauge("kvorum_memory_max_bytes", "The maxmemory setting, or 0 for no limit.", [settings.maxmemoryBytes])
+    .counter("kvorum_keys_expired_total", "Keys removed because they expired.", [
       store.expiredKeys - stats.expiredKeysBefore,
     ])
-    .counter("kvorum_keys_evicted_total", "Keys that were removed to make room.", [
+    .counter("kvorum_keys_evicted_total", "Keys evicted to free memory.", [
       store.evictedKeys - stats.evictedKeysBefore,
     ])
     .counter(
       "kvorum_key_reads_total",
-      "Keys that clients have looked up.",
+      "Key lookups, by whether the key was found.",
       [hits, { found: "yes" }],
       [misses, { found: "no" }],
     );
@@ -153,10 +150,10 @@ function aboutCluster(text: MetricsText, server: ServerContext): void {
   const standing = standingOf(server);
   const { leader, members = [], term = 0, self } = standing ?? {};
   text
-    .gauge("kvorum_leads", "Whether this node leads.", [leads])
+    .gauge("kvorum_leads", "Whether this node is the leader.", [leads])
     .gauge("kvorum_has_leader", "Whether this node knows a leader.", [leader !== undefined])
     .gauge("kvorum_votes", "Whether this node is a voter.", [self?.isVoter === true])
-    .gauge("kvorum_term", "The number of the term: it grows with each election.", [term])
+    .gauge("kvorum_term", "Current Raft term, which increases with each election.", [term])
     .gauge(
       "kvorum_members",
       "Members of the cluster.",
@@ -165,19 +162,17 @@ function aboutCluster(text: MetricsText, server: ServerContext): void {
     );
   if (status === undefined) return;
   text
-    .gauge("kvorum_log_last_index", "The last entry of this node's log.", [status.lastIndex])
-    .gauge("kvorum_log_commit_index", "The last entry that a majority has.", [status.commitIndex])
-    .gauge("kvorum_log_applied_index", "The last entry whose writes clients of this node can read.", [
-      status.applyIndex,
-    ])
+    .gauge("kvorum_log_last_index", "Index of the last entry in this node's log.", [status.lastIndex])
+    .gauge("kvorum_log_commit_index", "Index of the last committed entry.", [status.commitIndex])
+    .gauge("kvorum_log_applied_index", "Index of the last entry applied on this node.", [status.applyIndex])
     .gauge(
       "kvorum_member_lag_entries",
-      "Entries that another member does not have yet, as the leader knows it.",
+      "Replication lag of each member in log entries. Reported by the leader.",
       ...(leads ? lagsOf(standing, ({ index }) => Math.max(0, status.lastIndex - index)) : []),
     )
     .gauge(
       "kvorum_member_silent_seconds",
-      "Time since the leader has heard from another member.",
+      "Time since the leader last heard from each member.",
       ...(leads ? lagsOf(standing, ({ silentMs }) => silentMs / 1000) : []),
     );
 }
@@ -216,7 +211,7 @@ function aboutStateCheck(text: MetricsText, server: ServerContext): void {
     .counter("kvorum_state_check_seconds_total", "Time spent on hashing the state.", [check.costMs / 1000])
     .gauge(
       "kvorum_state_check_time_seconds",
-      "When this member last passed a state check, in seconds since 1970.",
+      "When this member last passed a state check, in Unix seconds.",
       [check.passedWallMs / 1000],
     );
 }
@@ -227,27 +222,25 @@ function aboutDisk(text: MetricsText, server: ServerContext): void {
   const { logWriteTimes } = persistence;
   const { scheduledBackups } = server.parts;
   text
-    .gauge("kvorum_disk_ok", "Whether the disk works.", [persistence.diskState === "ok"])
-    .gauge("kvorum_disk_full", "Whether writes are refused for want of room.", [
+    .gauge("kvorum_disk_ok", "Whether the disk is healthy.", [persistence.diskState === "ok"])
+    .gauge("kvorum_disk_full", "Whether writes are rejected for lack of disk space.", [
       trouble === diskAlmostFull || trouble === diskFull,
     ])
-    .gauge("kvorum_log_bytes", "Size of the log on the disk.", [persistence.logBytes])
-    .gauge("kvorum_snapshot_time_seconds", "When the last snapshot was finished, in seconds since 1970.", [
+    .gauge("kvorum_log_bytes", "Size of the log on disk.", [persistence.logBytes])
+    .gauge("kvorum_snapshot_time_seconds", "When the last snapshot was finished, in Unix seconds.", [
       lastSaveMs(server) / 1000,
     ])
-    .gauge("kvorum_snapshot_ok", "Whether the last snapshot could be written.", [persistence.lastSaveOk])
+    .gauge("kvorum_snapshot_ok", "Whether the last snapshot succeeded.", [persistence.lastSaveOk])
     .gauge("kvorum_snapshot_running", "Whether a snapshot is being written.", [persistence.isSaving])
-    .gauge("kvorum_snapshot_entries_since", "Entries of the log since the last snapshot.", [
+    .gauge("kvorum_snapshot_entries_since", "Log entries since the last snapshot.", [
       persistence.entriesSinceSave,
     ]);
   if (scheduledBackups !== undefined)
     text
-      .gauge("kvorum_backup_time_seconds", "When the last backup was made, in seconds since 1970.", [
+      .gauge("kvorum_backup_time_seconds", "When the last backup was made, in Unix seconds.", [
         scheduledBackups.lastMs / 1000,
       ])
-      .gauge("kvorum_backup_ok", "Whether the last backup could be made.", [scheduledBackups.isOk]);
+      .gauge("kvorum_backup_ok", "Whether the last backup succeeded.", [scheduledBackups.isOk]);
   if (logWriteTimes !== undefined)
-    text.histogram("kvorum_log_write_duration_seconds", "Time that the disk takes for a write of the log.", [
-      logWriteTimes,
-    ]);
+    text.histogram("kvorum_log_write_duration_seconds", "Latency of log writes to disk.", [logWriteTimes]);
 }

@@ -7,11 +7,11 @@ import { unreadiness } from "../server/cluster/readiness.ts";
 import { type MemberStanding, type Standing, standingOf } from "../server/cluster/standing.ts";
 import { roleOf } from "../server/cluster/whereabouts.ts";
 import type { ServerContext } from "../server/context.ts";
-import type { ClusterFacts, Figures, MemberFacts, Overview } from "./api.ts";
+import type { ClusterFacts, MemberFacts, NodeMetrics, Overview } from "./api.ts";
 import { Journal } from "./journal.ts";
 import { Samples } from "./samples.ts";
 
-/** Tells the page how the node and its cluster live, now and in the last minutes. */
+/** Collects the current state and recent history of the node and its cluster for the dashboard. */
 export class Observer {
   readonly #server: ServerContext;
   readonly #samples: Samples;
@@ -35,10 +35,13 @@ export class Observer {
     for (const timer of this.#timers) timer.cancel();
   }
 
-  /** Everything about now, with the samples behind a time and the events behind a number. */
+  /**
+   * Returns the current state, the samples newer than `sinceMs`, and the events numbered higher than
+   * `sinceEvent`.
+   */
   overview(sinceMs: number, sinceEvent: number): Overview {
     const server = this.#server;
-    const { happenings } = this.#journal;
+    const { events } = this.#journal;
     return {
       nowMs: server.clock.wallMs(),
       id: server.parts.nodeId,
@@ -50,8 +53,8 @@ export class Observer {
       cluster: clusterOf(server),
       figures: figuresOf(server),
       samples: this.#samples.since(sinceMs),
-      lastEvent: happenings.last,
-      events: happenings.since(sinceEvent),
+      lastEvent: events.last,
+      events: events.since(sinceEvent),
     };
   }
 }
@@ -91,7 +94,7 @@ function memberOf(server: ServerContext, standing: Standing, member: MemberStand
   };
 }
 
-function figuresOf(server: ServerContext): Figures {
+function figuresOf(server: ServerContext): NodeMetrics {
   const { replica, settings, clients } = server;
   const { status, store, persistence } = replica;
   let keys = 0;

@@ -1,9 +1,11 @@
 import type { ServerContext } from "../server/context.ts";
 
-/** How often the node has refused something since it started, by reason, with the words that follow the number. */
+/**
+ * Rejection counts since the node started, by reason. `text` is the description displayed after the count.
+ */
 export type Refusals = ReadonlyMap<string, { readonly count: number; readonly text: string }>;
 
-/** Connections that the node has refused or cut off, at all ports for clients. */
+/** Counts the connections that the node has rejected or closed on all client ports, by reason. */
 export function endedConnectionsOf({
   stats,
   parts,
@@ -13,27 +15,27 @@ export function endedConnectionsOf({
     [
       "maxclients",
       stats.rejectedClients - stats.rejectedForAddress,
-      "connections were refused: maxclients are connected",
+      "connections were refused: maxclients was reached",
     ],
     [
       "clients-per-address",
       stats.rejectedForAddress + address,
-      "connections were refused: their host has clients-per-address",
+      "connections were refused: their host reached clients-per-address",
     ],
     ["login-timeout", stats.loginTimeouts, "clients were disconnected: they did not log in in time"],
-    ["tls handshake", handshake, "connections were ended: their TLS handshake failed"],
-    ["tls-plain", plain, "connections were refused: they had no TLS"],
+    ["tls handshake", handshake, "connections were closed: their TLS handshake failed"],
+    ["tls-plain", plain, "connections were refused: they did not use TLS"],
     [
       "maxmemory-clients",
       stats.evictedClients,
-      "clients were disconnected: all took more than maxmemory-clients",
+      "clients were disconnected: client memory exceeded maxmemory-clients",
     ],
     [
       "client-output-buffer-limit",
       stats.overflowedClients,
-      "clients were cut off: they did not read what they had asked for",
+      "clients were disconnected: they exceeded client-output-buffer-limit",
     ],
-    ["protocol error", stats.protocolErrors, "connections were ended: they did not speak Redis' protocol"],
+    ["protocol error", stats.protocolErrors, "connections were closed: protocol error"],
   ];
 }
 
@@ -48,16 +50,19 @@ export function refusalsOf(server: ServerContext): Refusals {
   );
 }
 
-/** By the first word of the error. Errors that tell of a mistake in a command are no refusal. */
+/**
+ * Descriptions of rejected commands, by error code. Errors caused by a mistake in the command itself are not
+ * listed.
+ */
 const reasons: Readonly<Record<string, string>> = {
   OOM: "writes were refused: the data has reached maxmemory",
   MISCONF: "writes were refused: the disk is full or has failed",
   CLUSTERDOWN: "commands were refused: no leader was known",
   NOREPLICAS: "writes were refused: too few members could be reached",
-  UNKNOWN_OUTCOME: "writes ended without an answer: they may have been applied, or not",
-  UNDER_REPLICATED: "writes were applied, and too few members confirmed them in time",
-  BUSY: "commands were refused: too much was under way",
-  TOO_LARGE: "commands were refused: they were over a limit of size",
+  UNKNOWN_OUTCOME: "writes had an unknown outcome: they may or may not have been applied",
+  UNDER_REPLICATED: "writes were applied, but too few members acknowledged them in time",
+  BUSY: "commands were refused: the node was busy",
+  TOO_LARGE: "commands were refused: they exceeded a size limit",
   NOAUTH: "commands were refused: the client had not logged in",
-  NOPERM: "commands were refused: their user has no right to them",
+  NOPERM: "commands were refused: the user lacks permission",
 };

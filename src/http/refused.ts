@@ -1,9 +1,9 @@
 import type { Refusal } from "./api.ts";
 
-/** Ends a request with a status and a reason. */
+/** An error that ends an HTTP request with a status code and a message. */
 export class Refused extends Error {
   readonly status: number;
-  /** A name and a password would help. */
+  /** Whether logging in could make the request succeed. */
   readonly needsLogin: boolean;
 
   constructor(status: number, message: string, needsLogin: boolean = false) {

@@ -3,7 +3,7 @@ import { limits } from "../base/limits.ts";
 import type { ServerContext } from "../server/context.ts";
 import type { Sample } from "./api.ts";
 
-/** What a node did in each second of the last minutes, for the charts of the page. */
+/** Per-second metrics of the last few minutes, for the dashboard's charts. */
 export class Samples {
   readonly #server: ServerContext;
   readonly #writes = new Recent();
@@ -18,7 +18,7 @@ export class Samples {
     this.#errors = server.stats.errorReplies;
   }
 
-  /** Called once a second. */
+  /** Records a sample. Called once per second. */
   take(): void {
     const { stats, clock, replica } = this.#server;
     const { commandsProcessed, errorReplies } = stats;
@@ -26,7 +26,7 @@ export class Samples {
     const disk = this.#disk.since(replica.persistence?.logWriteTimes);
     this.#samples.push({
       atMs: clock.wallMs(),
-      // CONFIG RESETSTAT lets them begin again.
+      // A counter that has decreased was reset by CONFIG RESETSTAT.
       commands: commandsProcessed - (commandsProcessed < this.#commands ? 0 : this.#commands),
       errors: errorReplies - (errorReplies < this.#errors ? 0 : this.#errors),
       writeMs: writes(0.5),
@@ -38,17 +38,20 @@ export class Samples {
     if (this.#samples.length > limits.httpSamplesMax) this.#samples.shift();
   }
 
-  /** The samples behind this time. */
+  /** Returns the samples taken after the timestamp `ms`. */
   since(ms: number): Sample[] {
     return this.#samples.filter(({ atMs }) => atMs > ms);
   }
 }
 
-/** What was added to a histogram since the last look. */
+/** Tracks what has been added to a histogram since the previous sample. */
 class Recent {
   #before: readonly number[] = [];
 
-  /** Returns a function that gives the time in ms that was enough for a share of the new events; null: there are none. */
+  /**
+   * Returns a function that maps a quantile (0 to 1) to the latency in milliseconds of the observations added
+   * since the last call, or to null if there are none.
+   */
   since(histogram: Histogram | undefined): (share: number) => number | null {
     const counts = histogram?.classes() ?? [];
     const isNew = counts.some((count, power) => count < (this.#before[power] ?? 0));
@@ -59,7 +62,10 @@ class Recent {
   }
 }
 
-/** Within a class, events are taken to lie evenly: so a line does not jump from one class to the next. */
+/**
+ * Returns the latency in milliseconds of the observation with rank `wanted`. Interpolates linearly within a
+ * bucket, so that the chart does not jump between bucket boundaries.
+ */
 function timeOf(counts: readonly number[], wanted: number): number {
   let sum = 0;
   for (const [power, count] of counts.entries()) {

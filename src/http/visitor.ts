@@ -5,8 +5,8 @@ import { standingOf } from "../server/cluster/standing.ts";
 import type { ServerContext } from "../server/context.ts";
 
 /**
- * Whether a page may send this request: only the page of this node and of the other members may. A browser names in `Origin` where the
- * page comes from that sends it; programs name nothing.
+ * Checks the Origin header: browser requests are allowed only from the dashboard of this node or another
+ * member. Requests without an Origin header do not come from another site and are allowed.
  */
 export function isFromOwnPage(server: ServerContext, { headers }: IncomingMessage): boolean {
   const { origin, host = "" } = headers;
@@ -21,8 +21,9 @@ export function isFromOwnPage(server: ServerContext, { headers }: IncomingMessag
 }
 
 /**
- * Whether somebody without a password may do everything, as with redis-cli: a browser on the same machine. Neither one that comes
- * through a proxy, nor the page of a stranger whose name has been made to lead to this machine.
+ * Whether the request comes directly from this machine, which gives it full access without a password, as
+ * with redis-cli. Proxied requests do not qualify, nor do requests with a non-loopback Host header (DNS
+ * rebinding).
  */
 export function isAtHome({ headers }: IncomingMessage, stream: Stream): boolean {
   const remote = parseAddress(stream.remoteAddress);
@@ -37,12 +38,12 @@ export function isAtHome({ headers }: IncomingMessage, stream: Stream): boolean 
   );
 }
 
-/** A browser leaves the usual port away. */
+/** Appends `port` if `host` has none, since browsers omit the default port. */
 function withPort(host: string, port: number): string {
   return /:\d+$/.test(host) ? host : `${host}:${port}`;
 }
 
-/** All names of this machine for itself are one. */
+/** Compares two addresses, treating all loopback hosts as equal. */
 function isSame(a: Address, b: Address): boolean {
   return a.port === b.port && (a.host === b.host || (isLoopback(a.host) && isLoopback(b.host)));
 }

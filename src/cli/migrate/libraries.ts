@@ -2,7 +2,7 @@ import { KvorumError } from "../../base/errors.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import { type ClusterKeys, isUnsupported } from "./cluster-keys.ts";
 import { factsOf } from "./pages.ts";
-import type { RedisSource } from "./redis-source.ts";
+import type { RedisSource } from "./redis/redis-source.ts";
 import type { SourceParts } from "./source.ts";
 
 /** FUNCTION DUMP would reply in the server's own RDB version, which may be newer than kvorum reads. */

@@ -6,9 +6,9 @@ import { progressBar } from "../print/progress.ts";
 import { Interruption } from "../shell/interruption.ts";
 import type { Target } from "../target.ts";
 import { ClusterKeys } from "./cluster-keys.ts";
-import { FileCheck } from "./file-sinks.ts";
-import { readRdb } from "./read-rdb.ts";
-import { type Exported, writeRdb } from "./write-rdb.ts";
+import { FileCheck } from "./files/file-sinks.ts";
+import { readRdb } from "./files/read-rdb.ts";
+import { type Exported, writeRdb } from "./files/write-rdb.ts";
 
 export interface ExportOptions {
   readonly target: Target;

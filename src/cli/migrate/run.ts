@@ -7,7 +7,7 @@ import { Interruption } from "../shell/interruption.ts";
 import type { Target } from "../target.ts";
 import { ClusterKeys } from "./cluster-keys.ts";
 import { watchingEvictions } from "./evictions.ts";
-import type { SourceOptions } from "./redis-source.ts";
+import type { SourceOptions } from "./redis/redis-source.ts";
 import { ImportReport } from "./report.ts";
 import { openSource } from "./source.ts";
 

@@ -2,9 +2,9 @@ import { UsageError } from "../failure.ts";
 import type { PhaseBars } from "../print/progress.ts";
 import type { ClusterKeys } from "./cluster-keys.ts";
 import { EtcdImport } from "./etcd/etcd-import.ts";
-import { FileImport } from "./file-import.ts";
-import { RedisImport } from "./redis-import.ts";
-import type { SourceOptions } from "./redis-source.ts";
+import { FileImport } from "./files/file-import.ts";
+import { RedisImport } from "./redis/redis-import.ts";
+import type { SourceOptions } from "./redis/redis-source.ts";
 import type { ImportReport } from "./report.ts";
 
 /** Keys that can be copied into a cluster: those of a running server, or of a file. */

@@ -1,7 +1,7 @@
 import { basename } from "node:path";
 import { KvorumError } from "../../../base/errors.ts";
-import { KeyTransfer } from "../key-transfer.ts";
 import { LibraryTransfer, librariesOf } from "../libraries.ts";
+import { KeyTransfer } from "../redis/key-transfer.ts";
 import type { SourceParts } from "../source.ts";
 import type { Aof } from "./locate.ts";
 import { Replay } from "./replay.ts";

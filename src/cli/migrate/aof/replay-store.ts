@@ -16,7 +16,7 @@ import { readWholeCommand } from "../../../protocol/whole-command.ts";
 import { isStreamDump } from "../../../rdb/dump.ts";
 import type { Ask, Databases } from "../cluster-keys.ts";
 import { pagesOf } from "../key-pages.ts";
-import type { KeySource } from "../key-transfer.ts";
+import type { KeySource } from "../redis/key-transfer.ts";
 
 /**
  * An engine in which no key expires until `setWallAhead(0)`: its wall clock is in 1970. Redis does not expire keys while it loads an AOF

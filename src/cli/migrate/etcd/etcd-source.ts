@@ -2,7 +2,7 @@ import { type Address, formatAddress, parseAddress } from "../../../base/address
 import type { Message } from "../../../etcd/messages/schema.ts";
 import type { TlsOptions } from "../../../platform/net/net-connect.ts";
 import { UsageError } from "../../failure.ts";
-import type { SourceOptions } from "../redis-source.ts";
+import type { SourceOptions } from "../redis/redis-source.ts";
 import type { ImportReport } from "../report.ts";
 import type { Accounts } from "../users/accounts.ts";
 import { accountsOfEtcd } from "./etcd-accounts.ts";

@@ -1,6 +1,6 @@
 import { ReplyError } from "../../../protocol/reply.ts";
 import { isUnsupported } from "../cluster-keys.ts";
-import type { RedisSource } from "../redis-source.ts";
+import type { RedisSource } from "../redis/redis-source.ts";
 import type { ImportReport } from "../report.ts";
 import {
   type Accounts,

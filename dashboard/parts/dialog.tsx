@@ -1,0 +1,58 @@
+import type { ComponentChildren } from "preact";
+import { useEffect, useRef, useState } from "preact/hooks";
+
+interface DialogProps {
+  readonly title: string;
+  /** The label of the confirm button. */
+  readonly action: string;
+  readonly isDangerous?: boolean;
+  /** Performs the action. The dialog closes on success and shows the error on failure. */
+  readonly act: (form: FormData) => Promise<void> | void;
+  readonly close: () => void;
+  /** Disables the confirm button. */
+  readonly isBlocked?: boolean;
+  readonly children?: ComponentChildren;
+}
+
+/** A confirmation dialog. Escape and "Cancel" close it without performing the action. */
+export function Dialog({ title, action, isDangerous, act, close, isBlocked, children }: DialogProps) {
+  const element = useRef<HTMLDialogElement>(null);
+  const [failure, setFailure] = useState("");
+  const [isBusy, setBusy] = useState(false);
+  useEffect(() => element.current!.showModal(), []);
+
+  async function submit(event: SubmitEvent): Promise<void> {
+    event.preventDefault();
+    setBusy(true);
+    setFailure("");
+    try {
+      await act(new FormData(event.target as HTMLFormElement));
+      close();
+    } catch (error) {
+      setFailure(error instanceof Error ? error.message : String(error));
+      setBusy(false);
+    }
+  }
+
+  return (
+    <dialog ref={element} onClose={close} aria-label={title}>
+      <form onSubmit={(event) => void submit(event)}>
+        <h2>{title}</h2>
+        {children}
+        {failure !== "" && (
+          <p class="failure" role="alert">
+            {failure}
+          </p>
+        )}
+        <div class="buttons">
+          <button type="button" onClick={close}>
+            Cancel
+          </button>
+          <button type="submit" class={isDangerous ? "danger" : "main"} disabled={isBusy || isBlocked}>
+            {isBusy ? "…" : action}
+          </button>
+        </div>
+      </form>
+    </dialog>
+  );
+}

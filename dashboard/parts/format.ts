@@ -1,0 +1,52 @@
+/** Formats an integer with thousands separators: 1234567 → "1,234,567". */
+export function number(value: number): string {
+  return Math.round(value).toLocaleString("en");
+}
+
+/** Abbreviates a number for a chart axis: 1234567 → "1.2 M". */
+export function short(value: number): string {
+  if (value >= 1e6) return `${trim(value / 1e6)} M`;
+  if (value >= 1e4) return `${trim(value / 1e3)} k`;
+  return value >= 100 || Number.isInteger(value) ? number(value) : trim(value);
+}
+
+export function bytes(value: number): string {
+  if (value === 1) return "1 byte";
+  const units = ["bytes", "KiB", "MiB", "GiB", "TiB"];
+  const power = value < 1024 ? 0 : Math.min(units.length - 1, Math.floor(Math.log2(value) / 10));
+  return `${power === 0 ? value : trim(value / 1024 ** power)} ${units[power]}`;
+}
+
+/** Formats a duration in milliseconds: 0.42 → "0.42 ms", 65000 → "1 min 5 s". */
+export function duration(ms: number): string {
+  if (ms < 10) return `${Number(ms.toFixed(2))} ms`;
+  if (ms < 1_000) return `${Math.round(ms)} ms`;
+  const seconds = ms / 1_000;
+  if (seconds < 10) return `${trim(seconds)} s`;
+  const whole = Math.round(seconds);
+  const parts: [number, string][] = [
+    [Math.floor(whole / 86_400), "d"],
+    [Math.floor(whole / 3_600) % 24, "h"],
+    [Math.floor(whole / 60) % 60, "min"],
+    [whole % 60, "s"],
+  ];
+  const first = parts.findIndex(([count]) => count > 0);
+  return parts
+    .slice(first, first + 2)
+    .filter(([count]) => count > 0)
+    .map(([count, unit]) => `${count} ${unit}`)
+    .join(" ");
+}
+
+export function clock(ms: number): string {
+  return new Date(ms).toLocaleTimeString("en-GB");
+}
+
+/** Formats a count with a singular or plural noun: "1 key", "2 keys". */
+export function count(value: number, word: string, plural: string = `${word}s`): string {
+  return `${number(value)} ${value === 1 ? word : plural}`;
+}
+
+function trim(value: number): string {
+  return `${Number(value.toFixed(value < 10 ? 1 : 0))}`;
+}

@@ -1,0 +1,167 @@
+import { useEffect, useRef, useState } from "preact/hooks";
+import type { Value } from "../../src/http/api.ts";
+import { Failure, follow } from "../cluster/ask.ts";
+import { cluster } from "../cluster/cluster.ts";
+import { login } from "../cluster/login.ts";
+import { Failed } from "../parts/failed.tsx";
+import { clock, number } from "../parts/format.ts";
+import { useSignal } from "../parts/signal.ts";
+import { items, pairs, shown } from "../parts/text.ts";
+
+interface Change {
+  readonly atMs: number;
+  readonly revision: number;
+  readonly key: string;
+  readonly what: string;
+  readonly value: string;
+}
+
+const keptChanges = 200;
+
+/**
+ * Shows key changes live. If the connection drops, the watch resumes on another member without missing
+ * changes.
+ */
+export function ChangesPage() {
+  const { credentials } = useSignal(login);
+  const hasLeader = useSignal(cluster).facts?.leader !== undefined;
+  const [prefix, setPrefix] = useState("");
+  const [isOn, setOn] = useState(true);
+  const [changes, setChanges] = useState<readonly Change[]>([]);
+  const [error, setError] = useState<unknown>();
+  const [isFollowing, setFollowing] = useState(false);
+  /** The revision up to which all changes have been received. Undefined until the watch has started. */
+  const revision = useRef<number | undefined>(undefined);
+
+  useEffect(() => {
+    revision.current = undefined;
+    setChanges([]);
+  }, [prefix]);
+
+  useEffect(() => {
+    if (!isOn) return undefined;
+    const ending = new AbortController();
+    void watchChanges(prefix, revision, ending.signal, {
+      begun: () => {
+        setFollowing(true);
+        setError(undefined);
+      },
+      changed: (more) => setChanges((before) => [...more.reverse(), ...before].slice(0, keptChanges)),
+      failed: (failure) => {
+        setFollowing(false);
+        setError(failure);
+      },
+    });
+    return () => {
+      ending.abort();
+      setFollowing(false);
+    };
+  }, [prefix, isOn, credentials]);
+
+  return (
+    <section>
+      <h2>Live key changes</h2>
+      <div class="search">
+        <input
+          {...{
+            type: "search",
+            placeholder: "Filter by key prefix",
+            "aria-label": "Key prefix",
+          }}
+          value={prefix}
+          onChange={(event) => setPrefix(event.currentTarget.value)}
+        />
+        <button type="button" onClick={() => setOn(!isOn)}>
+          {isOn ? "Pause" : "Resume"}
+        </button>
+      </div>
+      <Failed error={error} />
+      <p class="remark" aria-live="polite">
+        {!isOn
+          ? "Paused. Changes made in the meantime appear when you resume."
+          : isFollowing && hasLeader
+            ? "Watching database 0."
+            : "Waiting for the cluster…"}
+      </p>
+      <div class="wide">
+        <table>
+          <thead>
+            <tr>
+              <th>Time</th>
+              <th class="aside">Revision</th>
+              <th>Key</th>
+              <th>Change</th>
+              <th>Value</th>
+            </tr>
+          </thead>
+          <tbody>
+            {changes.map(({ atMs, revision, key, what, value }) => (
+              <tr key={`${revision} ${key}`}>
+                <td class="time">{clock(atMs)}</td>
+                <td class="aside">{number(revision)}</td>
+                <td>{key}</td>
+                <td>{what}</td>
+                <td>{value}</td>
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      </div>
+    </section>
+  );
+}
+
+interface WatchListener {
+  begun(): void;
+  changed(changes: Change[]): void;
+  failed(failure: unknown): void;
+}
+
+async function watchChanges(
+  prefix: string,
+  revision: { current: number | undefined },
+  signal: AbortSignal,
+  listener: WatchListener,
+): Promise<void> {
+  while (!signal.aborted) {
+    const since = revision.current === undefined ? [] : ["SINCE", revision.current];
+    try {
+      await follow(cluster.base, ["WATCHKEYS", "PREFIX", prefix, ...since], signal, (line) => {
+        if ("reply" in line) {
+          const begun = pairs(line.reply).find(([name]) => name === "revision");
+          if (begun === undefined) throw new Failure(shown(line.reply));
+          revision.current = Number(begun[1]);
+          listener.begun();
+          return;
+        }
+        const [what, , upTo, list] = line.push;
+        // Any other push means that the history has been compacted, so the missed changes are no longer
+        // available.
+        if (what !== "changes") throw new Failure(shown(line.push));
+        revision.current = Number(upTo);
+        const changes = items(list).map(changeOf);
+        if (changes.length > 0) listener.changed(changes);
+      });
+    } catch (error) {
+      if (signal.aborted) return;
+      if (error instanceof Failure && error.message.includes("COMPACTED")) revision.current = undefined;
+      listener.failed(error);
+      if (error instanceof Failure && error.needsLogin) return;
+    }
+    await new Promise((resolve) => setTimeout(resolve, 500));
+  }
+}
+
+function changeOf(change: Value): Change {
+  const [revision, key = null, now = null, before = null] = items(change);
+  const [type, value = null] = items(now);
+  const what =
+    now === null ? "deleted" : before === null ? `created, ${shown(type!)}` : `updated, ${shown(type!)}`;
+  return {
+    atMs: Date.now(),
+    revision: Number(revision),
+    key: shown(key),
+    what,
+    value: shown(value).slice(0, 500),
+  };
+}

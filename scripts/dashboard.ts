@@ -1,0 +1,40 @@
+import { createHash } from "node:crypto";
+import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+
+/**
+ * Builds dashboard/ into dist/dashboard, from which the node serves it. This runs with every build, so it is skipped
+ * if no input has changed: Vite takes a second or two.
+ */
+const root = join(import.meta.dirname, "../..");
+const output = join(root, "dist/dashboard");
+const mark = join(root, "dist/.dashboard-built-from");
+
+/** Names everything that the result depends on: the sources, and the versions of the packages that go in or build it. */
+function origin(): string {
+  const hash = createHash("sha256").update(readFileSync(import.meta.filename));
+  const names = readdirSync(join(root, "dashboard"), { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map((entry) => join(entry.parentPath, entry.name));
+  names.push(join(root, "src/base/health.ts"));
+  for (const name of names.sort()) hash.update(name.slice(root.length)).update(readFileSync(name));
+  for (const name of ["preact", "uplot", "vite"])
+    hash.update(readFileSync(join(root, "node_modules", name, "package.json")));
+  return hash.digest("hex");
+}
+
+const from = origin();
+if (!existsSync(mark) || readFileSync(mark, "utf8") !== from) {
+  const { build } = await import("vite");
+  await build({
+    ...{ configFile: false, root: join(root, "dashboard"), base: "./", logLevel: "warn" },
+    esbuild: { jsx: "automatic", jsxImportSource: "preact" },
+    build: {
+      ...{ outDir: output, emptyOutDir: true, target: "es2022", modulePreload: false, assetsInlineLimit: 0 },
+      rollupOptions: {
+        output: { entryFileNames: "page.js", assetFileNames: "page.[ext]", inlineDynamicImports: true },
+      },
+    },
+  });
+  writeFileSync(mark, from);
+}

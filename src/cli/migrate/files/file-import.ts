@@ -1,0 +1,102 @@
+import { KvorumError } from "../../../base/errors.ts";
+import { limits } from "../../../base/limits.ts";
+import { isCode } from "../../../log/calls.ts";
+import type { FileSink } from "../../../rdb/file.ts";
+import { UsageError } from "../../failure.ts";
+import { locateAof } from "../aof/locate.ts";
+import { onlyThere } from "../compare.ts";
+import { refusalToEmpty } from "../databases.ts";
+import { pagesOf } from "../key-pages.ts";
+import { LibraryTransfer } from "../libraries.ts";
+import type { Source, SourceParts } from "../source.ts";
+import { Underway } from "../underway.ts";
+import { FileCheck, FileComparison, FileCopy, FileNames } from "./file-sinks.ts";
+import { readRdb } from "./read-rdb.ts";
+
+/** Names of keys that are held in memory at a time: about 200 MiB. */
+const namesMax = 4_000_000;
+
+/** Copies an RDB file or an AOF, or compares it with the cluster. */
+export class FileImport implements Source {
+  readonly #parts: SourceParts;
+  #reason: string | undefined;
+
+  constructor(parts: SourceParts) {
+    this.#parts = parts;
+  }
+
+  /** Reads the file to its end before the first key is written, since its checksum stands there. */
+  async copy(): Promise<void> {
+    if (await this.#importAof("copy")) return;
+    const { cluster, report, isMirror, skipsFunctions } = this.#parts;
+    const check = new FileCheck();
+    await this.#read("checking", check, new Underway());
+    if (isMirror && check.keys === 0) throw refusalToEmpty();
+    const underway = new Underway();
+    const copy = new FileCopy((db, words) => cluster.ask(db, words), report, underway);
+    await this.#read("copying", copy, underway);
+    if (!skipsFunctions) await new LibraryTransfer(this.#parts).copy(copy.libraries);
+    if (!isMirror) return;
+    await this.#forEachForeign(check.keys, async (db, key) => {
+      if ((await cluster.ask(db, ["DEL", key])) === 1) report.removed++;
+    });
+  }
+
+  async compare(): Promise<void> {
+    if (await this.#importAof("compare")) return;
+    const underway = new Underway();
+    const comparison = new FileComparison(this.#parts, underway);
+    await this.#read("comparing", comparison, underway);
+    const { cluster, report } = this.#parts;
+    const sizes = await Promise.all(comparison.there.map((_, db) => cluster.size(db)));
+    if (sizes.some((size, db) => size > comparison.there[db]!))
+      await this.#forEachForeign(comparison.keys, async (db, key) => report.add(onlyThere, db, key));
+    if (!this.#parts.skipsFunctions) await new LibraryTransfer(this.#parts).compare(comparison.libraries);
+  }
+
+  /** Resolves with false if the source is not an AOF. */
+  async #importAof(mode: "copy" | "compare"): Promise<boolean> {
+    const { name } = this.#parts;
+    const aof = await locateAof(name).catch((error: unknown) => {
+      if (isCode(error, "ENOENT") && /^[^/]+:\d+$/.test(name))
+        throw new UsageError(`there is no file ${name}; a server is named redis://${name}`);
+      throw error;
+    });
+    if (aof === undefined) return false;
+    const { importAof } = await import("../aof/aof-import.ts");
+    await importAof(aof, this.#parts, mode, () => this.#checkOpen());
+    return true;
+  }
+
+  #checkOpen(): void {
+    if (this.#reason !== undefined) throw new KvorumError("ERR", this.#reason);
+  }
+
+  close(reason: string): void {
+    this.#reason = reason;
+  }
+
+  /** Visits the keys that only the cluster has. Goes through the file once for every few million names. */
+  async #forEachForeign(keys: number, visit: (db: number, key: Buffer) => Promise<void>): Promise<void> {
+    const { cluster } = this.#parts;
+    const passes = Math.ceil(keys / namesMax) || 1;
+    for (let pass = 0; pass < passes; pass++) {
+      const names = new FileNames(pass, passes);
+      await this.#read("comparing names", names, new Underway());
+      for (let db = 0; db < limits.databases; db++)
+        for await (const page of pagesOf((words) => cluster.ask(db, words)))
+          await Promise.all(page.filter((key) => names.lacks(db, key)).map((key) => visit(db, key)));
+    }
+  }
+
+  async #read(what: string, sink: FileSink, underway: Underway): Promise<void> {
+    const { name, bars } = this.#parts;
+    await bars.begin(what);
+    await readRdb(name, sink, async (done, total) => {
+      this.#checkOpen();
+      await underway.room();
+      bars.update(done, total);
+    });
+    await underway.end();
+  }
+}

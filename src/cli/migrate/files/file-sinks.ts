@@ -1,0 +1,165 @@
+import { limits } from "../../../base/limits.ts";
+import { systemClock } from "../../../platform/clock.ts";
+import type { FileSink, KeyFacts } from "../../../rdb/file.ts";
+import { noStreamSink, type StreamSink } from "../../../rdb/value.ts";
+import type { Ask, Call } from "../cluster-keys.ts";
+import { cannotHold, differenceFrom, findKeys, missing } from "../compare.ts";
+import { checkDatabase } from "../databases.ts";
+import { Fingerprint, hashOfName } from "../fingerprint.ts";
+import { type Group, valueBytesMax } from "../key-pages.ts";
+import { KeyWriter } from "../key-writer.ts";
+import type { ImportReport } from "../report.ts";
+import type { SourceParts } from "../source.ts";
+import type { Underway } from "../underway.ts";
+
+/** Finds out whether a file can be read, and has no other databases than kvorum. */
+export class FileCheck implements FileSink {
+  keys = 0;
+
+  key({ db }: Readonly<KeyFacts>, _bytes: Buffer, _from: number, _to: number): void {
+    this.keys++;
+    checkDatabase(db);
+  }
+
+  begin(): void {}
+  item(): void {}
+  field(): void {}
+  value(): void {}
+  member(): void {}
+  end(): void {}
+  stream(): StreamSink {
+    return noStreamSink;
+  }
+  unknown(): void {}
+  fact(): void {}
+  library(): void {}
+  skipped(): void {}
+}
+
+/** Writes the keys of a file to a store, and collects its function libraries. */
+export class FileCopy extends KeyWriter implements FileSink {
+  readonly libraries: Buffer[] = [];
+  readonly #call: Call;
+  readonly #report: ImportReport;
+
+  constructor(call: Call, report: ImportReport, underway: Underway) {
+    super(underway);
+    this.#call = call;
+    this.#report = report;
+  }
+
+  key({ db, deadline }: Readonly<KeyFacts>, bytes: Buffer, from: number, to: number): void {
+    checkDatabase(db);
+    const report = this.#report;
+    const key = Buffer.from(bytes.subarray(from, to));
+    const isOver = hasPassed(deadline);
+    this.begins({
+      ask: (words) => this.#call(db, words),
+      key,
+      deadline,
+      done: (problem) => {
+        if (problem !== "") report.add(problem, db, key);
+        else if (isOver) report.expired++;
+        else report.copied++;
+      },
+    });
+  }
+
+  fact(): void {}
+
+  library(bytes: Buffer, from: number, to: number): void {
+    this.libraries.push(Buffer.from(bytes.subarray(from, to)));
+  }
+
+  skipped(what: string): void {
+    this.#report.skip(what);
+  }
+}
+
+/** Compares the keys of a file with those of the cluster. */
+export class FileComparison extends Fingerprint implements FileSink {
+  /** Number of keys, and of those among them that the cluster has, by database. */
+  keys = 0;
+  readonly there: number[] = Array<number>(limits.databases).fill(0);
+  /** The code of the libraries of functions. */
+  readonly libraries: Buffer[] = [];
+  readonly #parts: SourceParts;
+  readonly #underway: Underway;
+  #db = 0;
+  #deadline = 0;
+  #key: Buffer = Buffer.alloc(0);
+
+  constructor(parts: SourceParts, underway: Underway) {
+    super();
+    this.#parts = parts;
+    this.#underway = underway;
+  }
+
+  key({ db, deadline }: Readonly<KeyFacts>, bytes: Buffer, from: number, to: number): void {
+    checkDatabase(db);
+    this.keys++;
+    this.#db = db;
+    this.#deadline = deadline;
+    this.#key = Buffer.from(bytes.subarray(from, to));
+  }
+
+  override end(): void {
+    if (hasPassed(this.#deadline)) return;
+    const wanted = { value: this.text, deadline: this.#deadline || -1 };
+    const group = { keys: [this.#key], isLarge: this.bytes > valueBytesMax };
+    this.#underway.add(this.bytes, this.#compare(this.#db, group, wanted));
+  }
+
+  override unknown(what: string): void {
+    this.#parts.report.add(cannotHold(what), this.#db, this.#key);
+  }
+
+  fact(): void {}
+  library(bytes: Buffer, from: number, to: number): void {
+    this.libraries.push(Buffer.from(bytes.subarray(from, to)));
+  }
+
+  skipped(what: string): void {
+    this.#parts.report.skip(what);
+  }
+
+  async #compare(db: number, group: Group, wanted: { value: string; deadline: number }): Promise<void> {
+    const { cluster, report } = this.#parts;
+    const [key] = group.keys as readonly [Buffer];
+    const ask: Ask = (words) => cluster.ask(db, words);
+    const [found] = await findKeys(ask, group);
+    const problem = await differenceFrom(wanted, found!, ask, key);
+    if (problem !== missing) this.there[db]!++;
+    if (problem === "") report.same++;
+    else report.add(problem, db, key);
+  }
+}
+
+/** Remembers the names in a file, or one part of them where all are too many for the memory. */
+export class FileNames extends FileCheck {
+  readonly #names = new Set<number>();
+  readonly #part: number;
+  readonly #parts: number;
+
+  constructor(part: number, parts: number) {
+    super();
+    this.#part = part;
+    this.#parts = parts;
+  }
+
+  override key({ db, deadline }: Readonly<KeyFacts>, bytes: Buffer, from: number, to: number): void {
+    const hash = hashOfName(db, bytes, from, to);
+    if (hash % this.#parts === this.#part && !hasPassed(deadline)) this.#names.add(hash);
+  }
+
+  /** Whether a key belongs to this part of the names, and is none of them. */
+  lacks(db: number, key: Buffer): boolean {
+    const hash = hashOfName(db, key, 0, key.length);
+    return hash % this.#parts === this.#part && !this.#names.has(hash);
+  }
+}
+
+/** Whether a key has expired since the file was written. */
+function hasPassed(deadline: number): boolean {
+  return deadline !== 0 && deadline <= systemClock.wallMs();
+}

@@ -1,0 +1,43 @@
+import { KvorumError } from "../../../base/errors.ts";
+import { limits } from "../../../base/limits.ts";
+import { withFile } from "../../../log/calls.ts";
+import { systemDisk } from "../../../platform/disk/disk-system.ts";
+import type { FileSink } from "../../../rdb/file.ts";
+import { RdbReader } from "../../../rdb/read-file.ts";
+
+/** Bytes that are read from a file at a time. */
+const readBytes = 65_536; // 64 KiB
+
+/**
+ * Gives an RDB file to a sink. Calls `onPiece` after each piece, and waits for it: what the piece held is taken care of by then.
+ * Rejects with KvorumError where the file is damaged. Resolves with the length of the RDB data; other data may follow only if `isPreamble`.
+ */
+export function readRdb(
+  path: string,
+  sink: FileSink,
+  onPiece: (done: number, total: number) => Promise<void>,
+  isPreamble: boolean = false,
+): Promise<number> {
+  const inFile = (read: () => void): void => {
+    try {
+      read();
+    } catch (error) {
+      if (!(error instanceof KvorumError)) throw error;
+      throw new KvorumError("ERR", `${path}: ${error.message}`, { cause: error });
+    }
+  };
+  return withFile(systemDisk, path, { mode: "read" }, async (input) => {
+    const size = await input.size();
+    const reader = new RdbReader(sink, limits.valueBytesMax, isPreamble);
+    const piece = Buffer.alloc(readBytes);
+    for (let at = 0; at < size && !(isPreamble && reader.isDone); ) {
+      const count = await input.read(piece, 0, readBytes, at);
+      if (count === 0) break;
+      inFile(() => reader.add(piece.subarray(0, count)));
+      at += count;
+      await onPiece(at, size);
+    }
+    inFile(() => reader.end());
+    return reader.position;
+  });
+}

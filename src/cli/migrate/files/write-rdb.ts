@@ -1,0 +1,163 @@
+import { KvorumError } from "../../../base/errors.ts";
+import { writeTo } from "../../../log/calls.ts";
+import type { DiskFile } from "../../../platform/disk/disk.ts";
+import { ReplyError } from "../../../protocol/reply.ts";
+import { decodeDump, isStreamDump } from "../../../rdb/dump.ts";
+import { RdbWriter } from "../../../rdb/write-file.ts";
+import { type Ask, type ClusterKeys, isUnsupported } from "../cluster-keys.ts";
+import { type Found, findKeys, isAbsent, problemOf } from "../compare.ts";
+import { groupsOf, pagesOf } from "../key-pages.ts";
+import { librariesOf } from "../libraries.ts";
+import { readValue } from "../read-value.ts";
+import { SourceLeases } from "../redis/leased-keys.ts";
+import { Spool } from "../spool.ts";
+import { SpooledValue } from "./spooled-value.ts";
+import { readSteadyList } from "./steady-list.ts";
+
+/** Bytes that are written to the file at a time. */
+const pieceBytes = 1_048_576; // 1 MiB
+/** Groups of keys that are asked for ahead, while one is written. */
+const groupsAhead = 4;
+
+export interface Exported {
+  readonly keys: number;
+  /** The first release of Redis that can load the file. */
+  readonly since: string;
+  /** What the cluster has and an RDB file cannot hold. */
+  readonly omitted: readonly string[];
+}
+
+/** Writes all keys of a cluster into an empty file, as an RDB file of Redis. */
+export async function writeRdb(
+  cluster: ClusterKeys,
+  out: DiskFile,
+  onProgress: (done: number, total: number) => void,
+): Promise<Exported> {
+  const info = String(await cluster.ask(0, ["INFO"]));
+  if (!info.includes("kvorum_version:"))
+    throw new KvorumError(
+      "ERR",
+      "the server is no kvorum: a Redis writes its own file, by SAVE or redis-cli --rdb",
+    );
+  const databases = await cluster.databases();
+  const total = [...databases.values()].reduce((sum, keys) => sum + keys, 0);
+  // Only version 12 has fields of hashes that expire.
+  const isMortal = info.includes(",subexpiry=");
+  const libraries = await librariesOf(cluster);
+  const version = isMortal ? 12 : libraries.length > 0 ? 10 : 9;
+  const writer = new RdbWriter(version, { "redis-bits": "64" });
+  for (const code of libraries) writer.library(code);
+  const file = new FileOfKeys(out, writer);
+  const leased = await SourceLeases.read((db, words) => cluster.call(db, words), [...databases.keys()]);
+  for (const db of databases.keys()) {
+    const ask = leased.withDeadlines(db, (words) => cluster.ask(db, words));
+    for await (const [keys, found] of foundAhead(ask)) {
+      for (const [i, key] of keys.entries()) await file.add(db, key, found[i]!, ask);
+      onProgress(Math.min(file.keys, total), total);
+    }
+  }
+  await file.end();
+  const since = releases[file.hasStreams && version < 10 ? 10 : version];
+  return { keys: file.keys, since, omitted: await omissionsOf(cluster, leased) };
+}
+
+/** Describes the leases and users of a cluster, which have no place in an RDB file. */
+async function omissionsOf(cluster: ClusterKeys, { keys, problem }: SourceLeases): Promise<string[]> {
+  const omitted = problem === "" ? [] : [problem];
+  if (keys.length > 0)
+    omitted.push(`the leases of ${keys.length} keys, which have the remaining time as their TTL`);
+  const reply = await cluster.call(0, ["ACL", "USERS"]);
+  if (reply instanceof ReplyError) {
+    if (!isUnsupported(reply)) omitted.push("the users: an RDB file cannot hold them");
+    return omitted;
+  }
+  const users = (reply as readonly Buffer[]).map(String).filter((name) => name !== "default");
+  if (users.length > 0) omitted.push(`the users ${users.join(", ")}: an RDB file cannot hold them`);
+  return omitted;
+}
+
+/** The first release of Redis that reads each version. */
+const releases = { 9: "5.0", 10: "7.0", 12: "7.4" } as const;
+
+/** Finds the keys of a database group by group, some groups ahead of the caller. */
+async function* foundAhead(
+  ask: Ask,
+): AsyncGenerator<readonly [keys: readonly Buffer[], found: readonly Found[]], void, undefined> {
+  const ahead: { readonly keys: readonly Buffer[]; readonly found: Promise<readonly Found[]> }[] = [];
+  for await (const page of pagesOf(ask))
+    for (const { keys } of await groupsOf(ask, page)) {
+      const found = findKeys(ask, { keys, isLarge: false });
+      // A failure is thrown where it is awaited below.
+      found.catch(() => {});
+      ahead.push({ keys, found });
+      if (ahead.length < groupsAhead) continue;
+      const first = ahead.shift()!;
+      yield [first.keys, await first.found];
+    }
+  for (const { keys, found } of ahead) yield [keys, await found];
+}
+
+/** Reads a value that DUMP has refused. Resolves with false if the key is gone. Rejects with a KvorumError that names the key. */
+async function readLarge({ dump }: Found, ask: Ask, key: Buffer, value: SpooledValue): Promise<boolean> {
+  try {
+    if (String(await ask(["TYPE", key])) === "list") await readSteadyList(ask, key, value);
+    else await readValue(dump, ask, key, value, () => value.settle());
+    if (value.unknownKind !== "") throw new KvorumError("ERR", `it is ${value.unknownKind}`);
+  } catch (error) {
+    if (error instanceof KvorumError && (await ask(["EXISTS", key])) === 0) return false;
+    throw new KvorumError("ERR", `${String(key)} cannot be exported: ${problemOf(error)}`);
+  }
+  await value.settle();
+  return !value.isEmpty;
+}
+
+class FileOfKeys {
+  keys = 0;
+  /** Only Redis 7.0 and later read them as they are written. */
+  hasStreams = false;
+  readonly #out: DiskFile;
+  readonly #writer: RdbWriter;
+  #position = 0;
+
+  constructor(out: DiskFile, writer: RdbWriter) {
+    this.#out = out;
+    this.#writer = writer;
+  }
+
+  /** Adds a key, unless it was deleted or has expired since it was listed. */
+  async add(db: number, key: Buffer, found: Found, ask: Ask): Promise<void> {
+    if (isAbsent(found)) return;
+    const { dump } = found;
+    const deadline = Math.max(0, found.deadline);
+    if (Buffer.isBuffer(dump)) {
+      decodeDump(dump, 0, dump.length, this.#writer.key(db, deadline, key, 0, key.length));
+      this.keys++;
+      if (isStreamDump(dump, 0, dump.length)) this.hasStreams = true;
+      await this.#settle();
+      return;
+    }
+    const spool = await Spool.create();
+    try {
+      const value = new SpooledValue(spool);
+      if (!(await readLarge(found, ask, key, value))) return;
+      await value.give(this.#writer.key(db, deadline, key, 0, key.length), () => this.#settle());
+      this.keys++;
+      this.hasStreams ||= value.isStream;
+    } finally {
+      await spool.remove();
+    }
+  }
+
+  async end(): Promise<void> {
+    await this.#write(this.#writer.end());
+  }
+
+  async #settle(): Promise<void> {
+    if (this.#writer.waitingBytes >= pieceBytes) await this.#write(this.#writer.take());
+  }
+
+  async #write(bytes: Buffer): Promise<void> {
+    await writeTo(this.#out, [bytes], this.#position);
+    this.#position += bytes.length;
+  }
+}

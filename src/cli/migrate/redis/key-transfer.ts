@@ -1,0 +1,265 @@
+import { limits } from "../../../base/limits.ts";
+import { ReplyError } from "../../../protocol/reply.ts";
+import type { Ask, Databases } from "../cluster-keys.ts";
+import { differenceOf, type Found, findKeys, isAbsent, onlyThere, problemOf } from "../compare.ts";
+import { checkDatabase, refusalToEmpty } from "../databases.ts";
+import { type Group, groupsOf, pagesOf } from "../key-pages.ts";
+import { KeyWriter } from "../key-writer.ts";
+import { isTooLarge } from "../pages.ts";
+import { isKnown, readValue } from "../read-value.ts";
+import type { SourceParts } from "../source.ts";
+import { Spool } from "../spool.ts";
+import { Underway } from "../underway.ts";
+import type { SourceLeases } from "./leased-keys.ts";
+
+/** Readers of the source, each with connections of its own and some keys under way. */
+const readers = 4;
+/** Keys that are asked for at a time where only their names matter. */
+const namesAtOnce = 1_000;
+/** Handles some keys of a database. */
+type Work = (db: number, group: Group, source: Ask) => Promise<void>;
+
+/** A store whose keys are read with Redis commands. */
+export interface KeySource {
+  /** Whether all databases are copied, and not only one. */
+  readonly isWhole: boolean;
+  /** The databases that have keys now. */
+  databases(): Promise<Databases>;
+  /** Returns a function that sends commands about the keys of a database. */
+  open(db: number): Ask;
+  /** Lists the keys of a database, page by page. */
+  keys(db: number): AsyncGenerator<readonly Buffer[], void, undefined>;
+  /** A value that changes with each write; undefined if the store has none. */
+  writes(): Promise<string | undefined>;
+}
+
+/** Copies the keys of a store to the cluster, or compares them. */
+export class KeyTransfer {
+  readonly #parts: SourceParts;
+  readonly #source: KeySource;
+  readonly #leased: SourceLeases | undefined;
+  readonly #underway = new Underway();
+
+  constructor(parts: SourceParts, source: KeySource, leased?: SourceLeases) {
+    this.#parts = parts;
+    this.#source = source;
+    this.#leased = leased;
+  }
+
+  /**
+   * Copies all keys. If somebody has written to the source meanwhile, goes through them once more, copies what differs, and removes
+   * what is gone.
+   */
+  async copy(): Promise<void> {
+    const { cluster, report, isMirror } = this.#parts;
+    const databases = await this.#databases();
+    if (isMirror && totalOf(databases) === 0) throw refusalToEmpty();
+    await this.#copyAll(databases);
+    if (!isMirror) return;
+    await this.#forEachForeign(async (db, key) => {
+      if ((await cluster.ask(db, ["DEL", key])) === 1) report.removed++;
+    });
+  }
+
+  async #copyAll(databases: Databases): Promise<void> {
+    const { cluster, report } = this.#parts;
+    const source = this.#source;
+    const names = await Spool.create();
+    try {
+      const writes = await source.writes();
+      const filled = new Set<number>();
+      for (const db of databases.keys()) if ((await cluster.size(db)) > 0) filled.add(db);
+      const copy: Work = (db, group, ask) => this.#copy(db, group, ask, filled.has(db));
+      await this.#forEachKey("copying", databases, copy, names);
+      if (writes !== undefined && writes === (await source.writes())) return;
+      const { copied, same } = report;
+      report.forgetTroubles();
+      // Databases may have got their first keys meanwhile.
+      const today = await this.#databases();
+      await this.#forEachKey("looking for changes", today, (db, group, ask) =>
+        this.#copy(db, group, ask, true),
+      );
+      report.again = report.copied - copied;
+      report.copied = copied;
+      report.same = same;
+      await this.#removeGone(names);
+    } finally {
+      await names.remove();
+    }
+  }
+
+  async compare(): Promise<void> {
+    const databases = await this.#databases();
+    const { report } = this.#parts;
+    await this.#forEachKey("comparing", databases, async (db, group, source) => {
+      let different = await this.#differences(db, group, source);
+      // Keys may have changed between the answers of the two sides.
+      if (different.size > 0)
+        different = await this.#differences(db, { ...group, keys: [...different.keys()] }, source);
+      report.same += group.keys.length - different.size;
+      for (const [key, problem] of different) report.add(problem, db, key);
+    });
+    await this.#forEachForeign(async (db, key) => report.add(onlyThere, db, key));
+  }
+
+  async #databases(): Promise<Databases> {
+    const databases = await this.#source.databases();
+    for (const db of databases.keys()) checkDatabase(db);
+    return databases;
+  }
+
+  /** Goes through all keys of the source with several readers, and notes their names. */
+  async #forEachKey(what: string, databases: Databases, work: Work, names?: Spool): Promise<void> {
+    const { bars } = this.#parts;
+    await bars.begin(what);
+    const total = totalOf(databases);
+    let done = 0;
+    for (const db of databases.keys()) {
+      const pages = noted(this.#source.keys(db), db, names);
+      const read = async (): Promise<void> => {
+        const open = this.#source.open(db);
+        const ask = this.#leased?.withDeadlines(db, open) ?? open;
+        for await (const page of shared(pages))
+          for (const group of await groupsOf(ask, page)) {
+            await work(db, group, ask);
+            done += group.keys.length;
+            bars.update(Math.min(done, total), total);
+          }
+      };
+      await Promise.all(Array.from({ length: readers }, read));
+      await this.#underway.end();
+    }
+  }
+
+  async #copy(db: number, group: Group, source: Ask, isComparing: boolean): Promise<void> {
+    const { report } = this.#parts;
+    const [found, there] = isComparing
+      ? await this.#findBoth(db, group, source)
+      : [await findKeys(source, group), undefined];
+    for (const [i, key] of group.keys.entries()) {
+      const from = found[i]!;
+      // The key was deleted, or has expired, since SCAN named it.
+      if (isAbsent(from)) continue;
+      if (there !== undefined && (await this.#difference(db, key, from, there[i]!, source)) === "") {
+        report.same++;
+        continue;
+      }
+      const write = this.#write(db, key, from, source).then((problem) => {
+        if (problem === "") report.copied++;
+        else report.add(problem, db, key);
+      });
+      this.#underway.add(bytesOf(from), write);
+      // A value that is read in parts has writes of its own.
+      if (group.isLarge) await write;
+    }
+    await this.#underway.room();
+  }
+
+  /** Writes a key to the cluster. Resolves with the reason why it is refused, or with "". */
+  async #write(db: number, key: Buffer, { dump, deadline }: Found, source: Ask): Promise<string> {
+    const ask = this.#askCluster(db);
+    if (dump instanceof ReplyError && !isTooLarge(dump)) return dump.message;
+    if (Buffer.isBuffer(dump) && isKnown(dump)) {
+      const life = deadline < 0 ? [0, dump] : [deadline, dump, "ABSTTL"];
+      const reply = await ask(["RESTORE", key, ...life, "REPLACE"]);
+      if (!isTooLarge(reply)) return reply instanceof ReplyError ? reply.message : "";
+    }
+    let problem = "";
+    const underway = new Underway();
+    const writer = new KeyWriter(underway);
+    writer.begins({ ask, key, deadline: Math.max(0, deadline), done: (reason) => (problem = reason) });
+    try {
+      await readValue(dump, source, key, writer, () => underway.room());
+    } catch (error) {
+      problem = problemOf(error);
+    }
+    await underway.end();
+    return problem;
+  }
+
+  /** What differs between a key of the source and that of the cluster, or "". */
+  async #difference(db: number, key: Buffer, here: Found, there: Found, askSource: Ask): Promise<string> {
+    if (isAbsent(here)) return "";
+    try {
+      return await differenceOf({ key, here, there, askSource, askCluster: this.#askCluster(db) });
+    } catch (error) {
+      return problemOf(error);
+    }
+  }
+
+  /** The keys of a group that differ, and in what. */
+  async #differences(db: number, group: Group, source: Ask): Promise<ReadonlyMap<Buffer, string>> {
+    const [here, there] = await this.#findBoth(db, group, source);
+    const different = new Map<Buffer, string>();
+    for (const [i, key] of group.keys.entries()) {
+      const problem = await this.#difference(db, key, here[i]!, there[i]!, source);
+      if (problem !== "") different.set(key, problem);
+    }
+    return different;
+  }
+
+  /** Deletes the keys that were copied, and are gone in the source since. */
+  async #removeGone(names: Spool): Promise<void> {
+    const { cluster, report } = this.#parts;
+    const asks = new Map<number, Ask>();
+    for await (const page of names.pages()) {
+      for (let at = 0; at < page.length; at += namesAtOnce) {
+        await Promise.all(
+          page.slice(at, at + namesAtOnce).map(async ([db, key]) => {
+            const ask = asks.get(db) ?? this.#source.open(db);
+            asks.set(db, ask);
+            if ((await ask(["EXISTS", key])) !== 0) return;
+            if ((await cluster.ask(db, ["DEL", key])) === 1) report.removed++;
+          }),
+        );
+      }
+    }
+  }
+
+  /** Visits the keys that only the cluster has. */
+  async #forEachForeign(visit: (db: number, key: Buffer) => Promise<void>): Promise<void> {
+    const { cluster } = this.#parts;
+    // Asked anew: a database that has got its first keys meanwhile is not foreign.
+    const databases = await this.#databases();
+    for (const db of this.#source.isWhole ? Array(limits.databases).keys() : databases.keys()) {
+      if ((await cluster.size(db)) === 0) continue;
+      const ask: Ask = databases.has(db) ? this.#source.open(db) : async () => 0;
+      for await (const keys of pagesOf(this.#askCluster(db))) {
+        const found = await Promise.all(keys.map((key) => ask(["EXISTS", key])));
+        await Promise.all(keys.filter((_, i) => found[i] === 0).map((key) => visit(db, key)));
+      }
+    }
+  }
+
+  #findBoth(db: number, group: Group, source: Ask): Promise<[Found[], Found[]]> {
+    return Promise.all([findKeys(source, group), findKeys(this.#askCluster(db), group)]);
+  }
+
+  #askCluster(db: number): Ask {
+    return (words) => this.#parts.cluster.ask(db, words);
+  }
+}
+
+async function* noted(
+  pages: AsyncIterable<readonly Buffer[]>,
+  db: number,
+  names: Spool | undefined,
+): AsyncGenerator<readonly Buffer[], void, undefined> {
+  for await (const page of pages) {
+    await names?.add(page.map((key) => [db, key]));
+    yield page;
+  }
+}
+
+/** Lets several readers take items of one generator, which does not end when one of them leaves. */
+function shared<T>(items: AsyncGenerator<T, void, undefined>): AsyncIterable<T> {
+  return { [Symbol.asyncIterator]: () => ({ next: () => items.next() }) };
+}
+
+function totalOf(databases: Databases): number {
+  return [...databases.values()].reduce((sum, keys) => sum + keys, 0);
+}
+
+function bytesOf({ dump }: Found): number {
+  return Buffer.isBuffer(dump) ? dump.length : 0;
+}

@@ -1,0 +1,64 @@
+import { readU48 } from "../../../base/numbers.ts";
+import { decode } from "../../../etcd/messages/codec.ts";
+import { systemClock } from "../../../platform/clock.ts";
+import { type Reply, ReplyError } from "../../../protocol/reply.ts";
+import { type Ask, type Call, isUnsupported } from "../cluster-keys.ts";
+import { revisionBytes } from "../etcd/etcd-target.ts";
+import { valid } from "../pages.ts";
+
+/** Leases that are read concurrently. */
+const leasesAtOnce = 500;
+
+/**
+ * The keys of a kvorum that are attached to leases. DUMP and RDB files have no leases, so a copy gets the lease's remaining time as its
+ * TTL. Otherwise a copied lock would never be released.
+ */
+export class SourceLeases {
+  readonly keys: (readonly [db: number, key: Buffer])[] = [];
+  /** The store's revision when the leases were listed. */
+  revision = 0;
+  /** Why the leases could not be read, or "". */
+  problem = "";
+  /** Expiration times in ms since 1970, by database and key. */
+  readonly #deadlines = new Map<string, number>();
+
+  static async read(call: Call, databases: readonly number[]): Promise<SourceLeases> {
+    const leased = new SourceLeases();
+    const reply = await call(0, ["ETCD", "LEASES", ""]);
+    if (reply instanceof ReplyError) {
+      if (!isUnsupported(reply)) leased.problem = `leases, if there are any: ${reply.message}`;
+      return leased;
+    }
+    leased.revision = readU48(reply as Buffer, 0);
+    const { leases } = decode("LeaseLeasesResponse", reply as Buffer, revisionBytes);
+    for (let at = 0; at < leases.length; at += leasesAtOnce)
+      await Promise.all(
+        leases.slice(at, at + leasesAtOnce).map(({ ID }) => leased.#add(call, databases, ID)),
+      );
+    return leased;
+  }
+
+  /** Returns an `ask` whose PEXPIRETIME also counts the lease of a key. */
+  withDeadlines(db: number, ask: Ask): Ask {
+    if (this.keys.length === 0) return ask;
+    return async (words) => {
+      const reply = await ask(words);
+      if (words[0] !== "PEXPIRETIME" || reply !== -1) return reply;
+      return this.#deadlines.get(nameOf(db, words[1] as Buffer)) ?? reply;
+    };
+  }
+
+  async #add(call: Call, databases: readonly number[], id: bigint): Promise<void> {
+    const ttlMs = Number(valid(await call(0, ["LEASE", "TTL", id])));
+    const deadline = Math.ceil(systemClock.wallMs() + ttlMs);
+    for (const db of databases)
+      for (const key of valid(await call(db, ["LEASE", "KEYS", id])) as readonly Reply[] as Buffer[]) {
+        this.keys.push([db, key]);
+        this.#deadlines.set(nameOf(db, key), deadline);
+      }
+  }
+}
+
+function nameOf(db: number, key: Buffer): string {
+  return `${db} ${key.toString("latin1")}`;
+}

@@ -1,0 +1,228 @@
+import { formatAddress, parseAddress } from "../../../base/address.ts";
+import { KvorumError } from "../../../base/errors.ts";
+import { type Connection, connect } from "../../../client/connection/connection.ts";
+import { ConnectionError, KvClientError } from "../../../client/errors.ts";
+import { type Settings, settingsOf } from "../../../client/options/options.ts";
+import { systemClock } from "../../../platform/clock.ts";
+import { systemDialer, type TlsOptions } from "../../../platform/net/net-connect.ts";
+import { type Reply, ReplyError } from "../../../protocol/reply.ts";
+import type { RequestArgument } from "../../../protocol/request-encoder.ts";
+import { UsageError } from "../../failure.ts";
+import { visible } from "../../print/print-pretty.ts";
+import { type Ask, ClusterKeys, type Databases } from "../cluster-keys.ts";
+import { pagesOf } from "../key-pages.ts";
+import type { KeySource } from "./key-transfer.ts";
+import { RedisLink } from "./redis-link.ts";
+import { SlotOwners } from "./slot-owners.ts";
+
+/** Redis may be busy with a large value, or with a command of somebody else. */
+const silenceMs = 120_000;
+const connectMs = 5_000;
+
+/** How to log in to the source, where its URL does not say it. */
+export interface SourceOptions {
+  readonly username?: string | undefined;
+  readonly password?: string | undefined;
+  readonly tls?: TlsOptions | undefined;
+}
+
+/** The server whose keys are copied: a Redis, a Redis cluster, or a kvorum. */
+export class RedisSource implements KeySource {
+  /** "HOST:PORT" */
+  readonly address: string;
+  /** The reply to INFO, as of the last call of `databases`. */
+  info = "";
+  readonly #settings: Settings;
+  /** The database that the URL names. */
+  readonly #db: number | undefined;
+  readonly #owners: SlotOwners;
+  /** For questions about a whole database. */
+  readonly #links = new Map<number, RedisLink>();
+  readonly #connections = new Set<Connection>();
+  /** Redis before 7.0, which tells only how long a key will live. */
+  #isOld = false;
+  /** Takes the place of the connections if the source is a kvorum: then the death of a member ends nothing. */
+  #kvorum: ClusterKeys | undefined;
+
+  /** Takes redis://[USER:PASSWORD@]HOST:PORT[/DATABASE], or rediss://… for TLS. Throws UsageError if it is wrong. */
+  constructor(url: string, options: SourceOptions) {
+    this.#settings = readSettings(url, options);
+    this.address = formatAddress(this.#settings.seeds[0]!);
+    this.#db = /^\w+:\/\/[^/]+\/\d/.test(url) ? this.#settings.database : undefined;
+    this.#owners = new SlotOwners(this.address);
+  }
+
+  /** Whether all databases are copied, and not only one. */
+  get isWhole(): boolean {
+    return this.#db === undefined;
+  }
+
+  get isKvorum(): boolean {
+    return this.info.includes("kvorum_version:");
+  }
+
+  /** Finds out what kind of server it is, and which databases have keys now; if the URL names one, only that counts. */
+  async databases(): Promise<Databases> {
+    const first = this.#db ?? 0;
+    const info = String(await this.#valid(first, ["INFO"]));
+    this.info = info;
+    const { seeds, username, password, tls } = this.#settings;
+    this.#isOld = Number(/^redis_version:(\d+)/m.exec(info)?.[1]) < 7;
+    if (this.isKvorum && tls === undefined)
+      this.#kvorum ??= new ClusterKeys({ addresses: seeds, username, password, db: 0 }, this.address);
+    else if (/^cluster_enabled:1/m.test(info) && !this.isKvorum)
+      this.#owners.learn(
+        await this.#valid(first, ["CLUSTER", "SLOTS"]),
+        await this.call(first, ["CLUSTER", "NODES"]),
+      );
+    // The member that was asked may lag behind the others, which its INFO does not show.
+    if (this.#db === undefined && this.#kvorum !== undefined) return this.#kvorum.databases();
+    // A proxy or a Sentinel has no keyspace in INFO. That must not pass for a server without keys.
+    const hasKeyspace = /^(?:# Keyspace|db\d+:)/m.test(info);
+    const words = this.#db === undefined && hasKeyspace ? ["INFO", "keyspace"] : ["DBSIZE"];
+    const databases = new Map<number, number>();
+    for (const reply of await this.#askAll(first, words)) {
+      if (reply instanceof ReplyError) throw this.#refusal(reply, words);
+      const sizes = typeof reply === "number" ? [[first, reply] as const] : databasesIn(String(reply));
+      for (const [db, keys] of sizes) databases.set(db, keys + (databases.get(db) ?? 0));
+    }
+    return databases;
+  }
+
+  /** Sends a command without a key. Resolves with the reply, which may be any error. */
+  call(db: number, words: readonly RequestArgument[]): Promise<Reply> {
+    return this.#kvorum?.call(db, words) ?? this.#linkOf(db).ask(words);
+  }
+
+  /** Sends a command to each primary: in a Redis cluster, each one has its own users and functions. */
+  async callNodes(words: readonly RequestArgument[]): Promise<Reply[]> {
+    return this.#kvorum === undefined ? this.#askAll(this.#db ?? 0, words) : [await this.call(0, words)];
+  }
+
+  /** A way to ask about the keys of a database. Each one has its own connections. */
+  open(db: number): Ask {
+    const kvorum = this.#kvorum;
+    if (kvorum !== undefined) return (words) => kvorum.ask(db, words);
+    const link = this.#newLink(db);
+    return async (words) => {
+      if (words[0] === "PEXPIRETIME" && this.#isOld) return deadlineFrom(await link.ask(["PTTL", words[1]!]));
+      const reply = await link.ask(words);
+      const isRefused = reply instanceof ReplyError && refusesAll.test(reply.message);
+      if (isRefused && !dispensable.has(String(words[0]))) throw this.#refusal(reply, words);
+      return reply;
+    };
+  }
+
+  /** Lists the keys of a database, page by page. A key that is there all the time comes once at least. */
+  async *keys(db: number): AsyncGenerator<readonly Buffer[], void, undefined> {
+    const kvorum = this.#kvorum;
+    if (kvorum !== undefined) {
+      yield* pagesOf((words) => kvorum.ask(db, words));
+      return;
+    }
+    const link = this.#linkOf(db);
+    for (const node of this.#owners.nodes) yield* pagesOf((words) => link.askNode(node, words));
+  }
+
+  /** Changes whenever somebody writes to Redis. Undefined where the server does not tell. */
+  async writes(): Promise<string | undefined> {
+    if (this.#kvorum !== undefined) return undefined;
+    const answers = await this.#askAll(this.#db ?? 0, ["INFO", "persistence"]);
+    const facts = answers.map((text) => String(text).match(writeFacts) ?? []);
+    const isKnown = facts.every((found) => found.length === 3 && found.join().includes("in_progress:0"));
+    return isKnown ? facts.join() : undefined;
+  }
+
+  close(reason: string): void {
+    this.#kvorum?.destroy(reason);
+    for (const connection of this.#connections) connection.destroy(new ConnectionError("CLOSED", reason));
+    this.#connections.clear();
+  }
+
+  async #valid(db: number, words: readonly RequestArgument[]): Promise<Reply> {
+    const reply = await this.#linkOf(db).ask(words);
+    if (reply instanceof ReplyError) throw this.#refusal(reply, words);
+    return reply;
+  }
+
+  #askAll(db: number, words: readonly RequestArgument[]): Promise<Reply[]> {
+    return Promise.all(this.#owners.nodes.map((node) => this.#linkOf(db).askNode(node, words)));
+  }
+
+  #linkOf(db: number): RedisLink {
+    const link = this.#links.get(db) ?? this.#newLink(db);
+    this.#links.set(db, link);
+    return link;
+  }
+
+  #newLink(db: number): RedisLink {
+    return new RedisLink(this.#owners, (address) => this.#connect(address, db));
+  }
+
+  async #connect(address: string, db: number): Promise<Connection> {
+    const { username, password, tls } = this.#settings;
+    const { host, port } = parseAddress(address)!;
+    const setup = db === 0 ? [] : [["SELECT", db]];
+    const options = { host, port, username, password, tls, setup, bulkForm: "bytes" as const };
+    const times = { connectMs, callMs: 0, silenceMs };
+    const outside = { dialer: systemDialer, clock: systemClock };
+    try {
+      const connection = await connect({ ...options, ...times, name: "kvorum-import" }, outside);
+      this.#connections.add(connection);
+      return connection;
+    } catch (error) {
+      throw inWords(error, address);
+    }
+  }
+
+  #refusal({ message }: ReplyError, [command]: readonly unknown[]): KvorumError {
+    return new KvorumError("ERR", `${this.address} refuses ${command}: ${visible(message)}`);
+  }
+}
+
+function readSettings(url: string, { username, password, tls }: SourceOptions): Settings {
+  try {
+    return settingsOf({
+      addresses: url,
+      ...(username !== undefined && { username }),
+      ...(password !== undefined && { password }),
+      ...(tls !== undefined && { tls }),
+    });
+  } catch (error) {
+    if (!(error instanceof KvClientError)) throw error;
+    if (error.message.startsWith("addresses")) throw new UsageError(example);
+    throw new UsageError(`the source: ${error.message}`);
+  }
+}
+
+function inWords(error: unknown, address: string): unknown {
+  if (!(error instanceof ConnectionError) || error.code !== "REFUSED") return error;
+  const advice = error.message.startsWith("NOAUTH")
+    ? "wants a password: set KVORUM_SOURCE_PASSWORD, or give --source-password"
+    : `refuses this client: ${visible(error.message)}`;
+  return new ConnectionError("REFUSED", `${address} ${advice}`);
+}
+
+/** The databases that have keys, out of INFO. */
+function databasesIn(info: string): Databases {
+  return new Map(
+    [...info.matchAll(/^db(\d+):keys=(\d+)/gm)].map(([, db, keys]) => [Number(db), Number(keys)]),
+  );
+}
+
+/** Identifies a server: the members of a cluster, and a Redis and its replicas, have the same ID. */
+export function replicationIdIn(info: string): string | undefined {
+  return /^master_replid:(\w+)/m.exec(info)?.[1];
+}
+
+/** The deadline of a key that has so many ms to live. */
+function deadlineFrom(life: Reply): Reply {
+  return typeof life === "number" && life >= 0 ? systemClock.wallMs() + life : life;
+}
+
+const example = "the source is no URL of a Redis: expected redis://[USER:PASSWORD@]HOST:PORT[/DATABASE]";
+/** Errors that have nothing to do with the key. */
+const refusesAll = /^(?:NO(?!GROUP)[A-Z]+|LOADING|BUSY|MASTERDOWN|CLUSTERDOWN|ERR unknown command)/;
+/** Commands without which sizes are guessed, and fields of hashes have no deadlines. */
+const dispensable: ReadonlySet<string> = new Set(["MEMORY", "HPEXPIRETIME"]);
+const writeFacts = /^rdb_(?:changes_since_last_save|last_save_time|bgsave_in_progress):.*$/gm;

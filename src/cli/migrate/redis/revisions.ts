@@ -1,0 +1,37 @@
+import { readU48 } from "../../../base/numbers.ts";
+import { ReplyError } from "../../../protocol/reply.ts";
+import { type ClusterKeys, isUnsupported } from "../cluster-keys.ts";
+
+/**
+ * Distance between the source's revision and the cluster's. The source accepts writes until its clients have switched over, and must
+ * not overtake the cluster by then. `kvorum restore` uses the same minimum.
+ */
+const revisionMargin = 1_000_000_000;
+
+/**
+ * Raises the cluster's revision above that of the source, and compacts the history of the databases up to there. Call it before the
+ * first write, so that each key gets a higher revision than it has in the source. Resolves with what was not copied and why, or with "".
+ */
+export async function raiseRevision(
+  cluster: ClusterKeys,
+  sourceRevision: number,
+  databases: readonly number[],
+): Promise<string> {
+  for (const db of new Set([0, ...databases])) {
+    const reply = await cluster.call(db, ["ETCD", "RAISE", sourceRevision + revisionMargin]);
+    if (!(reply instanceof ReplyError)) continue;
+    const cause = isUnsupported(reply) ? "not all members run 0.2.0 or later" : reply.message;
+    return `the revision ${sourceRevision}, so fencing tokens can decrease and resumed watches can miss changes: ${cause}`;
+  }
+  return "";
+}
+
+/** Resolves with "" if the cluster's revision is at least that of the source, or else with the difference. */
+export async function checkRevision(cluster: ClusterKeys, sourceRevision: number): Promise<string> {
+  // Each reply to a request of etcd's API begins with the revision. Unlike a range, this one builds no index of the keys.
+  const reply = await cluster.call(0, ["ETCD", "LEASETIMETOLIVE", ""]);
+  if (reply instanceof ReplyError) return `the revision ${sourceRevision}: ${reply.message}`;
+  const revision = readU48(reply as Buffer, 0);
+  if (revision >= sourceRevision) return "";
+  return `the revision ${sourceRevision}: the cluster is at ${revision}; repeat the import`;
+}

@@ -1,0 +1,60 @@
+import { join } from "node:path";
+import { formatAddress } from "../base/address.ts";
+import { systemFiles } from "../platform/disk/files.ts";
+import { standingOf } from "../server/cluster/standing.ts";
+import type { ServerContext } from "../server/context.ts";
+
+/**
+ * The dashboard's build output, dist/dashboard. This module runs either from dist/src/http or from the bundle
+ * in dist/cli.
+ */
+const folder = join(import.meta.dirname.replace(/(?<=[\\/]dist[\\/])(?:cli|src[\\/]http)$/, ""), "dashboard");
+
+const files: Readonly<Record<string, { readonly name: string; readonly type: string }>> = {
+  "/": { name: "index.html", type: "text/html; charset=utf-8" },
+  "/page.js": { name: "page.js", type: "text/javascript; charset=utf-8" },
+  "/page.css": { name: "page.css", type: "text/css; charset=utf-8" },
+};
+
+const fileBytesMax = 1_048_576;
+const read = new Map<string, string>();
+
+/**
+ * Returns the dashboard file for a URL path, or undefined if there is none. Files are cached after the first
+ * read. Throws `KvorumError` if the dashboard has not been built.
+ */
+export function pageFile(path: string): { readonly type: string; readonly text: string } | undefined {
+  const file = Object.hasOwn(files, path) ? files[path] : undefined;
+  if (file === undefined) return undefined;
+  const text = read.get(path) ?? systemFiles.readText(join(folder, file.name), fileBytesMax);
+  read.set(path, text);
+  return { type: file.type, text };
+}
+
+/**
+ * Returns the dashboard's security headers. The content security policy allows only its own scripts and
+ * connections to cluster members, so data stored in a key can neither inject code nor send anything
+ * elsewhere.
+ */
+export function pageHeaders(server: ServerContext): Record<string, string> {
+  const members = standingOf(server)?.members ?? [];
+  const others = members.flatMap(({ http }) =>
+    http === undefined || http.host.includes(":") ? [] : [formatAddress(http)],
+  );
+  const policy = [
+    "default-src 'none'",
+    "script-src 'self'",
+    "style-src 'self'",
+    "img-src data:",
+    `connect-src ${["'self'", ...others].join(" ")}`,
+    "base-uri 'none'",
+    "form-action 'none'",
+    "frame-ancestors 'none'",
+  ];
+  return {
+    "content-security-policy": policy.join("; "),
+    "referrer-policy": "no-referrer",
+    "x-content-type-options": "nosniff",
+    "cross-origin-opener-policy": "same-origin",
+  };
+}

@@ -1,0 +1,167 @@
+import assert from "node:assert/strict";
+import { request } from "node:http";
+import { test } from "node:test";
+import type { CommandsResponse, Overview, Refusal } from "../../src/http/api.ts";
+import { RawClient } from "../server/raw-client.ts";
+import { SpawnedNode } from "../server/spawned-node.ts";
+import { freePort } from "../support/redis-server.ts";
+
+class Served {
+  readonly node: SpawnedNode;
+  readonly port: number;
+
+  private constructor(node: SpawnedNode, port: number) {
+    this.node = node;
+    this.port = port;
+  }
+
+  static async start(...options: readonly string[]): Promise<Served> {
+    const port = await freePort();
+    const node = await SpawnedNode.start("--http-listen", `127.0.0.1:${port}`, ...options);
+    return new Served(node, port);
+  }
+
+  /** Status and JSON of an answer. Headers are sent as they are, as no browser would let a page do. */
+  ask<T>(path: string, headers: Record<string, string> = {}, body?: unknown): Promise<[number, T]> {
+    return new Promise((resolve, reject) => {
+      const options = { port: this.port, path, method: body === undefined ? "GET" : "POST", agent: false };
+      const json = body === undefined ? {} : { "content-type": "application/json" };
+      const asked = request({ ...options, headers: { ...json, ...headers } }, async (response) => {
+        let text = "";
+        for await (const part of response) text += part;
+        resolve([response.statusCode!, JSON.parse(text) as T]);
+      });
+      asked.on("error", reject);
+      asked.end(body === undefined ? undefined : JSON.stringify(body));
+    });
+  }
+
+  async call(commands: unknown, headers?: Record<string, string>): Promise<unknown> {
+    const [, answer] = await this.ask<CommandsResponse & Refusal>("/api/commands", headers, { commands });
+    return answer.replies ?? answer.error;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.node[Symbol.asyncDispose]();
+  }
+}
+
+const basic = (login: string): Record<string, string> => ({ authorization: `Basic ${btoa(login)}` });
+
+test("commands by HTTP do what they do by Redis' protocol, and bytes stay as they are", async () => {
+  await using served = await Served.start();
+  const replies = await served.call([
+    ["SET", "greeting", "Grüße"],
+    ["GET", "greeting"],
+    ["SET", "bytes", { base64: "/wA=" }],
+    ["GET", "bytes"],
+    ["HSET", "user", "name", "Alice"],
+    ["HGETALL", "user"],
+    ["GET", "user"],
+    ["GET", "absent"],
+  ]);
+  const wrong = "WRONGTYPE Operation against a key holding the wrong kind of value";
+  assert.deepEqual(replies, [
+    ...["OK", "Grüße", "OK", { base64: "/wA=" }, 1],
+    ...[{ pairs: [["name", "Alice"]] }, { error: wrong }, null],
+  ]);
+});
+
+test("a long request and its long answer arrive whole, and a command that waits is ended with its page", async () => {
+  await using served = await Served.start();
+  const value = "x".repeat(3_000_000);
+  assert.deepEqual(
+    await served.call([
+      ["SET", "long", value],
+      ["GET", "long"],
+    ]),
+    ["OK", value],
+  );
+  const asked = request({ port: served.port, path: "/api/commands", method: "POST", agent: false });
+  asked.on("error", () => {});
+  asked.setHeader("content-type", "application/json");
+  asked.end(JSON.stringify({ commands: [["BLPOP", "queue", "0"]] }));
+  await using client = await RawClient.connect(served.node.port);
+  const pages = async (): Promise<number> =>
+    String(await client.call("CLIENT", "LIST")).split("name=page").length - 1;
+  while ((await pages()) === 0);
+  asked.destroy();
+  while ((await pages()) > 0);
+});
+
+test("other sites' pages are refused, and so is a name that somebody made to lead to this machine", async () => {
+  await using served = await Served.start();
+  const get = [["GET", "key"]];
+  const own = `127.0.0.1:${served.port}`;
+  assert.deepEqual(await served.call(get, { origin: `http://${own}` }), [null]);
+  assert.match(String(await served.call(get, { origin: "http://evil.example" })), /^only the pages of/);
+  for (const host of ["evil.example", `evil.example:${served.port}`])
+    assert.match(String(await served.call(get, { host, origin: `http://${host}` })), /^no password is set/);
+  for (const forwarded of [{ "x-forwarded-for": "10.0.0.9" }, { forwarded: "for=10.0.0.9" }])
+    assert.match(String(await served.call(get, forwarded)), /^no password is set/);
+  // Any password is right where none is set, so it proves nothing.
+  assert.match(
+    String(await served.call(get, { host: "evil.example", ...basic("default:x") })),
+    /^no password/,
+  );
+  const [status] = await served.ask("/api/commands", { "content-type": "text/plain" }, { commands: get });
+  assert.equal(status, 415);
+});
+
+test("with a password, pages see nothing before the login, and then what the user may", async () => {
+  await using served = await Served.start("--requirepass", "secret");
+  const get = [["GET", "key"]];
+  assert.equal(await served.call(get), "log in to see and change keys");
+  assert.match(String(await served.call(get, basic("default:wrong"))), /^invalid username-password pair/);
+  assert.equal((await served.ask("/api/overview"))[0], 401);
+  assert.deepEqual(await served.call(get, basic("default:secret")), [null]);
+  await served.call([["ACL", "SETUSER", "reader", "on", ">word", "+get", "~own:*"]], basic("default:secret"));
+  const denied = "NOPERM this user has no permissions to access one of the keys used as arguments";
+  const replies = await served.call(
+    [
+      ["GET", "own:key"],
+      ["GET", "key"],
+    ],
+    basic("reader:word"),
+  );
+  assert.deepEqual(replies, [null, { error: denied }]);
+  assert.equal((await served.ask("/api/overview", basic("reader:word")))[0], 403);
+});
+
+test("what is no list of commands gets an error that says what is expected", async () => {
+  await using served = await Served.start();
+  for (const body of [1, null, {}, { commands: [] }, { commands: [[]] }, { commands: [[1]] }, { db: "0" }]) {
+    const [status, { error }] = await served.ask<Refusal>("/api/commands", {}, body);
+    assert.deepEqual([status, error.startsWith('expected {"db"')], [400, true], JSON.stringify(body));
+  }
+  const tooMany = Array.from({ length: 1_001 }, () => ["PING"]);
+  assert.match(String(await served.call(tooMany)), /at most 1000 commands/);
+  const [status, { error }] = await served.ask<Refusal>(
+    "/api/commands",
+    {},
+    { db: 99, commands: [["PING"]] },
+  );
+  assert.deepEqual([status, error], [400, "ERR DB index is out of range"]);
+  assert.match(String(await served.call([["SUBSCRIBE", "news"]])), /api\/follow/);
+});
+
+test("the overview tells what happened, with reasons, and of each thing once", async () => {
+  await using served = await Served.start("--maxclients", "3");
+  await using client = await RawClient.connect(served.node.port);
+  for (let i = 0; i < 50; i++) await client.call("SET", `key${i}`, "value");
+  const clients = [];
+  for (let i = 0; i < 5; i++) clients.push(await RawClient.connect(served.node.port));
+  let overview: Overview;
+  do [, overview] = await served.ask<Overview>("/api/overview?since=0&event=0");
+  while (overview.events.every(({ kind }) => kind !== "refusal") || overview.samples.length < 2);
+  assert.equal(await served.call([["GET", "key"]]), "max number of clients reached");
+  for (const one of clients) one.socket.destroy();
+  const refused = overview.events.filter(({ kind }) => kind === "refusal").map(({ text }) => text);
+  assert.deepEqual(refused, ["3 connections were refused: maxclients was reached"]);
+  assert.equal(overview.figures.keys, 50);
+  assert.ok(overview.samples.reduce((sum, { commands }) => sum + commands, 0) >= 50);
+  const last = overview.samples.at(-1)!.atMs;
+  const [, next] = await served.ask<Overview>(`/api/overview?since=${last}&event=${overview.lastEvent}`);
+  assert.deepEqual(next.events, []);
+  assert.ok(next.samples.every(({ atMs }) => atMs > last));
+});

@@ -1,0 +1,251 @@
+import assert from "node:assert/strict";
+import { rmSync, writeFileSync } from "node:fs";
+import { test } from "node:test";
+import { type Browser, chromium, type Page } from "playwright-core";
+import { Cluster } from "../cluster/cluster.ts";
+import { RawClient } from "../server/raw-client.ts";
+import { SpawnedNode } from "../server/spawned-node.ts";
+import { runKvorum } from "../support/command-line.ts";
+import { requireProgram } from "../support/programs.ts";
+import { freePort } from "../support/redis-server.ts";
+
+const program = requireProgram("chromium");
+const httpPort = 8379;
+const patience = { timeout: 20_000 };
+
+/** Debian's Chromium, which speaks with nobody by itself. Playwright switches its sandbox off, which root could not use. */
+function browse(): Promise<Browser> {
+  const args =
+    "--disable-gpu --disable-quic --no-first-run --disable-background-networking --disable-component-update";
+  return chromium.launch({ executablePath: program.path, args: [...args.split(" "), "--disable-sync"] });
+}
+
+async function startCluster(...ids: readonly string[]): Promise<Cluster> {
+  const cluster = new Cluster(ids);
+  for (const id of ids)
+    cluster.start(id, "--cluster", cluster.list, "--http-listen", `${cluster.hostOf(id)}:${httpPort}`);
+  for (const id of ids) await cluster.serving(id);
+  return cluster;
+}
+
+/** Opens a page, and notes what should not happen: errors, and requests to others than `hosts`. */
+async function open(
+  browser: Browser,
+  url: string,
+  hosts: readonly string[],
+  faults: string[],
+): Promise<Page> {
+  const page = await browser.newPage();
+  page.on("pageerror", (error) => faults.push(error.message));
+  page.on("dialog", (dialog) => faults.push(`a script of a key runs: ${dialog.message()}`));
+  page.on("request", (request) => {
+    const { host } = new URL(request.url());
+    if (!hosts.includes(host)) faults.push(`asks ${host}`);
+  });
+  await page.goto(url);
+  return page;
+}
+
+test("the page goes on when the leader dies that has served it", program, async () => {
+  await using cluster = await startCluster("n1", "n2", "n3");
+  const before = await cluster.leader("n1");
+  const [next, other] = ["n1", "n2", "n3"].filter((id) => id !== before) as [string, string];
+  const hosts = ["n1", "n2", "n3"].map((id) => `${cluster.hostOf(id)}:${httpPort}`);
+  const url = `http://${cluster.hostOf(next)}:${httpPort}/`;
+  const faults: string[] = [];
+  const browser = await browse();
+  try {
+    const page = await open(browser, url, hosts, faults);
+    const changes = await open(browser, `${url}#changes`, hosts, faults);
+    await changes.getByText("Watching database 0.").waitFor(patience);
+    await page.getByRole("heading", { name: "All is well" }).waitFor(patience);
+    const card = page.getByRole("listitem").filter({ has: page.getByRole("heading", { name: next }) });
+    await card.getByRole("button", { name: "Make leader" }).click(patience);
+    await page.getByRole("button", { name: "Transfer" }).click(patience);
+    await page.getByText(`${next} is the leader: ${before} transferred leadership`).waitFor(patience);
+
+    await cluster.kill(next);
+    await page.getByRole("heading", { name: `${next} does not answer` }).waitFor(patience);
+    await page.getByText(`is the leader: the cluster lost contact with ${next}`).waitFor(patience);
+    await cluster.call(other, "SET", "greeting", "still here");
+    await changes.getByRole("cell", { name: "still here" }).waitFor(patience);
+    // Without it, the other two cannot spare one more.
+    const lost = page.getByRole("listitem").filter({ has: page.getByRole("heading", { name: other }) });
+    await lost.getByRole("button", { name: "Remove" }).click(patience);
+    await page
+      .getByText("Cannot remove this member: 2 voters would remain with only 1 reachable")
+      .waitFor(patience);
+    assert.deepEqual(faults, []);
+  } finally {
+    await browser.close();
+  }
+});
+
+test("status and the dashboard report failing backups, a dead voter and an outage", program, async () => {
+  await using cluster = new Cluster(["n1", "n2", "n3"]);
+  const host = `${cluster.hostOf("n1")}:${httpPort}`;
+  const backups = cluster.directoryOf("backups");
+  // Only n1 serves the dashboard, and the problem is at n2.
+  cluster.start("n1", "--cluster", cluster.list, "--http-listen", host);
+  cluster.start("n2", "--cluster", cluster.list, "--backup-dir", backups, "--backup-interval", "1");
+  cluster.start("n3");
+  await cluster.call("n1", "SET", "key", "value");
+  const status = async () => (await runKvorum(["status", "-c", cluster.clientsOf("n1")])).stdout;
+  const faults: string[] = [];
+  const browser = await browse();
+  try {
+    const page = await open(browser, `http://${host}/`, [host], faults);
+    const headline = (name: string) => page.getByRole("heading", { name }).waitFor(patience);
+    await headline("All is well");
+    // Pause n2, so that it cannot create the directory again before the file has replaced it.
+    cluster.pause("n2");
+    rmSync(backups, { recursive: true, force: true, maxRetries: 3 });
+    writeFileSync(backups, "not a directory");
+    cluster.resume("n2");
+    await headline("n2: backups are failing");
+
+    await cluster.kill("n3");
+    await headline("n3 does not answer");
+    const text = await status();
+    assert.match(
+      text,
+      /WARNING n3 does not answer\. 2 of 3 voters are available; writes stop if one more fails/,
+    );
+    assert.match(text, /WARNING n2: backups are failing/);
+    assert.doesNotMatch(text, /without any 1/);
+
+    await cluster.kill("n2");
+    await headline("There is no leader");
+    await page.getByText("unknown until a leader is elected").waitFor(patience);
+    await page.getByRole("link", { name: "Keys" }).click();
+    await page.getByText("Waiting for the cluster").waitFor(patience);
+    await headline("There is no leader");
+    assert.equal(await page.getByText("No key is found").count(), 0);
+    await cluster.kill("n1");
+    await page
+      .locator("xpath=//title[text()='No member is reachable · kvorum']")
+      .waitFor({ ...patience, state: "attached" });
+    assert.deepEqual(faults, []);
+  } finally {
+    await browser.close();
+  }
+});
+
+test("a member is added, promoted and removed on the page", program, async () => {
+  await using cluster = await startCluster("n1");
+  const hosts = ["n1", "n2"].map((id) => `${cluster.hostOf(id)}:${httpPort}`);
+  const faults: string[] = [];
+  const browser = await browse();
+  try {
+    const page = await open(browser, `http://${hosts[0]}/`, hosts, faults);
+    const confirm = (name: string) => page.getByRole("dialog").getByRole("button", { name });
+    const card = page.getByRole("listitem").filter({ has: page.getByRole("heading", { name: "n2" }) });
+    await page.getByRole("button", { name: "Add a member" }).click(patience);
+    await page.getByLabel("Client address").fill(cluster.clientsOf("n2"));
+    await page.getByLabel("Promote to voter once").uncheck();
+    const command = await page.getByRole("dialog").locator("pre").textContent();
+    await confirm("Add member").click();
+    await card.getByText("waiting to join").waitFor(patience);
+    cluster.start("n2", ...command!.split(" ").slice(-2), "--http-listen", hosts[1]!);
+    await cluster.serving("n2");
+    await card.getByText("learner").waitFor(patience);
+
+    await card.getByRole("button", { name: "Promote to voter" }).click(patience);
+    await confirm("Promote to voter").click();
+    await card.getByText("follower", { exact: true }).waitFor(patience);
+
+    await card.getByRole("button", { name: "Remove" }).click(patience);
+    assert.ok(await confirm("Remove").isDisabled());
+    await page.getByLabel("Type n2 to confirm").fill("n2");
+    await confirm("Remove").click();
+    await card.waitFor({ ...patience, state: "detached" });
+    await cluster.ended("n2");
+    assert.equal(await cluster.call("n1", "SET", "alone", "again"), "OK");
+    assert.deepEqual(faults, []);
+  } finally {
+    await browser.close();
+  }
+});
+
+test("keys are seen and changed after the login, and what they hold stays text", program, async () => {
+  const port = await freePort();
+  const http = ["--http-listen", `127.0.0.1:${port}`];
+  await using node = await SpawnedNode.start(...http, "--requirepass", "secret");
+  await using client = await RawClient.connect(node.port);
+  await client.call("AUTH", "secret");
+  const evil = "<img src=x onerror=alert(1)>";
+  await client.call("SET", evil, evil);
+  await client.call("HSET", "user", "name", evil);
+  await client.call("ACL", "SETUSER", "shop", "on", ">own", "+@all", "-info", "~*");
+  await client.call("MSET", "a:10", "", "a:2", "", "a:1", "");
+  const faults: string[] = [];
+  const browser = await browse();
+  try {
+    const page = await open(browser, `http://127.0.0.1:${port}/#keys`, [`127.0.0.1:${port}`], faults);
+    const button = (name: string) => page.getByRole("button", { name, exact: true });
+    await page.getByLabel("Password").fill("wrong", patience);
+    await button("Log in").click();
+    await page.getByText("Invalid user name or password.").waitFor(patience);
+    await page.getByLabel("User").fill("shop");
+    await page.getByLabel("Password").fill("own");
+    await page.keyboard.press("Enter");
+    await page.getByRole("button", { name: "user hash" }).click(patience);
+    await page.getByRole("cell", { name: evil }).waitFor(patience);
+    assert.deepEqual(await page.locator(".keys strong").allTextContents(), [
+      evil,
+      "a:1",
+      "a:2",
+      "a:10",
+      "user",
+    ]);
+
+    await page.getByRole("button", { name: evil }).click();
+    const value = page.getByRole("textbox", { name: "Value" });
+    await value.fill("better");
+    await client.call("SET", evil, "changed by somebody else");
+    await button("Save").click();
+    await button("Overwrite").click();
+    await page.getByText("Another client has changed this key").waitFor(patience);
+    await button("Cancel").click();
+    await button("Reload").click();
+    while ((await value.inputValue()) !== "changed by somebody else");
+    await value.fill("better");
+    await button("Save").click();
+    await button("Overwrite").click();
+    await button("Save").waitFor({ ...patience, state: "detached" });
+    assert.equal(String(await client.call("GET", evil)), "better");
+
+    await button("Delete").click();
+    await page.getByRole("dialog").waitFor(patience);
+    await page.keyboard.press("Escape");
+    await page.getByRole("dialog").waitFor({ ...patience, state: "detached" });
+    assert.equal(await client.call("EXISTS", evil), 1);
+    await button("Delete").click();
+    await page.getByRole("dialog").getByRole("button", { name: "Delete" }).click();
+    await page.getByText("This key no longer exists").waitFor(patience);
+    assert.equal(await client.call("EXISTS", evil), 0);
+    await page.getByRole("link", { name: "Cluster" }).click();
+    await page.getByText("The user shop does not have it.").waitFor(patience);
+
+    await client.call("ACL", "SETUSER", "shop", "+info");
+    await page.getByRole("heading", { name: "All is well" }).waitFor(patience);
+    await client.call("CONFIG", "SET", "slowlog-log-slower-than", "0");
+    await client.call("SET", "long", "x".repeat(100));
+    await client.call("CONFIG", "SET", "slowlog-log-slower-than", "-1");
+    const ground = () => page.evaluate("getComputedStyle(document.body).color");
+    const light = await ground();
+    await page.emulateMedia({ colorScheme: "dark" });
+    assert.notEqual(await ground(), light);
+    await page.setViewportSize({ width: 380, height: 800 });
+    for (const name of ["Keys", "Changes", "Cluster", "Slow commands"]) {
+      await page.getByRole("link", { name }).click();
+      await page.locator("[aria-current=page]", { hasText: name }).waitFor(patience);
+      await page.waitForFunction("document.documentElement.scrollWidth <= 380", undefined, patience);
+    }
+    const command = await page.getByRole("cell", { name: "SET long" }).boundingBox(patience);
+    assert.ok(command!.width > 300, "a slow command has the width of the phone");
+    assert.deepEqual(faults, []);
+  } finally {
+    await browser.close();
+  }
+});
