@@ -1,7 +1,10 @@
 import type { Disk, DiskFile } from "../platform/disk/disk.ts";
 import { DiskError } from "../platform/disk/disk.ts";
 
-/** Writes parts one behind the other. A promise in place of the callback, for all but the hot path. */
+/**
+ * Writes `parts` consecutively at `position`. Promise wrapper for the callback API, for use outside the hot
+ * path.
+ */
 export function writeTo(file: DiskFile, parts: readonly Buffer[], position: number): Promise<void> {
   return new Promise((resolve, reject) => {
     file.write(parts, position, (error) => (error === undefined ? resolve() : reject(error)));
@@ -29,7 +32,7 @@ export async function withFile<T, File extends Pick<DiskFile, "close">, Options>
   }
 }
 
-/** Names in a directory; none if there is no such directory. */
+/** Lists the entries of a directory. Returns an empty array if the directory does not exist. */
 export async function namesIn(disk: Disk, directory: string): Promise<string[]> {
   try {
     return await disk.list(directory);
@@ -61,7 +64,9 @@ export function isCode(error: unknown, ...codes: readonly string[]): error is Di
   return error instanceof DiskError && codes.includes(error.code);
 }
 
-/** The volume has no room, no inodes, or the user's quota is used up. */
+/**
+ * Whether the error means that the volume is out of space or inodes, or that the user's quota is exceeded.
+ */
 export function isOutOfRoom(error: unknown): error is DiskError {
   return isCode(error, "ENOSPC", "EDQUOT");
 }

@@ -1,4 +1,6 @@
-/** The kind of an entry. These numbers are on disks and in messages, so each keeps its meaning for ever. */
+/**
+ * Log entry kinds. The numbers are stored on disk and sent to peers, so they must never be changed or reused.
+ */
 export const entryKinds = {
   /** A batch of commands: engine/batch.ts. */
   commands: 1,
@@ -6,16 +8,19 @@ export const entryKinds = {
   noop: 2,
   /** The members of the cluster. */
   configuration: 3,
-  /** Cluster time without commands. Removes expired keys. */
+  /** Advances cluster time when there are no commands, so that expired keys are removed. */
   time: 4,
-  /** Never written: sessions are opened by commands, and end with time. */
+  /** Never written: sessions are opened by commands and expire by time. */
   session: 5,
-  /** Raises the version by which entries are applied. */
+  /** Raises the engine version, which determines how later entries are applied. */
   engineVersion: 6,
-  /** Users and other data of the system itself. */
+  /** Internal data, such as users. */
   system: 7,
-  /** Not an entry of consensus: the log begins anew behind this one, since a snapshot was installed. */
+  /** A WAL marker, not a Raft entry: a snapshot was installed, and the log restarts after this index. */
   base: 8,
-  /** Corrects wall time. Written from engine version 2 on: releases before do not know it. */
+  /**
+   * Corrects the replicated wall-clock time. Only written from engine version 2 on, because older releases do
+   * not support it.
+   */
   wallTime: 9,
 } as const;

@@ -1,18 +1,18 @@
 import { KvorumError } from "../base/errors.ts";
 
-/** The reason why the log cannot be read any further, and the place. */
+/** Why and where reading the log failed. */
 export interface LogFault {
   readonly file: string;
   readonly offset: number;
-  /** Sequence and index of the record in that place; undefined if they cannot be told. */
+  /** Sequence number and log index of the record at that offset; undefined if unknown. */
   readonly sequence: number | undefined;
   readonly index: number | undefined;
   readonly reason: string;
-  /** Nothing is damaged: the log belongs to another cluster, or a newer release wrote it. */
+  /** True if the log is not corrupt but belongs to another cluster or was written by a newer release. */
   readonly isForeign: boolean;
 }
 
-/** Throws a fault out of a scan. */
+/** Error that aborts a log scan and carries the fault. */
 export class LogDamage extends Error {
   override readonly name = "LogDamage";
   readonly fault: LogFault;
@@ -23,12 +23,12 @@ export class LogDamage extends Error {
   }
 }
 
-/** The beginning of every message about data of a newer release. `what` may be "it". */
+/** The common prefix of all errors about data written by a newer release. `what` is a path or "it". */
 export function newerKvorumWrote(what: string): string {
   return `a newer kvorum wrote ${what}`;
 }
 
-/** Whether a message says that a newer release wrote the data, and not that it is damaged. */
+/** Whether an error message reports data from a newer release rather than corruption. */
 export function isNewer(reason: string): boolean {
   return reason.includes(newerKvorumWrote(""));
 }
@@ -41,14 +41,17 @@ export function describeFault({ file, offset, sequence, index, reason }: LogFaul
   return `${file}, ${place.join(", ")}: ${reason}`;
 }
 
-/** Why a node with this log does not start. */
+/** Creates the startup error for a log with this fault. */
 export function refusal(fault: LogFault, directory: string): KvorumError {
   if (fault.isForeign) return new KvorumError("ERR", `the log is not this node's: ${describeFault(fault)}`);
   return new KvorumError("ERR", `the log is corrupt: ${describeFault(fault)}. ${corruptionHelp(directory)}`);
 }
 
-/** Advice for a corrupt directory. The start that found it has changed nothing. */
+/**
+ * Recovery advice to append to an error about a corrupt data directory. The failed startup has not modified
+ * any file.
+ */
 export function corruptionHelp(directory: string): string {
-  const advice = "restore a backup, or join the cluster anew with an empty directory";
+  const advice = "restore a backup, or rejoin the cluster with an empty directory";
   return `Nothing was changed. "kvorum check ${directory}" shows more; ${advice}`;
 }

@@ -6,15 +6,18 @@ import { isCode, removeIfThere, syncFile, withFile } from "./calls.ts";
 export interface NewFile<Result> {
   readonly disk: Disk;
   readonly file: string;
-  /** Replaces a file that is there already. */
+  /** Whether to overwrite an existing file. */
   readonly isForced: boolean;
   /** Writes the content. */
   readonly fill: (out: DiskFile) => Promise<void>;
-  /** Reads back what was written. The file gets its name only if this resolves. */
+  /** Verifies the temporary file. It is renamed to its final name only if this resolves. */
   readonly check: (partial: string) => Promise<Result>;
 }
 
-/** Writes a file under a temporary name, checks it, and then gives it its name. Leaves nothing behind if any of that fails. */
+/**
+ * Writes a file under a temporary name, verifies it and renames it. Removes the temporary file if any step
+ * fails.
+ */
 export async function writeNewFile<Result>(options: NewFile<Result>): Promise<Result> {
   const { disk, file, isForced, fill, check } = options;
   const partial = `${file}.partial`;

@@ -4,8 +4,8 @@ const peerPortAbove = 10_000;
 const stepDown = 19_000;
 
 /**
- * The default port for members: 10000 above the port for clients. While outgoing connections could be given that port, or no
- * such port exists, it is lowered in steps of 19000.
+ * The default peer port: the client port plus 10000. It is lowered in steps of 19000 until it is below the
+ * ephemeral port range, which outgoing connections use.
  */
 export function peerPortFor(clientPort: number): number {
   let port = clientPort + peerPortAbove;
@@ -13,37 +13,43 @@ export function peerPortFor(clientPort: number): number {
   return port;
 }
 
-/** The default port for members of earlier releases; undefined if it is the same. */
+/**
+ * The default peer port of earlier releases; undefined if it is the same as the current one or not a valid
+ * port.
+ */
 export function formerPeerPortFor(clientPort: number): number | undefined {
   const port = clientPort + peerPortAbove;
   return port < outgoingPortsFrom || port > 65_535 ? undefined : port;
 }
 
-/** Where others reach a node, each as HOST:PORT. */
+/** The advertised addresses of a node, each as HOST:PORT. */
 export interface Reached {
-  /** For other members. */
+  /** Address for other cluster members. */
   readonly peer: string;
   readonly client: string;
-  /** For clients of etcd's API, if the node serves it. */
+  /** Address of the etcd API, if enabled. */
   readonly etcd?: string;
-  /** For clients of Redis' Sentinel, if the node serves them. */
+  /** Address of the Redis Sentinel API, if enabled. */
   readonly sentinel?: string;
-  /** For browsers and monitoring, if the node serves them. */
+  /** Address of the HTTP server (dashboard and monitoring), if enabled. */
   readonly http?: string;
 }
 
-/** The description of a member in the configuration. The Raft core passes it on unread; nodes use it to reach each other. */
+/**
+ * A member's metadata in the Raft configuration. It is opaque to the Raft core; nodes use it to reach each
+ * other.
+ */
 export interface MemberAbout extends Reached {
   /**
-   * Names the member's data directory, 16 hexadecimal digits. A node with another directory is another member, which has given
-   * no votes. Empty: the node has not joined yet.
+   * Identifies the member's data directory (16 hexadecimal digits). A node with a different directory counts
+   * as a different member, which has cast no votes. Empty if the node has not joined yet.
    */
   readonly incarnation: string;
-  /** The learner becomes a voter once it has caught up. */
+  /** Set on a learner that should be promoted to voter once it has caught up. */
   readonly wantsVote?: true;
 }
 
-/** Encodes the description as JSON, so that operators can read it in a dump of the log. */
+/** Encodes member metadata as JSON, so that operators can read it in a log dump. */
 export function encodeAbout(about: MemberAbout): string {
   const { peer, client, etcd, sentinel, http, incarnation, wantsVote } = about;
   return JSON.stringify({
@@ -57,7 +63,10 @@ export function encodeAbout(about: MemberAbout): string {
   });
 }
 
-/** Decodes a description; undefined for a node that began alone and never had other members. */
+/**
+ * Decodes member metadata. Returns undefined if it is invalid or empty, as it is for a node that has always
+ * run alone.
+ */
 export function decodeAbout(text: string): MemberAbout | undefined {
   if (text === "") return undefined;
   try {

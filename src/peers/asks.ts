@@ -9,8 +9,8 @@ import { Greeting } from "./greeting.ts";
 import type { Hello } from "./hello.ts";
 
 /**
- * Questions between nodes that are not urgent, such as those of a joining node. Each takes a connection of its own: one line of
- * JSON there, one back.
+ * A low-priority request between nodes, such as a join request. Each uses its own connection and exchanges
+ * one line of JSON in each direction.
  */
 export type Question = { readonly type: string; readonly [field: string]: unknown };
 export type Answer = { readonly [field: string]: unknown };
@@ -22,14 +22,15 @@ export interface AskParts {
   readonly clock: Clock;
 }
 
-/** The answer, and the node that gave it. */
+/** A reply, together with the handshake greeting of the node that sent it. */
 export interface Answered {
   readonly from: Hello;
   readonly answer: Answer;
 }
 
 /**
- * Asks a node. Rejects with KvorumError if the node cannot be reached, has another cluster secret, or answers with an error.
+ * Sends a request to a node and resolves with its reply. Rejects with KvorumError if the node is unreachable,
+ * has a different cluster secret, or replies with an error.
  */
 export function ask(address: Address, question: Question, parts: AskParts): Promise<Answered> {
   return new Promise((resolve, reject) => {
@@ -67,10 +68,13 @@ export function ask(address: Address, question: Question, parts: AskParts): Prom
   });
 }
 
-/** Time for an answer. A membership change waits for a majority, and for a member to catch up. */
+/**
+ * Request timeout in ms. It is long because a membership change waits for a quorum and for the new member to
+ * catch up.
+ */
 const askMsMax = 10_000;
 
-/** Answers one question on a connection. If `answer` rejects, the other side gets the error's message. */
+/** Serves one request on a connection. If `answer` rejects, the error message is sent as the reply. */
 export function answering(stream: Stream, answer: (question: Question) => Promise<Answer>): StreamHandler {
   return new LineHandler(
     stream,
@@ -97,7 +101,7 @@ async function answerOrError(
   }
 }
 
-/** Passes on the first line of a connection. */
+/** Stream handler that reads the first line of a connection and passes it to `onLine`. */
 class LineHandler implements StreamHandler {
   readonly #stream: Stream;
   readonly #onLine: (line: string) => void;

@@ -1,8 +1,8 @@
 import type { PeerMessage } from "./message.ts";
 
 /**
- * The connections from one member to another: for urgent messages, for large ones, for snapshots, which take longest, and for what
- * clients publish. So no message waits behind one of another channel.
+ * The separate connections from one member to another: latency-sensitive messages (urgent), large messages
+ * (bulk), snapshot transfers, and Pub/Sub messages (relay). Separating them avoids head-of-line blocking.
  */
 export const channels = ["urgent", "bulk", "snapshot", "relay"] as const;
 
@@ -11,7 +11,8 @@ export type Channel = (typeof channels)[number];
 export function channelOf(message: PeerMessage): Channel {
   switch (message.type) {
     case "consensus":
-      // An append without entries must not overtake those with entries: the follower would refuse it, and get them all again.
+      // An empty append must not overtake appends with entries, or the follower would reject it and the
+      // leader would resend them all.
       return message.message.type === "appendEntries" ? "bulk" : "urgent";
     case "forward":
       return "bulk";

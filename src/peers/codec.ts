@@ -7,17 +7,20 @@ import { frameFormatMax } from "./hello.ts";
 import { type Ends, hostLayouts, raftLayouts } from "./layouts.ts";
 import type { Consensus, PeerMessage } from "./message.ts";
 
-/** Length of a frame's head. From format 2 on, it ends with the number of the shard. */
+/** Size of a frame header in bytes. From format 2 on, it ends with the shard number. */
 export function headBytesOf(format: number): number {
   return format === 1 ? 13 : 15;
 }
 
-/** Length of time and term, with which every message of the Raft core begins. */
+/** Size of the time and term fields that start every Raft message. */
 const raftHeadBytes = 12;
-/** Length of the wall time with which a reply to a heartbeat ends, from format 2 on. */
+/** Size of the wall-clock time that ends a heartbeat reply from format 2 on. */
 const wallBytes = 6;
 
-/** A kind of frame. The lengths include the fields that all messages of the Raft core begin with. */
+/**
+ * Describes one kind of frame. The size limits include the time and term fields that start every Raft
+ * message.
+ */
 export interface FrameKind {
   readonly name: string;
   readonly bytesMin: number;
@@ -27,8 +30,9 @@ export interface FrameKind {
 }
 
 /**
- * Encodes a message as a frame, in parts to be sent one behind the other. The first part belongs to the caller; the others are
- * the message's own payloads. `from` and `to` are not sent. `format` is the one that both ends know: hello.ts.
+ * Encodes a message as a frame, returned as buffers to send in order. The caller owns the first buffer; the
+ * others are the message's payloads, not copied. `from` and `to` are not encoded. `format` is the frame
+ * format negotiated in the handshake (see hello.ts).
  */
 export function encodeFrame(message: PeerMessage, format: number = frameFormatMax): Buffer[] {
   const headBytes = headBytesOf(format);
@@ -47,13 +51,13 @@ const writer = new FieldWriter();
 function writeBody(message: PeerMessage, format: number): number {
   if (message.type === "consensus") return writeConsensus(message, format);
   const { kind, write } = hostLayouts[message.type];
-  // The row belongs to the type of this message, which TypeScript cannot know.
+  // TypeScript cannot infer that the layout matches the type of this message.
   (write as (out: FieldWriter, message: PeerMessage) => void)(writer, message);
   return kind;
 }
 
 function writeConsensus({ message, timeMs, wallMs, from, to }: Consensus, format: number): number {
-  assert(message.from === from && message.to === to, "a message goes where its envelope goes");
+  assert(message.from === from && message.to === to, "sender and receiver must match the envelope");
   writer.u48(timeMs);
   writer.u48(message.term);
   const { kind, write } = raftLayouts[message.type];
@@ -69,7 +73,7 @@ function writeHead(parts: readonly Buffer[], kind: number, length: number, headB
   writeU32(head, 4, length);
   writeU32(head, 8, crc);
   head[12] = kind;
-  // The shard is 0, since there is one.
+  // The shard number is always 0, since there is only one shard.
   head.fill(0, 13, headBytes);
   writeU32(head, 0, crc32(head, 4, headBytes));
 }
@@ -80,7 +84,7 @@ export const frameKinds: readonly (FrameKind | undefined)[] = makeFrameKinds();
 function makeFrameKinds(): (FrameKind | undefined)[] {
   const kinds: (FrameKind | undefined)[] = [];
   for (const [name, layout] of Object.entries(raftLayouts)) {
-    assert(kinds[layout.kind] === undefined, "each kind has its number");
+    assert(kinds[layout.kind] === undefined, "frame kinds must be unique");
     const tellsWall = name === "heartbeatReply";
     kinds[layout.kind] = {
       name,
@@ -96,14 +100,17 @@ function makeFrameKinds(): (FrameKind | undefined)[] {
     };
   }
   for (const [name, layout] of Object.entries(hostLayouts)) {
-    assert(kinds[layout.kind] === undefined, "each kind has its number");
+    assert(kinds[layout.kind] === undefined, "frame kinds must be unique");
     const { bytesMin, bytesMax, hasPayload, read } = layout;
     kinds[layout.kind] = { name, bytesMin, bytesMax, hasPayload: hasPayload === true, read };
   }
   return kinds;
 }
 
-/** The frame that says that this node is alive, in each format. It is the same for all members, since it names no sender. */
+/**
+ * Pre-encoded keepalive frames, indexed by frame format. They contain no sender, so all connections can share
+ * them.
+ */
 export const aliveFrames: readonly Buffer[] = Array.from(
   { length: frameFormatMax + 1 },
   (_, format) => encodeFrame({ type: "alive", from: "", to: "" }, Math.max(1, format))[0]!,

@@ -3,28 +3,33 @@ import type { NodeId } from "../raft/types.ts";
 import type { PeerMessage } from "./message.ts";
 
 /**
- * Sends messages to the other members. They may be lost, repeated or reordered. `send` never blocks: a message that has no room
- * is dropped. Votes and heartbeats never wait behind large messages.
+ * Transport for messages to the other members. Messages may be lost, duplicated or reordered. `send` never
+ * blocks, and drops the message if the send buffer is full. Votes and heartbeats never queue behind large
+ * messages.
  */
 export interface Peers {
   send(message: PeerMessage): void;
-  /** Sets the members to reach, as of the last entry of this node's log. */
+  /** Sets the members to connect to, from the latest configuration in this node's log. */
   setMembers(configuration: Configuration): void;
-  /** Whether the member has said that it runs with fsync interval. Then it must not be a voter among several. */
+  /**
+   * Whether the member has reported that it runs with `fsync: interval`. If so, it must not be a voter in a
+   * cluster with several voters.
+   */
   syncsLate?(id: NodeId): boolean;
-  /** The highest engine version that the member has said it knows; undefined: it has not said yet. */
+  /** The highest engine version that the member supports; undefined if it has not reported one yet. */
   engineVersionOf?(id: NodeId): number | undefined;
   /** Sets the listener. Messages that arrive earlier are dropped. */
   listen(listener: PeerListener): void;
 }
 
-/** Carries to the other members what clients publish, beside the messages of the replica. */
+/** Transport that forwards Pub/Sub messages to the other members, separately from replication traffic. */
 export interface Relay {
   /** True if this node knows that its cluster has no other member. */
   readonly isAlone: boolean;
   /**
-   * Sends bytes to one member, or to all. They arrive in the order of the calls. Bytes for all are held some seconds for members that
-   * are not connected. If a member takes them too slowly, its connection is broken off and `opened` is called again for the next one.
+   * Sends a payload to member `to`, or to all members. Payloads arrive in order. Broadcasts are buffered for
+   * a few seconds for disconnected members. If a member reads too slowly, its connection is reset and
+   * `opened` is called again after reconnecting.
    */
   relay(payload: Buffer, to?: NodeId): void;
   /** Sets the listener. */
@@ -32,19 +37,24 @@ export interface Relay {
 }
 
 export interface RelayListener {
-  /** A member takes messages from now on. It may have lost some that were sent to it before. */
+  /** Called when a member becomes ready to receive messages. It may have missed earlier ones. */
   opened(id: NodeId): void;
-  /** `ageMs` tells for how long the other member has held the bytes; absent: it has sent them at once. */
+  /**
+   * Called for each received payload. `ageMs` is how long the sender buffered it, and is absent if it was
+   * sent immediately.
+   */
   relayed(from: NodeId, payload: Buffer, ageMs?: number): void;
-  /** A member sends no more: it has stopped, or will begin anew. */
+  /**
+   * Called when the connection from a member closes, because the member has stopped or is going to reconnect.
+   */
   silent(from: NodeId): void;
 }
 
 export interface PeerListener {
-  /** A message has arrived, undamaged and from the member that it names. */
+  /** Called for each message received. Its checksum and sender have been verified. */
   received(message: PeerMessage): void;
   /** Messages to this member may have been lost. */
   unreachable(id: NodeId): void;
-  /** The member refused a connection, so its process has ended. */
+  /** Called when the member refused a connection, which means that its process has exited. */
   refused(id: NodeId): void;
 }

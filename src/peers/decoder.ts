@@ -8,18 +8,21 @@ import type { Ends } from "./layouts.ts";
 import type { PeerMessage } from "./message.ts";
 
 /**
- * Decodes the messages of one direction of a connection. Takes the bytes in any pieces and keeps no reference to them. It holds
- * at most one frame.
+ * Streaming decoder for the messages in one direction of a connection. Accepts arbitrarily split input and
+ * keeps no reference to it. Buffers at most one frame.
  */
 export class PeerDecoder {
-  /** Why the rest of the stream cannot be trusted; the caller has to close the connection. Undefined: no damage. */
+  /**
+   * Describes why the stream is corrupt, in which case the caller must close the connection. Undefined while
+   * it is intact.
+   */
   damage: string | undefined;
   readonly #ends: Ends;
   readonly #take: (message: PeerMessage) => void;
-  /** The first bytes of a head that has not arrived as a whole. */
+  /** Buffer for a partially received frame header. */
   readonly #head: Buffer;
   #headLength = 0;
-  /** The frame whose head has arrived. */
+  /** The frame being decoded, once its header is complete. */
   #kind: FrameKind | undefined;
   #length = 0;
   #crc = 0;
@@ -33,7 +36,7 @@ export class PeerDecoder {
     this.#head = Buffer.alloc(headBytesOf(format));
   }
 
-  /** Takes bytes. Returns false after damage: see `damage`. */
+  /** Feeds received bytes to the decoder. Returns false if the stream is corrupt; `damage` has the reason. */
   push(bytes: Buffer): boolean {
     if (this.damage !== undefined) return false;
     try {
@@ -48,12 +51,12 @@ export class PeerDecoder {
     return this.damage === undefined;
   }
 
-  /** A frame without a body ends with its head. */
+  /** Whether the current frame has no body, and so is already complete. */
   get #isWhole(): boolean {
     return this.#kind !== undefined && this.#length === 0;
   }
 
-  /** Takes bytes of a head. Returns the offset behind them. */
+  /** Consumes header bytes. Returns the offset of the first unconsumed byte. */
   #pushHead(bytes: Buffer, at: number): number {
     const headBytes = this.#head.length;
     if (this.#headLength === 0 && bytes.length - at >= headBytes) {
@@ -83,10 +86,10 @@ export class PeerDecoder {
     this.#crc = readU32(bytes, at + 8);
     this.#kind = kind;
     if (this.#length < kind.bytesMin || this.#length > kind.bytesMax)
-      throw new FrameDamage(`a length of ${this.#length} cannot be`);
+      throw new FrameDamage(`invalid length ${this.#length}`);
   }
 
-  /** Takes bytes of a body. Returns the offset behind them. */
+  /** Consumes body bytes. Returns the offset of the first unconsumed byte. */
   #pushBody(bytes: Buffer, at: number): number {
     const { hasPayload } = this.#kind!;
     if (this.#body === undefined && !hasPayload && bytes.length - at >= this.#length) {

@@ -2,19 +2,19 @@ import { assert } from "../base/assert.ts";
 import { readU32, readU48, u48Max, writeU32, writeU48 } from "../base/numbers.ts";
 import type { EntryId } from "../raft/types.ts";
 
-/** A frame contains impossible values: the other side, or the connection, is faulty. */
+/** Thrown when a frame contains invalid values, because the peer or the connection is faulty. */
 export class FrameDamage extends Error {
   override readonly name = "FrameDamage";
 }
 
-/** Writes fields one behind the other. One object is used for many bodies. */
+/** Serializes the fields of a frame body in order. One instance is reused for many frames. */
 export class FieldWriter {
   #bytes: Buffer = Buffer.allocUnsafeSlow(1024);
   #at = 0;
   #payloads: Buffer[] = [];
   #payloadBytes = 0;
 
-  /** Begins a new body, behind room for the head. */
+  /** Starts a new body, reserving `headBytes` bytes for the frame header. */
   begin(headBytes: number): void {
     if (this.#bytes.length > keptBytesMax) this.#bytes = Buffer.allocUnsafeSlow(1024);
     this.#at = headBytes;
@@ -27,7 +27,9 @@ export class FieldWriter {
     return this.#at + this.#payloadBytes;
   }
 
-  /** The written parts. The first has all fields and belongs to the caller; the payloads follow. */
+  /**
+   * Returns the frame's buffers. The first holds all fields and is owned by the caller; the payloads follow.
+   */
   parts(): Buffer[] {
     const first = Buffer.allocUnsafe(this.#at);
     this.#bytes.copy(first, 0, 0, this.#at);
@@ -52,7 +54,7 @@ export class FieldWriter {
   u48(value: number): void {
     assert(
       Number.isInteger(value) && value >= 0 && value <= u48Max,
-      "numbers are whole and fit into 48 bits",
+      "the value must be an unsigned 48-bit integer",
     );
     this.#room(6);
     writeU48(this.#bytes, this.#at, value);
@@ -71,7 +73,7 @@ export class FieldWriter {
     this.#at += bytes.length;
   }
 
-  /** Adds a payload behind all fields, without a copy. */
+  /** Appends a payload after all fields, without copying it. */
   payload(bytes: Buffer): void {
     if (bytes.length === 0) return;
     this.#payloads.push(bytes);
@@ -86,10 +88,13 @@ export class FieldWriter {
   }
 }
 
-/** A larger buffer is given back. */
+/** A scratch buffer that has grown beyond this size is released rather than reused. */
 const keptBytesMax = 1_048_576;
 
-/** Reads the fields that FieldWriter wrote. Throws FrameDamage if they are not valid. One object is used for many bodies. */
+/**
+ * Reads the fields written by FieldWriter, and throws CorruptFrameError if they are invalid. One instance is
+ * reused for many frames.
+ */
 export class FieldReader {
   #bytes: Buffer = Buffer.alloc(0);
   #at = 0;
@@ -129,7 +134,7 @@ export class FieldReader {
     return { term: this.u48(), index: this.u48() };
   }
 
-  /** Reads a text, as a view of the bytes. */
+  /** Reads a length-prefixed string, as a view of the underlying buffer. */
   text(bytesMax: number): Buffer {
     const length = this.u32();
     if (length > bytesMax) throw new FrameDamage(`a text of ${length} bytes is too long`);

@@ -30,7 +30,7 @@ export class Greeting implements ConnectHandler {
   readonly #handshake: Handshake;
   readonly #timer: Timer;
   #stream: Stream | undefined;
-  /** Text to be sent when the stream is connected. */
+  /** Handshake text to send once the stream is connected. */
   #unsaid = "";
   #pending: Buffer = Buffer.alloc(0);
   #isTaking = false;
@@ -57,7 +57,7 @@ export class Greeting implements ConnectHandler {
     return this;
   }
 
-  /** Ends the handshake without a call of `failed`. */
+  /** Aborts the handshake without calling `failed`. */
   cancel(): void {
     this.#isOver = true;
     this.#timer.cancel();
@@ -135,7 +135,7 @@ export class Greeting implements ConnectHandler {
     if (this.#isOver) return;
     this.#isOver = true;
     this.#timer.cancel();
-    // `end` and not `destroy`, so that the reason for a refusal is still sent.
+    // Use `end` rather than `destroy`, so that the rejection reason is still sent.
     this.#stream?.end();
     this.#parts.failed({ reason, isRefusal, theirs: this.#handshake.theirs });
   }

@@ -2,23 +2,23 @@ import { hmac, isSameDigest } from "../platform/hmac.ts";
 import { type Hello, parseHello, protocolVersion } from "./hello.ts";
 
 /**
- * Proves to both sides who the other one is and that it knows the cluster's secret. Lines of text:
+ * Line-based handshake in which both sides identify themselves and prove that they know the cluster secret:
  *
  *     dialer     KVORUM {hello}
  *     acceptor   KVORUM {hello}
- *     acceptor   PROOF digest          of both hellos and its part in it, by the secret
+ *     acceptor   PROOF digest          HMAC of both hellos and the sender's role, keyed with the secret
  *     dialer     PROOF digest
- *     acceptor   WELCOME               from here on frames, or lines for "ask"
+ *     acceptor   WELCOME               followed by frames, or by JSON lines if the purpose is "ask"
  *
- * A side that refuses the other says REFUSED with the reason, and closes. A node without the secret learns nothing about the
- * cluster's data. A proof contains both nonces and the role of its sender, so it cannot be used on another connection or by the
- * other side.
+ * To reject the peer, a side sends REFUSED with a reason and closes the connection. A node without the secret
+ * learns nothing about the cluster's data. A proof covers both nonces and the sender's role, so it cannot be
+ * replayed on another connection or reflected back.
  */
 export class Handshake {
-  /** The greeting of the other side; proven once `isDone`. */
+  /** The peer's greeting. It is only authenticated once `isDone` is true. */
   theirs: Hello | undefined;
   isDone = false;
-  /** Why the handshake has failed; undefined: it has not. */
+  /** The reason why the handshake failed; undefined if it has not. */
   refusal: string | undefined;
   /** The other side has refused this one. */
   isRefusedByThem = false;
@@ -39,7 +39,10 @@ export class Handshake {
     if (this.#isDialer) this.#say(this.#own);
   }
 
-  /** Takes a line of the other side, without its end. Not to be called once the handshake is done or has failed. */
+  /**
+   * Processes one line from the peer, without its newline. Must not be called after the handshake has
+   * completed or failed.
+   */
   async take(line: string): Promise<void> {
     const space = line.indexOf(" ");
     const [word, rest] = space < 0 ? [line, ""] : [line.slice(0, space), line.slice(space + 1)];
@@ -102,14 +105,17 @@ export class Handshake {
 export interface HandshakeParts {
   readonly own: Hello;
   readonly secret: string;
-  /** Why a node that knows the secret is refused; undefined: it is accepted. May have to read the disk. */
+  /**
+   * Returns the reason to reject an authenticated peer, or undefined to accept it. May be asynchronous,
+   * because it can access the disk.
+   */
   judge(theirs: Hello): Judgement;
   say(line: string): void;
 }
 
 export type Judgement = string | undefined | Promise<string | undefined>;
 
-/** Shortens a text of another node to one printable line for the log. */
+/** Sanitizes text from a peer for logging: one printable line of limited length. */
 function printable(text: string): string {
   return text.replace(/[^\x20-\x7e]/g, "?").slice(0, 300);
 }

@@ -6,29 +6,29 @@ import type { Held } from "./message.ts";
 export type AgedPayload = Pick<Held, "payload" | "ageMs">;
 
 interface HeldMessage {
-  /** Counts the held messages from 1. */
+  /** Sequence number of the buffered message, starting at 1. */
   readonly number: number;
   readonly payload: Buffer;
   readonly heldAtMs: number;
-  /** The members to which the message was sent at once. */
+  /** The members that were connected and already received the message. */
   readonly sentTo: readonly NodeId[];
 }
 
 /**
- * Holds relayed messages for members to which this node is not connected at the moment. A node serves clients before its handshakes
- * have ended, and connects again after a failure: without this, subscribers at the other members would miss what is published meanwhile.
- * Past the bounds of age and size, the oldest messages are dropped.
+ * Buffers Pub/Sub messages for members that are currently disconnected. A node serves clients before its peer
+ * handshakes finish and while it reconnects, so without this buffer, subscribers on other members would miss
+ * messages published in that time. The oldest messages are dropped when the age or size limit is exceeded.
  */
 export class HeldMessages {
   readonly #messages = new Fifo<HeldMessage>();
-  /** The number of the last message that each member has taken. */
+  /** For each member, the sequence number of the last message returned by `take`. */
   readonly #takenUpTo = new Map<NodeId, number>();
   #lastNumber = 0;
   #bytes = 0;
 
   /** Holds a copy of the payload for all members but those in `sentTo`. */
   hold(payload: Buffer, sentTo: readonly NodeId[], nowMs: number): void {
-    // A small buffer is a part of a shared one, and would keep all of that in memory.
+    // A small Buffer is a slice of a shared pool, and would keep the whole pool in memory.
     const copy = Buffer.allocUnsafeSlow(payload.length);
     copy.set(payload);
     this.#messages.push({ number: ++this.#lastNumber, payload: copy, heldAtMs: nowMs, sentTo });
@@ -36,7 +36,10 @@ export class HeldMessages {
     this.trim(nowMs);
   }
 
-  /** Returns the messages that the member has not got, the oldest first. A later call does not return them again. */
+  /**
+   * Returns the messages that the member has not received, oldest first. A later call does not return them
+   * again.
+   */
   take(id: NodeId, nowMs: number): AgedPayload[] {
     this.trim(nowMs);
     if (this.#messages.size === 0) return [];
@@ -47,7 +50,7 @@ export class HeldMessages {
       .map(({ payload, heldAtMs }) => ({ payload, ageMs: Math.floor(nowMs - heldAtMs) }));
   }
 
-  /** Drops the messages that are past the bounds. */
+  /** Drops the oldest messages until the age and size limits are met. */
   trim(nowMs: number): void {
     for (let oldest = this.#messages.peek(); oldest !== undefined; oldest = this.#messages.peek()) {
       if (this.#bytes <= limits.heldMessageBytesMax && nowMs - oldest.heldAtMs <= limits.heldMessageMsMax)
@@ -59,5 +62,5 @@ export class HeldMessages {
   }
 }
 
-/** What the objects of a held message take beside its payload, rounded up. */
+/** Estimated memory overhead per buffered message in bytes, rounded up. */
 const overheadBytes = 512;

@@ -3,33 +3,38 @@ import { isAddress } from "./about.ts";
 import { type Channel, channels } from "./channel.ts";
 
 /**
- * The version of the handshake. It stays 1, since a node refuses a member with another one. Everything that follows the
- * handshake is negotiated by fields of the greetings.
+ * The handshake version. It must stay 1, because nodes reject peers with any other value. Everything after
+ * the handshake is negotiated through fields of `Hello`.
  */
 export const protocolVersion = 1;
 
-/** The newest format of frames that this release knows. README.md describes it. */
+/** The newest frame format that this release supports. README.md describes it. */
 export const frameFormatMax = 2;
 
-/** The newest form of relayed messages that this release knows. src/pubsub has the words. */
+/**
+ * The newest format of relayed Pub/Sub messages that this release supports. The encoding is in src/pubsub.
+ */
 export const relayFormatMax = 2;
-/** The first form in which a member takes messages that were held for it. */
+/** The first relay format in which a member accepts messages that were buffered while it was disconnected. */
 export const relayFormatOfHeld = 2;
 
-/** The purpose of a connection: a channel of messages, or a question with its answer. */
+/** What a connection is for: a message channel, or a single request and reply ("ask"). */
 export type Purpose = Channel | "ask";
 
 /** The greeting with which each side begins a connection. */
 export interface Hello {
   readonly protocol: number;
-  /** 32 hexadecimal digits; empty: the node belongs to no cluster yet. */
+  /** The cluster ID as 32 hexadecimal digits; empty if the node has no cluster yet. */
   readonly cluster: string;
   readonly id: string;
-  /** 16 hexadecimal digits: names the data directory. */
+  /** Identifies the node's data directory (16 hexadecimal digits). */
   readonly incarnation: string;
-  /** Counts the starts of this incarnation. */
+  /** How many times the node has started with this data directory. */
   readonly boot: number;
-  /** Names the process. Two processes with the same boot number run on copies of one directory. */
+  /**
+   * Unique ID of the process. Two processes with the same `boot` are running on copies of the same data
+   * directory.
+   */
   readonly run: string;
   readonly purpose: Purpose;
   /** HOST:PORT for members. */
@@ -38,17 +43,20 @@ export interface Hello {
   readonly client: string;
   /** HOST:PORT for clients of etcd's API, if the node serves it. */
   readonly etcd?: string;
-  /** HOST:PORT for clients of Redis' Sentinel, if the node serves them. */
+  /** HOST:PORT of the Redis Sentinel API, if enabled. */
   readonly sentinel?: string;
   /** HOST:PORT for browsers and monitoring, if the node serves them. */
   readonly http?: string;
-  /** The node runs with fsync interval. */
+  /** Set if the node runs with `fsync: interval`. */
   readonly syncsLate?: true;
   /** The highest engine version that the node knows. Releases that know only version 1 leave this out. */
   readonly engineVersion?: number;
   /** The newest format of frames that the node knows. Releases that know only format 1 leave this out. */
   readonly frameFormat?: number;
-  /** The newest form of relayed messages that the node knows. Releases that relay none leave this out. */
+  /**
+   * The newest format of relayed Pub/Sub messages that the node supports. Omitted by releases that do not
+   * relay them.
+   */
   readonly relay?: number;
   /** A random value for this connection alone, so that no proof can be replayed. */
   readonly nonce: string;

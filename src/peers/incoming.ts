@@ -7,7 +7,8 @@ import type { Ends } from "./layouts.ts";
 import type { PeerMessage } from "./message.ts";
 
 /**
- * A channel that another member has opened to this node. Messages come in; this node only answers regularly that it is alive.
+ * An inbound connection from another member. It only receives messages; this node sends nothing but periodic
+ * keepalives.
  */
 export class Incoming implements StreamHandler {
   readonly hello: Hello;

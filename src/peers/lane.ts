@@ -21,7 +21,7 @@ export interface LaneParts {
   readonly clock: Clock;
   readonly random: Random;
   hello(): Hello;
-  /** Addresses of the member (HOST:PORT), the likeliest first. They are tried in turn. */
+  /** The member's addresses (HOST:PORT), most likely first. They are tried in round-robin order. */
   addresses(): readonly string[];
   judge(theirs: Hello): Judgement;
   opened(channel: Channel, address: string, theirs: Hello): void;
@@ -32,12 +32,13 @@ export interface LaneParts {
 }
 
 /**
- * Keeps one connection to another member, and connects again whenever it is lost. Messages without room or connection are
- * dropped. The Raft core notices that, since no answer comes.
+ * Maintains one outbound connection to another member, and reconnects whenever it is lost. Messages are
+ * dropped while it is disconnected or its send buffer is full; the Raft core detects that from the missing
+ * replies.
  *
- *     waiting ──► greeting ──► open ──┐
- *        ▲            │ failed        │ closed, silent or too full
- *        └────────────┴───────────────┘ at once, then after 20 ms … 1 s, with jitter
+ *     waiting ──► handshake ──► open ─┐
+ *        ▲            │ failed        │ closed, timed out or buffer full
+ *        └────────────┴───────────────┘ retry immediately, then back off from 20 ms to 1 s with jitter
  */
 export class PeerLane {
   readonly #parts: LaneParts;
@@ -64,7 +65,7 @@ export class PeerLane {
     return this.#stream !== undefined;
   }
 
-  /** Bytes that wait for the network. */
+  /** Number of bytes queued for sending. */
   get unsentBytes(): number {
     return this.#stream?.unsentBytes ?? 0;
   }
@@ -78,14 +79,16 @@ export class PeerLane {
     // Small parts are copied into one write, since each write is a system call.
     if (parts.length === 1) stream.write(parts[0]!);
     else if (bytes > joinedBytesMax) stream.writeAll(parts);
-    // A frame that has to wait needs a buffer of its own. With TLS each one waits, so small ones never take the shared buffer.
+    // A queued frame needs its own buffer. With TLS every write is queued, so small frames never use the
+    // shared buffer.
     else if (stream.unsentBytes > 0 || bytes < Buffer.poolSize / 2) stream.write(Buffer.concat(parts, bytes));
     else writeJoined(stream, parts);
     return true;
   }
 
   /**
-   * Tells the member that this node is alive, and closes the connection if nothing was heard for too long. Called at each tick.
+   * Sends a keepalive if the connection is idle, and closes it if the member has been silent for too long.
+   * Called periodically.
    */
   tick(): void {
     if (this.#stream === undefined) return;
@@ -98,7 +101,10 @@ export class PeerLane {
     this.#hasSent = false;
   }
 
-  /** Dials the likeliest address at once, since there is news of the member. An attempt at another address is ended. */
+  /**
+   * Skips the backoff and dials the most likely address now, because the member was just heard from. Cancels
+   * any attempt at another address.
+   */
   hurry(): void {
     const isElsewhere = this.#greeting !== undefined && this.#place !== this.#parts.addresses()[0];
     if (this.#timer === undefined && !isElsewhere) return;
@@ -109,10 +115,10 @@ export class PeerLane {
     this.#dial();
   }
 
-  /** Breaks the connection off and begins anew, since the member takes too little. */
+  /** Closes the connection and reconnects, because the member reads too slowly. */
   breakOff(): void {
     this.#stream?.destroy();
-    this.#ended("it takes too little");
+    this.#ended("it reads too slowly");
   }
 
   close(): void {
@@ -159,7 +165,7 @@ export class PeerLane {
     this.#tries = 0;
     this.#silentTicks = 0;
     this.#parts.opened(this.#parts.channel, place, theirs);
-    // The member only sends back that it is alive.
+    // The member only sends keepalives on this connection.
     const decoder = new PeerDecoder(this.#parts.ends, () => {}, frameFormat);
     const isCurrent = (): boolean => this.#stream === stream;
     return {
@@ -192,7 +198,7 @@ export class PeerLane {
     const { clock, random } = this.#parts;
     const most = this.#failures === 0 ? 0 : Math.min(retryMsMax, retryMs * 2 ** (this.#failures - 1));
     this.#failures = Math.min(this.#failures + 1, 10);
-    // Half of the time is random, so that members do not try at the same moments for ever.
+    // Randomize half of the delay, so that members do not keep retrying in lockstep.
     this.#timer = clock.after(most * (0.5 + random.uint32() / 2 ** 33), () => this.#dial());
   }
 }
@@ -202,8 +208,8 @@ const retryMsMax = 1_000;
 
 const joinedBytesMax = 32_768;
 /**
- * A buffer that all lanes share. If a write could not be sent at once, the stream keeps the buffer, and a new one takes its
- * place.
+ * Buffer shared by all connections for coalescing a frame's parts. If a write cannot complete immediately,
+ * the stream keeps the buffer and a new one is allocated.
  */
 let joined: Buffer = Buffer.allocUnsafeSlow(joinedBytesMax);
 
@@ -216,7 +222,7 @@ function writeJoined(stream: Stream, parts: readonly Buffer[]): void {
   if (!stream.write(joined.subarray(0, length))) joined = Buffer.allocUnsafeSlow(joinedBytesMax);
 }
 
-/** Most bytes that may wait for the network. The Raft core sends no more ahead than that: see its inflight limits. */
+/** Send buffer limit for each channel, in bytes. The in-flight limits of the Raft core keep it below this. */
 const unsentBytesMax: Readonly<Record<Channel, number>> = {
   urgent: limits.peerUrgentBytesMax,
   bulk: limits.peerBulkBytesMax,

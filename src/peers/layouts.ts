@@ -16,14 +16,14 @@ interface RaftEnvelope extends Ends {
   readonly term: Term;
 }
 
-/** How a kind of message is encoded. README.md has the same as a table. */
+/** The wire encoding of one message type. README.md has the same information as a table. */
 interface Layout<M, E> {
-  /** The number on the wire, which keeps its meaning for ever. */
+  /** The message's type number on the wire. It must never be changed or reused. */
   readonly kind: number;
-  /** Least and greatest length of the fields, without those that all messages of the Raft core begin with. */
+  /** Minimum and maximum body size, excluding the time and term fields that start every Raft message. */
   readonly bytesMin: number;
   readonly bytesMax: number;
-  /** The message has payloads that are kept after decoding. */
+  /** Set if the decoded message references its payload bytes, so the decoder must copy the body. */
   readonly hasPayload?: true;
   write(out: FieldWriter, message: M): void;
   read(from: FieldReader, envelope: E): M;
@@ -38,7 +38,7 @@ type HostLayouts = { readonly [T in HostType]: Layout<Extract<PeerMessage, { typ
 
 const hashBytesMax = 64;
 const entryHeadBytes = 6 + 1 + 4;
-/** Kinds of entries that are sent. Kind 8 exists on disks only. */
+/** The log entry kinds that may be sent to peers. Kind 8 (the WAL's snapshot marker) only exists on disk. */
 const sentKinds: ReadonlySet<number> = new Set([1, 2, 3, 4, 5, 6, 7, 9]);
 const snapshotBytes = 12 + 4 + limits.configurationBytesMax;
 
@@ -166,7 +166,7 @@ export const raftLayouts: RaftLayouts = {
   },
 };
 
-/** Messages of the replica, which hosts the core. */
+/** Layouts of all messages that do not come from the Raft core. */
 export const hostLayouts: HostLayouts = {
   snapshotPiece: {
     kind: 32,

@@ -15,20 +15,22 @@ export interface LinkParts
   refused(id: NodeId): void;
   /** Called with the reason whenever an attempt to connect fails. */
   readonly connectFailed?: (reason: string) => void;
-  /** The member takes relayed messages from now on. */
+  /** Called when the member is ready to receive relayed Pub/Sub messages. */
   relays(id: NodeId): void;
 }
 
 /**
- * The connections from this node to another member, one for each channel. That for relayed messages is opened only if the member has
- * said that it takes them.
+ * The outbound connections to one member, one per channel. The Pub/Sub relay connection is only opened if the
+ * member has advertised support for it.
  */
 export class Link {
   readonly #id: NodeId;
   readonly #parts: LinkParts;
   readonly #lanes: ReadonlyMap<Channel, PeerLane>;
   #relay: PeerLane | undefined;
-  /** False if the member's last greeting came from a release that takes no held messages. */
+  /**
+   * False if the member's last handshake came from a release that does not accept buffered Pub/Sub messages.
+   */
   takesHeld = true;
   /** Failures (address and reason) that were logged since the last connection. */
   readonly #troubles = new Set<string>();
@@ -45,7 +47,7 @@ export class Link {
   send(message: PeerMessage): void {
     const lane = this.#lanes.get(channelOf(message))!;
     if (!lane.isOpen) {
-      // Each channel connects by itself, so other messages may get through meanwhile.
+      // Channels connect independently, so others may be up while this one is down.
       if (this.isUp) this.#parts.unreachable(this.#id);
       return;
     }
@@ -53,8 +55,8 @@ export class Link {
   }
 
   /**
-   * Sends a relayed message, and returns false if it was not sent. If it has no room, the connection begins anew, so that the member
-   * knows that it has missed some.
+   * Sends a relayed Pub/Sub message, and returns false if it was dropped. If the send buffer is full, the
+   * connection is reset so that the member knows that it missed messages.
    */
   relay(payload: Buffer): boolean {
     if (!this.#relay?.isOpen) return false;
@@ -63,7 +65,10 @@ export class Link {
     return false;
   }
 
-  /** Sends the messages that were held for the member, if it takes them. A connection that has just opened has room for all. */
+  /**
+   * Sends the Pub/Sub messages that were buffered while the member was disconnected, if it supports them.
+   * They always fit in the send buffer of a new connection.
+   */
   relayHeld(held: readonly AgedPayload[]): void {
     if (!this.takesHeld) return;
     for (const one of held) sendThrough(this.#relay!, { type: "held", ...this.#parts.ends, ...one });
@@ -83,7 +88,10 @@ export class Link {
     return this.isUp ? this.#place : undefined;
   }
 
-  /** Connects again at once, since the member has restarted. `hasMoved`: it has also told another address. */
+  /**
+   * Reconnects immediately, because the member has restarted. `hasMoved` is true if it also advertised a new
+   * address.
+   */
   hurry(hasMoved: boolean): void {
     if (hasMoved) this.#place = undefined;
     for (const lane of this.#all) lane.hurry();
@@ -110,8 +118,8 @@ export class Link {
         this.#failed(channel, reason, this.#addresses[0]);
       },
       failed: (_channel, { reason, isRefusal }, address) => {
-        // A refused connection proves that the process has ended only at the address where it answered before, or at the only
-        // one.
+        // A refused connection only proves that the process has exited if this is the address that last
+        // worked, or the only address.
         const wasThere = address === this.#place || this.#addresses.length === 1;
         if (isRefusal && channel === "urgent" && wasThere) refused(this.#id);
         this.#failed(channel, reason, address);
@@ -152,7 +160,7 @@ export class Link {
   }
 }
 
-/** Returns false if the message has no room. */
+/** Encodes and sends a message. Returns false if it was dropped because the send buffer is full. */
 function sendThrough(lane: PeerLane, message: PeerMessage): boolean {
   const frame = encodeFrame(message, lane.frameFormat);
   let bytes = 0;
@@ -160,5 +168,8 @@ function sendThrough(lane: PeerLane, message: PeerMessage): boolean {
   return lane.send(frame, bytes);
 }
 
-/** Failures that are remembered, so that each is logged once. Only a member that moves often has more. */
+/**
+ * Maximum number of connection failures remembered to avoid duplicate log lines. Only a member that often
+ * changes its address exceeds it.
+ */
 const troublesMax = 16;

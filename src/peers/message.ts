@@ -26,18 +26,21 @@ interface Envelope {
 export interface Consensus extends Envelope {
   readonly type: "consensus";
   readonly message: Message;
-  /** Cluster time by the sender's estimate, in ms since 1970. Members follow that of the leader. */
+  /** The sender's estimate of cluster time, in ms since 1970. Members synchronize to the leader's value. */
   readonly timeMs: number;
-  /** The wall clock of the sender, which replies to heartbeats tell the leader; 0: not told. */
+  /** The sender's wall-clock time, reported to the leader in heartbeat replies; 0 if not reported. */
   readonly wallMs: number;
 }
 
-/** A piece of a snapshot file. The receiver confirms how many bytes it has, and the sender goes on from there. */
+/**
+ * A chunk of a snapshot file. The receiver acknowledges how many bytes it has, and the sender continues from
+ * there.
+ */
 export interface SnapshotPiece extends Envelope {
   readonly type: "snapshotPiece";
   /** Describes the snapshot. The receiver passes this to its Raft core when the file is complete. */
   readonly install: InstallSnapshot;
-  /** Number of the transfer, counted from the sender's start. */
+  /** Identifies the transfer: a counter that restarts when the sender restarts. */
   readonly transfer: number;
   readonly offset: number;
   readonly totalBytes: number;
@@ -54,26 +57,29 @@ export interface SnapshotProgress extends Envelope {
 }
 
 /**
- * An entry that a node forwards to the leader, which writes its own time into it and appends it. Session and number name a
- * batch, so that repetitions are applied once. Session 0: the entry opens a session. If the leader cannot reach `voters`
- * voters, it appends the batch without its commands.
+ * An entry that a node forwards to the leader, which timestamps and appends it. `session` and `sequence`
+ * identify the batch, so that a retry is applied only once. Session 0 means that the entry opens a session.
+ * If the leader cannot reach `voters` voters, it appends the batch without its commands.
  */
 export interface Forward extends Envelope {
   readonly type: "forward";
   readonly session: number;
   readonly sequence: number;
   readonly kind: EntryKind;
-  /** Voters that must hold the writes (W); 0: the majority that commits them. */
+  /** Number of voters that must store the writes (the write quorum W); 0 means a majority. */
   readonly voters: number;
   readonly payload: Buffer;
 }
 
-/** Tells whether the leader has appended a forwarded entry. The replies to its commands are made where it is applied. */
+/**
+ * Reports whether the leader appended a forwarded entry. Command replies are not included: the forwarding
+ * node produces them when it applies the entry.
+ */
 export interface ForwardReply extends Envelope {
   readonly type: "forwardReply";
   readonly session: number;
   readonly sequence: number;
-  /** Why the entry was not appended; undefined: it was. */
+  /** The reason why the entry was rejected; undefined if it was appended. */
   readonly refusal: string | undefined;
 }
 
@@ -96,8 +102,9 @@ export interface LogEnd extends Envelope {
 }
 
 /**
- * The leader asks each member to hash its state after an entry of the leader's term. Term and round identify the check. Sent only
- * from engine version 8 on, like the two messages that follow from it.
+ * The leader asks each member to hash its state after applying entry `index`, which is from the leader's
+ * term. `term` and `round` identify the check. Like StateHashReport and RepairRequest, it is only sent from
+ * engine version 8 on.
  */
 export interface StateCheckRequest extends Envelope {
   readonly type: "stateCheckRequest";
@@ -113,9 +120,9 @@ export interface StateHashReport extends Envelope {
   readonly round: number;
   /** Empty if the member could not take part in this round. */
   readonly hash: string;
-  /** CPU time that the member needs for a hash. */
+  /** CPU time in ms that the member needs to hash its state. */
   readonly costMs: number;
-  /** A snapshot was sent during a dispute, and the members have not all agreed since. */
+  /** True if a snapshot was sent while the members' hashes disagreed, and they have not all matched since. */
   readonly hasCopies: boolean;
 }
 
@@ -125,21 +132,24 @@ export interface RepairRequest extends Envelope {
   readonly index: LogIndex;
 }
 
-/** What clients of the sender have published, in the words of src/pubsub. The replica never sees it. */
+/** Pub/Sub traffic from the sender, encoded by src/pubsub. It bypasses replication. */
 export interface Relayed extends Envelope {
   readonly type: "relayed";
   readonly payload: Buffer;
 }
 
-/** What clients of the sender have published while the sender had no connection to the receiver. The replica never sees it. */
+/**
+ * Pub/Sub messages that the sender buffered while it had no connection to the receiver. They bypass
+ * replication.
+ */
 export interface Held extends Envelope {
   readonly type: "held";
-  /** For how long the sender has held the payload. */
+  /** How long the sender buffered the payload, in ms. */
   readonly ageMs: number;
   readonly payload: Buffer;
 }
 
-/** Says that the sender is alive. Connections handle this; the replica never sees it. */
+/** A keepalive. It is handled by the connection and never reaches the replica. */
 export interface Alive extends Envelope {
   readonly type: "alive";
 }

@@ -20,7 +20,10 @@ import { Incoming } from "./incoming.ts";
 import { Link } from "./link.ts";
 import type { PeerMessage } from "./message.ts";
 
-/** The identity of this node for others. A node without a cluster can only ask and answer questions. */
+/**
+ * The identity that this node presents to peers. A node without a cluster can only exchange one-off requests,
+ * such as join requests.
+ */
 export interface Self extends Reached {
   readonly cluster: string;
   readonly id: NodeId;
@@ -39,18 +42,23 @@ export interface NetworkParts {
   readonly secret: string;
   /** Addresses of members from --cluster. They may be the only ones that can be reached from here. */
   readonly hints?: ReadonlyMap<NodeId, Address>;
-  /** Remembers the latest start of each member on disk. */
+  /**
+   * Persists the latest boot of each member, to detect nodes that run on outdated copies of a data directory.
+   */
   readonly boots: Boots;
   /** Called with the reason whenever an attempt to connect to a member fails. */
   readonly connectFailed?: (reason: string) => void;
 }
 
 export interface Boots {
-  /** Why this start of a member is refused; undefined: it is accepted and saved. */
+  /**
+   * Resolves with the reason to reject this boot of a member, or with undefined once it has been accepted and
+   * saved.
+   */
   judge(hello: Hello): Promise<string | undefined>;
 }
 
-/** Answers the question of node `from`. If it rejects, that node gets the error's message. */
+/** Handles a request from node `from`. If it rejects, the error message is sent as the reply. */
 export type Answerer = (question: Question, from: Hello) => Promise<Answer>;
 
 /** Connects this node with the other members of its cluster. */
@@ -60,9 +68,12 @@ export class PeerNetwork implements Peers, Relay {
   readonly #links = new Map<NodeId, Link>();
   readonly #incoming = new Set<Incoming>();
   readonly #greetings = new Set<Greeting>();
-  /** The other members, with their descriptions in the configuration. */
+  /** The other members, with their metadata from the Raft configuration. */
   readonly #members = new Map<NodeId, MemberAbout | undefined>();
-  /** The last greeting of each node. Its addresses are newer than those of the configuration. */
+  /**
+   * The latest handshake greeting from each node. Its addresses are more recent than those in the
+   * configuration.
+   */
   readonly #heard = new Map<NodeId, Hello>();
   /** False while the node loads its data or looks for its cluster. */
   #knowsMembers = false;
@@ -74,7 +85,7 @@ export class PeerNetwork implements Peers, Relay {
   #answerer: Answerer | undefined;
   readonly #ports = new Set<Listener>();
 
-  /** `self` is called again for each use, since a node finds its cluster and its ports only after it was created. */
+  /** `self` is a callback because the node's cluster and ports are only known after construction. */
   constructor(self: () => Self, parts: NetworkParts) {
     this.#self = self;
     this.#parts = parts;
@@ -138,7 +149,7 @@ export class PeerNetwork implements Peers, Relay {
     this.#relayListener = listener;
   }
 
-  /** Sets the function that answers questions of members, and of nodes that want to join. */
+  /** Sets the handler for requests from members and joining nodes. */
   answer(answerer: Answerer): void {
     this.#answerer = answerer;
   }
@@ -161,12 +172,12 @@ export class PeerNetwork implements Peers, Relay {
     return hello && versionKnownBy(hello);
   }
 
-  /** The address of a member for other members: the one where it answers this node, else the one that is known. */
+  /** A member's peer address: the one currently connected, otherwise the last known one. */
   addressOf(id: NodeId): string | undefined {
     return this.#links.get(id)?.place ?? this.#heard.get(id)?.peer ?? this.#members.get(id)?.peer;
   }
 
-  /** All addresses where a member may be: its own word, the configuration, and --cluster. */
+  /** All candidate addresses of a member: from its handshake, from the configuration and from --cluster. */
   #placesOf(id: NodeId): readonly string[] {
     const hint = this.#parts.hints?.get(id);
     const places = [this.#heard.get(id)?.peer, this.#members.get(id)?.peer, hint && formatAddress(hint)];
@@ -174,8 +185,9 @@ export class PeerNetwork implements Peers, Relay {
   }
 
   /**
-   * The new addresses of a member, if they differ from the configuration; else undefined. Its address for members counts only
-   * once it has answered there: behind a published port a member may know only an address that other nodes cannot reach.
+   * Returns a member's new addresses if they differ from the configuration, otherwise undefined. A new peer
+   * address only counts once a connection to it has succeeded, because a member behind NAT or port mapping
+   * may advertise an unreachable address.
    */
   movedTo(id: NodeId): Reached | undefined {
     const [heard, known] = [this.#heard.get(id), this.#members.get(id)];
@@ -221,7 +233,8 @@ export class PeerNetwork implements Peers, Relay {
         theirs.id === id ? this.#judge(theirs, false) : `${theirs.id} lives there, not ${id}`,
       unreachable: () => this.#listener?.unreachable(id),
       refused: () => {
-        // The member's process has ended, and the subscribers with it: they need no held message.
+        // The member's process has exited and its subscribers are gone, so discard the messages buffered for
+        // it.
         this.#takeHeld(id);
         this.#listener?.refused(id);
       },
@@ -259,7 +272,7 @@ export class PeerNetwork implements Peers, Relay {
     return greeting.use(stream);
   }
 
-  /** Why a node that knows the secret is refused; undefined: it is accepted. */
+  /** Returns the reason to reject an authenticated peer, or undefined to accept it. */
   #judge(theirs: Hello, isAsking: boolean): Judgement {
     const { cluster, id } = this.self;
     if (cluster === "" && !isAsking) return `${id} belongs to no cluster yet`;
@@ -308,8 +321,8 @@ export class PeerNetwork implements Peers, Relay {
   }
 
   /**
-   * Connects back at once to a node that has connected, restarted or moved. A new member knows no other one until its leader
-   * has connected to it.
+   * Records an inbound handshake, and immediately connects back if the node is new, has restarted or has
+   * moved. A new member knows no peers until the leader connects to it.
    */
   #heardOf(hello: Hello): void {
     const { id, run } = hello;
@@ -320,7 +333,7 @@ export class PeerNetwork implements Peers, Relay {
       this.#links.get(id)!.hurry(before !== undefined && before.peer !== hello.peer);
   }
 
-  /** Closes the link to a node that is no member, unless that still has a connection to this one. */
+  /** Closes the link to a non-member, unless it still has an inbound connection to this node. */
   #unlinkStranger(id: NodeId): void {
     if (this.#members.has(id) || [...this.#incoming].some(({ hello }) => hello.id === id)) return;
     this.#links.get(id)?.close();

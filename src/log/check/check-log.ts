@@ -8,26 +8,26 @@ import type { FileReport } from "./check.ts";
 /** The segments of a log and their state. */
 export interface LogReport {
   readonly files: readonly FileReport[];
-  /** The first and the last entry; 0: there is none. */
+  /** Indexes of the first and last entry; 0 if the log is empty. */
   readonly firstIndex: number;
   readonly lastIndex: number;
   readonly lastTerm: number;
-  /** An unfinished write at the end of the log. */
+  /** The torn write at the end of the log, if any. */
   readonly torn: TornTail | undefined;
   readonly isDamaged: boolean;
-  /** What is missing from the log: see lostRecords. */
+  /** Error text if the log has lost all its records; see `lostRecords`. */
   readonly lost: string | undefined;
 }
 
 export interface CheckLogOptions {
   readonly disk: Disk;
   readonly directory: string;
-  /** The cluster to which the log must belong; undefined: not known. */
+  /** The cluster to which the log must belong; undefined if unknown. */
   readonly clusterId: Buffer | undefined;
   readonly onProgress?: ((doneBytes: number, totalBytes: number) => void) | undefined;
 }
 
-/** Reads every segment. Behind a damaged one, the scan begins anew. */
+/** Checks every segment. After a corrupt one, the scan restarts at the next segment. */
 export async function checkLog(options: CheckLogOptions): Promise<LogReport> {
   const files: FileReport[] = [];
   let log = await look(options, "", files);
@@ -53,7 +53,10 @@ interface Range {
   to: number;
 }
 
-/** Scans the log from the segment after `behind` on, and reports each file up to the first damage. */
+/**
+ * Scans the segments after the one named `behind`, and adds a report for each to `files`, up to the first
+ * corrupt one.
+ */
 async function look(options: CheckLogOptions, behind: string, files: FileReport[]): Promise<ScannedLog> {
   const ranges = new Map<string, Range>();
   const log = await scanLog({

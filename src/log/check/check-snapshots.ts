@@ -10,7 +10,7 @@ import type { FileReport } from "./check.ts";
 
 export interface SnapshotsReport {
   readonly files: readonly FileReport[];
-  /** The snapshots that are whole, the newest first. */
+  /** The valid snapshots, newest first. */
   readonly whole: readonly SnapshotMeta[];
 }
 
@@ -18,12 +18,15 @@ export interface CheckSnapshotsOptions {
   readonly disk: Disk;
   /** The data directory. */
   readonly directory: string;
-  /** The cluster to which the snapshots must belong; undefined: not known. */
+  /** The cluster to which the snapshots must belong; undefined if unknown. */
   readonly clusterId: string | undefined;
   readonly onProgress?: ((doneBytes: number, totalBytes: number) => void) | undefined;
 }
 
-/** Reads the manifest, and every snapshot that it names from end to end. `names` are the files in the folder of snapshots. */
+/**
+ * Reads the manifest and fully verifies every snapshot that it lists. `names` are the files in the snapshot
+ * directory.
+ */
 export async function checkSnapshots(
   options: CheckSnapshotsOptions,
   names: readonly string[],
@@ -55,7 +58,10 @@ async function verified({ disk, onProgress }: CheckSnapshotsOptions, path: strin
   }
 }
 
-/** Resolves with a value. If it is damaged, reports that and resolves with undefined. */
+/**
+ * Awaits `value`. If it rejects with KvorumError, adds a report for the file to `files` and resolves with
+ * undefined.
+ */
 async function judged<T>(files: FileReport[], name: string, value: Promise<T>): Promise<T | undefined> {
   try {
     return await value;

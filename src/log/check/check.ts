@@ -12,12 +12,12 @@ import { isNewer } from "../fault.ts";
 import { checkLog, type LogReport } from "./check-log.ts";
 import { checkSnapshots, type SnapshotsReport } from "./check-snapshots.ts";
 
-/** The state of one file, or of one that should be there. */
+/** Check result for one file, which may be missing. */
 export interface FileReport {
   /** Path within the data directory: "wal/0000000000000001.log". */
   readonly file: string;
   readonly state: FileState;
-  /** The content of the file, or what is wrong with it. */
+  /** A summary of the file's contents, or what is wrong with it. */
   readonly text: string;
   /** Where the file is torn or corrupt, and the index of the entry there, if known. */
   readonly offset?: number;
@@ -25,9 +25,15 @@ export interface FileReport {
 }
 
 /**
- * torn: a write at the end of the log broke off; a start cuts it. newer: a newer release wrote the file. foreign: the file
- * belongs to another cluster. unused: a start ignores the file or removes it. A corrupt, newer or foreign file keeps a node
- * from starting, except for the newer one of two snapshots.
+ * Result of checking a file:
+ * - whole: the file is valid.
+ * - torn: the last write to the log is incomplete, and startup discards it.
+ * - newer: the file was written by a newer release.
+ * - foreign: the file belongs to another cluster.
+ * - unused: startup ignores or removes the file.
+ *
+ * A corrupt, newer or foreign file prevents the node from starting, unless it is the more recent of two
+ * snapshots.
  */
 export type FileState = "whole" | "torn" | "corrupt" | "newer" | "foreign" | "unused";
 
@@ -45,8 +51,9 @@ export interface CheckOptions {
 }
 
 /**
- * Reads a whole data directory as a start does, and reports the state of each file. Changes nothing. No node may run in the
- * directory. Rejects with KvorumError if it is no data directory, with DiskError if the disk fails.
+ * Validates a whole data directory as startup does, and reports the state of each file without modifying any.
+ * No node may be running in the directory. Rejects with KvorumError if it is not a data directory, or
+ * DiskError if the disk fails.
  */
 export async function checkDirectory(options: CheckOptions): Promise<DirectoryReport> {
   const { disk, directory } = options;
@@ -104,7 +111,7 @@ async function namesOfAll(disk: Disk, directory: string): Promise<string[]> {
   }
 }
 
-/** The content of a small file, or what is wrong with it. */
+/** The parsed contents of a small JSON file, or the error report for it. */
 interface Reading<T> {
   readonly value?: T | undefined;
   readonly fault?: readonly FileReport[];
@@ -155,7 +162,10 @@ function skippedReports(commands: readonly SkippedCommand[] = []): FileReport[] 
   return list === "" ? [] : [{ file: skippedFile, state: "whole", text: `skips ${list}` }];
 }
 
-/** Whether this reports a readable mark of a failed state check, which a start repairs. A damaged mark prevents the start. */
+/**
+ * Whether the report is for an intact corrupt.json, which marks a state that differs from the majority's and
+ * is repaired after startup. A damaged marker file prevents startup instead.
+ */
 export function isOutvotedMark({ file, index }: FileReport): boolean {
   return file === corruptionFile && index !== undefined;
 }
@@ -165,7 +175,7 @@ function markReports(index: number | undefined): FileReport[] {
   return index === undefined ? [] : [{ file: corruptionFile, state: "corrupt", text, index }];
 }
 
-/** Finds entries that are missing from the log as a whole: neither the log nor the snapshot before it has them. */
+/** Reports missing entries: those in neither the log nor the newest snapshot. */
 function wholeLogReports(
   hardState: StoredHardState | undefined,
   log: LogReport,
@@ -193,10 +203,10 @@ const uses: Readonly<Record<string, string>> = {
   "wal/spare": "room for the next segment",
   "wal/ballast": "room for the time when the disk is full",
   "snapshots/new.partial": "a snapshot that was not finished",
-  "identity.json.new": "left by a write that broke off",
-  "peers.json.new": "left by a write that broke off",
-  "hard-state.new": "left by a write that broke off",
-  "snapshots/manifest.json.new": "left by a write that broke off",
+  "identity.json.new": "left by an interrupted write",
+  "peers.json.new": "left by an interrupted write",
+  "hard-state.new": "left by an interrupted write",
+  "snapshots/manifest.json.new": "left by an interrupted write",
 };
 
 function worstOf(files: readonly FileReport[]): DirectoryReport["state"] {

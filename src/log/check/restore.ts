@@ -22,7 +22,7 @@ export interface RestoreOptions {
   readonly random: Random;
   /** The backup file, which is only read. */
   readonly file: string;
-  /** Where the backup file is, if not on the disk. */
+  /** Where to read the backup file from. Defaults to `disk`. */
   readonly source?: FileSource;
   /** The new data directory: missing or empty. */
   readonly directory: string;
@@ -32,13 +32,14 @@ export interface RestoreOptions {
 }
 
 /**
- * Creates a data directory from a backup, for the first node of a new cluster. First reads the whole backup and checks it; only
- * then writes. Resolves with the header of the new node's snapshot when everything is on the disk.
+ * Creates a data directory from a backup, for the first node of a new cluster. Verifies the whole backup
+ * before writing anything. Resolves with the header of the new snapshot once everything is durable.
  *
- *     identity, "restoring" ──► snapshot ──► empty log behind it ──► term ──► identity
- *     └──────────────── no node starts with this ─────────────────────────┘
+ *     identity, "restoring" ──► snapshot ──► empty log after it ──► term ──► identity
+ *     └──────────────── no node can start from this ─────────────────────┘
  *
- * Rejects with KvorumError if the backup is damaged or the directory is not empty. After a crash the restore can be run again.
+ * Rejects with KvorumError if the backup is corrupt or the directory is not empty. After a crash the restore
+ * can be run again.
  */
 export async function restoreBackup(options: RestoreOptions): Promise<SnapshotMeta> {
   const { disk, directory, file, source = disk, onProgress = () => {} } = options;
@@ -54,8 +55,8 @@ export async function restoreBackup(options: RestoreOptions): Promise<SnapshotMe
 }
 
 /**
- * Replaces the content of a directory by a checked backup. The caller has locked the directory. Until everything is written,
- * the identity carries `mark`, and no node starts in the directory.
+ * Replaces the contents of a directory with a verified backup. The caller must hold the directory lock. Until
+ * everything is written, identity.json carries the flag `mark`, which prevents nodes from starting.
  */
 export async function refill(
   options: RestoreOptions,
@@ -106,7 +107,7 @@ async function makeSureOfRoom(disk: Disk, directory: string): Promise<void> {
   );
 }
 
-/** Removes the files of the old cluster. The identity already says that they may go. */
+/** Removes the files of the old cluster. identity.json must already mark them as disposable. */
 async function clear(disk: Disk, directory: string): Promise<void> {
   for (const name of ["hard-state", "peers.json", skippedFile])
     await removeIfThere(disk, join(directory, name));

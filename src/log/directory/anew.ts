@@ -10,8 +10,8 @@ import { Wal, type WalOptions } from "../wal/wal.ts";
 export const stateFolders: readonly string[] = ["wal", "snapshots"];
 
 /**
- * Removes log and snapshots; durable when this resolves. The identity must say beforehand that they may go, or a crash in
- * between would look like damage.
+ * Removes the log and all snapshots; durable when this resolves. identity.json must already mark them as
+ * disposable, or a crash partway through would look like corruption.
  */
 export async function clearState(disk: Disk, directory: string): Promise<void> {
   for (const folder of stateFolders.map((name) => join(directory, name))) {
@@ -21,7 +21,10 @@ export async function clearState(disk: Disk, directory: string): Promise<void> {
   }
 }
 
-/** Begins an empty log that goes on behind a state. A start refuses a directory that has term and vote but no log. */
+/**
+ * Creates an empty log that continues after entry `base`. This is needed because startup rejects a directory
+ * that has term and vote but no log.
+ */
 export async function beginLog(
   parts: Pick<WalOptions, "disk" | "directory" | "clock" | "random">,
   clusterId: string,

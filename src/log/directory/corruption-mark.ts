@@ -3,7 +3,10 @@ import type { Disk } from "../../platform/disk/disk.ts";
 import { removeIfThere } from "../calls.ts";
 import { readSmallFile, replaceSmallFile } from "./small-file.ts";
 
-/** Exists from the moment a member fails the state check until it is repaired, so that a restart does not serve the bad state. */
+/**
+ * Marker file that exists from the moment a member's state hash differs from the majority's until the member
+ * is repaired. It prevents a restart from serving the bad state.
+ */
 export const corruptionFile = "corrupt.json";
 const format = 1;
 

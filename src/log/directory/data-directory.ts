@@ -24,8 +24,8 @@ export interface DataDirectoryParts {
   readonly directory: string;
   readonly nodeId: string;
   /**
-   * For an empty directory: the identity of the cluster that the node joins, or "unbound" if the node will be told later.
-   * Absent: the node begins a cluster of its own.
+   * Used if the directory is empty: the identity of the cluster to join, or "unbound" if it will be set later
+   * with `bind`. If absent, the node bootstraps a new cluster.
    */
   readonly cluster?: ClusterIdentity | "unbound" | undefined;
   readonly clock: Clock;
@@ -33,7 +33,7 @@ export interface DataDirectoryParts {
   readonly logger: Logger;
 }
 
-/** The options of the log that its user chooses; the directory adds the others. */
+/** The WAL options that the caller of `openLog` provides. DataDirectory fills in the rest. */
 export type LogOptions = Pick<
   WalOptions,
   "fsync" | "base" | "segmentBytes" | "onStable" | "onFailed" | "onSpace" | "onProgress"
@@ -44,12 +44,18 @@ export class DataDirectory {
   readonly snapshots: SnapshotStore;
   /** Logged commands that an operator has excluded with `kvorum skip`. */
   readonly skipped: readonly SkippedCommand[];
-  /** The log index at which the state failed the state check, if it has not been repaired since. */
+  /**
+   * The log index at which this member's state hash differed from the majority's; undefined if it never did
+   * or has been repaired.
+   */
   corruptAt: number | undefined;
   #identity: Identity;
   readonly #parts: DataDirectoryParts;
   readonly #lock: DiskLock;
-  /** The disk for log, term and vote. The node cannot work without them, so passing errors are retried without end. */
+  /**
+   * Disk used for the log, term and vote. The node cannot work without them, so transient errors are retried
+   * indefinitely.
+   */
   readonly #logDisk: PatientDisk;
 
   private constructor(
@@ -116,18 +122,18 @@ export class DataDirectory {
     }
   }
 
-  /** Binds an unbound node to a cluster for ever; durable when this resolves. */
+  /** Permanently assigns a node that has no cluster yet to a cluster; durable when this resolves. */
   async bind(binding: Binding): Promise<void> {
     const { isUnbound, ...own } = this.#identity;
-    assert(isUnbound === true, "a node is bound once");
+    assert(isUnbound === true, "the node must not already be bound to a cluster");
     const identity = { ...own, ...binding };
     await saveIdentity(this.#parts.disk, this.#parts.directory, identity);
     this.#identity = identity;
   }
 
   /**
-   * Marks log and snapshots as void, since the cluster has gone on without them: the next start removes them. Durable when this
-   * resolves.
+   * Marks the log and snapshots as obsolete because the cluster has continued without them. The next startup
+   * removes them. Durable when this resolves.
    */
   async voidState(): Promise<void> {
     const identity = { ...this.#identity, isVoid: true as const };
@@ -166,7 +172,10 @@ export class DataDirectory {
     return beginLog(this.#parts, this.identity.clusterId, base);
   }
 
-  /** Marks this directory as an outdated copy, from which no node starts again. Durable when this resolves. */
+  /**
+   * Marks this directory as an outdated copy, so that no node can start from it again. Durable when this
+   * resolves.
+   */
   async markOutdatedCopy(): Promise<void> {
     this.#identity = { ...this.#identity, isOutdatedCopy: true };
     await saveIdentity(this.#parts.disk, this.#parts.directory, this.#identity);
@@ -177,17 +186,17 @@ export class DataDirectory {
     return (await readHardState(this.#logDisk, this.#parts.directory)) ?? { term: 0, vote: "", commit: 0 };
   }
 
-  /** Saves term and vote; durable when this resolves. To be called for one state at a time. */
+  /** Saves term and vote; durable when this resolves. Calls must not overlap. */
   saveHardState(state: StoredHardState): Promise<void> {
     return saveHardState(this.#logDisk, this.#parts.directory, state);
   }
 
-  /** Limits all retries, since the node is about to end. */
+  /** Puts a time limit on disk retries, because the node is shutting down. */
   hurry(): void {
     this.#logDisk.limitPatience();
   }
 
-  /** The disk, which retries calls that fail for a passing reason. */
+  /** A disk wrapper that retries calls after transient errors. */
   get disk(): Disk {
     return this.#parts.disk;
   }
@@ -205,7 +214,7 @@ export class DataDirectory {
   }
 }
 
-/** Runs a step of a start. If the disk has no room for it, frees some and runs the step again. */
+/** Runs a startup step. If it runs out of disk space, frees some and retries. */
 async function withRoom<T>(disk: Disk, directory: string, work: () => Promise<T>): Promise<T> {
   for (let bytes = limits.logBallastStepBytes; ; bytes *= 2) {
     try {
@@ -218,8 +227,8 @@ async function withRoom<T>(disk: Disk, directory: string, work: () => Promise<T>
 }
 
 /**
- * Frees room that a start can do without: unfinished snapshots, then the log's ballast and spare. Returns whether there was
- * any.
+ * Frees disk space that startup does not need: partial snapshots first, then the WAL's reserved files
+ * (ballast and spare). Resolves with true if anything was freed.
  */
 async function isSomeFreed(disk: Disk, directory: string, bytes: number): Promise<boolean> {
   for (const file of ["snapshots/new.partial", "snapshots/received.partial", "wal/ballast", "wal/spare"]) {
@@ -234,8 +243,8 @@ async function isSomeFreed(disk: Disk, directory: string, bytes: number): Promis
 }
 
 /**
- * Removes void log and snapshots, then begins as a member that has just joined, but keeps term and vote. The mark goes last, so
- * a crash in between repeats all of it.
+ * Removes an obsolete log and its snapshots, and resets the directory to that of a newly joined member, but
+ * keeps term and vote. The `isVoid` flag is cleared last, so that the reset is repeated after a crash.
  */
 async function beginAnew(parts: DataDirectoryParts, { isVoid: _, ...own }: Identity): Promise<Identity> {
   const { disk, directory } = parts;
@@ -259,6 +268,6 @@ function refuseForeign(directory: string, { clusterId }: Identity, snapshots: Sn
   const whose = `belongs to cluster ${foreign.clusterId}, not to ${clusterId}`;
   throw new KvorumError(
     "ERR",
-    `${snapshots.pathOf(foreign)} ${whose}: take it out of ${directory}, or restore a backup`,
+    `${snapshots.pathOf(foreign)} ${whose}: remove it from ${directory}, or restore a backup`,
   );
 }

@@ -9,7 +9,7 @@ import { readSmallFile, replaceSmallFile } from "./small-file.ts";
 /** Term and vote of a member. If it forgot them, it could vote twice in a term. */
 export interface StoredHardState {
   readonly term: number;
-  /** The member that got the vote of this term; "": none. */
+  /** ID of the member voted for in this term; "" if none. */
   readonly vote: string;
   /** An index that is known to be committed. It may lag behind. */
   readonly commit: number;
@@ -40,8 +40,9 @@ export async function readHardState(disk: Disk, directory: string): Promise<Stor
 }
 
 /**
- * Why a hard state does not fit to entries of this term; undefined if it does. The hard state of a term is saved before the
- * first entry of that term, so it cannot be older. `holder` names where the entries are: "the log".
+ * Returns the reason why the hard state is too old for entries of `term`, or undefined if it is not. A term
+ * is saved before its first entry, so the hard state can never be older. `holder` says where the entries are,
+ * such as "the log".
  */
 export function staleness(state: StoredHardState | "none", term: number, holder: string): string | undefined {
   const known = state === "none" ? 0 : state.term;

@@ -11,11 +11,11 @@ export interface Identity {
   /** 32 hexadecimal digits. */
   readonly clusterId: string;
   readonly nodeId: string;
-  /** 16 hexadecimal digits, new for each empty directory in which the node began. */
+  /** 16 hexadecimal digits, generated whenever the node starts with an empty directory. */
   readonly incarnation: string;
-  /** Counts the starts, from 1. */
+  /** Boot counter: 1 on the first start, incremented on every restart. */
   readonly boot: number;
-  /** Key of the engine's hash: two whole numbers of 32 bits, the cluster's. */
+  /** Key of the engine's hash function: two 32-bit integers, the same on all members of the cluster. */
   readonly hashKey: readonly [number, number];
   /** A backup is being restored into the directory, which is not complete yet. */
   readonly isRestoring?: true;
@@ -23,13 +23,16 @@ export interface Identity {
   readonly isRecovering?: true;
   /** The node will join a cluster that it does not know yet: clusterId and hashKey are not final. */
   readonly isUnbound?: true;
-  /** The members with which the log begins. Absent: the node alone. Empty: a leader will tell who the members are. */
+  /**
+   * The initial cluster members. If absent, this node is the only one. If empty, the node learns the
+   * membership from a leader.
+   */
   readonly founders?: readonly Founder[];
-  /** The entry that made the node a member, if it has joined an existing cluster. */
+  /** Index of the log entry that added this node, if it joined an existing cluster. */
   readonly joinedAt?: number;
   /**
-   * The cluster has gone on without the entries of this log: the next start removes log and snapshots, and gets the state from
-   * the leader.
+   * Set if the cluster has continued without the entries in this log. The next startup removes the log and
+   * snapshots, and fetches the state from the leader.
    */
   readonly isVoid?: true;
   /**
@@ -39,7 +42,7 @@ export interface Identity {
   readonly isOutdatedCopy?: true;
 }
 
-/** A founding member. `about` is its description in the configuration. */
+/** An initial cluster member. `about` is its metadata string in the Raft configuration. */
 export interface Founder {
   readonly id: string;
   readonly about: string;
@@ -54,20 +57,23 @@ export type Binding = ClusterIdentity & { readonly founders: readonly Founder[];
 const fileName = "identity.json";
 const format = 1;
 
-/** A restore or recovery that has to be finished before a node can start; undefined: there is none. */
+/**
+ * Describes an interrupted restore or recovery that must be completed before a node can start; undefined if
+ * there is none.
+ */
 export function unfinishedWork({ isRestoring, isRecovering }: Identity): string | undefined {
   if (isRestoring) return "an unfinished restore: run kvorum restore again";
   return isRecovering ? "an unfinished recovery: run kvorum recover again" : undefined;
 }
 
-/** Why no node runs on an older copy of a data directory, and what to do. */
+/** Error text for a node started from an outdated copy of its data directory. */
 export function outdatedCopyText(directory: string): string {
   return `${directory} is an outdated copy: the other members have seen a newer start of this node. Start it with its current directory, or with an empty one and --cluster or --join`;
 }
 
 /**
- * Reads the identity; undefined if no node ever began in the directory. Throws KvorumError if the file is damaged or of a newer
- * release.
+ * Reads the identity; undefined if no node has ever started in the directory. Throws KvorumError if the file
+ * is corrupt or was written by a newer release.
  */
 export async function readIdentity(disk: Disk, directory: string): Promise<Identity | undefined> {
   const value = await readSmallFile(disk, directory, fileName, format);
@@ -98,8 +104,9 @@ export function saveIdentity(disk: Disk, directory: string, identity: Identity):
 }
 
 /**
- * Begins one more start. Returns the identity with the next boot number; in an empty directory, a new one for `cluster`.
- * Durable when this resolves. Throws KvorumError if the directory belongs to another node, or if a restore is not finished.
+ * Increments the boot counter and returns the identity. In an empty directory, creates a new identity for
+ * `cluster`. Durable when this resolves. Throws KvorumError if the directory belongs to another node or a
+ * restore is incomplete.
  */
 export async function openIdentity(
   disk: Disk,
@@ -119,7 +126,7 @@ export async function openIdentity(
     const owner = `${directory} belongs to node ${before.nodeId}, not to ${nodeId}`;
     throw new KvorumError("ERR", `${owner}: start with --id ${before.nodeId}, or with another --data`);
   }
-  // An unbound node that is started without a cluster to join becomes a cluster of its own.
+  // A node that was waiting to join a cluster, but is now started without one, bootstraps its own cluster.
   const { isUnbound, ...own } = before;
   const isStillUnbound = isUnbound && cluster === "unbound";
   const identity = { ...own, ...(isStillUnbound && { isUnbound }), boot: before.boot + 1 };
@@ -128,8 +135,8 @@ export async function openIdentity(
 }
 
 /**
- * Creates the identity of an empty directory. A node writes its identity first, so if other files of a node are there, it was
- * lost.
+ * Creates the identity for an empty directory. A node writes identity.json before anything else, so if other
+ * data files exist, the identity was lost and this throws.
  */
 async function firstIdentity(
   disk: Disk,
@@ -146,7 +153,10 @@ async function firstIdentity(
   );
 }
 
-/** Files of a node in the directory. Empty folders do not count: volumes may be mounted there. */
+/**
+ * Lists the node's data files in the directory. Empty subdirectories are ignored, because they may be mount
+ * points.
+ */
 async function filesOfNode(disk: Disk, directory: string): Promise<string[]> {
   const names = await disk.list(directory);
   const files: string[] = names.filter((name) => name === "hard-state");

@@ -2,37 +2,43 @@ import { KvorumError } from "../../base/errors.ts";
 import type { Disk } from "../../platform/disk/disk.ts";
 import { readSmallFile, replaceSmallFile } from "./small-file.ts";
 
-/** One start of a member's process. */
+/** Identifies one boot of a member's process. */
 export interface Start {
   readonly id: string;
   readonly incarnation: string;
   readonly boot: number;
-  /** Names the process. */
+  /** Unique ID of the process. */
   readonly run: string;
 }
 
 const fileName = "peers.json";
 const format = 1;
-/** A start as the file has it. Older releases wrote no `run`. */
+/** A boot record as stored in the file. Older releases did not write `run`. */
 export type RememberedStart = Omit<Start, "run"> & Partial<Pick<Start, "run">>;
-/** Number of members that are remembered, far more than a cluster has. Beyond it, the one heard longest ago is forgotten. */
+/**
+ * Maximum number of members to track, far more than any cluster has. Beyond it, the least recently recorded
+ * member is evicted.
+ */
 const membersMax = 256;
 
-/** The refusal of an outdated start. The refused node recognizes this text, which older releases send too: do not change it. */
+/**
+ * Error text for a peer that runs on an outdated data directory. Do not change it: the rejected node matches
+ * on this text, and older releases send it too.
+ */
 export function outdatedStartText(id: string): string {
   return `${id} has been started since from this data directory, or a copy of it: of copies only the newest may run`;
 }
 
 /**
- * Remembers on disk the latest start of each member that this node has heard. If a copy of a data directory is started, its
- * boot number is not higher than the original's, and this node refuses to talk to it.
+ * Persists the latest boot seen from each peer. A node started from a copy of a data directory has a boot
+ * number no higher than the original's, so this node rejects its connections.
  */
 export class PeerBoots {
   readonly #disk: Disk;
   readonly #directory: string;
   readonly #starts: Map<string, RememberedStart>;
   #saving: Promise<void> = Promise.resolve();
-  /** All starts are saved. */
+  /** Whether all boot records in memory have been saved. */
   #isSaved = true;
 
   private constructor(disk: Disk, directory: string, starts: Map<string, RememberedStart>) {
@@ -46,13 +52,16 @@ export class PeerBoots {
     return new PeerBoots(disk, directory, (await readPeerBoots(disk, directory)) ?? new Map());
   }
 
-  /** Checks a start and saves it. Resolves with the reason if the member is refused, else with undefined. */
+  /**
+   * Validates and saves a peer's boot record. Resolves with the reason if the peer is rejected, otherwise
+   * with undefined.
+   */
   async judge(start: Start): Promise<string | undefined> {
     const { id, incarnation, boot, run } = start;
     const known = this.#starts.get(id);
     if (known?.incarnation === incarnation && boot <= known.boot) {
       if (boot < known.boot || run !== (known.run ?? run)) return outdatedStartText(id);
-      // Two connections may bring one start at once. Neither is accepted before it is saved.
+      // Two connections may report the same boot concurrently. Neither is accepted until it is saved.
       if (run === known.run && this.#isSaved) return undefined;
     }
     this.#remember(start);
@@ -66,12 +75,14 @@ export class PeerBoots {
     if (this.#starts.size > membersMax) this.#starts.delete(this.#starts.keys().next().value!);
   }
 
-  /** Saves all starts, one save at a time. Resolves with undefined, or with the reason why that failed. */
+  /**
+   * Saves all boot records, one save at a time. Resolves with undefined on success, or with an error text.
+   */
   async #save(): Promise<string | undefined> {
     const saved = this.#saving.then(async () => {
       const members = [...this.#starts.values()];
       await replaceSmallFile(this.#disk, this.#directory, fileName, { format, members });
-      // More starts may have come during the save.
+      // More boots may have been recorded during the save.
       this.#isSaved =
         members.length === this.#starts.size && members.every((one) => this.#starts.get(one.id) === one);
     });
@@ -86,8 +97,8 @@ export class PeerBoots {
 }
 
 /**
- * Reads the latest start of each member; undefined if there is no file. Rejects with KvorumError if it is damaged or of a newer
- * release.
+ * Reads the latest boot of each member; undefined if the file does not exist. Rejects with KvorumError if it
+ * is corrupt or was written by a newer release.
  */
 export async function readPeerBoots(
   disk: Disk,

@@ -8,7 +8,9 @@ import type { Disk, DiskError, DiskFile } from "../../platform/disk/disk.ts";
 import { isCode, isOutOfRoom, removeIfThere, syncFile, withFile, writeTo } from "../calls.ts";
 import { newerKvorumWrote } from "../fault.ts";
 
-/** The fields of a small file. `format` lets a release recognise files of newer ones. */
+/**
+ * Contents of a small, checksummed JSON file. `format` lets a release detect files written by newer releases.
+ */
 export interface SmallFile {
   readonly format: number;
   readonly [field: string]: unknown;
@@ -45,8 +47,8 @@ export async function readSmallFile(
 }
 
 /**
- * Replaces a file as a whole, or not at all; durable when this resolves. If the volume has no room for a new file, the old one
- * is written over.
+ * Replaces a file atomically; durable when this resolves. If the volume has no space for a new file, the
+ * existing one is overwritten in place.
  */
 export async function replaceSmallFile(
   disk: Disk,
@@ -74,17 +76,18 @@ export async function replaceSmallFile(
 }
 
 /**
- * Offsets for the second text while the first one is written over: the first of these behind both texts is used. So both lie in
- * the block that the file has already, of 1 KiB or 4 KiB.
+ * Candidate offsets for the temporary copy during an in-place overwrite. The first offset past both the old
+ * and the new content is used, so that both fit in the file's existing 1 KiB or 4 KiB block.
  */
 const secondTextPlaces = [512, 2_048] as const;
 
 /**
- * Writes over a file without a new block, inode or name. One whole text is left wherever a crash breaks this off:
+ * Overwrites a file in place, without allocating a block, inode or directory entry. A crash at any step
+ * leaves one valid copy:
  *
  *     [old]  ──►  [old][new]  ──►  [new][new]  ──►  [new]
  *
- * Rejects with `shortage` if there is no such file yet, or if a text is too long.
+ * Rejects with `shortage` if the file does not exist yet or the content is too long.
  */
 async function writeOver(disk: Disk, path: string, bytes: Buffer, shortage: DiskError): Promise<void> {
   try {
@@ -103,7 +106,7 @@ async function writeOver(disk: Disk, path: string, bytes: Buffer, shortage: Disk
   }
 }
 
-/** Finishes an overwrite that broke off: leaves the valid text alone in the file. */
+/** Completes a partial in-place overwrite, so that the file contains only the valid copy. */
 async function endWritingOver(file: DiskFile): Promise<void> {
   const text = await textOf(file);
   const inForce = textInForce(text);
@@ -116,7 +119,8 @@ async function endWritingOver(file: DiskFile): Promise<void> {
 }
 
 /**
- * The valid text of a file that may have been written over: the second text if it is whole, else the first, else everything.
+ * Extracts the current content from a file that may be partly overwritten: the second copy if it is valid,
+ * otherwise the first, otherwise the whole text.
  */
 function textInForce(text: string): string {
   const seconds = secondTextPlaces.map((place) => text.slice(place));
@@ -124,7 +128,10 @@ function textInForce(text: string): string {
   return [text, ...seconds, ...firsts].find((one) => fieldsOf(one) !== undefined) ?? text;
 }
 
-/** The fields of a text whose checksum is right, as the beginning of a JSON object. */
+/**
+ * Returns the JSON text before the checksum field (without a closing brace), or undefined if the checksum is
+ * wrong.
+ */
 function fieldsOf(text: string): string | undefined {
   const [, fields, checksum] = layout.exec(text) ?? [];
   return fields !== undefined && checksum === checksumOf(fields) ? fields : undefined;
@@ -143,13 +150,13 @@ async function readText(disk: Disk, path: string): Promise<string | undefined> {
   }
 }
 
-/** Reads a file byte for byte: UTF-8 would turn different bytes into the same text. */
+/** Reads a file as Latin-1, because UTF-8 decoding could map different bytes to the same text. */
 async function textOf(file: DiskFile): Promise<string> {
   const bytes = Buffer.alloc(limits.smallFileBytesMax);
   return bytes.toString("latin1", 0, await file.read(bytes, 0, bytes.length, 0));
 }
 
-/** JSON that people can read, in ASCII, with the checksum as its last field. */
+/** Serializes a value as human-readable ASCII JSON with a checksum as its last field. */
 function encode(value: SmallFile): Buffer {
   const json = JSON.stringify(value, undefined, 2).replace(/[^\x20-\x7e\n]/g, asEscape);
   const fields = json.slice(0, json.lastIndexOf("\n}"));

@@ -1,6 +1,6 @@
 /**
- * etcd's clients expect a SHA-256 digest behind a snapshot, at a multiple of 512 bytes, and know by the length of the file that it
- * is there. So a backup that they saved has zeros and a digest behind its end:
+ * etcd clients expect a SHA-256 digest after a snapshot, at a multiple of 512 bytes, and detect it from the
+ * file size. A backup saved by an etcd client therefore ends with zero padding and a digest:
  *
  *     frames …  end │ zeros │ digest
  *                   └ 0-511 ┘└─ 32 ─┘
@@ -8,12 +8,12 @@
 const sectorBytes = 512;
 export const digestBytes = 32;
 
-/** Zeros between a backup of so many bytes and the digest. */
+/** Number of padding bytes between a backup of size `bytes` and its digest. */
 export function zerosBehind(bytes: number): number {
   return (sectorBytes - (bytes % sectorBytes)) % sectorBytes;
 }
 
-/** Bytes of the file in which a client of etcd keeps a backup of so many bytes. */
+/** File size of a backup of size `bytes` as saved by an etcd client, including padding and digest. */
 export function bytesWithDigest(bytes: number): number {
   return bytes + zerosBehind(bytes) + digestBytes;
 }

@@ -21,8 +21,8 @@ export class HeldSnapshot {
   }
 
   /**
-   * Reads `length` bytes, or fewer at the end of the file. Rejects with DiskError. With `into`, which must have room for `length`
-   * bytes, the result is a view of that buffer and nothing is allocated.
+   * Reads `length` bytes, or fewer at the end of the file. Rejects with DiskError. If `into` is given, it
+   * must hold at least `length` bytes; the result is then a view of it and nothing is allocated.
    */
   read(offset: number, length: number, into?: Buffer): Promise<Buffer> {
     assert(this.#isHeld, "a snapshot is read while it is held");
@@ -40,7 +40,7 @@ export class HeldSnapshot {
     return this.meta.index;
   }
 
-  /** Closes the file, which may be removed then. */
+  /** Closes the file and allows it to be removed. */
   async release(): Promise<void> {
     if (!this.#isHeld) return;
     this.#isHeld = false;

@@ -23,44 +23,47 @@ import {
 export interface SnapshotMeta {
   readonly format: number;
   readonly clusterId: string;
-  /** The last entry that is applied in the state. */
+  /** Index and term of the last log entry that the snapshot includes. */
   readonly index: number;
   readonly term: number;
   /** Revision of the last write that changed data. */
   readonly revision: number;
   /** Cluster time of the state, in ms since 1970. */
   readonly timeMs: number;
-  /** Wall time minus cluster time; absent before format 3, and 0 then. */
+  /** Wall-clock time minus cluster time, in ms. Absent before format 3, which means 0. */
   readonly wallAheadMs?: number;
   readonly hashKey: readonly [number, number];
   /** Keys in each database. */
   readonly keys: readonly number[];
-  /** The members at that entry; absent if the node was alone and never had a configuration. */
+  /** The cluster membership at that entry; absent for a single node that never had a configuration entry. */
   readonly configuration?: Configuration;
-  /** The entry that set the members; 0 or absent: none. */
+  /** Index of the log entry that set `configuration`; 0 or absent if there is none. */
   readonly configurationIndex?: number;
   readonly sessions: number;
-  /** The engine version by which the next entries are applied. */
+  /** The engine version to use for applying subsequent entries. */
   readonly engineVersion: number;
   /** When the snapshot was taken, by this machine's clock. */
   readonly createdWallMs: number;
 }
 
 /**
- * The newest format.
+ * The newest snapshot format. What each format added:
  *
- *     1   without sessions, which are none then, and without an engine version, which is 1
- *     2   of a state whose engine version is 1
- *     3   with wallAheadMs, and with deadlines that go by wall time
- *     4   with collections
- *     5   with the engine's tables
- *     6   with values over limits.elementBytesMax, and with parts of them
- *     7   with streams, scripts and waiting commands
- *     8   with a mark on keys that were written through the etcd API
+ *     1   the original: implies no sessions and engine version 1
+ *     2   sessions and the engine version; written for engine version 1
+ *     3   wallAheadMs, and expiry times based on the wall clock
+ *     4   collections
+ *     5   the engine's tables (history and leases)
+ *     6   values larger than limits.elementBytesMax, and parts of such values
+ *     7   streams, scripts and blocked commands
+ *     8   a flag on keys that were written through the etcd API
  */
 export const snapshotFormat = 8;
 
-/** The format for a state of this engine version: all members that know the version can read it. */
+/**
+ * Returns the snapshot format to write for an engine version. Every member that supports the version can read
+ * it.
+ */
 export function snapshotFormatOf(engineVersion: number): number {
   if (engineVersion < broughtBy.calendarDeadlines) return 2;
   if (engineVersion < broughtBy.collections) return 3;
@@ -70,9 +73,9 @@ export function snapshotFormatOf(engineVersion: number): number {
   return engineVersion < broughtBy.containment ? 7 : snapshotFormat;
 }
 
-/** Writes a snapshot file at a bounded rate, and syncs it a little at a time. */
+/** Writes a snapshot file with rate limiting and incremental fsync. */
 export class SnapshotFileWriter {
-  /** Writes as fast as the disk can from now on. */
+  /** Set to true to disable rate limiting. */
   hurries = false;
   #position = 0;
   #number = 0;
@@ -110,7 +113,7 @@ export class SnapshotFileWriter {
     await syncFile(this.#file);
   }
 
-  /** Writes a frame and returns its checksum. A long one is written piece by piece, and its head last. */
+  /** Writes a frame and returns its checksum. A long frame is written in pieces, with its header last. */
   async #frame(kind: FrameKind, parts: readonly Buffer[]): Promise<number> {
     const length = parts.reduce((sum, part) => sum + part.length, 0);
     const start = this.#position;
@@ -152,15 +155,15 @@ function* piecesOf(parts: readonly Buffer[]): Iterable<Buffer> {
       yield part.subarray(at, at + limits.snapshotReadBytes);
 }
 
-/** Shorter waits are skipped, since timers are no finer. */
+/** Rate-limit delays shorter than this are skipped, because timers are not more precise. */
 const paceStepMs = 2;
 
-/** Takes a chunk. Its bytes are reused when this returns, or when its promise resolves. */
+/** Receives a snapshot chunk. The buffer is reused once the callback returns or its promise resolves. */
 export type ChunkVisitor = (chunk: Buffer, meta: SnapshotMeta) => Promise<void> | undefined | void;
 
 /**
- * Reads a snapshot from end to end and passes on its chunks. Rejects with KvorumError at the first damage. Resolves with the
- * header.
+ * Reads a whole snapshot and passes each chunk to `onChunk`. Resolves with the header. Rejects with
+ * KvorumError at the first corruption.
  */
 export function readSnapshotFile(
   disk: FileSource,
@@ -187,7 +190,7 @@ export function readSnapshotFile(
   });
 }
 
-/** Reads the header of a snapshot alone. */
+/** Reads only the header of a snapshot. */
 export function readSnapshotMeta(disk: Disk, path: string): Promise<SnapshotMeta> {
   return withFile(disk, path, { mode: "read" }, async (file) =>
     parseMeta(path, await new SnapshotFrames(file, await file.size()).next()),
@@ -242,8 +245,7 @@ class SnapshotFrames {
   async next(): Promise<Buffer> {
     while (this.#inWindow < frameHeadBytes) await this.#load(frameHeadBytes);
     const length = frameHeadBytes + payloadLengthOf(this.#window.subarray(this.#at));
-    if (length > limits.snapshotFrameBytesMax)
-      throw this.refusal("a frame is longer than any that is written");
+    if (length > limits.snapshotFrameBytesMax) throw this.refusal("a frame exceeds the maximum size");
     const crc = await this.#checksum(length);
     const frame = this.#window.subarray(this.#at, this.#at + length);
     const problem = frameProblem(frame, crc, this.#number, this.#salt);
@@ -254,7 +256,9 @@ class SnapshotFrames {
     return frame;
   }
 
-  /** Loads the whole next frame into the window and returns its checksum. A long frame takes several turns. */
+  /**
+   * Loads the whole next frame into the window and returns its checksum. A long frame needs several reads.
+   */
   async #checksum(length: number): Promise<number> {
     let crc = 0;
     for (let done = crcBytes; ; ) {
@@ -266,12 +270,15 @@ class SnapshotFrames {
     }
   }
 
-  /** Checks the end frame: it says how many bytes are before it. Nothing may follow but what etcd's clients want there. */
+  /**
+   * Validates the end frame, which holds the number of bytes before it. Only the padding and digest that etcd
+   * clients expect may follow it.
+   */
   finish(payload: Buffer): void {
     const before = this.#offset - frameHeadBytes - payload.length;
     if (payload.length !== 6 || payload.readUIntLE(0, 6) !== before) throw this.refusal("frames are missing");
     if (this.#offset !== this.#size && bytesWithDigest(this.#offset) !== this.#size)
-      throw this.refusal("there is more behind its end");
+      throw this.refusal("there is data after the end frame");
   }
 
   /** Bytes in the window from the next frame on. */
@@ -284,7 +291,7 @@ class SnapshotFrames {
     if (this.#at + length > this.#window.length) this.#makeRoom(length);
     const bytes = Math.min(this.#window.length - this.#filled, limits.snapshotReadBytes);
     const read = await this.#file.read(this.#window, this.#filled, bytes, this.#base + this.#filled);
-    if (read === 0) throw this.refusal("it breaks off");
+    if (read === 0) throw this.refusal("it is truncated");
     this.#filled += read;
   }
 
@@ -300,5 +307,5 @@ class SnapshotFrames {
   }
 }
 
-/** Length of the checksum, which stands before the bytes that it covers. */
+/** Size of a frame's checksum, which precedes the bytes that it covers. */
 const crcBytes = 4;

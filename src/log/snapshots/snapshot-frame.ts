@@ -3,16 +3,16 @@ import { readU32, writeU32 } from "../../base/numbers.ts";
 import { crc32 } from "../../platform/crc32.ts";
 
 /**
- * A snapshot file is frames, one behind the other, and nothing else:
+ * A snapshot file is a plain sequence of frames:
  *
  *     header   describes the state, as JSON
- *     data …   chunks of the engine
- *     end      how many bytes are before it
+ *     data …   chunks of engine data
+ *     end      number of bytes before this frame
  *
- *     frame    0  u32  CRC-32 of everything behind it
- *              4  u32  length of the payload
- *              8  u32  number: 0 for the header, then one more each
- *             12  u32  salt: 0 in the header, then the header's CRC: a frame of another file is out of place
+ *     frame    0  u32  CRC-32 of the rest of the frame
+ *              4  u32  payload length
+ *              8  u32  frame number, counting from 0 for the header
+ *             12  u32  salt: 0 in the header frame, else that frame's CRC, to detect frames of another file
  *             16  u8   kind
  *             17  zeros
  *             20  payload
@@ -22,7 +22,10 @@ export const frameHeadBytes = 20;
 export const frameKinds = { header: 1, data: 2, end: 3 } as const;
 export type FrameKind = (typeof frameKinds)[keyof typeof frameKinds];
 
-/** Writes the head of a frame without its checksum. Returns the checksum of the head, with which that of the payload begins. */
+/**
+ * Writes a frame header except for its checksum field. Returns the header's CRC, which is the seed for the
+ * payload's CRC.
+ */
 export function beginFrameHead(
   head: Buffer,
   kind: FrameKind,
@@ -38,15 +41,18 @@ export function beginFrameHead(
   return crc32(head, 4, frameHeadBytes);
 }
 
-/** Length of the payload that a head announces. */
+/** Reads the payload length from a frame header. */
 export function payloadLengthOf(head: Uint8Array): number {
   return readU32(head, 4);
 }
 
-/** What is wrong with a frame, or "". `crc` is the checksum of its bytes. */
+/**
+ * Describes what is wrong with a frame, or returns "" if it is valid. `crc` is the checksum computed from its
+ * bytes.
+ */
 export function frameProblem(head: Buffer, crc: number, number: number, salt: number): string {
   if (crc !== readU32(head, 0)) return "its checksum is wrong";
-  if (readU32(head, 8) !== number) return `frame ${readU32(head, 8)} stands where frame ${number} should`;
+  if (readU32(head, 8) !== number) return `frame ${readU32(head, 8)} was found instead of frame ${number}`;
   if (readU32(head, 12) !== salt) return "it belongs to another snapshot";
   return "";
 }

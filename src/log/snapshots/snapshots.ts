@@ -24,30 +24,30 @@ const format = 1;
 /** Keep the newest snapshot, and one to fall back to. */
 const keptMax = 2;
 
-/** A snapshot that the manifest names. */
+/** A snapshot listed in the manifest. */
 interface Kept {
   readonly file: string;
   readonly meta: SnapshotMeta;
 }
 
 /**
- * The snapshots of a data directory. A snapshot exists as soon as the manifest names it:
+ * The snapshots of a data directory. A snapshot is committed once the manifest lists it:
  *
- *     new.partial ──write, sync──► rename ──► sync of the directory ──► manifest ──► older ones are removed
+ *     new.partial ──write, sync──► rename ──► sync directory ──► update manifest ──► remove older snapshots
  */
 export class SnapshotStore {
   readonly directory: string;
   readonly #disk: Disk;
   readonly #clock: Clock;
-  /** The newest first. */
+  /** The snapshots listed in the manifest, newest first. */
   #kept: readonly Kept[];
   /** Files that must not be removed yet, with the number of their readers. */
   readonly #pins = new Map<string, number>();
   /** Snapshots whose files were found damaged. They are dropped as soon as another one is written. */
   readonly #damaged = new WeakSet<SnapshotMeta>();
-  /** After a failed sync it is unknown which names are on the disk. */
+  /** Set after a failed rename or sync, when the directory's on-disk contents are unknown. */
   #hasFailed = false;
-  /** Settles when the last change of names is done: they are made one after the other. */
+  /** Tail of the promise chain that serializes changes to the directory and the manifest. */
   #naming: Promise<unknown> = Promise.resolve();
 
   private constructor(disk: Disk, directory: string, clock: Clock, kept: readonly Kept[]) {
@@ -58,8 +58,8 @@ export class SnapshotStore {
   }
 
   /**
-   * Opens the folder and removes files that a crash has left. Rejects with KvorumError if a snapshot is missing or damaged and
-   * there is none before it, or if a newer release wrote one.
+   * Opens the snapshot directory and removes files left by a crash. Rejects with KvorumError if a snapshot is
+   * missing or corrupt and there is no other to fall back to, or if one was written by a newer release.
    */
   static async open(disk: Disk, directory: string, clock: Clock, logger: Logger): Promise<SnapshotStore> {
     await disk.makeDirectory(directory);
@@ -80,7 +80,7 @@ export class SnapshotStore {
     return store;
   }
 
-  /** The header of the newest snapshot; undefined: there is none. */
+  /** The header of the newest snapshot; undefined if there is none. */
   newest(): SnapshotMeta | undefined {
     return this.#kept[0]?.meta;
   }
@@ -91,8 +91,8 @@ export class SnapshotStore {
   }
 
   /**
-   * The last entry that all kept snapshots contain: the log is not needed up to here. 0 with a single snapshot, since a start
-   * may have to fall back to the log alone.
+   * Last index of the oldest retained snapshot, up to which the log can be compacted. 0 if there is only one
+   * snapshot, because startup may have to fall back to replaying the whole log.
    */
   get oldestIndex(): number {
     return this.#kept.length < keptMax ? 0 : this.#kept.at(-1)!.meta.index;
@@ -101,7 +101,7 @@ export class SnapshotStore {
   /** Begins a snapshot. Rejects with DiskError, or with KvorumError if the disk has failed before. */
   async create(meta: SnapshotMeta): Promise<SnapshotWriter> {
     if (this.#hasFailed) {
-      const advice = "mend the disk and restart the node";
+      const advice = "repair the disk and restart the node";
       throw new KvorumError(
         "MISCONF",
         `${this.directory} could not be synced, so no snapshot is safe: ${advice}`,
@@ -123,7 +123,7 @@ export class SnapshotStore {
     return new ReceivedSnapshot(file, ending, this.#disk);
   }
 
-  /** What becomes of an unfinished file: `keep` makes it a snapshot of this directory. */
+  /** Creates the callbacks that commit (using `keep`) or discard the temporary file `name`. */
   #endingOf(name: string, keep: (path: string, meta: SnapshotMeta) => Promise<void>): Ending {
     const path = join(this.directory, name);
     return {
@@ -176,8 +176,8 @@ export class SnapshotStore {
   }
 
   /**
-   * Drops all snapshots but the newest, after reading that to the end: a start will have nothing else to fall back to. Resolves
-   * with its last entry, 0 if there is no snapshot. Rejects with KvorumError if it is damaged.
+   * Verifies the newest snapshot, because startup will have no fallback, and then removes all others.
+   * Resolves with its last index, or 0 if there is no snapshot. Rejects with KvorumError if it is corrupt.
    */
   async keepNewest(): Promise<number> {
     const newest = this.#kept[0];
@@ -192,7 +192,7 @@ export class SnapshotStore {
     return newest.meta.index;
   }
 
-  /** Keeps the file of a snapshot for a reader. Returns the function that ends that. */
+  /** Protects a snapshot's file from removal while it is being read. Returns a function that unpins it. */
   pin(meta: SnapshotMeta): () => Promise<void> {
     const file = fileOf(meta);
     this.#pins.set(file, (this.#pins.get(file) ?? 0) + 1);
@@ -230,7 +230,7 @@ export class SnapshotStore {
   }
 
   #keep(path: string, meta: SnapshotMeta): Promise<void> {
-    // The log begins behind the newer snapshot now, so this one would have a gap after it.
+    // The log now starts after a newer snapshot, so there would be a gap between this snapshot and the log.
     if (meta.index < (this.newest()?.index ?? 0)) {
       reached("own-snapshot-overtaken");
       const reason = `the snapshot up to entry ${meta.index} is outdated: a later one was received meanwhile`;
@@ -241,7 +241,10 @@ export class SnapshotStore {
     return this.#name(path, file, [{ file, meta }, ...others].slice(0, keptMax));
   }
 
-  /** Keeps the received snapshot alone. The log begins anew behind it, so older snapshots would have a gap after them. */
+  /**
+   * Makes the received snapshot the only one. The log restarts after it, so older snapshots could not be
+   * continued from the log.
+   */
   #keepReceived(path: string, meta: SnapshotMeta): Promise<void> {
     const file = fileOf(meta);
     return this.#name(path, file, [{ file, meta }]);
@@ -253,7 +256,8 @@ export class SnapshotStore {
       await this.#disk.syncDirectory(this.directory);
       await this.#write(kept);
     } catch (error) {
-      // After a shortage this can be tried again. After any other failure it is unknown which names are on the disk.
+      // Lack of space and transient errors can be retried. After any other error the directory's on-disk
+      // contents are unknown.
       this.#hasFailed = !isOutOfRoom(error) && !(error instanceof DiskError && error.isPassing);
       throw error;
     }
@@ -266,7 +270,10 @@ export class SnapshotStore {
     await this.#removeOthers();
   }
 
-  /** Creates the file of a new snapshot, in turn: else an older call that still cleans up could remove it. */
+  /**
+   * Creates the file for a new snapshot. This is serialized with other changes, or an earlier cleanup still
+   * in progress could remove it.
+   */
   async #beginFile(name: string): Promise<DiskFile> {
     const path = join(this.directory, name);
     const files: DiskFile[] = [];
@@ -280,7 +287,7 @@ export class SnapshotStore {
 
   async #removeOthers(): Promise<void> {
     for (const name of await this.#disk.list(this.directory)) {
-      // Asked for each file when its turn comes: a new snapshot may have begun meanwhile.
+      // Check each file just before removing it, because a new snapshot may have started in the meantime.
       const isWanted =
         name === manifest || this.#pins.has(name) || this.#kept.some(({ file }) => file === name);
       if (!isWanted) await removeIfThere(this.#disk, join(this.directory, name));
@@ -288,7 +295,10 @@ export class SnapshotStore {
   }
 }
 
-/** The files that the manifest names, the newest first. Rejects like readSmallFile. */
+/**
+ * Returns the file names listed in the manifest, newest first. Rejects with the same errors as
+ * `readSmallFile`.
+ */
 export async function snapshotNames(disk: Disk, directory: string): Promise<string[]> {
   const value = await readSmallFile(disk, directory, manifest, format);
   return [...((value?.snapshots ?? []) as readonly string[])];
@@ -297,7 +307,7 @@ export async function snapshotNames(disk: Disk, directory: string): Promise<stri
 const partial = "new.partial";
 const received = "received.partial";
 
-/** The name of a snapshot. Names sort in the order of their entries. */
+/** File name of a snapshot. The names sort by log index. */
 function fileOf({ index }: SnapshotMeta): string {
   return `${index.toString(16).padStart(16, "0")}.snapshot`;
 }

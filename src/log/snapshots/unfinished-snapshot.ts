@@ -3,13 +3,16 @@ import { syncFile, writeTo } from "../calls.ts";
 import type { SnapshotFileWriter, SnapshotMeta } from "./snapshot-file.ts";
 import { verifySnapshot } from "./verify-snapshot.ts";
 
-/** What becomes of the file: the store makes it a snapshot of its directory, or removes it. */
+/**
+ * Callbacks that finalize a temporary snapshot file: `keep` commits it to the snapshot store, and `drop`
+ * removes it.
+ */
 export interface Ending {
   readonly keep: (meta: SnapshotMeta) => Promise<void>;
   readonly drop: () => Promise<void>;
 }
 
-/** A file that is to become a snapshot. */
+/** A temporary file that becomes a snapshot once it is complete. */
 class UnfinishedSnapshot {
   protected readonly file: DiskFile;
   protected readonly ending: Ending;
@@ -33,7 +36,7 @@ class UnfinishedSnapshot {
   }
 }
 
-/** A snapshot of this member, which is being written. */
+/** Writes a snapshot of this member's own state. */
 export class SnapshotWriter extends UnfinishedSnapshot {
   readonly #writer: SnapshotFileWriter;
   #meta: SnapshotMeta | undefined;
@@ -61,7 +64,7 @@ export class SnapshotWriter extends UnfinishedSnapshot {
     return this.#writer.write(chunk);
   }
 
-  /** The snapshot exists when this resolves. */
+  /** Completes and commits the snapshot; durable when this resolves. */
   async finish(): Promise<void> {
     await this.#writer.end();
     await this.close();
@@ -69,9 +72,9 @@ export class SnapshotWriter extends UnfinishedSnapshot {
   }
 }
 
-/** A snapshot that comes from another member, a piece at a time. */
+/** A snapshot being received from another member in chunks. */
 export class ReceivedSnapshot extends UnfinishedSnapshot {
-  /** Bytes that were written, from the beginning. */
+  /** Number of bytes written so far. */
   bytes = 0;
   readonly #disk: Disk;
 

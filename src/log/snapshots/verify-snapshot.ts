@@ -25,7 +25,10 @@ export async function verifySnapshot(
   throw new KvorumError("ERR", `${path} is damaged: ${problem}`);
 }
 
-/** What is wrong with the number of keys and sessions in a snapshot, or "". */
+/**
+ * Describes a mismatch between the counted keys and sessions and the snapshot header, or returns "" if they
+ * match.
+ */
 export function countProblem(found: Counts, meta: SnapshotMeta): string {
   if (!found.keys.every((count, db) => count === meta.keys[db]))
     return `it holds ${found.keys} keys, and should hold ${meta.keys}`;

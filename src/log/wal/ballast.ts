@@ -5,30 +5,32 @@ import { type Disk, DiskError, type DiskFile } from "../../platform/disk/disk.ts
 import { isOutOfRoom, openOrCreate, syncFile, withFile, writeTo } from "../calls.ts";
 
 /**
- * A file that reserves room for the time when the volume is full. Then it becomes the next segment. On a volume that copies on
- * write it is cut shorter instead, by just as much as a write needs: another program that fills the volume gets no more than
- * that.
+ * A file that reserves disk space for when the volume is full, at which point it becomes the next WAL
+ * segment. On a copy-on-write volume it is truncated instead, by only as much as a write needs, so that
+ * another program filling the volume cannot take more than that.
  *
- * The log leaves a fifth of it to snapshots, and to term and vote. Otherwise the log could fill the volume for good, with nothing
- * left for the snapshot that would take its place.
+ * The WAL leaves a fifth of the file for snapshots and the hard state (term and vote). Otherwise it could
+ * fill the volume permanently, leaving no space for the snapshot that would allow it to be compacted.
  */
 export class Ballast {
   readonly #disk: Disk;
   readonly #path: string;
   readonly #fileBytes: number;
-  /** Settles when the last change of the file is done: they are made one after the other. */
+  /** Tail of the promise chain that serializes changes to the file. */
   #changing: Promise<unknown> = Promise.resolve();
-  /** The room that was freed last is left to a snapshot. */
+  /** True while released space is reserved for a snapshot, so the file must not be refilled. */
   isLent = false;
 
-  /** `fileBytes` 0: no room is reserved. */
+  /** `fileBytes` is the full size of the file; 0 disables the reservation. */
   constructor(disk: Disk, path: string, fileBytes: number) {
     this.#disk = disk;
     this.#path = path;
     this.#fileBytes = fileBytes;
   }
 
-  /** Extends the file to its full length, as far as there is room. Resolves with whether it has that. */
+  /**
+   * Grows the file to its full size, as far as free space allows. Resolves with true if it reached that size.
+   */
   fill(): Promise<boolean> {
     if (this.isLent) return Promise.resolve(false);
     if (this.#fileBytes === 0) return Promise.resolve(true);
@@ -44,13 +46,16 @@ export class Ballast {
     });
   }
 
-  /** Frees at least so many bytes. Resolves with false if nothing is left, `forLog` if only the part for snapshots is. */
+  /**
+   * Frees at least `bytes` bytes. Resolves with false if nothing is left. With `forLog`, the share reserved
+   * for snapshots is not released.
+   */
   release(bytes: number, forLog: boolean): Promise<boolean> {
     const keptBytes = forLog ? Math.floor(this.#fileBytes / 5) : 0;
     return this.#change(() => releaseRoom(this.#disk, this.#path, bytes, keptBytes));
   }
 
-  /** Renames the file if it has its full length. Resolves with whether it had. */
+  /** Renames the file to `path` if it has its full size. Resolves with true if it was renamed. */
   become(path: string): Promise<boolean> {
     return this.#change(async () => {
       const size = await withFile(this.#disk, this.#path, { mode: "read" }, (file) => file.size());
@@ -61,14 +66,16 @@ export class Ballast {
     });
   }
 
-  /** Resolves when all changes are done. */
+  /** Resolves when all pending changes have finished. */
   async close(): Promise<void> {
     await this.#changing;
   }
 
-  /** Writes bytes that look random: a volume that compresses would reserve no room for zeros. */
+  /**
+   * Extends the file with pseudo-random bytes, because zeros would reserve no space on a compressing volume.
+   */
   async #grow(file: DiskFile): Promise<void> {
-    // A write that found no room may have left a part of a step.
+    // A write that ran out of space may have left a partial step.
     const size = await file.size();
     const whole = size > this.#fileBytes ? 0 : size - (size % limits.logBallastStepBytes);
     if (whole < size) await file.truncate(whole);
@@ -78,7 +85,10 @@ export class Ballast {
     }
   }
 
-  /** Runs a change. No record depends on the ballast, so an error only means that there is no room in it. */
+  /**
+   * Queues a change. No record depends on the ballast, so a disk error just means that no space is available
+   * from it.
+   */
   #change(change: () => Promise<boolean>): Promise<boolean> {
     const changed = this.#changing.then(change).catch((error: unknown) => {
       if (!(error instanceof DiskError)) throw error;
@@ -89,7 +99,10 @@ export class Ballast {
   }
 }
 
-/** Cuts at least so many bytes from the end of a file. Resolves with false if it has no more than `keptBytes`. */
+/**
+ * Truncates a file by at least `bytes` bytes, but not below `keptBytes`. Resolves with false if it is no
+ * larger than `keptBytes`.
+ */
 export async function releaseRoom(disk: Disk, path: string, bytes: number, keptBytes = 0): Promise<boolean> {
   try {
     return await withFile(disk, path, { mode: "write" }, async (file) => {
@@ -102,7 +115,7 @@ export async function releaseRoom(disk: Disk, path: string, bytes: number, keptB
     });
   } catch (error) {
     if (!isOutOfRoom(error)) throw error;
-    // A full btrfs volume may refuse to truncate, but always removes a file.
+    // On a full btrfs volume truncation can fail, but removing a file always works.
     await disk.remove(path);
     return true;
   }

@@ -1,26 +1,28 @@
 /**
- * Recognises sectors that a crash left unwritten, and masks payloads that would look like them.
+ * Detects sectors that a crash left unwritten (blank), and masks payloads that would be mistaken for such
+ * sectors.
  *
  *     sector    |      512      |      512      |      512      |      512      |
  *     record       [header|payload ……………………………………………………………………|a7|00 00]
  *     inner                     |     inner     |     inner     |
  *
- * The first and the last sector of a record contain a byte that is never zero, which shows whether they were written. The inner
- * sectors are all payload: an unwritten one is zero, or has one byte from a flipped bit. So a payload is stored such that each
- * of its inner sectors has at least three bytes that are not zero; after one flipped bit, two are left.
+ * The first and last sector of a record each contain a non-zero marker byte, which shows whether they were
+ * written. Inner sectors hold only payload: an unwritten one is all zeros, or has one non-zero byte after a
+ * bit flip. Payloads are therefore stored so that every inner sector has at least three non-zero bytes, of
+ * which two survive a bit flip.
  */
 export const sectorBytes = 512;
 
-/** Least number of bytes that are not zero in a written sector, and greatest number in an unwritten one. */
+/** Minimum number of non-zero bytes in a written sector, and maximum number in an unwritten one. */
 const writtenBytesMin = 3;
 const blankBytesMax = 1;
 
-/** Whether at most one of these bytes is not zero. */
+/** Whether the range contains at most one non-zero byte. */
 export function isBlank(bytes: Uint8Array, from: number, to: number): boolean {
   return !hasMoreThan(blankBytesMax, bytes, from, to, 0);
 }
 
-/** Whether an inner sector of a payload is blank. `position` is where in its file the payload begins. */
+/** Whether any inner sector of a payload is blank. `position` is the file offset of the payload. */
 export function hasBlankSector(bytes: Uint8Array, from: number, length: number, position: number): boolean {
   const end = innerEnd(length, position);
   for (let at = innerStart(position); at < end; at += sectorBytes)
@@ -29,8 +31,9 @@ export function hasBlankSector(bytes: Uint8Array, from: number, length: number, 
 }
 
 /**
- * The word with which every four bytes of a payload are xored on disk; almost always 0, which changes nothing. A sector rules
- * out at most one word, the one that it repeats. So among n + 1 words one fits n sectors.
+ * Chooses the 32-bit mask to XOR a payload with on disk, so that no inner sector looks blank. It is almost
+ * always 0 (no masking). Each sector rules out at most one mask, the word that it repeats, so any n + 1
+ * candidates include one that works for n sectors.
  */
 export function maskFor(payload: Uint8Array, position: number): number {
   const end = innerEnd(payload.length, position);
@@ -39,7 +42,7 @@ export function maskFor(payload: Uint8Array, position: number): number {
 }
 
 function otherMask(payload: Uint8Array, start: number, end: number): number {
-  // The first other word almost always fits, and that is quick to see.
+  // Fast path: the first non-zero candidate almost always works.
   if (!spoils(payload, start, end, maskStep)) return maskStep;
   const spoiled = new Set<number>();
   for (let at = start; at < end; at += sectorBytes) {
@@ -51,15 +54,15 @@ function otherMask(payload: Uint8Array, start: number, end: number): number {
   return word;
 }
 
-/** Whether some sector would be blank under this word. */
+/** Whether any sector would look blank after being XORed with `word`. */
 function spoils(payload: Uint8Array, start: number, end: number, word: number): boolean {
   for (let at = start; at < end; at += sectorBytes) if (repeats(payload, at, word)) return true;
   return false;
 }
 
-/** Xors a payload with the mask, into a copy. The same call turns the stored bytes back into the payload. */
+/** Returns a copy of the payload XORed with the mask. Applying it again restores the original. */
 export function masked(payload: Uint8Array, mask: number): Buffer {
-  // Not out of Node.js' pool: words need a place that four divides.
+  // Bypass the Buffer pool of Node.js, because Int32Array needs 4-byte alignment.
   const copy = Buffer.allocUnsafeSlow(payload.length);
   copy.set(payload);
   const words = new Int32Array(copy.buffer, 0, payload.length >>> 2);
@@ -68,7 +71,9 @@ export function masked(payload: Uint8Array, mask: number): Buffer {
   return copy;
 }
 
-/** An odd step, so that all words come before one is repeated. */
+/**
+ * Increment between mask candidates. It is odd, so the sequence visits every 32-bit value before repeating.
+ */
 const maskStep = 0x9e3779b1;
 
 /** Whether a sector would look unwritten when xored with this word. */
@@ -77,8 +82,8 @@ function repeats(bytes: Uint8Array, at: number, word: number): boolean {
 }
 
 /**
- * The word that a sector repeats, if there is one. If at most two bytes differ, at least three of the first five words are that
- * one.
+ * Returns the 32-bit word that a sector repeats, if any. If at most two bytes deviate from it, at least three
+ * of the first five words equal it.
  */
 function majorityWord(bytes: Uint8Array, at: number): number {
   const words = [0, 4, 8, 12, 16].map((i) => wordAt(bytes, at + i));
@@ -97,12 +102,15 @@ function hasMoreThan(count: number, bytes: Uint8Array, from: number, to: number,
   return false;
 }
 
-/** Offset of the first inner sector in the payload. The header lies in the sector before. */
+/** Offset of the first inner sector within the payload. The record header is in the preceding sector. */
 function innerStart(position: number): number {
   return (sectorBytes - (position % sectorBytes)) % sectorBytes;
 }
 
-/** Offset behind the last inner sector: the record's last byte lies in the sector that begins there. */
+/**
+ * Payload offset just past the last inner sector. The sector that starts there contains the record's last
+ * byte.
+ */
 function innerEnd(length: number, position: number): number {
   return Math.floor((position + length) / sectorBytes) * sectorBytes - position;
 }

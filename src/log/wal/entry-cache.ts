@@ -3,7 +3,8 @@ import type { Entry } from "../../raft/types.ts";
 import { recordBytes } from "./record.ts";
 
 /**
- * The newest entries of the log in memory: all that are not written yet, and as many older ones as there is room for.
+ * In-memory cache of the newest log entries: all unwritten entries, plus as many older ones as fit within the
+ * size limit.
  *
  *     entries  [ -  -  c  d  e  f ]
  *                     ^head, firstIndex
@@ -28,7 +29,7 @@ export class EntryCache {
     this.#bytes += costOf(entry);
   }
 
-  /** Drops all entries. The next one will have this index. */
+  /** Removes all entries. The next entry will have index `nextIndex`. */
   clear(nextIndex: number): void {
     this.#entries = [];
     this.#head = 0;
@@ -36,7 +37,10 @@ export class EntryCache {
     this.firstIndex = nextIndex;
   }
 
-  /** Drops the oldest entries up to this one, until the rest has at most so many bytes. */
+  /**
+   * Evicts the oldest entries, up to `lastIndex` at most, until the cache holds no more than `bytesMax`
+   * bytes.
+   */
   shrink(lastIndex: number, bytesMax: number = limits.logCacheBytesMax): void {
     while (this.#bytes > bytesMax && this.firstIndex <= lastIndex) {
       this.#bytes -= costOf(this.#entries[this.#head]!);
@@ -48,7 +52,10 @@ export class EntryCache {
     this.#head = 0;
   }
 
-  /** Entries from `from` on, which must be in memory: at least one, and at most `bytesMax` on disk. */
+  /**
+   * Returns entries starting at index `from`, which must be cached: at least one, and otherwise up to
+   * `bytesMax` of on-disk size.
+   */
   read(from: number, bytesMax: number): Entry[] {
     const found: Entry[] = [];
     let bytes = 0;

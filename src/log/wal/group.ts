@@ -4,8 +4,8 @@ import { masked, maskFor } from "./blank.ts";
 import { recordBytes, recordHeaderBytes, type StoredPayload, tailOf, writeHeader } from "./record.ts";
 
 /**
- * The records of one write. Headers, tails and short payloads are copied into one buffer, which is reused. A long payload is a
- * part of its own and is not copied.
+ * Collects the records of one vectored write (group commit). Headers, trailers and short payloads are copied
+ * into a reused staging buffer. A long payload is passed as a separate buffer without copying.
  *
  *     parts   [header payload tail header][long payload][tail header payload tail]
  */
@@ -22,7 +22,10 @@ export class RecordGroup {
   #durable = 0;
   #salt = 0;
 
-  /** Begins a write at this offset of a file. `durable` goes into each header: see the README. */
+  /**
+   * Starts a new write at file offset `position`. `durable`, the highest synced sequence number, is stored in
+   * each record header.
+   */
   begin(position: number, durable: number, salt: number): void {
     this.#parts = [];
     this.bytes = 0;
@@ -58,7 +61,7 @@ export class RecordGroup {
     this.records++;
   }
 
-  /** The parts of the write. */
+  /** Returns the buffers to write. */
   finish(): readonly Buffer[] {
     this.#endPart();
     return this.#parts;

@@ -10,8 +10,9 @@ import type { Segment } from "./segment.ts";
 import { Window } from "./window.ts";
 
 /**
- * Reads records `from` to `to` of a segment: at least one, and at most `bytesMax` on disk. Checks them as a start does, and
- * throws KvorumError if one is damaged.
+ * Reads the records with sequence numbers `from` to `to` from a segment: at least one, and otherwise up to
+ * `bytesMax` of on-disk size. Validates them as startup recovery does, and throws KvorumError if one is
+ * corrupt.
  */
 export function readEntries(
   disk: Disk,

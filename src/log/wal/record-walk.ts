@@ -3,25 +3,26 @@ import { CORRUPT, type Judgement, RecordView, recordHeaderBytes, UNFINISHED, WHO
 import type { SegmentHeader } from "./segment-header.ts";
 import type { Window } from "./window.ts";
 
-/** The result of `look` when more of the file is needed: call `load`, then look again. */
+/** Returned by `inspect` when more of the file is needed: call `load`, then `inspect` again. */
 export const MORE = 3;
 
 /**
- * Walks over the records of one segment. `look` checks the current place. If a whole record is there, `pass` moves behind it.
- * Only `load` is asynchronous: it reads a piece of the file, which has many records.
+ * Cursor over the records of one segment. `inspect` validates the record at the current position, and
+ * `advance` moves past a valid one. Only `load` is asynchronous; it reads a chunk of the file that holds many
+ * records.
  */
 export class RecordWalk {
-  /** The record that `look` found. */
+  /** The record found by the last `inspect` call. */
   readonly view: RecordView = new RecordView();
   readonly window: Window;
-  /** Offset of the current place in the file, and the sequence that the record there must have. */
+  /** Current file offset, and the sequence number expected for the record there. */
   position: number;
   sequence: number;
-  /** Index of the record that `look` found, if its header is whole. */
+  /** Log index of the record found by `inspect`, if its header is valid. */
   index: number | undefined;
   readonly #header: SegmentHeader;
   #needed = 0;
-  /** Checksum of the payload's first bytes, and their number. */
+  /** Running checksum of the payload, and the number of bytes that it covers so far. */
   #crc = 0;
   #summedBytes = 0;
 
@@ -32,7 +33,7 @@ export class RecordWalk {
     this.sequence = sequence;
   }
 
-  /** Offset of the current place in `window.bytes`. */
+  /** The current position as an offset into `window.bytes`. */
   get at(): number {
     return this.position - this.window.position;
   }
@@ -61,8 +62,8 @@ export class RecordWalk {
   }
 
   /**
-   * Reads more of the file, as `look` asked; a long record takes several turns. Resolves with false if the file has become
-   * shorter.
+   * Reads more of the file after `inspect` returned MORE. A long record needs several calls. Resolves with
+   * false if the file ends prematurely.
    */
   async load(): Promise<boolean> {
     const { window } = this;

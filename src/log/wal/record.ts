@@ -6,12 +6,12 @@ import { entryKinds } from "../entry.ts";
 import { newerKvorumWrote } from "../fault.ts";
 import { hasBlankSector, isBlank, masked } from "./blank.ts";
 
-/** Records begin at multiples of this, so a header never lies in two sectors. */
+/** Records start at multiples of this many bytes, so a header never spans two sectors. */
 export const recordAlignment = 64;
 export const recordHeaderBytes = 64;
 /**
- * The last byte of a header, and of a record. It has five bits, so a flipped bit neither makes it zero nor makes it out of a
- * zero.
+ * Marker stored as the last byte of each header and each record. It has five bits set, so a single bit flip
+ * cannot turn it into zero or zero into it.
  */
 const recordMark = 0xa7;
 
@@ -20,7 +20,7 @@ export function recordBytes(payloadLength: number): number {
   return (recordHeaderBytes + payloadLength + recordAlignment) & -recordAlignment;
 }
 
-/** The bytes behind a payload: the record's last one, then zeros up to the next record. */
+/** Returns the trailer that follows a payload: the marker byte, then zero padding up to the next record. */
 export function tailOf(payloadLength: number): Buffer {
   return tails[recordBytes(payloadLength) - recordHeaderBytes - payloadLength]!;
 }
@@ -29,13 +29,13 @@ const tails: readonly Buffer[] = Array.from({ length: recordAlignment + 1 }, (_,
   Buffer.alloc(length).fill(recordMark, 0, Math.min(1, length)),
 );
 
-/** A payload as it stands on disk. */
+/** A payload as stored on disk, and the XOR mask that was applied to it. */
 export interface StoredPayload {
   readonly bytes: Buffer;
   readonly mask: number;
 }
 
-/** Writes the header of a record. See the README for the bytes. `salt` is the segment's. */
+/** Writes a record header; README.md describes the layout. `salt` is the segment's checksum seed. */
 export function writeHeader(
   into: Buffer,
   at: number,
@@ -54,13 +54,13 @@ export function writeHeader(
   writeU48(into, at + 30, entry.index);
   writeU32(into, at + 36, stored.mask);
   into[at + 40] = entry.kind;
-  // A call of `fill` costs more than so few bytes.
+  // For so few bytes a loop is faster than `fill`.
   for (let i = 41; i < 63; i++) into[at + i] = 0;
   into[at + 63] = recordMark;
   writeU32(into, at, crc32(into, at + 4, at + recordHeaderBytes, salt));
 }
 
-/** Whether a header with a good checksum stands here. */
+/** Whether a record header with a valid checksum starts at offset `at`. */
 export function isHeader(bytes: Uint8Array, at: number, salt: number): boolean {
   return (
     bytes[at + recordHeaderBytes - 1] === recordMark &&
@@ -68,11 +68,11 @@ export function isHeader(bytes: Uint8Array, at: number, salt: number): boolean {
   );
 }
 
-/** The judgement of a place in the file: a whole record … */
+/** Record status: complete and valid. */
 export const WHOLE = 0;
-/** … a write that broke off (see the README) … */
+/** Record status: a torn write (README.md has the exact criteria). */
 export const UNFINISHED = 1;
-/** … or damage. */
+/** Record status: corrupt. */
 export const CORRUPT = 2;
 export type Judgement = typeof WHOLE | typeof UNFINISHED | typeof CORRUPT;
 
@@ -85,7 +85,7 @@ export class RecordView {
   index = 0;
   mask = 0;
   kind: EntryKind = entryKinds.noop;
-  /** What is wrong with the record, after CORRUPT. */
+  /** Describes the corruption after a check has returned CORRUPT. */
   reason = "";
   #payloadCrc = 0;
 
@@ -94,7 +94,7 @@ export class RecordView {
     return recordBytes(this.length);
   }
 
-  /** Checks the header, and takes over its fields if it is whole. */
+  /** Validates the header at offset `at` and, if it is intact, loads its fields into this view. */
   readHeader(bytes: Uint8Array, at: number, salt: number): Judgement {
     if (bytes[at + recordHeaderBytes - 1] === 0) return UNFINISHED;
     if (!isHeader(bytes, at, salt)) {
@@ -108,7 +108,7 @@ export class RecordView {
     return WHOLE;
   }
 
-  /** Takes over the fields of a header, after `isHeader`. */
+  /** Loads the fields of a header that `isHeader` has accepted. */
   take(bytes: Uint8Array, at: number): void {
     this.#payloadCrc = readU32(bytes, at + 4);
     this.length = readU32(bytes, at + 8);
@@ -120,7 +120,10 @@ export class RecordView {
     this.kind = bytes[at + 40] as EntryKind;
   }
 
-  /** Checks the payload behind a whole header. `crc` is the payload's checksum, `position` the record's offset in its file. */
+  /**
+   * Validates the payload that follows a valid header. `crc` is the computed payload checksum, and `position`
+   * is the record's file offset.
+   */
   judgePayload(bytes: Uint8Array, at: number, crc: number, position: number): Judgement {
     const from = at + recordHeaderBytes;
     const last = bytes[from + this.length];

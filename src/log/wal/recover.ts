@@ -20,8 +20,8 @@ export interface RecoverOptions {
 }
 
 /**
- * Reads the log of a data directory and cuts an unfinished write at its end. Rejects with KvorumError if the log is corrupt or
- * has a gap; then nothing was changed.
+ * Reads the log of a data directory and discards a torn write at its end. Rejects with KvorumError, without
+ * modifying anything, if the log is corrupt or has a gap.
  */
 export async function recoverLog(options: RecoverOptions): Promise<ScannedLog> {
   const { disk, directory, hardState, logger } = options;
@@ -66,14 +66,14 @@ function refuseGap(log: ScannedLog, { base, directory }: RecoverOptions): void {
   );
 }
 
-/** Describes an unfinished write in one line. */
+/** Describes a torn write in one line. */
 export function describeTail({ file, offset, endOffset, index }: TornTail): string {
   return `${file}, offset ${offset}, index ${index}: an unfinished write of ${endOffset - offset} bytes`;
 }
 
 /**
- * Overwrites an unfinished write with zeros; durable when this resolves. The header's last byte goes first, so that the record
- * stays unfinished if a crash breaks this off.
+ * Overwrites a torn write with zeros; durable when this resolves. The header's marker byte is zeroed first,
+ * so that the record still looks torn if a crash interrupts this.
  */
 export async function cutTail(disk: Disk, { file: path, offset, endOffset }: TornTail): Promise<void> {
   await withFile(disk, path, { mode: "write" }, async (file) => {

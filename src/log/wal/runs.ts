@@ -2,8 +2,8 @@ import { assert } from "../../base/assert.ts";
 import type { EntryId } from "../../raft/types.ts";
 
 /**
- * Knows the entries of the log, and the sequence of the record of each. A run is a row of entries of one term that were written
- * one behind the other. There are as many runs as there were terms and truncations.
+ * Maps each log index to its term and the sequence number of its WAL record. A run is a range of entries of
+ * the same term that were written consecutively, so every new term or truncation adds one run.
  *
  *     sequence   1 2 3 4 5 6 7 8 9 …           index   1 2 3 4 5 6
  *     index      1 2 3 4 5 3 4 5 6             run     a a b b b b
@@ -20,21 +20,24 @@ export class Runs {
   readonly #sequences: number[] = [];
   /** The entry before the first one; undefined if it is not known after old segments were dropped. */
   #before: EntryId | undefined;
-  /** Sequence of the base with which the log began; 0 if it began with an entry. */
+  /**
+   * Sequence number of the base record (snapshot marker) that the log starts with; 0 if it starts with an
+   * ordinary entry.
+   */
   #baseSequence = 0;
-  /** The log has no beginning yet: its first entry may have any index. */
+  /** True until the first record is added; that record may have any index. */
   #isNew = true;
 
   get isEmpty(): boolean {
     return this.lastIndex < this.firstIndex;
   }
 
-  /** The index that the next entry must have; undefined: any. */
+  /** The index that the next entry must have; undefined if any index is allowed. */
   get nextIndex(): number | undefined {
     return this.#isNew ? undefined : this.lastIndex + 1;
   }
 
-  /** The term of the last entry; 0: not known. */
+  /** The term of the last entry; 0 if unknown. */
   get lastTerm(): number {
     return this.termOf(this.lastIndex) ?? 0;
   }
@@ -51,7 +54,10 @@ export class Runs {
     return this.#sequences[run]! + index - this.#indexes[run]!;
   }
 
-  /** The sequence of the last record before this entry that tells a start where the log goes on; 0: there is none. */
+  /**
+   * Sequence number of the record that precedes `index` in the log (the previous entry or the base record); 0
+   * if there is none. Recovery needs that record to know where the log continues.
+   */
   sequenceBefore(index: number): number {
     return index > this.firstIndex ? this.sequenceOf(index - 1) : this.#baseSequence;
   }
@@ -62,7 +68,10 @@ export class Runs {
     return next === undefined ? this.lastIndex : next - 1;
   }
 
-  /** The highest index whose record has this sequence or a lower one; firstIndex - 1: none. */
+  /**
+   * The highest index whose record has a sequence number of at most `sequence`; `firstIndex - 1` if there is
+   * none.
+   */
   indexAt(sequence: number): number {
     let run = this.#sequences.length - 1;
     while (run >= 0 && this.#sequences[run]! > sequence) run--;
@@ -72,7 +81,7 @@ export class Runs {
     return Math.max(Math.min(end, index), this.firstIndex - 1);
   }
 
-  /** Why this entry cannot be the next one; undefined if it can. */
+  /** Returns the reason why this entry cannot be appended, or undefined if it can. */
   objection(id: EntryId): string | undefined {
     if (id.index < 1) return "an entry before the first one";
     if (this.#isNew) return undefined;
@@ -82,7 +91,7 @@ export class Runs {
     return undefined;
   }
 
-  /** Adds an entry that `objection` allows. It replaces the entry with its index and all behind that. */
+  /** Adds an entry that `appendError` has accepted. It replaces any entry with the same or a higher index. */
   add(term: number, index: number, sequence: number): void {
     if (index <= this.lastIndex || this.#isNew) this.#truncate(index);
     this.lastIndex = index;
@@ -97,7 +106,7 @@ export class Runs {
     this.#sequences.push(sequence);
   }
 
-  /** Empties the log, which begins anew behind this entry. `sequence` is that of the record that says so. */
+  /** Empties the log and restarts it after `base`. `sequence` is the sequence number of the base record. */
   reset(base: EntryId, sequence: number): void {
     this.#dropRunsFrom(0);
     this.#isNew = false;
@@ -107,7 +116,7 @@ export class Runs {
     this.lastIndex = base.index;
   }
 
-  /** Sets the entry before the first one. */
+  /** Records the term and index of the entry that precedes `firstIndex`. */
   learnBefore(id: EntryId): void {
     assert(id.index === this.firstIndex - 1, "the entry before the first");
     this.#before = { term: id.term, index: id.index };

@@ -18,16 +18,19 @@ export interface ScanOptions {
   readonly directory: string;
   /** The cluster to which the log must belong; if absent, that of the first segment. */
   readonly clusterId?: Buffer | undefined;
-  /** Scan only the segments after this one, which is damaged ("0000000000000001.log"). */
+  /**
+   * File name of a corrupt segment, such as "0000000000000001.log". If set, only the segments after it are
+   * scanned.
+   */
   readonly behind?: string | undefined;
-  /** Called for every whole record in the order of the files, including those that later entries have replaced. */
+  /** Called for every valid record in file order, including records that later entries have replaced. */
   readonly onRecord?: RecordVisitor | undefined;
   readonly onProgress?: ((doneBytes: number, totalBytes: number) => void) | undefined;
 }
 
 /**
- * Takes a record, which begins at `at` in `bytes`. The scan goes on when this returns or its promise resolves, and then reuses
- * both.
+ * Receives a record that starts at offset `at` in `bytes`. `record` and `bytes` are reused once the callback
+ * returns or its promise resolves.
  */
 export type RecordVisitor = (
   record: RecordView,
@@ -46,12 +49,12 @@ export interface ScannedLog {
   readonly state: "whole" | "torn" | "corrupt";
   readonly segments: readonly Segment[];
   readonly runs: Runs;
-  /** The highest sequence that the last record declares durable. */
+  /** The highest sequence number that had been synced when the last record was written. */
   readonly durableSequence: number;
-  /** An unfinished write behind the last record. */
+  /** The torn write after the last valid record, if any. */
   readonly torn: TornTail | undefined;
   readonly fault: LogFault | undefined;
-  /** The entries of kind configuration, in order. */
+  /** The cluster configuration entries, in log order. */
   readonly configurations: readonly StoredConfiguration[];
 }
 
@@ -62,15 +65,18 @@ export interface StoredConfiguration {
 
 export interface TornTail {
   readonly file: string;
-  /** Offset of the unfinished record, and offset behind the last byte that is not zero. */
+  /** File offset of the torn record, and the offset just past the last non-zero byte. */
   readonly offset: number;
   readonly endOffset: number;
-  /** Sequence and index of the first record that is cut. */
+  /** Sequence number and index of the first record to be discarded. */
   readonly sequence: number;
   readonly index: number;
 }
 
-/** Reads the whole log in bounded memory and judges it by the rules of the README. Changes nothing. */
+/**
+ * Reads and validates the whole log in bounded memory, following the recovery rules in README.md. Does not
+ * modify any file.
+ */
 export async function scanLog(options: ScanOptions): Promise<ScannedLog> {
   const scan = new Scan(options);
   try {
@@ -82,14 +88,17 @@ export async function scanLog(options: ScanOptions): Promise<ScannedLog> {
   return scan;
 }
 
-/** Describes the loss if no record is left in a log that had some: compaction always keeps the last record. Else undefined. */
+/**
+ * Returns an error text if a log that once had records has none left, otherwise undefined. Compaction always
+ * keeps the last record, so this means data loss.
+ */
 export function lostRecords({ runs, segments }: ScannedLog): string | undefined {
   const first = segments[0];
   if (runs.nextIndex !== undefined || first === undefined) return undefined;
   return `entries are missing: ${first.path} begins with record ${first.firstSequence}, and no record is there`;
 }
 
-/** The folder of the segments in a data directory. */
+/** Path of the WAL directory within a data directory. */
 export function walDirectory(directory: string): string {
   return join(directory, "wal");
 }
@@ -103,9 +112,9 @@ class Scan implements ScannedLog {
   configurations: StoredConfiguration[] = [];
 
   readonly #options: ScanOptions;
-  /** A segment is missing or damaged, so the log goes on behind the readable segments. */
+  /** True if a segment is missing or corrupt, so the last readable segment is not the real end of the log. */
   #isCut = false;
-  /** Bytes of all segments, and of those that were read. */
+  /** Total size of all segments, and size of those scanned so far. */
   #totalBytes = 0;
   #doneBytes = 0;
 
@@ -125,7 +134,7 @@ class Scan implements ScannedLog {
     this.segments = segments;
     this.#totalBytes = totalBytes;
     this.#isCut = broken !== undefined;
-    // The very first record is entry 1, or a base.
+    // A log that was never compacted starts with entry 1 or a base record (snapshot marker).
     if (behind === "" && (segments[0]?.firstSequence ?? 1) === 1) this.runs.reset({ term: 0, index: 0 }, 0);
     for (const [i, segment] of segments.entries()) await this.#readSegment(segment, segments[i + 1]);
     // The index of the first missing entry is known only after all records before it were read.
@@ -171,7 +180,9 @@ class Scan implements ScannedLog {
     return this.#options.onRecord?.(view, walk.window.bytes, walk.at, place);
   }
 
-  /** Collects configurations. Drops those whose entry was replaced, or is covered by a base. */
+  /**
+   * Collects configuration entries, and drops those that were overwritten or are superseded by a base record.
+   */
   #seeConfiguration({ view, window, at }: RecordWalk): void {
     const known = this.configurations;
     if (view.kind === entryKinds.base) this.configurations = [];
@@ -180,7 +191,7 @@ class Scan implements ScannedLog {
     known.push({ index: view.index, payload: Buffer.from(view.payload(window.bytes, at)) });
   }
 
-  /** Judges a place where no whole record stands: the end of the log, an unfinished write, or damage. */
+  /** Classifies a position without a valid record as the end of the log, a torn write or corruption. */
   async #ended(
     found: Judgement,
     walk: RecordWalk,

@@ -12,14 +12,15 @@ export interface SegmentChainOptions {
   /** The directory of the segments. */
   readonly directory: string;
   readonly clusterId: Buffer;
-  /** Greatest length of a segment; one with a larger record may be longer. */
+  /** Maximum segment size, unless a single record needs more. */
   readonly segmentBytesMax: number;
   /** Whether writes are synchronous, so that each is durable when it is done. */
   readonly isSynchronous: boolean;
-  /** Called when a sync of the directory failed: it is unknown what is on the disk, so nothing more may be written. */
+  /** Called when a directory sync fails. The on-disk state is then unknown, so all writing must stop. */
   readonly onSyncFailed: (error: DiskError) => void;
   /**
-   * Called after a write found no room `times` times. Resolves with true when it should be tried again, with false if never.
+   * Called after a write of `bytes` bytes has run out of space `times` times. Resolves with true to retry, or
+   * false to give up.
    */
   readonly roomAgain: (bytes: number, times: number) => Promise<boolean>;
 }
@@ -54,14 +55,16 @@ export class SegmentChain {
     return this.segments.reduce((bytes, segment) => bytes + segment.recordBytes, 0);
   }
 
-  /** Length of the next segment: twice the length of the last one, within bounds. */
+  /**
+   * Size of the next segment: twice that of the last one, clamped to the minimum and maximum segment size.
+   */
   get nextBytes(): number {
     const { segmentBytesMax } = this.#options;
     const current = this.segments.at(-1)?.header.fileBytes ?? 0;
     return Math.min(segmentBytesMax, Math.max(limits.logSegmentBytesMin, current * 2));
   }
 
-  /** Opens the last segment, and makes its records durable from this sequence on. */
+  /** Opens the last segment, and rewrites and syncs its records starting at `sequence`. */
   async openLast(sequence: number): Promise<void> {
     const before = this.segments.at(-2);
     if (before !== undefined) await ensureLink(this.#options.disk, before, this.last);
@@ -70,8 +73,8 @@ export class SegmentChain {
   }
 
   /**
-   * Turns a durable file of zeros into the next segment. An empty last segment is replaced. The segment before must be on the
-   * disk.
+   * Turns the synced, zero-filled file at `path` into the next segment. If the last segment is empty, it is
+   * replaced. The previous segment must already be synced.
    */
   async begin(path: string, fileBytes: number, firstSequence: number): Promise<void> {
     const { disk, directory } = this.#options;
@@ -100,9 +103,10 @@ export class SegmentChain {
   }
 
   /**
-   * Drops whole segments that end before this record, except the last segment. Each removal is synced before the next one, so
-   * that no crash leaves a gap. `onDrop` gets the first record that is kept. A failed removal is repeated by the next call, but
-   * not after a failed sync of the directory, since a later sync may not cover it.
+   * Removes the segments that end before `sequence`, but never the last segment. Each removal is synced
+   * before the next, so that a crash cannot leave a gap. `onDrop` receives the sequence number of the first
+   * remaining record. The next call retries a failed removal, except after a failed directory sync, since a
+   * later sync may not cover it.
    */
   async dropBefore(sequence: number, onDrop: (firstSequence: number) => void): Promise<void> {
     const { disk } = this.#options;
@@ -113,14 +117,14 @@ export class SegmentChain {
         await removeIfThere(disk, segment.path);
         await this.#syncDirectory();
       } catch (error) {
-        // The file may still be there, and the next segment must not go before it.
+        // The file may still exist, and later segments must not be removed before it.
         this.segments.unshift(segment);
         throw error;
       }
     }
   }
 
-  /** Runs a step, and runs it again from its beginning if it found no room. */
+  /** Runs `work`, and retries it from the start whenever it runs out of disk space. */
   async #withRoom(work: () => Promise<void>): Promise<void> {
     for (let times = 1; ; times++) {
       try {

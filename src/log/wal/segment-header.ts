@@ -3,7 +3,7 @@ import { crc32 } from "../../platform/crc32.ts";
 import { newerKvorumWrote } from "../fault.ts";
 import { sectorBytes } from "./blank.ts";
 
-/** Offset of the first record: behind the sector of the header and that of the successor. */
+/** Offset of the first record, which follows the header sector and the successor sector. */
 export const segmentHeaderBytes: number = 2 * sectorBytes;
 /** Offset of the second sector, which names the next segment. */
 export const successorOffset: number = sectorBytes;
@@ -19,13 +19,13 @@ export interface SegmentHeader {
   /** Length of the file, which never changes. */
   readonly fileBytes: number;
   readonly clusterId: Buffer;
-  /** A random number with which the checksums of the record headers begin. */
+  /** Random seed for the checksums of the record headers in this segment. */
   readonly salt: number;
-  /** The salt of the segment before, 0 for the first one: ties each segment to its place. */
+  /** The salt of the previous segment, or 0 for the first one. Links the segments into a chain. */
   readonly previousSalt: number;
 }
 
-/** "0000000000000001.log" */
+/** File name of the segment that starts at `firstSequence`, such as "0000000000000001.log". */
 export function segmentName(firstSequence: number): string {
   return `${firstSequence.toString(16).padStart(16, "0")}.log`;
 }
@@ -49,12 +49,15 @@ export function encodeSegmentHeader(header: SegmentHeader, version: number = for
   return sector;
 }
 
-/** Why this header cannot be read; undefined if it can. Magic, version and checksum stay where they are in every version. */
+/**
+ * Returns the reason why a segment header cannot be read, or undefined if it is valid. Magic, version and
+ * checksum have the same offsets in every format version.
+ */
 export function segmentHeaderFault(sector: Buffer): { reason: string; isForeign: boolean } | undefined {
   if (crc32(sector, 0, crcOffset) !== readU32(sector, crcOffset))
     return { reason: "the segment's header has a wrong checksum", isForeign: false };
   if (!sector.subarray(0, magic.length).equals(magic))
-    return { reason: "it is no segment of a log", isForeign: true };
+    return { reason: "it is not a WAL segment", isForeign: true };
   const version = readU32(sector, 8);
   if (version === formatVersion) return undefined;
   const versions = `format ${version}, and this one knows ${formatVersion}`;
@@ -81,7 +84,7 @@ export function encodeSuccessor(firstSequence: number, salt: number): Buffer {
   return bytes;
 }
 
-/** The first sequence of the next segment; 0: there is none. */
+/** Returns the first sequence number of the next segment, or 0 if no successor is recorded. */
 export function decodeSuccessor(sector: Uint8Array, at: number, salt: number): number {
   if (crc32(sector, at, at + 14, salt) !== readU32(sector, at + 14)) return 0;
   return readU48(sector, at + 8);

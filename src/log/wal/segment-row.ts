@@ -16,13 +16,13 @@ import {
 } from "./segment-header.ts";
 
 /**
- * Reads the headers of all segments, the oldest first, and checks that each follows the one before. Ends at the first that does
- * not.
+ * Reads the headers of all segments, oldest first, and verifies that they form a chain. Stops at the first
+ * broken link.
  *
  *     name       …01.log      …09.log      …11.log
- *     header     first 1      first 9      first 17       by its name it is in its place,
- *     salts      0 ◄─ a ◄───── a ◄─ b ◄──── b ◄─ c        by the salt of the one before it is behind that one
- *     successor  9            17           none           and the last one knows of none behind
+ *     header     first 1      first 9      first 17       must match the file name
+ *     salts      0 ◄─ a ◄───── a ◄─ b ◄──── b ◄─ c        must refer to the salt of the previous segment
+ *     successor  9            17           none           must be absent in the last segment
  */
 export class SegmentRow {
   readonly segments: Segment[] = [];
@@ -34,11 +34,12 @@ export class SegmentRow {
   readonly #disk: Disk;
   readonly #directory: string;
   #clusterId: Buffer | undefined;
-  /** The first sequence of the next segment, as the segment read last names it; 0: none. */
+  /** First sequence number of the next segment, as recorded in the segment read last; 0 if none. */
   #successor = 0;
 
   /**
-   * Reads the segments. Without `clusterId`, that of the first segment counts. `behind`: skip this segment and those before it.
+   * Reads the segment headers. `clusterId` defaults to that of the first segment. `behind` is the file name
+   * of the last segment to skip.
    */
   static async read(
     disk: Disk,

@@ -11,21 +11,21 @@ import {
 } from "./segment-header.ts";
 
 /**
- * The state of a segment: where it ends, and where reading may begin.
+ * In-memory state of a segment file: its end offset and a sparse index of record offsets.
  *
  *     |header|record|record|record|record|record|zeros ………|
  *             ^mark                ^mark         ^end        ^fileBytes
  *
- * A mark is kept for every 64 KiB; a sparse index of a bounded size.
+ * The index has one entry (a mark) per 64 KiB, which limits its size.
  */
 export class Segment {
   readonly path: string;
   readonly header: SegmentHeader;
-  /** Offset behind the last record, where the next one goes. */
+  /** Offset just past the last record, where the next one is written. */
   end: number = segmentHeaderBytes;
   /** Sequence of the last record; firstSequence - 1 while there is none. */
   lastSequence: number;
-  /** A read of its records has failed. Nothing more is written to it. */
+  /** True after a read from this segment has failed. No more records are appended to it. */
   isDamaged = false;
 
   readonly #markSequences: number[] = [];
@@ -47,7 +47,7 @@ export class Segment {
     return this.end - segmentHeaderBytes;
   }
 
-  /** Counts a record of so many bytes that was added at the end. */
+  /** Registers an appended record of `bytes` bytes. */
   add(bytes: number): void {
     this.lastSequence++;
     if (this.end >= this.#nextMark) {
@@ -94,8 +94,8 @@ export async function ensureLink(disk: Disk, segment: Segment, next: Segment): P
 }
 
 /**
- * Writes the records again from this sequence on, unchanged, and syncs them. After a failed sync of an earlier process they may
- * be in the operating system's memory only, marked as written.
+ * Rewrites the records from `sequence` onward, unchanged, and syncs them. If fsync failed in a previous
+ * process, they may exist only in the page cache, in pages marked clean.
  */
 export async function rewrite(file: DiskFile, segment: Segment, sequence: number): Promise<void> {
   const isNone = segment.recordBytes === 0 || sequence > segment.lastSequence;

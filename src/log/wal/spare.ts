@@ -8,30 +8,31 @@ export interface SpareOptions {
   readonly disk: Disk;
   /** The directory of the segments. */
   readonly directory: string;
-  /** Length of the ballast; 0: none. */
+  /** Size of the ballast file, which reserves disk space; 0 disables it. */
   readonly ballastBytes: number;
   /** Whether the log needs a next segment now, or may soon. */
   readonly isNeeded: () => boolean;
-  /** Called with false whenever there is too little room, and with true when there is enough again. */
+  /** Called with false whenever disk space runs short, and with true when there is enough again. */
   readonly onSpace: (isEnough: boolean) => void;
-  /** Called when the disk failed for another reason than a shortage. */
+  /** Called on a disk error other than lack of space. */
   readonly onFailed: (error: DiskError) => void;
 }
 
 /**
- * The file that becomes the next segment, filled with zeros and synced ahead of time. Later writes change neither its length
- * nor its place, so a sync has less to do. On most volumes a full disk is noticed here, before a record is affected.
+ * The preallocated file that becomes the next segment, zero-filled and synced ahead of time. Later writes
+ * change neither its size nor its block allocation, which makes fsync cheaper. On most volumes a full disk is
+ * detected here, before any record is affected.
  *
  *     none ──prepare──► making ──► ready ──take──► none
  *                        │  ▲        │
- *              disk full ▼  │ retry  │ giveWay
+ *              disk full ▼  │ retry  │ releaseReserve
  *                       lacking ◄────┘
  *
- * On a volume that copies on write (btrfs, ZFS) the file reserves nothing, since writing over its zeros takes new blocks.
- * There, room for a record is cut from the ballast first, then from this file.
+ * On a copy-on-write volume (btrfs, ZFS) the file reserves nothing, because overwriting it allocates new
+ * blocks. There, space for a record is freed by truncating first the ballast file, then this file.
  *
- * A shortage begins when there is no room for this file or for a record. It ends when this file and the ballast have their full
- * length.
+ * A space shortage starts when this file or a record does not fit. It ends when this file and the ballast are
+ * back at full size.
  */
 export class Spare {
   readonly path: string;
@@ -39,14 +40,14 @@ export class Spare {
   readonly #options: SpareOptions;
   #state: "none" | "making" | "ready" | "lacking" | "closed" = "none";
   #isShort = false;
-  /** Length of the file that is ready, being made, or wanted; and the least length that is useful. */
+  /** Target size of the file, and the minimum size that is still useful. */
   #fileBytes = 0;
   #leastBytes = 0;
   #making: Promise<void> = Promise.resolve();
   /** The ballast is being filled. */
   #isFilling = false;
   #questions = 0;
-  /** Lets `take` look again. */
+  /** Wakes up a pending `take` so that it rechecks the state. */
   #wake: () => void = () => {};
 
   constructor(options: SpareOptions) {
@@ -55,7 +56,9 @@ export class Spare {
     this.#ballast = new Ballast(options.disk, join(options.directory, "ballast"), options.ballastBytes);
   }
 
-  /** The disk has no room for the file: `take` waits for `retry`. */
+  /**
+   * Whether the file could not be created for lack of disk space. `take` then waits until a `retry` succeeds.
+   */
   get isLacking(): boolean {
     return this.#state === "lacking";
   }
@@ -65,7 +68,10 @@ export class Spare {
     return this.#state === "ready" ? this.#fileBytes : 0;
   }
 
-  /** Begins to create a file of this length, unless there is one. If the disk has no room for that, a shorter one. */
+  /**
+   * Starts creating a file of `fileBytes` bytes, unless one exists. Falls back to a smaller file, down to
+   * `leastBytes`, if space is short.
+   */
   prepare(fileBytes: number, leastBytes: number = limits.logSegmentBytesMin): void {
     if (this.#state !== "none" || this.#ballast.isLent) return;
     this.#fileBytes = fileBytes;
@@ -73,7 +79,7 @@ export class Spare {
     this.#making = this.#make();
   }
 
-  /** Tries again, since there may be room on the disk. The ballast is filled first, as it is useful in any length. */
+  /** Retries after a space shortage. Refills the ballast first, because even a partial ballast is useful. */
   async retry(): Promise<void> {
     if (!this.#isShort || this.#isFilling || this.#isClosed || !(await this.#fill())) return;
     if (this.#state !== "lacking") {
@@ -81,7 +87,7 @@ export class Spare {
       return;
     }
     if (!this.#options.isNeeded() && !(await this.#mayHaveRoom())) return;
-    // The file may be being cut at this moment.
+    // A truncation of the file may be in progress.
     await this.#making;
     if (this.#state === "lacking") this.#making = this.#make();
   }
@@ -99,7 +105,7 @@ export class Spare {
         this.#state = "none";
         if (this.#fileBytes >= neededBytes) return this.#fileBytes;
       }
-      // The file that had no room is created with the length that is needed now.
+      // The file could not be created for lack of space: retry with the size that is needed now.
       if (this.#state === "lacking") {
         this.#fileBytes = wantedBytes;
         this.#leastBytes = leastBytes;
@@ -111,7 +117,10 @@ export class Spare {
     }
   }
 
-  /** Frees room for a write of so many bytes, to the log or beside it. Resolves with false if no reserve is left. */
+  /**
+   * Frees reserved space for a write of `bytes` bytes, to the WAL (`forLog`) or another file. Resolves with
+   * false if no reserve is left.
+   */
   async giveWay(bytes: number, forLog: boolean): Promise<boolean> {
     this.#tellShort();
     await this.#making;
@@ -123,7 +132,7 @@ export class Spare {
     return release;
   }
 
-  /** Frees so many bytes of the ballast for a snapshot. Nothing takes them before `endLoan`. */
+  /** Frees `bytes` bytes of the ballast for a snapshot. The space is not reserved again until `endLoan`. */
   async lendRoom(bytes: number): Promise<void> {
     this.#ballast.isLent = true;
     await this.#making;
@@ -135,7 +144,7 @@ export class Spare {
     this.#wake();
   }
 
-  /** Stops. Resolves when nothing is being written any more. */
+  /** Stops all work. Resolves when no write is in flight. */
   async close(): Promise<void> {
     this.#state = "closed";
     this.#wake();
@@ -160,14 +169,14 @@ export class Spare {
   async #failed(error: DiskError): Promise<void> {
     if (this.#isClosed) return;
     if (error.isPassing && !this.#options.isNeeded()) {
-      // The last segment still has room: the next write to it tries again.
+      // The last segment still has free space, and the next write to it triggers a retry.
       this.#state = "none";
     } else if (isOutOfRoom(error)) {
       if (this.#fileBytes > this.#leastBytes) {
         this.#fileBytes = Math.max(this.#leastBytes, this.#fileBytes >>> 1);
         return this.#make();
       }
-      // The unfinished file takes room that others may need.
+      // Remove the partial file, since other files may need the space.
       await removeIfThere(this.#options.disk, this.path).catch(falseOnDiskError);
       if (this.#isClosed) return;
       if (await this.#isBallastTaken()) return this.#make();
@@ -180,8 +189,8 @@ export class Spare {
   }
 
   /**
-   * Uses the ballast as the next segment: on most volumes, writing over it takes no new blocks. Returns whether that was
-   * possible.
+   * Tries to use the ballast as the next segment: on most volumes, overwriting it allocates no new blocks.
+   * Resolves with true on success.
    */
   async #isBallastTaken(): Promise<boolean> {
     const { ballastBytes, isNeeded } = this.#options;
@@ -196,8 +205,8 @@ export class Spare {
   }
 
   /**
-   * Asks the volume for its free room, so that a full disk is not written to again and again. Every few times a write has to
-   * find out, since btrfs counts the room of removed files only when it needs some.
+   * Checks the volume's free space, to avoid writing to a full disk repeatedly. Every few calls it returns
+   * true without checking, because btrfs only reclaims the space of removed files when a write needs it.
    */
   async #mayHaveRoom(): Promise<boolean> {
     const { disk, directory } = this.#options;
@@ -223,8 +232,8 @@ export class Spare {
 }
 
 /**
- * Creates a file of zeros; durable when this resolves, unless stopped. An existing file is written over and keeps its blocks,
- * as a full disk may have no others.
+ * Creates a zero-filled file; durable when this resolves, unless stopped. An existing file is overwritten in
+ * place, because a full disk may have no other blocks.
  */
 export async function makeZeroed(
   disk: Disk,
@@ -245,7 +254,7 @@ export async function makeZeroed(
   }
 }
 
-/** Turns a DiskError into false: the room may be freed later. */
+/** Converts a DiskError to false, since freeing the space can be retried later. Rethrows other errors. */
 function falseOnDiskError(error: unknown): false {
   if (error instanceof DiskError) return false;
   throw error;

@@ -3,20 +3,20 @@ import type { RecordWalk } from "./record-walk.ts";
 import type { SegmentHeader } from "./segment-header.ts";
 import type { Window } from "./window.ts";
 
-/** A record that proves that an unfinished record before it had been on the disk. */
+/** A later record which proves that an apparently torn record had been synced, and is therefore corrupt. */
 export interface Witness {
   readonly offset: number;
   readonly sequence: number;
 }
 
-/** The bytes behind the last whole record of a log. */
+/** Describes the bytes after the last valid record of a log. */
 export interface Tail {
-  /** Offset behind the last byte that is not zero; the beginning of the tail if all are zero. */
+  /** Offset just past the last non-zero byte, or the start of the tail if all bytes are zero. */
   readonly endOffset: number;
   readonly witness: Witness | undefined;
 }
 
-/** Reads from an unfinished record to the end of its file. */
+/** Scans from a torn record to the end of its segment file. */
 export async function readTail(walk: RecordWalk, header: SegmentHeader, onLoad: () => void): Promise<Tail> {
   const { window } = walk;
   let endOffset = walk.position;
@@ -40,7 +40,7 @@ export async function readTail(walk: RecordWalk, header: SegmentHeader, onLoad: 
   return { endOffset, witness: undefined };
 }
 
-/** Offset behind the last byte that is not zero; `from` if all are zero. */
+/** Returns the offset just past the last non-zero byte, or `from` if all bytes are zero. */
 function endOfBytes(bytes: Buffer, from: number, to: number): number {
   let end = to;
   while (end > from) {

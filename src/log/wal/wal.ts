@@ -24,49 +24,52 @@ export interface WalOptions {
   readonly logger: Logger;
   /** The data directory; the log is in wal/. */
   readonly directory: string;
-  /** 16 bytes: a segment of another cluster is refused. */
+  /** The 16-byte cluster ID. Segments of another cluster are rejected. */
   readonly clusterId: Buffer;
   /**
-   * always: an entry is stable when it is synced. interval: when it is written, so that it survives the end of the process; a
-   * sync follows within a second.
+   * When an entry counts as stable. "always": once it is synced. "interval": once it is written, which
+   * survives a process crash; fsync follows within a second.
    */
   readonly fsync: "always" | "interval";
-  /** The last entry of the newest snapshot, which the log must follow; (0, 0): there is no snapshot. */
+  /**
+   * The last entry of the newest snapshot, which the log must continue from. Term and index are 0 if there is
+   * no snapshot.
+   */
   readonly base: EntryId;
   /**
-   * Term and vote; "none": they were never saved. If there are any, there must be a log, without entries of a later term.
-   * Absent: not known, so not checked.
+   * The saved term and vote, or "none" if they were never saved. If they exist, a log must exist too and must
+   * have no entry of a later term. Omit this to skip the check.
    */
   readonly hardState?: StoredHardState | "none";
-  /** Greatest length of a segment; one with a larger record may be longer. */
+  /** Maximum segment size, unless a single record needs more. */
   readonly segmentBytes?: number;
-  /** Room that the log reserves for the time when the disk is full; absent: none. */
+  /** Disk space to reserve for when the volume is full. Defaults to none. */
   readonly ballastBytes?: number;
   /**
-   * Called after every write, in a later turn than `append`: entries up to this index are stable. The index may be the same as
-   * before, if the written entries were replaced meanwhile.
+   * Called after every write, never synchronously from `append`: entries up to `index` are stable. The index
+   * may be unchanged if the written entries were replaced in the meantime.
    */
   readonly onStable: (index: number) => void;
-  /** Called once, when a write or a sync has failed: nothing is written any more. */
+  /** Called once if a write or fsync fails. Nothing is written after that. */
   readonly onFailed: (error: DiskError) => void;
   /**
-   * Called with false when there is no room for the next segment or for a write; as much as `roomBytes` says can still be
-   * written. Called with true when there is room again, after `retrySpare`.
+   * Called with false when there is no disk space for the next segment or for a write; `availableBytes` can
+   * still be written. Called with true when `retrySpare` finds space again.
    */
   readonly onSpace?: (isEnough: boolean) => void;
   readonly onProgress?: (doneBytes: number, totalBytes: number) => void;
 }
 
 /**
- * The write-ahead log: entries with consecutive indexes, in segments on the disk. See the README for the format, and for what a
- * start cuts or refuses.
+ * The write-ahead log: entries with consecutive indexes, stored in segment files. README.md describes the
+ * format and the recovery rules.
  *
  *     firstIndex … … stableIndex … … lastIndex
  *     └── on disk ─────────┘└── waiting ──┘
  *          └───────────── in memory ──────┘
  */
 export class Wal {
-  /** The entries of kind configuration that were in the log when it was opened, in order. */
+  /** The cluster configuration entries found when the log was opened, in order. */
   readonly configurations: readonly StoredConfiguration[];
   readonly #options: WalOptions;
   readonly #runs: Runs;
@@ -78,13 +81,13 @@ export class Wal {
   unreadableIndex = 0;
   #stableIndex: number;
   #isClosed = false;
-  /** A segment was found damaged at some time. Until then, `damagedIndex` need not search the segments. */
+  /** Whether any segment was ever found damaged. While false, `damagedIndex` skips searching the segments. */
   #hasDamage = false;
   #compacting: Promise<void> = Promise.resolve();
 
   /**
-   * Recovers the log of a data directory, or begins one. Rejects with KvorumError if it is corrupt, does not follow the base,
-   * or belongs to another cluster; then nothing was changed.
+   * Recovers the log of a data directory, or creates a new one. Rejects with KvorumError, without modifying
+   * anything, if the log is corrupt, does not continue from `options.base`, or belongs to another cluster.
    */
   static async open(options: WalOptions): Promise<Wal> {
     const log = await recoverLog(options);
@@ -128,12 +131,12 @@ export class Wal {
     return this.#runs.lastTerm;
   }
 
-  /** Entries up to this one are stable: see `fsync`. */
+  /** Highest index that is stable, as defined by the `fsync` option. */
   get stableIndex(): number {
     return this.#stableIndex;
   }
 
-  /** Entries up to this one are synced: a crash of the machine loses none of them, even with fsync interval. */
+  /** Highest index that is synced and survives a machine crash, even with `fsync: "interval"`. */
   get durableIndex(): number {
     return this.#runs.indexAt(this.#writer.durableSequence);
   }
@@ -146,12 +149,12 @@ export class Wal {
     return this.#writer.lastSequence;
   }
 
-  /** How long the disk has taken for each write. */
+  /** Histogram of disk write latency. */
   get writeTimes(): Histogram {
     return this.#writer.times;
   }
 
-  /** Sequence of the last record that is written: see `fsync`. */
+  /** Sequence number of the last written record. Whether it is also synced depends on the `fsync` option. */
   get writtenSequence(): number {
     return this.#writer.writtenSequence;
   }
@@ -161,7 +164,10 @@ export class Wal {
     return this.#writer.bytes;
   }
 
-  /** Too much waits for the disk: append no more until `onStable`. */
+  /**
+   * Backpressure signal: too many bytes are waiting to be written. Do not append until the next `onStable`
+   * call.
+   */
   get isFull(): boolean {
     return this.#writer.waitingBytes > limits.logUnstableBytesMax;
   }
@@ -178,13 +184,13 @@ export class Wal {
   }
 
   /**
-   * Adds an entry to the next write, and keeps its payload. It replaces the entry with its index and all behind that. Does
-   * nothing after a failure.
+   * Queues an entry for the next write and retains its payload. It replaces any entry with the same or a
+   * higher index. Does nothing after a disk failure.
    */
   append(entry: Entry): void {
     if (!this.#isWritable) return;
-    assert(entry.kind !== entryKinds.base, "a base is written by reset");
-    assert(entry.payload.length <= limits.logPayloadBytesMax, "a payload that fits into a record");
+    assert(entry.kind !== entryKinds.base, "a base record must be written with reset()");
+    assert(entry.payload.length <= limits.logPayloadBytesMax, "the payload must fit into a record");
     assert(entry.index >= this.firstIndex, "an entry that no snapshot covers");
     const objection = this.#runs.objection(entry);
     assert(objection === undefined, `the log goes on without a gap: ${objection}`);
@@ -197,8 +203,9 @@ export class Wal {
   }
 
   /**
-   * Reads entries from this index on: at least one, and at most `bytesMax` on disk; none if the log has no such entry, or no
-   * longer. Rejects with KvorumError if an entry is damaged, with DiskError if the disk fails.
+   * Reads entries starting at index `from`: at least one, and otherwise up to `bytesMax` of on-disk size.
+   * Returns none if that index is not in the log. Rejects with KvorumError if an entry is corrupt, or
+   * DiskError if the disk fails.
    */
   async read(from: number, bytesMax: number): Promise<Entry[]> {
     while (from >= this.firstIndex && from <= this.lastIndex) {
@@ -216,16 +223,16 @@ export class Wal {
   }
 
   /**
-   * Takes entries up to this one out of memory if they are on the disk: this node has applied them, and there is no other member to
-   * send them to. Memory that is free again so soon costs the garbage collector little.
+   * Evicts stable entries up to `index` from the cache. Used when this node has applied them and has no peers
+   * to send them to. Short-lived objects are cheap for the garbage collector.
    */
   forget(index: number): void {
     this.#cache.shrink(Math.min(index, this.#stableIndex), 0);
   }
 
   /**
-   * Drops entries up to this one, which a durable snapshot contains. Only whole segments go, so some entries may stay. Does not
-   * wait for records that wait for room on a full disk.
+   * Removes entries up to `upTo`, which a durable snapshot must cover. Only whole segments are removed, so
+   * some entries may remain. Does not wait for records that are blocked on a full disk.
    */
   compact(upTo: number): Promise<void> {
     const compacting = this.#compacting.then(() => this.#compact(upTo));
@@ -238,7 +245,7 @@ export class Wal {
     return this.#writer.bytesBefore(this.#neededFrom(upTo));
   }
 
-  /** Empties the log, which begins anew behind the last entry of a durable snapshot. */
+  /** Empties the log and restarts it after `to`, the last entry of a durable snapshot. */
   reset(to: EntryId): void {
     if (!this.#isWritable) return;
     this.#runs.reset(to, this.#writer.lastSequence + 1);
@@ -247,7 +254,10 @@ export class Wal {
     this.#writer.push({ ...to, kind: entryKinds.base, payload: noPayload });
   }
 
-  /** Frees so many bytes of the ballast for a snapshot, which will free more. The log takes no new room until `endLoan`. */
+  /**
+   * Releases `bytes` bytes of reserved disk space for a snapshot, which will free more through compaction.
+   * The log allocates no new space until `endLoan`.
+   */
   lendRoom(bytes: number): Promise<void> {
     return this.#writer.lendRoom(bytes);
   }
@@ -256,19 +266,22 @@ export class Wal {
     this.#writer.endLoan();
   }
 
-  /** Frees so many bytes of the reserved room for term and vote. Resolves with false if no reserve is left. */
+  /**
+   * Releases `bytes` bytes of reserved disk space for saving term and vote. Resolves with false if no reserve
+   * is left.
+   */
   giveWay(bytes: number): Promise<boolean> {
     return this.#writer.giveWay(bytes);
   }
 
-  /** Tries again to get room for the next segment, after onSpace(false). */
+  /** Retries allocating the next segment after `onSpace(false)`. */
   retrySpare(): void {
     this.#writer.retrySpare();
   }
 
   /**
-   * Bytes that can still be written on a full disk: the rest of the segment, and the next one if it is ready. On a volume that
-   * copies on write it may be less: this is 0 as soon as a write waits for room.
+   * Bytes that can still be written on a full disk: the rest of the current segment, plus the next one if it
+   * is preallocated. A copy-on-write volume may accept less, so this is 0 while a write is waiting for space.
    */
   get roomBytes(): number {
     return this.#writer.roomBytes;
@@ -279,7 +292,7 @@ export class Wal {
     return this.#writer.flush();
   }
 
-  /** Writes and syncs all appended entries, then takes no more. */
+  /** Writes and syncs all appended entries. Later appends are ignored. */
   async close(): Promise<void> {
     this.#isClosed = true;
     await Promise.all([this.#writer.close(), this.#compacting]);
@@ -289,7 +302,7 @@ export class Wal {
     return !this.#isClosed && this.#writer.error === undefined;
   }
 
-  /** Lets the log begin anew behind the snapshot if it ends before that or contradicts it. */
+  /** Resets the log to start after the snapshot if it ends before the snapshot or conflicts with it. */
   #startAtBase(): void {
     const { base, logger } = this.#options;
     const term = this.termOf(base.index);
@@ -298,7 +311,7 @@ export class Wal {
       this.#runs.learnBefore(base);
     } else if (term !== base.term) {
       reached("snapshot-ahead-of-log");
-      logger.info(`log: begins anew behind entry ${base.index}, the last of the snapshot`);
+      logger.info(`log: restarting after entry ${base.index}, the last of the snapshot`);
       this.reset(base);
     }
     this.#stableIndex = this.lastIndex;
@@ -349,8 +362,9 @@ export class Wal {
   }
 
   /**
-   * The first record that a start needs when a snapshot contains all entries up to this one. While the next entry is not on the
-   * disk, the record before it is needed: without it, records that the next entry has replaced would count again.
+   * Returns the sequence number of the first record that recovery needs once a snapshot covers all entries up
+   * to `upTo`. Until the next entry is durable, the record before it is needed too. Without it, records that
+   * the next entry has replaced would become valid again.
    */
   #neededFrom(upTo: number): number {
     const next = Math.min(Math.max(upTo + 1, this.firstIndex), this.lastIndex + 1);

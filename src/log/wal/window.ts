@@ -2,14 +2,15 @@ import { limits } from "../../base/limits.ts";
 import type { DiskFile } from "../../platform/disk/disk.ts";
 
 /**
- * A piece of a file in memory that moves forward. It has a fixed length, and is longer only while one record needs it.
+ * A forward-sliding read buffer over a file. It has a fixed size and only grows while a single record needs
+ * more.
  *
  *     file   ……………|##############|………………
  *                  ^position      ^position + length
  */
 export class Window {
   bytes: Buffer = nothing;
-  /** Offset of the piece in the file. */
+  /** File offset of the first buffered byte. */
   position = 0;
   /** Number of bytes that are loaded. */
   length = 0;
@@ -17,7 +18,10 @@ export class Window {
   readonly #pieceBytes: number;
   readonly #isShared: boolean;
 
-  /** `isShared`: the caller keeps views of the bytes, so each piece gets memory of its own. */
+  /**
+   * Set `isShared` if the caller keeps views of the bytes. A new buffer is then allocated each time the
+   * window moves.
+   */
   constructor(file: DiskFile, pieceBytes: number = limits.logReadBytes, isShared = false) {
     this.#file = file;
     this.#pieceBytes = pieceBytes;
@@ -29,8 +33,8 @@ export class Window {
   }
 
   /**
-   * Reads one piece of a range that should be in the window, and as much behind it as fits. A long range takes several calls.
-   * The window ends at the end of the file.
+   * Reads the next chunk of the requested range into the window, plus as much read-ahead as fits. A long
+   * range needs several calls. Stops at the end of the file.
    */
   async load(position: number, length: number): Promise<void> {
     const isRoom = position >= this.position && position + length <= this.position + this.bytes.length;
@@ -40,7 +44,7 @@ export class Window {
     this.length += await this.#file.read(this.bytes, at, bytes, this.position + at);
   }
 
-  /** Moves the window to this offset, with room for `size` bytes. */
+  /** Moves the window to file offset `position`, with a capacity of `size` bytes. */
   #move(position: number, size: number): void {
     const isUsedAgain = this.bytes.length === size && !this.#isShared;
     const into = isUsedAgain ? this.bytes : Buffer.allocUnsafeSlow(size);

@@ -22,32 +22,33 @@ export interface WriterOptions {
   readonly directory: string;
   readonly clusterId: Buffer;
   readonly fsync: "always" | "interval";
-  /** Greatest length of a segment; one with a larger record may be longer. */
+  /** Maximum segment size, unless a single record needs more. */
   readonly segmentBytesMax: number;
-  /** Room that is reserved for the time when the disk is full; 0: none. */
+  /** Disk space to reserve for when the volume is full; 0 for none. */
   readonly ballastBytes: number;
   /** Called when records were written, up to `writtenSequence`. */
   readonly onWritten: () => void;
-  /** Called once, when the disk has failed: nothing is written any more. */
+  /** Called once if the disk fails. Nothing is written after that. */
   readonly onFailed: (error: DiskError) => void;
   readonly onSpace: (isEnough: boolean) => void;
 }
 
 /**
- * Writes records into segments, one write at a time.
+ * Writes records to segments with group commit, one write at a time.
  *
  *     queue ──group──► one write in flight ──► written ──► durable
- *                                                └─ fsync always: the same; interval: after the next sync
+ *                                                └─ fsync "always": immediately; "interval": after the next sync
  *
- * Records that come during a write go with the next one. When the segment is full, they wait until the next one is in place.
+ * Records that arrive during a write are batched into the next one. When the segment is full, they wait until
+ * the next segment has been created.
  *
- * A volume that copies on write may have no room for a write, though the segment has its full length. Then the same bytes are
- * written to the same place again when there is room. The README says why that is safe.
+ * On a copy-on-write volume a write can run out of space even though the segment is preallocated. The same
+ * bytes are then rewritten at the same offset once space is available. README.md explains why that is safe.
  */
 export class Writer {
   /** Bytes on disk of the records that wait to be written. */
   waitingBytes = 0;
-  /** Sequence of the last record that was taken, that was written, and that is known to be on the disk. */
+  /** Sequence numbers of the last queued, the last written and the last synced record. */
   lastSequence: number;
   writtenSequence: number;
   durableSequence: number;
@@ -58,10 +59,10 @@ export class Writer {
   readonly #spare: Spare;
   readonly #group = new RecordGroup();
   #queue = new Fifo<Entry>();
-  /** How long the disk has taken for each write. */
+  /** Histogram of disk write latency. */
   readonly times: Histogram = new Histogram();
   #isWriting = false;
-  /** When the write in flight has begun, in monotonic ms. */
+  /** Start time of the write in flight, in monotonic ms. */
   #sinceMs = 0;
   #isRolling = false;
   #isSyncing = false;
@@ -70,12 +71,12 @@ export class Writer {
   #isClosed = false;
   /** Offset of the write in flight. */
   #position = 0;
-  /** How often the write in flight has found no room. */
+  /** How many times the write in flight has run out of disk space. */
   #refusals = 0;
-  /** Continues the write that waits for room on the disk; undefined: none waits. */
+  /** Resumes the write that is waiting for disk space; undefined if none is waiting. */
   #goOn: (() => void) | undefined;
   #error: DiskError | undefined;
-  /** What the log was told last: see `onSpace`. */
+  /** The value last passed to `onSpace`. */
   #hasSpace = true;
   #waiters: Waiter[] = [];
 
@@ -104,14 +105,17 @@ export class Writer {
     return this.#error;
   }
 
-  /** Bytes on disk of all records, including those that wait. */
+  /** On-disk size of all records, including queued ones. */
   get bytes(): number {
     // The segment already counts the records of the write in flight.
     const inFlight = this.#isWriting ? this.#group.bytes : 0;
     return this.#chain.recordBytes + this.waitingBytes - inFlight;
   }
 
-  /** Room for more records: the rest of the last segment, and the next one if it is ready; 0 while a write waits for room. */
+  /**
+   * Bytes available for more records: the rest of the last segment, plus the next one if it is preallocated.
+   * 0 while a write is waiting for disk space.
+   */
   get roomBytes(): number {
     if (this.#goOn !== undefined) return 0;
     const { end, header } = this.#chain.last;
@@ -169,25 +173,29 @@ export class Writer {
     return this.#spare.giveWay(bytes, false);
   }
 
-  /** Tries again, since there may be room on the disk. */
+  /** Retries the work that ran out of disk space. */
   retrySpare(): void {
     this.#goOn?.();
     void this.#spare.retry();
   }
 
-  /** Resolves when all taken records are on the disk, or never will be. */
+  /** Resolves when all queued records are durable, or can no longer be written. */
   flush(): Promise<void> {
     return this.#untilDurable(this.lastSequence);
   }
 
-  /** Resolves when all written records are on the disk, or never will be. Others may wait for room. */
+  /**
+   * Resolves when all written records are durable, or can no longer be synced. Does not wait for queued
+   * records, which may be blocked on a full disk.
+   */
   syncWritten(): Promise<void> {
     return this.#untilDurable(this.writtenSequence);
   }
 
   /**
-   * Drops whole segments that end before this record, except the one with the last durable record: without any record, a start
-   * could not tell where the log goes on. `onDrop` gets the first record that is kept.
+   * Removes the segments that end before `sequence`, except the one with the last durable record, which
+   * recovery needs to know where the log continues. `onDrop` receives the sequence number of the first
+   * remaining record.
    */
   dropBefore(sequence: number, onDrop: (firstSequence: number) => void): Promise<void> {
     return this.#chain.dropBefore(Math.min(sequence, this.durableSequence), onDrop);
@@ -197,7 +205,7 @@ export class Writer {
     return this.#chain.bytesBefore(Math.min(sequence, this.durableSequence));
   }
 
-  /** Writes and syncs all taken records for which there is room. */
+  /** Writes and syncs all queued records that fit on the disk, then closes the files. */
   async close(): Promise<void> {
     this.#isClosing = true;
     await this.flush();
@@ -208,7 +216,10 @@ export class Writer {
     await this.#chain.close();
   }
 
-  /** Writes the waiting records, unless a write or a new segment is under way: each calls this again at its end. */
+  /**
+   * Writes the queued records, unless a write or a segment rollover is in progress. Both call this again when
+   * they finish.
+   */
   #next(): void {
     if (this.#isWriting || this.#isRolling || this.#error !== undefined || this.#isClosed) return;
     const first = this.#queue.peek();
@@ -258,7 +269,10 @@ export class Writer {
     this.#wake();
   };
 
-  /** Writes the whole group again. It is unknown how much of it the disk has, and none of it was acknowledged. */
+  /**
+   * Rewrites the whole group after running out of space. Part of it may have reached the disk, but none of it
+   * was acknowledged.
+   */
   async #writeAgain(): Promise<void> {
     if (await this.#roomAgain(this.#group.bytes, ++this.#refusals)) {
       this.#chain.file.write(this.#group.finish(), this.#position, this.#onWriteDone);
@@ -269,14 +283,15 @@ export class Writer {
   }
 
   /**
-   * Waits until a write that found no room should be tried again: at once if enough reserved room was freed, else when there is
-   * room on the disk. Resolves with false if nothing is written any more. If freeing has not helped a few times, the volume
-   * lacks something else, and the rest of the reserve is kept.
+   * Waits until a write that ran out of space should be retried: immediately if reserved space could be
+   * released, otherwise until the disk has space again. Resolves with false if the writer has closed or
+   * failed. If several releases in a row have not helped, the volume is short of something else, so the
+   * remaining reserve is kept.
    */
   async #roomAgain(bytes: number, times: number): Promise<boolean> {
     reached("log-write-without-room");
     const isFreed = times % releasesInRow !== 0 && (await this.#spare.giveWay(bytes, true));
-    // If there is no reserve, the first repetition comes at once, for a shortage that has passed already.
+    // Even without a reserve, the first retry is immediate, in case the shortage is already over.
     if (!isFreed && times !== 1 && !this.#isClosed && this.#error === undefined) {
       await new Promise<void>((resolve) => {
         this.#goOn = resolve;
@@ -292,7 +307,7 @@ export class Writer {
     this.waitingBytes -= this.#group.bytes;
     if (this.#isSynchronous) this.durableSequence = this.writtenSequence;
     else this.#syncSoon();
-    // The next write begins before callers learn of this one, so the disk is never idle.
+    // Start the next write before notifying callers, so that the disk is never idle.
     this.#next();
     this.#options.onWritten();
   }
@@ -307,7 +322,7 @@ export class Writer {
     });
   }
 
-  /** Syncs the written records, unless a sync is under way or all are synced. */
+  /** Syncs the written records, unless a sync is in flight or there is nothing to sync. */
   #sync(): void {
     const target = this.writtenSequence;
     if (this.#isSyncing || target === this.durableSequence || this.#error !== undefined) return;
@@ -322,7 +337,7 @@ export class Writer {
     });
   }
 
-  /** Resolves when this record is on the disk, or never will be. */
+  /** Resolves when the record with this sequence number is durable, or can no longer become durable. */
   #untilDurable(sequence: number): Promise<void> {
     const isDone = (): boolean => sequence <= this.durableSequence || this.#isHopeless;
     const durable = this.#until(isDone);
@@ -330,7 +345,10 @@ export class Writer {
     return durable;
   }
 
-  /** Waiting records will never be written: the disk failed, or the log is being closed while they wait for room. */
+  /**
+   * Whether the queued records will never be written: the disk failed, or the log is closing while they wait
+   * for disk space.
+   */
   get #isHopeless(): boolean {
     if (this.#error !== undefined) return true;
     const isAllDone = this.durableSequence === this.writtenSequence;
@@ -371,7 +389,7 @@ export class Writer {
     this.#options.onFailed(error);
   }
 
-  /** Begins the next segment when the one before is synced. */
+  /** Rolls over to a new segment once the current one is synced. */
   async #roll(): Promise<void> {
     this.#isRolling = true;
     try {
@@ -382,7 +400,8 @@ export class Writer {
         await this.#chain.begin(this.#spare.path, fileBytes, this.writtenSequence + 1);
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      // Records that still wait for room when the log is closed were never acknowledged, so this is no failure.
+      // Running out of space while closing is not a failure, because the waiting records were never
+      // acknowledged.
       if (!this.#isClosed || !isOutOfRoom(error)) this.#fail(error);
     }
     this.#isRolling = false;
