@@ -36,7 +36,7 @@ export const commandLimits = {
   longArgumentsBytesMax: 1_107_296_256, // 1056 MiB
   /** Parts are dropped if no other one comes for this time: their client or its node is gone. */
   longArgumentMsMax: 30_000,
-  /** Steps of about a nanosecond (engine/work.ts) that one command may take by its request alone: no other client is served
+  /** Steps of about a nanosecond (engine/costs.ts) that one command may take by its request alone: no other client is served
    * meanwhile. */
   commandWorkMax: 20_000_000,
   /** Steps that a transaction may take, with all values that it reads and copies; beyond that it is undone. Its last command

@@ -69,7 +69,7 @@ export const dataLimits = {
   /** Members that SINTERSTORE, ZUNIONSTORE and their like may look at, those of several sets added up. Members of a cluster check
    * this, and listingBytesMax for LPOP and SPOP, while they apply writes: change them only with a later engine version. */
   setMembersMax: 1_000_000,
-  /** Steps (engine/work.ts) of a SORT_RO that reads other keys, which it must do at one moment: some 30,000 elements, and far less than
+  /** Steps (engine/costs.ts) of a SORT_RO that reads other keys, which it must do at one moment: some 30,000 elements, and far less than
    * an election timeout. */
   sortAtOnceWorkMax: 50_000_000,
   /** Elements times BY and GET patterns of one SORT, about 10 s in slices, and the bytes that it may gather through those patterns.

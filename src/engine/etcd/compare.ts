@@ -1,5 +1,5 @@
+import type { Spend } from "../costs.ts";
 import type { Engine } from "../engine.ts";
-import type { Spend } from "../executor/work.ts";
 import { forEachKey } from "../state/history/key-range.ts";
 import { KeyVersion } from "../state/history/key-version.ts";
 import { etcdDatabase, keyRangeOf } from "./range.ts";

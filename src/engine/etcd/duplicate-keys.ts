@@ -1,4 +1,5 @@
 import { firstIndexWhere } from "../../base/binary-search.ts";
+import { stepsPerDuplicateCheck } from "../costs.ts";
 import { EtcdFault, tooManyOperations } from "./fault.ts";
 import { keyRangeOf } from "./range.ts";
 import type { Operation, TransactionRequest } from "./requests.ts";
@@ -53,7 +54,7 @@ function written(operations: readonly Operation[], meter: WorkMeter): Written {
 
 function addDeletes(all: Written, intervals: Interval[], deletes: number, meter: WorkMeter): void {
   if (deletes === 0) return;
-  meter.spend(intervals.length * stepsPerEntry);
+  meter.spend(intervals.length * stepsPerDuplicateCheck);
   const merged: Interval[] = [];
   for (const next of intervals.sort((a, b) => (a.from < b.from ? -1 : Number(a.from > b.from)))) {
     const last = merged.at(-1);
@@ -67,7 +68,7 @@ function addDeletes(all: Written, intervals: Interval[], deletes: number, meter:
 
 function addPut({ puts, deleted, deletes }: Written, key: string, meter: WorkMeter): void {
   if (!meter.isLimited && puts.size * deletes > oldPairsMax) throw tooManyOperations();
-  meter.spend((1 + deleted.length) * stepsPerEntry);
+  meter.spend((1 + deleted.length) * stepsPerDuplicateCheck);
   if (puts.has(key) || deleted.some((group) => contains(group, key)))
     throw new EtcdFault("invalidArgument", "duplicate key given in txn request");
   puts.add(key);
@@ -84,5 +85,3 @@ function endsAfter({ to }: Interval, key: string): boolean {
 
 /** Engine versions without a work limit refused a transaction with more pairs of a put and a delete. */
 const oldPairsMax = 1_000_000;
-/** Steps to sort one range, or to look one key up in one group. */
-const stepsPerEntry = 300;

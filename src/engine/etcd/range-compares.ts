@@ -1,6 +1,6 @@
 import { firstIndexWhere } from "../../base/binary-search.ts";
+import { type Spend, stepsPerCompareBound, stepsPerComparedNumber, stepsPerComparedValue } from "../costs.ts";
 import type { Engine } from "../engine.ts";
-import type { Spend } from "../executor/work.ts";
 import { forEachKey } from "../state/history/key-range.ts";
 import { absent, actualOf, isTrue, type Operand, orderOf, targetOf, wantedOf } from "./compare.ts";
 import { etcdDatabase, keyRangeOf } from "./range.ts";
@@ -31,7 +31,7 @@ export function evaluateRanges(
     if (!isOrdering(compare)) columns.get(target)!.lookFor(wantedOf(compare));
     bounds.push({ key: from, compare }, { key: to, compare });
   }
-  spend(bounds.length * stepsPerBound);
+  spend(bounds.length * stepsPerCompareBound);
   bounds.sort((a, b) => (a.key && b.key ? a.key.compare(b.key) : Number(!a.key) - Number(!b.key)));
 
   /** The first segment of each range that has begun and not ended. */
@@ -53,7 +53,7 @@ export function evaluateRanges(
       (_, version) => {
         for (const [target, column] of columns) {
           const actual = actualOf(target, version);
-          spend(typeof actual === "number" ? stepsPerNumber : stepsPerBytes + actual.length);
+          spend(typeof actual === "number" ? stepsPerComparedNumber : stepsPerComparedValue + actual.length);
           column.add(segment, actual);
         }
         return true;
@@ -143,9 +143,3 @@ class Extreme {
 function nameOf(operand: Operand): number | string {
   return typeof operand === "number" ? operand : operand.toString("latin1");
 }
-
-/** Steps to sort one bound and to find its place among the keys. */
-const stepsPerBound = 3_000;
-/** Steps to add one field of one key to its column. */
-const stepsPerNumber = 50;
-const stepsPerBytes = 300;

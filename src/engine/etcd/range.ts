@@ -1,8 +1,14 @@
 import { limits } from "../../base/limits.ts";
 import type { ProtobufWriter } from "../../base/protobuf.ts";
+import {
+  type Spend,
+  stepsPerCopiedKeyValue,
+  stepsPerElement,
+  stepsPerKeyValue,
+  uncounted,
+} from "../costs.ts";
 import type { Engine } from "../engine.ts";
 import type { Slice } from "../executor/execution.ts";
-import { type Spend, stepsPerElement, uncounted } from "../executor/work.ts";
 import {
   countKeys,
   countKeysAt,
@@ -95,7 +101,7 @@ export function answerRange(
     let bytes = 0;
     visitAll((each, version) => {
       if (!isWanted(request, version)) return true;
-      spend(stepsPerCopy + version.value.length);
+      spend(stepsPerCopiedKeyValue + version.value.length);
       const one = copyOf(each, version);
       bytes += one.key.length + one.version.value.length + foundBytes;
       if (bytes > limits.listingBytesMax) throw tooLong();
@@ -230,8 +236,5 @@ const changedKeysPerSlice = 1_000;
 const zero: Buffer = Buffer.alloc(1);
 /** Bytes that a key takes besides its name and value while it is sorted. More than it takes in a reply. */
 export const foundBytes = 200;
-/** Steps to write one key into a reply, and to copy one for sorting, besides their bytes. */
-const stepsPerKeyValue = 400;
-const stepsPerCopy = 1_200;
 const named: Span = new Span();
 const present: KeyVersion = new KeyVersion();

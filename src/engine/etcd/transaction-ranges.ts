@@ -1,7 +1,7 @@
 import { limits } from "../../base/limits.ts";
 import type { ProtobufWriter } from "../../base/protobuf.ts";
+import { stepsPerWalkedKey } from "../costs.ts";
 import type { Engine } from "../engine.ts";
-import { stepsPerWalkedKey } from "../executor/work.ts";
 import { answerRange, checkRevision, etcdDatabase } from "./range.ts";
 import { ReplyBounds } from "./reply-bounds.ts";
 import type { RangeRequest } from "./requests.ts";

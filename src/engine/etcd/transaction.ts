@@ -1,6 +1,6 @@
 import type { ProtobufWriter } from "../../base/protobuf.ts";
+import { stepsPerCommand } from "../costs.ts";
 import type { Engine } from "../engine.ts";
-import { stepsPerCommand } from "../executor/work.ts";
 import { countRecords } from "../state/history/key-range.ts";
 import { holds } from "./compare.ts";
 import { checkLength, checkRevision, etcdDatabase, keyRangeOf } from "./range.ts";

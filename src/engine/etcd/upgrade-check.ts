@@ -1,9 +1,9 @@
 import { ProtobufError, ProtobufReader, ProtobufWriter } from "../../base/protobuf.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/row.ts";
+import { type Spend, stepsPerLegacyOperation } from "../costs.ts";
 import type { Engine } from "../engine.ts";
 import { forEachWithin } from "../executor/within.ts";
-import type { Spend } from "../executor/work.ts";
 import { broughtBy } from "../version.ts";
 import { holds } from "./compare.ts";
 import { EtcdFault } from "./fault.ts";
@@ -43,7 +43,7 @@ function measure(engine: Engine, request: TransactionRequest, isTaken: boolean, 
   for (const operations of [request.success, request.failure]) {
     const runs = isTaken && succeeds === (operations === request.success);
     for (const operation of operations) {
-      spend(stepsPerOperation);
+      spend(stepsPerLegacyOperation);
       if (operation.kind === "transaction") measure(engine, operation.request, runs, spend);
       if (!runs || operation.kind !== "range" || operation.request.rangeEnd === undefined) continue;
       try {
@@ -55,6 +55,3 @@ function measure(engine: Engine, request: TransactionRequest, isTaken: boolean, 
     }
   }
 }
-
-/** Allows about 50,000 operations. Release 0.1.0 overflows its stack at about 120,000 nested deletes. */
-const stepsPerOperation = 20_000;

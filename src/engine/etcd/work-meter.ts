@@ -1,5 +1,5 @@
 import { limits } from "../../base/limits.ts";
-import type { Spend } from "../executor/work.ts";
+import type { Spend } from "../costs.ts";
 import { EtcdFault } from "./fault.ts";
 
 /** A request has exceeded `limits.etcdWorkMax`. */
@@ -12,7 +12,7 @@ export class WorkFault extends EtcdFault {
   }
 }
 
-/** Counts the steps of one etcd request (../work.ts). */
+/** Counts the steps of one etcd request (../costs.ts). */
 export class WorkMeter {
   steps = 0;
   /** False for log entries of engine versions that had no limit: they must keep their results. */

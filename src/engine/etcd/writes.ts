@@ -1,7 +1,7 @@
 import { limits } from "../../base/limits.ts";
 import type { ProtobufWriter } from "../../base/protobuf.ts";
+import { stepsPerChange } from "../costs.ts";
 import type { Engine } from "../engine.ts";
-import { stepsPerChange } from "../executor/work.ts";
 import { countRecords, forEachKey } from "../state/history/key-range.ts";
 import { KeyVersion } from "../state/history/key-version.ts";
 import { markEtcdKey } from "../storage/memory/record.ts";

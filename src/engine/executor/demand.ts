@@ -1,10 +1,10 @@
 import { limits } from "../../base/limits.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/row.ts";
+import { stepsPerArgument, stepsPerCommand } from "../costs.ts";
 import { type PagePool, pageBytes } from "../storage/memory/pages.ts";
 import { classes, slabBytesMax } from "../storage/memory/size-classes.ts";
 import type { Room } from "./execution.ts";
-import { stepsPerArgument, stepsPerCommand } from "./work.ts";
 
 /**
  * An upper bound for the pages that some commands may add to one keyspace. It depends on the commands alone, not on the

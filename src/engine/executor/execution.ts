@@ -32,7 +32,7 @@ export interface Execution {
    */
   draws: number;
   /**
-   * Steps of work that the handler has counted for this command (work.ts). A handler that copies values or walks over
+   * Steps of work that the handler has counted for this command (costs.ts). A handler that copies values or walks over
    * keys adds their steps. The bytes and keys of the request are counted by the engine.
    */
   work: number;

@@ -3,6 +3,7 @@ import { limits } from "../../base/limits.ts";
 import { spend } from "../../lua/budget.ts";
 import type { Command } from "../../protocol/commands/row.ts";
 import { keySlot } from "../../protocol/key-slot.ts";
+import { stepsPerMessage } from "../costs.ts";
 import { requestWork } from "../executor/work.ts";
 import type { ScriptClient } from "./script-client.ts";
 
@@ -27,9 +28,6 @@ export function answerOwn(client: ScriptClient, command: Command): void {
   if (command.publishes === undefined) answers.get(command.fullName)!(client);
   else publish(client, command.publishes);
 }
-
-/** Steps to copy a message and to find its subscribers. */
-const stepsPerMessage = 2_000;
 
 /** Answers 0: members count subscribers differently for a moment, and a script could store the number. */
 function publish({ engine, args, out }: ScriptClient, kind: "channel" | "shard"): void {

@@ -7,6 +7,7 @@ import { textAt } from "../../lua/library/arguments.ts";
 import { fieldOf } from "../../lua/run/access.ts";
 import { Table } from "../../lua/table.ts";
 import type { LuaFunction, Value } from "../../lua/value.ts";
+import { stepsPerLogLine } from "../costs.ts";
 import { errorOf, ScriptClient } from "./script-client.ts";
 
 /** The client of the script that runs now. */
@@ -45,8 +46,6 @@ function reply(name: "ok" | "err"): LuaFunction {
   };
 }
 
-/** Steps for a call of redis.log, besides its bytes. They are the same on all members, whichever of them writes the line. */
-const stepsPerLogLine = 5_000;
 const tooManyLines = `the rest is left out: one run may log ${limits.scriptLogLinesMax} lines`;
 
 function log(...args: Value[]): Value[] {

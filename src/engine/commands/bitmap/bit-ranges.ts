@@ -1,7 +1,7 @@
 import { countBits, findBit } from "../../../base/bits.ts";
 import type { Int64 } from "../../../base/int64.ts";
+import { bitsPerStep } from "../../costs.ts";
 import type { EngineCommands, Execution } from "../../executor/execution.ts";
-import { bitsPerStep } from "../../executor/work.ts";
 import { bytesOf, valueLength, valueStart, wordsOf } from "../../storage/memory/record.ts";
 import { readInteger, readString, syntaxError } from "../shared/access.ts";
 

@@ -1,5 +1,6 @@
 import { readField, writeField } from "../../../base/bit-field.ts";
 import { type Int64, parseInt64, toInt64 } from "../../../base/int64.ts";
+import { stepsPerBitfieldOperation } from "../../costs.ts";
 import type { EngineCommands, Execution } from "../../executor/execution.ts";
 import { bytesOf, valueLength, valueStart } from "../../storage/memory/record.ts";
 import {
@@ -47,13 +48,10 @@ function bitfield(x: Execution, mayWrite: boolean): void {
   if (found === undefined) return;
   const value = new EditedValue(x, found);
   if (end > value.size) value.edit(end);
-  x.work += operations.length * stepsPerOperation;
+  x.work += operations.length * stepsPerBitfieldOperation;
   x.out.array(operations.length);
   for (const operation of operations) carryOut(x, operation, value);
 }
-
-/** Steps for one number, beside those of its words: numbers of 64 bits are BigInts. */
-const stepsPerOperation = 800;
 
 /** Bytes that a value needs to hold a number. */
 function endOf({ offset, width }: Operation): number {

@@ -1,8 +1,8 @@
 import { joinBits } from "../../../base/bits.ts";
 import { limits } from "../../../base/limits.ts";
 import { viewOf } from "../../../base/words.ts";
+import { bitsPerStep } from "../../costs.ts";
 import type { EngineCommands, Execution } from "../../executor/execution.ts";
-import { bitsPerStep } from "../../executor/work.ts";
 import { markRaw, valueLength, valueStart, viewOfPage } from "../../storage/memory/record.ts";
 import { findKey, putBytes, readString, removeRecord, syntaxError } from "../shared/access.ts";
 

@@ -1,7 +1,7 @@
 import { limits } from "../../../base/limits.ts";
 import { viewOf } from "../../../base/words.ts";
+import { stepsPerRevokedRow, stepsPerWalkedKey } from "../../costs.ts";
 import type { EngineCommands, Execution } from "../../executor/execution.ts";
-import { stepsPerWalkedKey } from "../../executor/work.ts";
 import type { LeaseId } from "../../state/leases.ts";
 import { createdOf } from "../../storage/memory/record.ts";
 import { Span } from "../../storage/trees/item.ts";
@@ -117,6 +117,4 @@ function idOf(number: bigint): LeaseId {
   return id;
 }
 
-/** Steps for each row that LEASE REVOKE removes. The lease and each of its keys have two. */
-const stepsPerRevokedRow = 200;
 const key: Span = new Span();

@@ -1,5 +1,6 @@
 import { limits } from "../../../base/limits.ts";
 import { viewOf } from "../../../base/words.ts";
+import { stepsPerQueuedKey } from "../../costs.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { RowKey } from "../../state/tables/row-key.ts";
 import { Rows, tables } from "../../state/tables/tables.ts";
@@ -31,7 +32,7 @@ export function readQueue(x: Execution, name: Buffer): Place[] | undefined {
   for (; rows.isAt(tables.owners); rows.next()) {
     const row = rows.readKey(found).copy();
     if (!row.subarray(0, prefix.length).equals(prefix)) break;
-    x.work += stepsPerPlace + row.length;
+    x.work += stepsPerQueuedKey + row.length;
     if (leased.length === limits.lockPlacesMax) {
       x.out.error(queueIsFull);
       return undefined;
@@ -49,6 +50,5 @@ export function readQueue(x: Execution, name: Buffer): Place[] | undefined {
 
 export const queueIsFull: string = `TOO_LARGE ${limits.lockPlacesMax} keys with a lease may lie below the name of a lock: let fewer wait, or choose another name`;
 
-const stepsPerPlace = 2_000;
 const first: RowKey = new RowKey();
 const found: Span = new Span();

@@ -1,7 +1,7 @@
 import { limits } from "../../../base/limits.ts";
 import { writeKeyFacts } from "../../../protocol/key-state.ts";
+import { stepsPerLookup, stepsPerWalkedKey } from "../../costs.ts";
 import type { EngineCommands, Execution } from "../../executor/execution.ts";
-import { stepsPerLookup, stepsPerWalkedKey } from "../../executor/work.ts";
 import {
   countKeys,
   countKeysAt,

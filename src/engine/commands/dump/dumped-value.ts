@@ -1,6 +1,7 @@
 import { KvorumError } from "../../../base/errors.ts";
 import { limits } from "../../../base/limits.ts";
 import type { ValueSink } from "../../../rdb/value.ts";
+import { stepsPerDumpedByte, stepsPerDumpedElement } from "../../costs.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { wallTimeOf } from "../../storage/keys/deadline.ts";
 import { bytesOf, valueLength, valueStart } from "../../storage/memory/record.ts";
@@ -110,7 +111,7 @@ export class DumpSize {
   /** Counts an element with so many bytes. Throws KvorumError for one that is too much. */
   add(bytes: number): void {
     this.#elements++;
-    this.#x.work += stepsPerDumped;
+    this.#x.work += stepsPerDumpedElement;
     this.addBytes(bytes);
   }
 
@@ -129,9 +130,5 @@ export class DumpSize {
     );
   }
 }
-
-/** Steps for an element that is encoded or decoded, and for each of its bytes, of which a checksum is computed, too. */
-const stepsPerDumped = 200;
-const stepsPerDumpedByte = 4;
 
 const size = new DumpSize();

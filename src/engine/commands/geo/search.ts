@@ -1,6 +1,6 @@
 import { limits } from "../../../base/limits.ts";
+import { stepsPerElement, stepsPerGeoMember, stepsPerGeoNumber } from "../../costs.ts";
 import type { EngineCommands, Execution } from "../../executor/execution.ts";
-import { stepsPerElement } from "../../executor/work.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { SortedSet } from "../../structures/collections/sorted-set.ts";
 import { sortByWords, unordered } from "../keys/sort-by-words.ts";
@@ -96,7 +96,9 @@ class SearchTask implements LongWork {
         rank++;
         const distance = distanceWithin(area, placeOf(score));
         if (distance >= 0) found.addPlace(place, score, distance);
-        return found.count < wanted && !pace.isDueAfter(stepsPerPlace + (distance >= 0 ? place.length : 0));
+        return (
+          found.count < wanted && !pace.isDueAfter(stepsPerGeoMember + (distance >= 0 ? place.length : 0))
+        );
       };
       while (!this.#zset.forEach(rank, to, false, compare)) {
         if (found.count >= wanted) return;
@@ -142,7 +144,7 @@ class SearchTask implements LongWork {
       if (hasDistance) replyDistance(out, found.distances[index]! / unit);
       if (hasHash) out.integer(found.scores[index]!);
       if (hasPlace) replyPlace(out, placeOf(found.scores[index]!));
-      return stepsPerElement + member.length + (parts - 1) * stepsPerNumber;
+      return stepsPerElement + member.length + (parts - 1) * stepsPerGeoNumber;
     });
   }
 }
@@ -178,9 +180,5 @@ class FoundPlaces extends ScoredMembers {
   }
 }
 
-/** Steps for a place that is compared with an area. */
-const stepsPerPlace = 300;
-/** Steps for a distance, a hash or the coordinates of a place, which are written as text. */
-const stepsPerNumber = 2_000;
 /** At least as many bytes as stand around a place in a reply, with all that can be asked for. */
 const bytesPerPlace = 150;

@@ -1,5 +1,5 @@
+import { stepsPerDeadline } from "../../costs.ts";
 import type { EngineCommands, Execution } from "../../executor/execution.ts";
-import { stepsPerDeadline } from "../../executor/work.ts";
 import { type ChangeNames, usualRemoval } from "../../state/changes.ts";
 import { wallTimeOf } from "../../storage/keys/deadline.ts";
 import { Span } from "../../storage/trees/item.ts";

@@ -1,6 +1,6 @@
 import { limits } from "../../../base/limits.ts";
+import { stepsPerDeadline } from "../../costs.ts";
 import type { EngineCommands, Execution } from "../../executor/execution.ts";
-import { stepsPerDeadline } from "../../executor/work.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { Hash } from "../../structures/collections/hash.ts";
 import { hasPassed, openToWrite, readArgument, replySpan } from "../shared/access.ts";

@@ -1,6 +1,6 @@
 import { copyRange, viewOf } from "../../../base/words.ts";
+import { stepsOfChanges } from "../../costs.ts";
 import type { EngineCommands, Execution } from "../../executor/execution.ts";
-import { stepsOfChanges } from "../../executor/work.ts";
 import { bytesOf, valueLength, valueStart, viewOfPage } from "../../storage/memory/record.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { Hash, listpackBytesMax } from "../../structures/collections/hash.ts";

@@ -1,7 +1,7 @@
 import { limits } from "../../../base/limits.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
+import { stepsPerElement } from "../../costs.ts";
 import type { EngineCommands, Execution } from "../../executor/execution.ts";
-import { stepsPerElement } from "../../executor/work.ts";
 import { timedEncoding } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
 import type { Pack } from "../../storage/trees/pack.ts";

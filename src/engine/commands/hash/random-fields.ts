@@ -1,6 +1,6 @@
 import { limits } from "../../../base/limits.ts";
+import { stepsPerDraw } from "../../costs.ts";
 import type { EngineCommands, Execution } from "../../executor/execution.ts";
-import { stepsPerDraw } from "../../executor/work.ts";
 import { Span } from "../../storage/trees/item.ts";
 import type { Elements } from "../../structures/collections/elements.ts";
 import { Hash } from "../../structures/collections/hash.ts";

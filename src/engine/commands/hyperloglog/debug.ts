@@ -1,3 +1,4 @@
+import { stepsPerListedRegister } from "../../costs.ts";
 import type { EngineCommands, Execution } from "../../executor/execution.ts";
 import { registerCount, registerOf } from "../../structures/hyperloglog/registers.ts";
 import { Sketch } from "../../structures/hyperloglog/sketch.ts";
@@ -42,11 +43,8 @@ function convert(x: Execution, handle: number): boolean {
   return false;
 }
 
-/** Steps for one number in a reply. */
-const stepsPerNumber = 30;
-
 function replyRegisters(x: Execution): void {
-  x.work += registerCount * stepsPerNumber;
+  x.work += registerCount * stepsPerListedRegister;
   x.out.array(registerCount);
   for (let i = 0; i < registerCount; i++) x.out.integer(registerOf(sketch.bytes, 0, i));
 }

@@ -1,7 +1,7 @@
 import { type Int64, joinInt64 } from "../../../base/int64.ts";
 import { viewOf } from "../../../base/words.ts";
+import { stepsPerSketch, stepsPerSparseRegister } from "../../costs.ts";
 import type { EngineCommands, Execution } from "../../executor/execution.ts";
-import { stepsPerSketch } from "../../executor/work.ts";
 import { bytesOf, valueLength, valueStart, viewOfPage } from "../../storage/memory/record.ts";
 import { estimateOf, estimateOfRanks, raiseAll } from "../../structures/hyperloglog/estimate.ts";
 import {
@@ -204,9 +204,6 @@ function gather(x: Execution): number {
   return denseOnes;
 }
 
-/** Steps for a register that PFMERGE raises in the sparse form. */
-const stepsPerRegister = 100;
-
 /** Raises the registers of the first key, which is a source itself, to the highest rank among all keys. */
 function pfmerge(x: Execution): void {
   const denseOnes = gather(x);
@@ -218,7 +215,7 @@ function pfmerge(x: Execution): void {
   } else {
     for (let i = 0; i < registerCount; i++) {
       if (highest[i] === 0) continue;
-      x.work += stepsPerRegister;
+      x.work += stepsPerSparseRegister;
       sketch.raise(i, highest[i]!);
     }
   }

@@ -1,7 +1,7 @@
 import { parseInt64 } from "../../../base/int64.ts";
 import { limits } from "../../../base/limits.ts";
+import { stepsPerChange, stepsPerElement, stepsPerFlush } from "../../costs.ts";
 import type { EngineCommands, Execution } from "../../executor/execution.ts";
-import { stepsPerChange, stepsPerElement } from "../../executor/work.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import { countOf, isTree } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
@@ -148,14 +148,14 @@ function dbsize(x: Execution): void {
 
 function flushall(x: Execution): void {
   if (!hasFlushMode(x)) return;
-  x.work += flushWork;
+  x.work += stepsPerFlush;
   for (let db = 0; db < limits.databases; db++) clear(x, db);
   x.out.ok();
 }
 
 function flushdb(x: Execution): void {
   if (!hasFlushMode(x)) return;
-  x.work += flushWork;
+  x.work += stepsPerFlush;
   clear(x, x.db);
   x.out.ok();
 }
@@ -171,9 +171,6 @@ function clear(x: Execution, db: number): void {
 function stepsToEmpty({ engine }: Execution, db: number): number {
   return engine.leases.countKeysIn(db) * stepsPerChange + engine.waiters.count * stepsPerElement;
 }
-
-/** Steps of work to give back the pages of a database, however many keys it has. */
-const flushWork = 30_000;
 
 /** Checks the argument ASYNC or SYNC. Both do the same here, since a database is emptied at once and quickly. */
 function hasFlushMode(x: Execution): boolean {

@@ -1,6 +1,6 @@
 import { parseInt64 } from "../../../base/int64.ts";
+import { stepsPerElement } from "../../costs.ts";
 import type { EngineCommands, Execution } from "../../executor/execution.ts";
-import { stepsPerElement } from "../../executor/work.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import {
   briefFlag,

@@ -1,8 +1,8 @@
 import type { Glob } from "../../../base/glob.ts";
 import { limits } from "../../../base/limits.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
+import { stepsPerRandomKey, stepsPerWalkedKey } from "../../costs.ts";
 import type { EngineCommands, Execution } from "../../executor/execution.ts";
-import { stepsPerWalkedKey } from "../../executor/work.ts";
 import { bytesOf, keyLength, keyStart, viewOfPage } from "../../storage/memory/record.ts";
 import { findKey } from "../shared/access.ts";
 import { draw, mix } from "../shared/random.ts";
@@ -92,7 +92,7 @@ function randomkey(x: Execution): void {
 function randomRecord(x: Execution): number {
   const { keyspace } = x;
   const chance = draw(x);
-  x.work += drawWork;
+  x.work += stepsPerRandomKey;
   const found: number[] = [];
   const take = (handle: number): void => {
     if (!found.includes(handle)) found.push(handle);
@@ -108,4 +108,3 @@ function randomRecord(x: Execution): number {
 }
 
 const sampleKeys = 16;
-const drawWork = 8_000;

@@ -1,8 +1,8 @@
 import { Glob, patternTooLong } from "../../../base/glob.ts";
 import { limits } from "../../../base/limits.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
+import { stepsPerPatternStep, stepsPerWalkedKey } from "../../costs.ts";
 import type { Execution } from "../../executor/execution.ts";
-import { stepsPerPatternStep, stepsPerWalkedKey } from "../../executor/work.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import { bytesOf, keyLength, keyStart } from "../../storage/memory/record.ts";
 import { kindOf } from "../../storage/trees/head.ts";
@@ -52,7 +52,7 @@ export class KeyWalk {
     return this.cursor === 0;
   }
 
-  /** Steps of work of the walk so far: work.ts. */
+  /** Steps of work of the walk so far: costs.ts. */
   get work(): number {
     return this.#keysPassed * stepsPerWalkedKey + this.#steps * stepsPerPatternStep;
   }

@@ -1,3 +1,4 @@
+import { stepsPerRadixBucket, stepsPerRadixMove, stepsPerRadixWord } from "../../costs.ts";
 import type { Pace } from "../shared/pace.ts";
 
 /**
@@ -44,7 +45,7 @@ function* sort(order: Uint32Array, things: Worded, pace: Pace): Generator<"reply
         let at = i;
         for (; at > from; at--) {
           const compared = compare(things, order[at - 1]!, moving, place);
-          if (pace.isDueAfter(Math.abs(compared) * 2 * stepsPerWord)) yield "replying";
+          if (pace.isDueAfter(Math.abs(compared) * 2 * stepsPerRadixWord)) yield "replying";
           if (compared < 0) break;
           order[at] = order[at - 1]!;
         }
@@ -59,7 +60,7 @@ function* sort(order: Uint32Array, things: Worded, pace: Pace): Generator<"reply
         words[i] = word;
         differing |= word ^ first;
         if (i > from && words[i - 1]! > word) isSorted = false;
-        if (pace.isDueAfter(stepsPerWord)) yield "replying";
+        if (pace.isDueAfter(stepsPerRadixWord)) yield "replying";
       }
       if (!isSorted) yield* sortRun(sorting, from, to, differing, pace);
       for (let start = from; start < to; ) {
@@ -102,7 +103,7 @@ function* sortRun(
   const places = new Uint32Array(mask + 1);
   for (let shift = 0; shift < 32; shift += bits) {
     if (((differing >>> shift) & mask) === 0) continue;
-    if (pace.isDueAfter(places.length * stepsPerDigit)) yield "replying";
+    if (pace.isDueAfter(places.length * stepsPerRadixBucket)) yield "replying";
     places.fill(0);
     for (let i = from; i < to; i++) places[(words[i]! >>> shift) & mask]!++;
     let sum = 0;
@@ -116,7 +117,7 @@ function* sortRun(
       const place = places[(word >>> shift) & mask]!++;
       words2[place] = word;
       order2[place] = order[i]!;
-      if (pace.isDueAfter(stepsPerMove)) yield "replying";
+      if (pace.isDueAfter(stepsPerRadixMove)) yield "replying";
     }
     words.set(words2.subarray(0, length), from);
     order.set(order2.subarray(0, length), from);
@@ -132,11 +133,6 @@ function compare(things: Worded, one: number, other: number, from: number): numb
     if (word < otherWord || (word === 0 && place >= things.leastWords)) return from - place - 1;
   }
 }
-
-/** Steps of work to read a word, to move a thing by one digit of its word, and for each value that a digit may have. */
-const stepsPerWord = 20;
-const stepsPerMove = 10;
-const stepsPerDigit = 4;
 
 /** Up to so many things, each is put in its place one by one: sorting by words costs more to begin. */
 const few = 16;

@@ -1,7 +1,12 @@
 import { limits } from "../../../base/limits.ts";
 import { parseTextDouble } from "../../../base/parse-double.ts";
+import {
+  stepsPerElement,
+  stepsPerHashedByte,
+  stepsPerPatternKey,
+  stepsPerSortedElement,
+} from "../../costs.ts";
 import type { EngineCommands, Execution } from "../../executor/execution.ts";
-import { stepsPerElement, stepsPerHashedByte } from "../../executor/work.ts";
 import { client } from "../../scripts/redis-library.ts";
 import { bytesOf, valueLength, valueStart } from "../../storage/memory/record.ts";
 import { kindOf, kinds } from "../../storage/trees/head.ts";
@@ -169,7 +174,7 @@ class SortTask implements LongWork {
       elements.pack.readKey(elements.pack.at, span);
       const index = found.count;
       found.add(span);
-      x.work += stepsPerWeighed + span.length;
+      x.work += stepsPerSortedElement + span.length;
       if (isUnsorted) continue;
       const isThere = by === undefined || by.read(x, span);
       if (isThere) x.work += span.length;
@@ -308,7 +313,7 @@ class Pattern {
     if (this.isConstant) return false;
     const key = Buffer.concat([this.#before, element.bytes.subarray(element.from, element.to), this.#after]);
     const { keyspace } = x;
-    x.work += stepsPerNamedKey + key.length * (1 + stepsPerHashedByte);
+    x.work += stepsPerPatternKey + key.length * (1 + stepsPerHashedByte);
     const handle = keyspace.find(key, 0, key.length);
     if (handle === 0) return false;
     const { arena } = keyspace;
@@ -325,9 +330,6 @@ class Pattern {
   }
 }
 
-/** Steps for one element that is copied and weighed, and for a key that a pattern names. */
-const stepsPerWeighed = 250;
-const stepsPerNamedKey = 1_000;
 const hash: Buffer = Buffer.from("#");
 const none: Buffer = Buffer.alloc(0);
 const span: Span = new Span();

@@ -1,7 +1,7 @@
 import type { Int64 } from "../../../base/int64.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
+import { stepsPerElement } from "../../costs.ts";
 import type { EngineCommands, Execution } from "../../executor/execution.ts";
-import { stepsPerElement } from "../../executor/work.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { List } from "../../structures/collections/list.ts";
 import { openToRead, openToWrite, readArgument, readInteger, replySpan } from "../shared/access.ts";

@@ -1,6 +1,6 @@
 import { limits } from "../../../base/limits.ts";
+import { stepsPerElement, stepsPerListRemoval } from "../../costs.ts";
 import type { EngineCommands, Execution } from "../../executor/execution.ts";
-import { stepsPerElement } from "../../executor/work.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { List } from "../../structures/collections/list.ts";
 import {
@@ -99,15 +99,12 @@ function* removeEqual(x: Execution, opened: List, most: number, isFromEnd: boole
       const { rank } = elements;
       elements.remove();
       removed++;
-      x.work += stepsPerRemoval;
+      x.work += stepsPerListRemoval;
       elements.seekRank(rank);
     } else if (!isFromEnd) elements.forward();
   }
   x.out.integer(removed);
 }
-
-/** Steps for an element that LREM removes, with the way back to its place. */
-const stepsPerRemoval = 5 * stepsPerElement;
 
 /** What LPOS is asked for. */
 interface Search {

@@ -5,8 +5,13 @@ import { budget, Exhausted, OutOfMemory } from "../../../lua/budget.ts";
 import { LuaError } from "../../../lua/error.ts";
 import { finish, start } from "../../../lua/start.ts";
 import { decodeFunctions, encodeFunctions } from "../../../rdb/functions.ts";
+import {
+  stepsPerCompiledByte,
+  stepsPerLookup,
+  stepsPerPackedByte,
+  stepsPerPatternStep,
+} from "../../costs.ts";
 import type { EngineCommands, Execution } from "../../executor/execution.ts";
-import { stepsPerCompiledByte, stepsPerLookup, stepsPerPatternStep } from "../../executor/work.ts";
 import type { FunctionFacts, Library } from "../../scripts/functions.ts";
 import { readLibraryName } from "../../scripts/library-head.ts";
 import { LibraryProgram } from "../../scripts/library-program.ts";
@@ -243,9 +248,6 @@ function stats({ engine, out }: Execution): void {
   out.bulkText("functions_count");
   out.integer(engine.functions.functionCount);
 }
-
-/** Steps for one byte of a library that is compressed or decompressed. */
-const stepsPerPackedByte = 4;
 
 function dump(x: Execution): void {
   const { engine, out } = x;

@@ -1,7 +1,7 @@
 import { limits } from "../../../base/limits.ts";
 import { LuaError } from "../../../lua/error.ts";
+import { stepsPerCompiledByte } from "../../costs.ts";
 import type { EngineCommands, Execution } from "../../executor/execution.ts";
-import { stepsPerCompiledByte } from "../../executor/work.ts";
 import { nameOfScript, type Program, scriptPrograms } from "../../scripts/programs.ts";
 import { rulesOf } from "../../scripts/rules.ts";
 import { runScript } from "../../scripts/run-script.ts";

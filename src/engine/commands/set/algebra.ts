@@ -1,6 +1,6 @@
 import { limits } from "../../../base/limits.ts";
+import { stepsPerElement } from "../../costs.ts";
 import type { EngineCommands, Execution, Handler } from "../../executor/execution.ts";
-import { stepsPerElement } from "../../executor/work.ts";
 import { Span } from "../../storage/trees/item.ts";
 import type { HashMerge } from "../../structures/collections/hash-merge.ts";
 import { MemberSet } from "../../structures/collections/member-set.ts";

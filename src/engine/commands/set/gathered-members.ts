@@ -1,5 +1,5 @@
 import { copyRange, viewOf } from "../../../base/words.ts";
-import { stepsPerElement, stepsPerHashedByte } from "../../executor/work.ts";
+import { stepsPerElement, stepsPerHashedByte } from "../../costs.ts";
 import type { Span } from "../../storage/trees/item.ts";
 import { sortByWords, type Worded } from "../keys/sort-by-words.ts";
 import type { Pace } from "../shared/pace.ts";

@@ -1,5 +1,5 @@
+import { stepsPerElement, stepsPerHashedByte, stepsPerLookup } from "../../costs.ts";
 import type { Execution } from "../../executor/execution.ts";
-import { stepsPerElement, stepsPerHashedByte, stepsPerLookup } from "../../executor/work.ts";
 import { countOf, isTree, itemBytesOf } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { HashMerge } from "../../structures/collections/hash-merge.ts";

@@ -1,6 +1,6 @@
 import { limits } from "../../../base/limits.ts";
+import { stepsPerLookup, stepsPerSetDraw } from "../../costs.ts";
 import type { EngineCommands, Execution } from "../../executor/execution.ts";
-import { stepsPerElement, stepsPerLookup } from "../../executor/work.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { MemberSet } from "../../structures/collections/member-set.ts";
 import { openToRead, openToWrite, readCount, readInteger, replySpan, syntaxError } from "../shared/access.ts";
@@ -129,7 +129,7 @@ function* replyAll(x: Execution, opened: MemberSet, reply: ElementReply): Paused
 
 /** Whether a command would draw so many members that others wait too long. If so, answers the error. */
 function isTooMany(x: Execution, drawn: number): boolean {
-  if (drawn > 1) x.work += Math.min(drawn, limits.drawsMax) * stepsPerDraw;
+  if (drawn > 1) x.work += Math.min(drawn, limits.drawsMax) * stepsPerSetDraw;
   if (drawn <= limits.drawsMax) return false;
   x.out.error(
     `TOO_LARGE ${x.command.name.toUpperCase()} draws ${limits.drawsMax} members at a time, use several calls`,
@@ -137,6 +137,4 @@ function isTooMany(x: Execution, drawn: number): boolean {
   return true;
 }
 
-/** Steps for a random number and the way to the member with that rank, beside those for each element. */
-const stepsPerDraw = 5 * stepsPerElement;
 const longMax = 2n ** 63n - 1n;

@@ -1,6 +1,6 @@
 import { limits } from "../../../base/limits.ts";
+import { stepsPerElement } from "../../costs.ts";
 import type { Execution } from "../../executor/execution.ts";
-import { stepsPerElement } from "../../executor/work.ts";
 import { Span } from "../../storage/trees/item.ts";
 import type { Pack } from "../../storage/trees/pack.ts";
 import type { Elements } from "../../structures/collections/elements.ts";

@@ -1,7 +1,7 @@
 import { limits } from "../../../base/limits.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
+import { stepsPerElement, stepsPerPatternStep } from "../../costs.ts";
 import type { Execution } from "../../executor/execution.ts";
-import { stepsPerElement, stepsPerPatternStep } from "../../executor/work.ts";
 import { Span } from "../../storage/trees/item.ts";
 import type { Elements } from "../../structures/collections/elements.ts";
 import { patternTooCostly } from "../keys/key-walk.ts";

@@ -3,7 +3,7 @@ import type { Execution } from "../../executor/execution.ts";
 import type { Elements } from "../../structures/collections/elements.ts";
 
 /**
- * Tells a long command when to pause: whenever it has counted the work of one slice (work.ts). So it pauses after fewer elements if
+ * Tells a long command when to pause: whenever it has counted the work of one slice (costs.ts). So it pauses after fewer elements if
  * they are long. Other commands run at a pause; in a transaction or a script, the command asks `givesUp` there.
  */
 export class Pace {

@@ -1,6 +1,6 @@
 import { limits } from "../../../base/limits.ts";
+import { stepsPerDraw } from "../../costs.ts";
 import type { Execution } from "../../executor/execution.ts";
-import { stepsPerDraw } from "../../executor/work.ts";
 import { readInteger, syntaxError } from "./access.ts";
 import { type Paused, pausesAfter } from "./long-walk.ts";
 

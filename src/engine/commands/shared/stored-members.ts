@@ -1,6 +1,6 @@
 import { viewOf } from "../../../base/words.ts";
+import { stepsPerBuiltByte, stepsPerBuiltElement, stepsPerChange } from "../../costs.ts";
 import type { Execution } from "../../executor/execution.ts";
-import { stepsPerChange } from "../../executor/work.ts";
 import { kinds } from "../../storage/trees/head.ts";
 import { Item, Span } from "../../storage/trees/item.ts";
 import { setScore } from "../../storage/trees/scores.ts";
@@ -133,7 +133,7 @@ export function* storeList(
 /** Adds an item to a tree that is being built, and returns the steps of work for that. */
 function add(tree: TreeBuilder, added: Item): number {
   tree.add(added);
-  return stepsPerBuilt + added.key.length * stepsPerBuiltByte;
+  return stepsPerBuiltElement + added.key.length * stepsPerBuiltByte;
 }
 
 /** Whether a result has too many elements for Redis' small forms, or one that is too long for them. */
@@ -160,9 +160,6 @@ function begins(
 const few = 512;
 /** Redis keeps no longer element in a small form. */
 const shortBytes = 64;
-const stepsPerBuilt = 150;
-/** A byte goes into memory that is new to the process, and those that neighbours share go into upper nodes, too. */
-const stepsPerBuiltByte = 2;
 /** What OBJECT ENCODING answers for collections with more elements: head.ts. */
 const encodings = { list: 0, set: 2, hash: 1, zset: 1 } as const;
 

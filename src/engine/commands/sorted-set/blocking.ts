@@ -1,6 +1,6 @@
 import { formatDouble } from "../../../base/double.ts";
+import { stepsPerHashedByte } from "../../costs.ts";
 import type { EngineCommands, Execution } from "../../executor/execution.ts";
-import { stepsPerHashedByte } from "../../executor/work.ts";
 import { kinds } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { SortedSet } from "../../structures/collections/sorted-set.ts";

@@ -1,7 +1,7 @@
 import { formatDigits, formatDouble } from "../../../base/double.ts";
 import { limits } from "../../../base/limits.ts";
+import { stepsPerDraw } from "../../costs.ts";
 import type { EngineCommands, Execution } from "../../executor/execution.ts";
-import { stepsPerDraw } from "../../executor/work.ts";
 import { Item, Span } from "../../storage/trees/item.ts";
 import { SortedSet } from "../../structures/collections/sorted-set.ts";
 import { openToRead, replySpan } from "../shared/access.ts";

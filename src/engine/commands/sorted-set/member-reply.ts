@@ -1,7 +1,7 @@
 import { formatDouble } from "../../../base/double.ts";
 import { limits } from "../../../base/limits.ts";
+import { stepsPerElement, stepsPerScore } from "../../costs.ts";
 import type { Execution } from "../../executor/execution.ts";
-import { stepsPerElement } from "../../executor/work.ts";
 import type { Span } from "../../storage/trees/item.ts";
 import { scoreOf } from "../../storage/trees/scores.ts";
 import type { Elements } from "../../structures/collections/elements.ts";
@@ -96,8 +96,6 @@ function tooLong(name: string): string {
   return `TOO_LARGE ${name.toUpperCase()} would answer more than ${limits.listingBytesMax} bytes, ${advice}`;
 }
 
-/** Steps for a score that is written as text. */
-const stepsPerScore = 200;
 const advice = "ask for fewer members";
 
 /** At least as many bytes as stand around a member, with its score. */

@@ -1,6 +1,6 @@
 import { limits } from "../../../base/limits.ts";
+import { stepsOfChanges, stepsPerHashedByte } from "../../costs.ts";
 import type { Execution } from "../../executor/execution.ts";
-import { stepsOfChanges, stepsPerHashedByte } from "../../executor/work.ts";
 import type { List } from "../../structures/collections/list.ts";
 import type { SortedSet } from "../../structures/collections/sorted-set.ts";
 import type { Paused } from "../shared/long-walk.ts";

@@ -1,8 +1,8 @@
 import { formatDouble } from "../../../base/double.ts";
 import { parseDouble } from "../../../base/parse-double.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
+import { stepsOfChanges } from "../../costs.ts";
 import type { EngineCommands, Execution } from "../../executor/execution.ts";
-import { stepsOfChanges } from "../../executor/work.ts";
 import { type ChangeNames, usualRemoval } from "../../state/changes.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { SortedSet } from "../../structures/collections/sorted-set.ts";

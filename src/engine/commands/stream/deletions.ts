@@ -1,7 +1,7 @@
 import { parseInt64 } from "../../../base/int64.ts";
 import type { StreamId } from "../../../base/stream-id.ts";
+import { stepsPerChange } from "../../costs.ts";
 import type { EngineCommands, Execution } from "../../executor/execution.ts";
-import { stepsPerChange } from "../../executor/work.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { deleteEntry } from "../../structures/streams/entries.ts";
 import { Group } from "../../structures/streams/group.ts";

@@ -1,7 +1,7 @@
 import type { Int64 } from "../../../base/int64.ts";
 import { StreamId } from "../../../base/stream-id.ts";
+import { stepsPerChange } from "../../costs.ts";
 import type { EngineCommands, Execution } from "../../executor/execution.ts";
-import { stepsPerChange } from "../../executor/work.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { Consumer } from "../../structures/streams/consumer.ts";
 import { Group, unknown } from "../../structures/streams/group.ts";

@@ -1,7 +1,7 @@
 import { limits } from "../../../base/limits.ts";
 import { StreamId } from "../../../base/stream-id.ts";
+import { stepsPerElement } from "../../costs.ts";
 import type { EngineCommands, Execution } from "../../executor/execution.ts";
-import { stepsPerElement } from "../../executor/work.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { Consumer, never } from "../../structures/streams/consumer.ts";
 import { EntryWalk } from "../../structures/streams/entry-walk.ts";

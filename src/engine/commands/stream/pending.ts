@@ -1,6 +1,6 @@
 import { StreamId } from "../../../base/stream-id.ts";
+import { stepsPerElement } from "../../costs.ts";
 import type { EngineCommands, Execution } from "../../executor/execution.ts";
-import { stepsPerElement } from "../../executor/work.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { Consumer } from "../../structures/streams/consumer.ts";
 import { Group, pendingOf } from "../../structures/streams/group.ts";

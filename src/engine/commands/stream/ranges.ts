@@ -1,8 +1,8 @@
 import { limits } from "../../../base/limits.ts";
 import { StreamId } from "../../../base/stream-id.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
+import { stepsPerElement } from "../../costs.ts";
 import type { EngineCommands, Execution } from "../../executor/execution.ts";
-import { stepsPerElement } from "../../executor/work.ts";
 import { EntryWalk } from "../../structures/streams/entry-walk.ts";
 import { Stream } from "../../structures/streams/stream.ts";
 import { isTooLong, refuseLength } from "../hash/listing.ts";

@@ -1,8 +1,8 @@
 import { StreamId } from "../../../base/stream-id.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
+import { stepsPerElement } from "../../costs.ts";
 import type { EngineCommands, Execution } from "../../executor/execution.ts";
 import { encodeArguments } from "../../executor/transaction.ts";
-import { stepsPerElement } from "../../executor/work.ts";
 import { kinds } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { EntryWalk } from "../../structures/streams/entry-walk.ts";

@@ -1,7 +1,7 @@
 import type { Int64 } from "../../../base/int64.ts";
 import { StreamId } from "../../../base/stream-id.ts";
+import { stepsPerChange } from "../../costs.ts";
 import type { EngineCommands, Execution } from "../../executor/execution.ts";
-import { stepsPerChange } from "../../executor/work.ts";
 import { addEntry, deleteEntry } from "../../structures/streams/entries.ts";
 import { EntryWalk } from "../../structures/streams/entry-walk.ts";
 import { trimByReferences } from "../../structures/streams/references.ts";

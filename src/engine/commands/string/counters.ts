@@ -7,6 +7,7 @@ import {
   zeroLongDouble,
 } from "../../../base/long-double.ts";
 import { writeNumber, writeText } from "../../../protocol/text-bytes.ts";
+import { stepsPerAddedFloatBit, stepsPerFloatSum, stepsPerParsedFloatBit } from "../../costs.ts";
 import type { EngineCommands, Execution } from "../../executor/execution.ts";
 import { bytesOf, valueLength, valueStart } from "../../storage/memory/record.ts";
 import { findString, notAnInteger, putBytes, readInteger, replyInteger } from "../shared/access.ts";
@@ -103,13 +104,10 @@ export function sumOfFloats(x: Execution, old: LongDouble, step: LongDouble): st
     x.out.error("ERR increment would produce NaN or Infinity");
     return undefined;
   }
-  x.work += floatWork + Math.max(Math.abs(old.exponent), Math.abs(step.exponent)) * workPerPlace;
+  x.work +=
+    stepsPerFloatSum + Math.max(Math.abs(old.exponent), Math.abs(step.exponent)) * stepsPerAddedFloatBit;
   return formatLongDouble(sum);
 }
-
-/** Steps of work for a usual sum, and for each binary place of its exponent, which may have thousands. */
-const floatWork = 10_000;
-const workPerPlace = 50;
 
 /** Parses bytes[from, to) as a long double, and counts the work for a number with many digits or a large exponent. */
 export function readLongDouble(
@@ -123,12 +121,11 @@ export function readLongDouble(
   const isOutOfRange = value === undefined && to > from && bytes[to - 1]! >= 48 && bytes[to - 1]! <= 57;
   const places = isOutOfRange ? placesMax : value?.mantissa ? Math.abs(value.exponent) : 0;
   const size = Math.min(places, placesMax) + 4 * Math.min(to - from, placesMax);
-  if (size > ordinarySize) addWork(x, size * workPerParsedPlace);
+  if (size > ordinarySize) addWork(x, size * stepsPerParsedFloatBit);
   return value;
 }
 
 const placesMax = 16_384;
-const workPerParsedPlace = 10;
 /** Binary places of exponent and digits that the steps of the command itself cover. */
 const ordinarySize = 256;
 

@@ -1,7 +1,7 @@
 import type { Int64 } from "../../../base/int64.ts";
 import { limits } from "../../../base/limits.ts";
+import { stepsPerCell } from "../../costs.ts";
 import type { EngineCommands, Execution } from "../../executor/execution.ts";
-import { stepsPerCell } from "../../executor/work.ts";
 import { bytesOf, isCollection, valueLength, valueStart } from "../../storage/memory/record.ts";
 import { readInteger, readKey, syntaxError } from "../shared/access.ts";
 

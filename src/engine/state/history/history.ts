@@ -1,6 +1,6 @@
 import { limits } from "../../../base/limits.ts";
 import { u48Max } from "../../../base/numbers.ts";
-import type { Spend } from "../../executor/work.ts";
+import { type Spend, stepsPerChangedKey } from "../../costs.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import type { Moment } from "../../storage/keys/shared.ts";
 import {
@@ -314,8 +314,6 @@ function clearedBytes(keyspace: Keyspace, version: number): number {
 
 /** Values that are kept when a database is emptied: copied in some 20 ms. */
 const clearedBytesMax = 16_777_216;
-/** Steps to find one changed key in the history and in its database, besides the bytes of the key. */
-const stepsPerChangedKey = 4_000;
 const allDatabases: number = (1 << limits.databases) - 1;
 const rowKey: RowKey = new RowKey();
 const rowValue: RowKey = new RowKey();

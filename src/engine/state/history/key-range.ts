@@ -1,5 +1,5 @@
 import { limits } from "../../../base/limits.ts";
-import { type Spend, stepsPerHashedByte, stepsPerLookup, uncounted } from "../../executor/work.ts";
+import { type Spend, stepsPerHashedByte, stepsPerLookup, uncounted } from "../../costs.ts";
 import type { KeyOrder } from "../../storage/keys/key-order.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import { keyLength } from "../../storage/memory/record.ts";

@@ -1,5 +1,5 @@
 import { limits } from "../../../base/limits.ts";
-import { stepsPerCompiledByte } from "../../executor/work.ts";
+import { stepsPerCompiledByte } from "../../costs.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { RowKey } from "../tables/row-key.ts";
 import { Rows, type Tables, tables } from "../tables/tables.ts";

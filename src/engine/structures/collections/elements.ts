@@ -1,5 +1,6 @@
 import { limits } from "../../../base/limits.ts";
 import { addWork } from "../../commands/shared/added-work.ts";
+import { stepsPerSearchedElement } from "../../costs.ts";
 import type { Execution } from "../../executor/execution.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import { bytesOf, isCollection, valueLength, valueStart, viewOfPage } from "../../storage/memory/record.ts";
@@ -24,7 +25,6 @@ import { SecondTree } from "./second-tree.ts";
 
 /** The steps of an argument cover a search through this many elements, which is also Redis' largest default for a packed value. */
 const shortPackElements = 512;
-const stepsPerSearchedElement = 4;
 
 /**
  * The elements of one collection, small or large, behind one face. An object opens one collection after another:

@@ -1,6 +1,6 @@
 import { limits } from "../../../base/limits.ts";
 import { StreamId } from "../../../base/stream-id.ts";
-import { stepsPerChange } from "../../executor/work.ts";
+import { stepsPerChange } from "../../costs.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { deleteEntry } from "./entries.ts";
 import { EntryWalk } from "./entry-walk.ts";
