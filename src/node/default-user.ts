@@ -1,7 +1,7 @@
 import { defaultUser } from "../engine/state/users/users.ts";
 import { pause } from "../platform/clock.ts";
-import { commandNamed } from "../protocol/commands/table.ts";
-import { carryOut } from "../server/carry-out.ts";
+import { ReplyError } from "../protocol/reply.ts";
+import { call } from "../replica/caller.ts";
 import type { ServerContext } from "../server/context.ts";
 
 const retryMs = 500;
@@ -42,7 +42,7 @@ export class DefaultUser {
       ? "this node's requirepass as its password"
       : "no password at members without requirepass, such as this one";
     await new Promise<void>((attempted) => {
-      const done = this.#untilDone("kvorum", words, (error) => {
+      const done = this.#untilDone(["kvorum", ...words], (error) => {
         parts.logger.error(`--reset-default-user has not taken effect yet and will be retried: ${error}`);
         attempted();
       });
@@ -62,7 +62,7 @@ export class DefaultUser {
     const { access, settings, parts } = this.#server;
     if (settings.requirepass === "") return;
     // After a linearizable read, this member has applied every change of users that was committed before its start.
-    if ((await this.#untilDone("dbsize", [], () => {})) !== "" || !access.isDefaultChanged) return;
+    if ((await this.#untilDone(["dbsize"], () => {})) !== "" || !access.isDefaultChanged) return;
     const { isOn, needsNoPassword, passwords } = access.users.get(defaultUser)!.rules;
     const matches = (await access.passwords.find(Buffer.from(settings.requirepass), passwords)) !== undefined;
     if (isOn && matches) return;
@@ -78,22 +78,14 @@ export class DefaultUser {
    * Executes a command until it succeeds (""), fails permanently (the error) or the node stops (undefined). `delayed` is called
    * with the first temporary error.
    */
-  async #untilDone(
-    name: string,
-    args: readonly string[],
-    delayed: (error: string) => void,
-  ): Promise<string | undefined> {
+  async #untilDone(args: readonly string[], delayed: (error: string) => void): Promise<string | undefined> {
     const { replica, clock } = this.#server;
-    const command = commandNamed(args.length === 0 ? name : `${name}|${args[0]}`)!;
-    const words = [name, ...args].map((word) => Buffer.from(word));
     for (let attempt = 0; !this.#isStopping(); attempt++) {
-      const { trouble } = replica;
-      const refusal = trouble?.everything ?? (command.route === "read" ? undefined : trouble?.everyWrite);
-      const reply = refusal === undefined ? await carryOut(replica, command, words) : `-${refusal}`;
+      const reply = await call(replica, args);
       if (this.#isStopping()) break;
-      if (!reply.startsWith("-")) return "";
-      if (/^-(?:ERR|TOO_LARGE) /.test(reply)) return reply.slice(1);
-      if (attempt === 0) delayed(reply.slice(1));
+      if (!(reply instanceof ReplyError)) return "";
+      if (/^(?:ERR|TOO_LARGE) /.test(reply.message)) return reply.message;
+      if (attempt === 0) delayed(reply.message);
       await pause(clock, retryMs);
     }
     return undefined;

@@ -7,7 +7,7 @@ import type { Listener, Stream } from "../platform/net/net.ts";
 import type { LoopWatch } from "../platform/process.ts";
 import type { Arguments } from "../protocol/arguments.ts";
 import type { Command } from "../protocol/commands/row.ts";
-import { commandNamed, commands } from "../protocol/commands/table.ts";
+import { commands } from "../protocol/commands/table.ts";
 import { OutputPool } from "../protocol/reply-writer.ts";
 import { MessageHub } from "../pubsub/hub.ts";
 import { Tracking } from "../pubsub/tracking.ts";
@@ -24,12 +24,12 @@ import type { ClientState } from "./connection/client-state.ts";
 import { Connection } from "./connection/connection.ts";
 import { dispatch } from "./connection/dispatch.ts";
 import type { LocalHandler, ServerContext, ServerParts } from "./context.ts";
+import { HistoryUpkeep } from "./history-upkeep.ts";
 import { MemoryBudget } from "./memory/budget.ts";
 import { ClientMemory } from "./memory/client-memory.ts";
 import { Evictor } from "./memory/evictor.ts";
 import { growsWithRequest, MemoryLimit } from "./memory/limit.ts";
 import { Monitors } from "./monitors.ts";
-import { OwnCommands } from "./own-commands.ts";
 import { Pause } from "./pause.ts";
 import { type ServerSettings, Settings } from "./settings.ts";
 import { LatencyMonitor } from "./stats/latency.ts";
@@ -74,7 +74,7 @@ export class Server implements ServerContext {
   readonly pause: Pause;
   /** Clients for which much waits: their time above the soft limit runs out without another reply. */
   readonly slowClients: Set<Connection> = new Set();
-  readonly #own: OwnCommands;
+  readonly #history: HistoryUpkeep;
   readonly #newcomers: Newcomers;
   readonly budget: MemoryBudget;
   readonly evictor: Evictor;
@@ -108,7 +108,7 @@ export class Server implements ServerContext {
     this.replica.eviction.servesEtcd = () =>
       this.stats.etcd !== undefined ||
       (standingOf(this)?.members ?? []).some(({ etcd }) => etcd !== undefined);
-    this.#own = new OwnCommands(this.replica);
+    this.#history = new HistoryUpkeep(this.replica);
     this.access = new AccessControl(this);
     const hasLeader = (): boolean =>
       this.replica.trouble?.everything === undefined &&
@@ -116,7 +116,7 @@ export class Server implements ServerContext {
     this.watches = new WatchHub({
       reader: this.replica.changes,
       clock: parts.clock,
-      keep: (db) => (this.#own.isWaiting ? "" : this.#own.offer(keepHistory, db, [Buffer.alloc(0)])),
+      keep: (db) => this.#history.keep(db),
       hasLeader,
       isLoading: () => this.replica.trouble?.everything !== undefined,
     });
@@ -351,9 +351,7 @@ export class Server implements ServerContext {
     this.access.enforce();
     this.#newcomers.enforce(this.coarseMs, ({ state }) => this.mustAuthenticate(state));
     tellWhetherLeaderEvicts(this);
-    if (this.replica.leads && !this.#own.isWaiting)
-      for (const { db, revision } of this.budget.overdueChanges())
-        this.#own.offer(forgetChanges, db, [Buffer.from(String(revision))]);
+    if (this.replica.leads) this.#history.trim(this.budget.overdueChanges());
     const { idleMsMax } = this.settings;
     if (idleMsMax === 0) return;
     for (const connection of this.clients.values()) {
@@ -376,6 +374,4 @@ export class Server implements ServerContext {
   }
 }
 
-const keepHistory: Command = commandNamed("etcd|keep")!;
-const forgetChanges: Command = commandNamed("kvorum|forget")!;
 const handlersById: readonly (LocalHandler | undefined)[] = commands.map((c) => localHandlers[c.fullName]);

@@ -2,9 +2,8 @@ import { KvorumError } from "../base/errors.ts";
 import type { SnapshotMeta } from "../log/snapshots/snapshot-file.ts";
 import { verifySnapshot } from "../log/snapshots/verify-snapshot.ts";
 import type { ReadableFile } from "../platform/disk/disk.ts";
-import { commandNamed } from "../protocol/commands/table.ts";
+import { catchUp } from "../replica/caller.ts";
 import type { HeldSnapshot, Replica } from "../replica/contract.ts";
-import { carryOut } from "./carry-out.ts";
 
 /**
  * Takes a snapshot that contains every write that the cluster acknowledged before this call. A linearizable read proves that; if it
@@ -14,8 +13,8 @@ import { carryOut } from "./carry-out.ts";
 export async function takeBackup(replica: Replica, allowsStale: boolean = false): Promise<HeldSnapshot> {
   refuseUnavailable(replica);
   if (!allowsStale) {
-    const reply = await carryOut(replica, commandNamed("exists")!, [Buffer.from("EXISTS"), Buffer.alloc(0)]);
-    if (reply.startsWith("-")) throw notCurrent(reply.slice(1));
+    const error = await catchUp(replica);
+    if (error !== "") throw notCurrent(error);
     refuseUnavailable(replica);
     refuseDivergent(replica);
   }

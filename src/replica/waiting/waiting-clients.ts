@@ -6,22 +6,24 @@ import type { Callers } from "../../engine/state/waiters/callers.ts";
 import { firstBulk, type Waiter } from "../../engine/state/waiters/waiter.ts";
 import type { Clock } from "../../platform/clock.ts";
 import { Arguments } from "../../protocol/arguments.ts";
+import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { writeText } from "../../protocol/text-bytes.ts";
 import { readWholeCommand } from "../../protocol/whole-command.ts";
 import type { NodeId } from "../../raft/types.ts";
-import { FULL, type Origin, type WaitingCommands } from "../contract.ts";
+import { Call, type CallTarget } from "../caller.ts";
+import { FULL, type Origin, type Verdict, type WaitingCommands } from "../contract.ts";
 import { unknownWait } from "../trouble.ts";
 import type { Batch } from "../write/batch.ts";
 import { giveBack } from "./give-back.ts";
 import type { KeptReplies } from "./kept-replies.ts";
-import { type Offer, OwnWrite } from "./own-write.ts";
 
 export interface WaitingClientsParts {
   readonly id: NodeId;
   readonly engine: Engine;
   readonly clock: Clock;
-  readonly offer: Offer;
+  /** Submits a command to the log, bypassing the checks of `Replica.submit`. */
+  readonly offer: (args: Arguments, db: number, origin: Origin) => Verdict;
   /** Absent where each reply may be given at once. */
   readonly kept?: KeptReplies;
 }
@@ -56,9 +58,11 @@ export class WaitingClients implements Callers, WaitingCommands {
   readonly #leaving = new WeakSet<Origin>();
   /** Waiters of this node without a client: they have to be removed. */
   readonly #abandoned = new Set<number>();
-  #removal: OwnWrite | undefined;
-  /** Other writes that are not applied yet. */
-  readonly #writes = new Set<OwnWrite>();
+  /** A command that removes abandoned waiters is pending. */
+  #isRemoving = false;
+  /** Writes of this node that the cluster refused for lack of a majority. The next tick submits them again. */
+  readonly #retries: Call[] = [];
+  readonly #log: CallTarget = { submit: ({ args, db, origin }) => this.#parts.offer(args, db, origin) };
   #again: Again[] = [];
   /** Takes a reply that cannot be given to its client now. */
   readonly #out = new ReplyWriter();
@@ -175,9 +179,9 @@ export class WaitingClients implements Callers, WaitingCommands {
   unblock(origin: Origin, isError: boolean, ended: (outcome: boolean | string) => void): void {
     const end = (then: (isEnded: boolean) => void): void => {
       const id = this.#ids.get(origin) ?? noWaiter;
-      const done = (reply: string): void => {
-        if (reply.startsWith("-")) ended(reply.slice(1, -2));
-        else then(reply === ":1\r\n");
+      const done = (reply: Reply): void => {
+        if (reply instanceof ReplyError) ended(reply.message);
+        else then(reply === 1);
       };
       // A client waits for the outcome, so a refused write is not repeated.
       this.#write(command(["KVORUM", "UNBLOCK", isError ? "ERROR" : "TIMEOUT", id]), 0, done, false);
@@ -239,7 +243,7 @@ export class WaitingClients implements Callers, WaitingCommands {
   /** Offers again what was not applied yet. */
   tick(): void {
     this.#removeAbandoned();
-    for (const write of this.#writes) write.goOn();
+    for (const write of this.#retries.splice(0)) write.submit();
     if (this.#again.length > 0) this.#letWaitAgain();
   }
 
@@ -252,17 +256,14 @@ export class WaitingClients implements Callers, WaitingCommands {
 
   /** Removes waiters without a client, many with one entry. */
   #removeAbandoned(): void {
-    if (this.#abandoned.size === 0) return;
-    if (this.#removal === undefined) {
-      const ids = [...this.#abandoned].slice(0, removedTogether);
-      const { offer, engine } = this.#parts;
-      this.#removal = new OwnWrite(offer, command(["KVORUM", "UNBLOCK", "GONE", ...ids]), 0, (reply) => {
-        this.#removal = undefined;
-        for (const id of ids) if (engine.waiters.find(id) === undefined) this.#abandoned.delete(id);
-        if (!reply.startsWith("-")) this.#removeAbandoned();
-      });
-    }
-    this.#removal.goOn();
+    if (this.#abandoned.size === 0 || this.#isRemoving) return;
+    this.#isRemoving = true;
+    const ids = [...this.#abandoned].slice(0, removedTogether);
+    this.#write(command(["KVORUM", "UNBLOCK", "GONE", ...ids]), 0, (reply) => {
+      this.#isRemoving = false;
+      for (const id of ids) if (this.#parts.engine.waiters.find(id) === undefined) this.#abandoned.delete(id);
+      if (!(reply instanceof ReplyError)) this.#removeAbandoned();
+    });
   }
 
   #letWaitAgain(): void {
@@ -273,14 +274,14 @@ export class WaitingClients implements Callers, WaitingCommands {
     }
   }
 
-  #write(args: Arguments, db: number, done: (reply: string) => void = () => {}, isRepeated = true): void {
-    const finish = (reply: string): void => {
-      this.#writes.delete(write);
-      done(reply);
-    };
-    const write: OwnWrite = new OwnWrite(this.#parts.offer, args, db, finish, isRepeated);
-    this.#writes.add(write);
-    write.goOn();
+  /** Calls `done` when the write is applied, or may have been. Without `isRepeated` also when the cluster has no majority. */
+  #write(args: Arguments, db: number, done: (reply: Reply) => void = () => {}, isRepeated = true): void {
+    const write: Call = new Call(this.#log, args, { db }, (reply) => {
+      const code = reply instanceof ReplyError ? reply.code : "";
+      if (isRepeated && (code === "CLUSTERDOWN" || code === "NOREPLICAS")) this.#retries.push(write);
+      else done(reply);
+    });
+    write.submit();
   }
 }
 

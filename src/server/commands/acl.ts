@@ -7,18 +7,12 @@ import { noSuchPassword, UserRules } from "../../engine/state/users/user-rules.t
 import { defaultRules, defaultUser } from "../../engine/state/users/users.ts";
 import { Arguments } from "../../protocol/arguments.ts";
 import { categories, categoriesOf } from "../../protocol/commands/categories.ts";
-import {
-  arityFits,
-  commandNamed,
-  commands,
-  findCommand,
-  findSubcommand,
-} from "../../protocol/commands/table.ts";
+import { arityFits, commands, findCommand, findSubcommand } from "../../protocol/commands/table.ts";
+import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
-import { carryOut } from "../carry-out.ts";
+import { type CallArgument, call, catchUp } from "../../replica/caller.ts";
 import type { ClientContext, LocalHandler, ServerContext } from "../context.ts";
 import { errorOf, integerAt, notAnInteger } from "./reading.ts";
-import { catchUp } from "./write-for-client.ts";
 
 /** ACL: the users of the cluster, and what they may do. */
 export const aclHandlers: Readonly<Record<string, LocalHandler>> = {
@@ -78,47 +72,45 @@ async function leavesDefaultUnchanged(client: ClientContext, rules: readonly str
   const { text } = trial;
   if (!rules.every((rule) => trial.apply(rule) === "" && trial.text === text)) return false;
   // Another member may have changed the user a moment ago.
-  return (await catchUp(client)) === "" && !access.isDefaultChanged;
+  return (await catchUp(client.server.replica)) === "" && !access.isDefaultChanged;
 }
 
-/** Writes a command to the log, and answers when it is applied here. `words` gives the command, or undefined if there is nothing to write, or rejects with the error. */
+/** Writes a command to the log, and answers when it is applied here. `command` gives the command, or undefined if there is nothing to write, or rejects with the error. */
 function changeUsers(
   { late, out, mayAnswerLater, server }: ClientContext,
-  words: () => Promise<Buffer[] | undefined>,
+  command: () => Promise<readonly CallArgument[] | undefined>,
 ): void {
   if (!mayAnswerLater) {
     out.error("ERR users cannot be changed inside of a transaction");
     return;
   }
-  let reply = "";
-  const work = words().then(async (all) => {
-    if (all === undefined) return;
-    reply = await carryOut(server.replica, commandNamed(`kvorum|${all[1]!.toString().toLowerCase()}`)!, all);
+  let reply: Reply = null;
+  const work = command().then(async (args) => {
+    if (args !== undefined) reply = await call(server.replica, args);
   });
   late.when(work, (failure) => {
     server.access.enforce();
     if (failure !== undefined) out.error(errorOf(failure));
-    else if (reply.startsWith("-")) out.error(reply.slice(1));
-    else if (reply.startsWith(":")) out.integer(Number(reply.slice(1)));
+    else if (reply instanceof ReplyError) out.error(reply.message);
+    else if (typeof reply === "number") out.integer(reply);
     else out.ok();
   });
 }
 
 /** Changes a user as ACL SETUSER does, for clients of another protocol. Rejects with KvorumError. */
 export async function changeUser(server: ServerContext, name: string, ...rules: string[]): Promise<void> {
-  await changeNow(server, "user", await wordsFor(server, name, rules));
+  await changeNow(server, await wordsFor(server, name, rules));
 }
 
 /** Removes a user as ACL DELUSER does. */
 export async function removeUser(server: ServerContext, name: string): Promise<void> {
-  const words = ["KVORUM", "DROPUSER", name].map((word) => Buffer.from(word, "latin1"));
-  await changeNow(server, "dropuser", words);
+  await changeNow(server, ["KVORUM", "DROPUSER", name]);
 }
 
-async function changeNow(server: ServerContext, kind: string, words: Buffer[]): Promise<void> {
-  const reply = await carryOut(server.replica, commandNamed(`kvorum|${kind}`)!, words);
+async function changeNow(server: ServerContext, args: readonly CallArgument[]): Promise<void> {
+  const reply = await call(server.replica, args);
   server.access.enforce();
-  if (reply.startsWith("-")) throw new KvorumError("ERR", reply.slice(1));
+  if (reply instanceof ReplyError) throw new KvorumError("ERR", reply.message);
 }
 
 /** The command that changes a user, with hashes in the place of passwords. Rejects if a rule is wrong. */
@@ -177,10 +169,7 @@ function joinSelectors(words: readonly string[]): string[] | string {
 function deleteUsers(client: ClientContext, args: Arguments): void {
   const names = textsFrom(args, 2);
   if (names.includes(defaultUser)) client.out.error("ERR The 'default' user cannot be removed");
-  else
-    changeUsers(client, async () =>
-      ["KVORUM", "DROPUSER", ...names].map((word) => Buffer.from(word, "latin1")),
-    );
+  else changeUsers(client, async () => ["KVORUM", "DROPUSER", ...names]);
 }
 
 /** ACL GETUSER name */

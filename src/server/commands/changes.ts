@@ -3,11 +3,11 @@ import { readRangeWords } from "../../engine/state/history/range-words.ts";
 import type { Timer } from "../../platform/clock.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
+import { catchUp } from "../../replica/caller.ts";
 import type { ChangeBatch, KeyRange, Watch, WatchEnd } from "../../watches/contract.ts";
 import { type Begun, endText, KeyWatches, writeChanges } from "../connection/key-watches.ts";
 import type { ClientContext, LocalHandler } from "../context.ts";
 import { integerAt, notAnInteger, syntaxError, timeoutProblem } from "./reading.ts";
-import { catchUp } from "./write-for-client.ts";
 
 /** CHANGES waits for changes of keys. WATCHKEYS has them pushed, until UNWATCHKEYS. */
 export const changesHandlers: Readonly<Record<string, LocalHandler>> = { changes, watchkeys, unwatchkeys };
@@ -158,7 +158,7 @@ function whenReached(
   if (since === undefined) begin(0);
   else if (since <= server.replica.store.revision) begin(since + 1);
   else
-    void catchUp(client).then((failure) => {
+    void catchUp(server.replica).then((failure) => {
       if (!late.isBlockedWith(blocked)) return;
       const now = server.replica.store.revision;
       if (since <= now) begin(since + 1);

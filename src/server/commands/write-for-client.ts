@@ -1,6 +1,5 @@
 import { encodeArguments } from "../../engine/executor/transaction.ts";
 import type { Command } from "../../protocol/commands/row.ts";
-import { commandNamed } from "../../protocol/commands/table.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import { ReplyDecoder } from "../../protocol/reply-decoder.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
@@ -15,14 +14,6 @@ import { isSeenByOthers } from "../pause.ts";
 export function writerFor({ server, state: { db }, request }: ClientContext): Write {
   return submitter(server, { ...request, db });
 }
-
-/** Resolves with "" once this member has applied every write that any member acknowledged before the call, or with an error. */
-export async function catchUp({ server, request }: ClientContext): Promise<string> {
-  const reply = await submitter(server, { ...request, readMode: "linearizable" })(cheapRead, []);
-  return reply instanceof ReplyError ? reply.message : "";
-}
-
-const cheapRead = commandNamed("dbsize")!;
 
 function submitter({ replica, pause, clock }: ServerContext, chosen: Request): Write {
   return (command, words) =>

@@ -1,32 +1,31 @@
-import { encodeArguments } from "../../engine/executor/transaction.ts";
-import { commandOf } from "../../protocol/commands/table.ts";
-import { ReplyWriter } from "../../protocol/reply-writer.ts";
-import { DONE, FULL, LATER, type Origin, type Replica } from "../../replica/contract.ts";
+import { assert } from "../../base/assert.ts";
+import { ReplyError } from "../../protocol/reply.ts";
+import { Call, encodeCall } from "../../replica/caller.ts";
+import { FULL, LATER, type Replica } from "../../replica/contract.ts";
 
 /**
- * Offers the evictor's commands to the replica, and knows how much memory is about to come and to go. A member's writes are applied
- * in their order, so the reply to such a command tells that the writes in front of it are applied:
+ * Submits the evictor's commands to the replica, and tracks how much memory the commands in flight will allocate and free. A member's
+ * writes are applied in order, so the reply to an eviction command confirms that all earlier writes are applied:
  *
- *     applied ◄─ write write EVICT write write write EVICT write write ◄─ offered
+ *     applied ◄─ write write EVICT write write write EVICT write write ◄─ submitted
  *                                                          └ unmarked ┘
  */
-export class EvictionLine implements Origin {
-  readonly out: ReplyWriter = new ReplyWriter();
-  readonly isGone = false;
-  /** Bytes of the writes behind the last command. The evictor adds to this. */
+export class EvictionQueue {
+  /** Bytes of the writes submitted after the last eviction command. The evictor adds to this. */
   unmarkedBytes = 0;
-  /** Bytes of the keys whose eviction is on its way. */
+  /** Bytes of the keys whose eviction is in flight. */
   goingBytes = 0;
-  /** The replica takes no command until it calls `drain`. */
+  /** The replica has no capacity for another command. `onProgress` is called when it has. */
   isFull = false;
   /** The result of the last command. "refused": a member of an older release cannot evict. "lost": the cluster has a fault. */
   outcome: "applied" | "refused" | "lost" = "applied";
   readonly #replica: Replica;
   readonly #onProgress: () => void;
-  readonly #offered: { readonly comingBytes: number; readonly goingBytes: number }[] = [];
+  #inFlight = 0;
+  /** Bytes of the writes that precede a command in flight. */
   #markedBytes = 0;
 
-  /** `onProgress` is called when a command is answered later, or the replica has room again. */
+  /** `onProgress` is called when a command in flight gets its reply, or the replica has capacity again. */
   constructor(replica: Replica, onProgress: () => void) {
     this.#replica = replica;
     this.#onProgress = onProgress;
@@ -38,56 +37,45 @@ export class EvictionLine implements Origin {
   }
 
   get isWaiting(): boolean {
-    return this.#offered.length > 0;
+    return this.#inFlight > 0;
   }
 
-  /** Offers a subcommand of KVORUM that frees about `goingBytes`. A full replica drops it. */
-  offer(name: "evict" | "used" | "forget", db: number, words: readonly Buffer[], goingBytes: number): void {
+  /** Submits a subcommand of KVORUM that frees about `goingBytes`. The command is dropped if the replica is full. */
+  offer(name: "evict" | "used" | "forget", db: number, args: readonly Buffer[], goingBytes: number): void {
     if (this.isFull) return;
-    const args = encodeArguments([Buffer.from("kvorum"), Buffer.from(name), ...words]);
-    const verdict = this.#replica.submit({
-      command: commandOf(args),
-      args,
-      db,
-      origin: this,
-      readMode: "linearizable",
-      readQuorum: 0,
-      readLagMs: 0,
-      writeQuorum: majority,
+    const comingBytes = this.unmarkedBytes;
+    let isInFlight = false;
+    const options = { db, writeQuorum: majority };
+    const call = new Call(this.#replica, encodeCall(["kvorum", name, ...args]), options, (reply) => {
+      const { trouble } = this.#replica;
+      // A failed disk refuses the client's write as well, and with a more accurate error than OOM.
+      const isLost = isInFlight || (trouble?.everything ?? trouble?.everyWrite) !== undefined;
+      if (reply instanceof ReplyError) this.outcome = isLost ? "lost" : "refused";
+      else this.outcome = "applied";
+      if (!isInFlight) return;
+      this.#account(-1, comingBytes, goingBytes);
+      this.#onProgress();
     });
+    call.onDrain = () => {
+      this.isFull = false;
+      this.#onProgress();
+    };
+    const verdict = call.submit();
     this.isFull = verdict === FULL;
-    // A failed disk refuses the client's write as well, and with a more accurate error than OOM.
-    if (verdict === DONE)
-      this.#readReply(this.#replica.trouble?.everyWrite === undefined ? "refused" : "lost");
-    if (verdict === LATER) {
+    isInFlight = verdict === LATER;
+    if (isInFlight) {
       if (this.outcome === "refused") this.outcome = "applied";
-      this.#offered.push({ comingBytes: this.unmarkedBytes, goingBytes });
-      this.#markedBytes += this.unmarkedBytes;
-      this.goingBytes += goingBytes;
+      this.#account(1, comingBytes, goingBytes);
     }
     if (!this.isFull) this.unmarkedBytes = 0;
   }
 
-  answered(): void {
-    const { comingBytes, goingBytes } = this.#offered.shift()!;
-    this.#markedBytes -= comingBytes;
-    this.goingBytes -= goingBytes;
-    this.#readReply("lost");
-    this.#onProgress();
-  }
-
-  drain(): void {
-    this.isFull = false;
-    this.#onProgress();
-  }
-
-  perform(): void {}
-
-  progressed(): void {}
-
-  #readReply(onError: "refused" | "lost"): void {
-    this.outcome = this.out.buffer.toString("latin1", 0, 1) === "-" ? onError : "applied";
-    this.out.truncate(0);
+  /** Adds a command to those in flight (`sign` 1), or removes it (-1). */
+  #account(sign: 1 | -1, comingBytes: number, goingBytes: number): void {
+    this.#inFlight += sign;
+    this.#markedBytes += sign * comingBytes;
+    this.goingBytes += sign * goingBytes;
+    assert(this.#inFlight > 0 || this.#markedBytes === 0, "no write is marked without a command in flight");
   }
 }
 

@@ -4,7 +4,7 @@ import type { Clock } from "../../platform/clock.ts";
 import type { Replica } from "../../replica/contract.ts";
 import type { Settings } from "../settings.ts";
 import type { MemoryBudget } from "./budget.ts";
-import { EvictionLine } from "./eviction-queue.ts";
+import { EvictionQueue } from "./eviction-queue.ts";
 
 /** The settings that decide how much memory there is, and which keys make room. */
 type MemorySettings = Pick<
@@ -42,7 +42,7 @@ export class Evictor {
   readonly #clock: Clock;
   readonly #settings: MemorySettings;
   readonly #budget: Budget;
-  readonly #line: EvictionLine;
+  readonly #queue: EvictionQueue;
   #held = new Set<Held>();
   /** Bytes of writes that are admitted before memory is added up again. */
   #creditBytes = 0;
@@ -61,7 +61,7 @@ export class Evictor {
     this.#clock = clock;
     this.#settings = settings;
     this.#budget = budget;
-    this.#line = new EvictionLine(replica, () => this.#goOnSoon());
+    this.#queue = new EvictionQueue(replica, () => this.#goOnSoon());
     this.#followSettings();
     settings.onChange = () => {
       this.#followSettings();
@@ -90,8 +90,8 @@ export class Evictor {
 
   /** Whether writes are refused because the data is over the limit and no key can be evicted. */
   get isFull(): boolean {
-    const line = this.#line;
-    const isStuck = (this.#isExhausted && line.goingBytes === 0) || line.outcome === "refused";
+    const queue = this.#queue;
+    const isStuck = (this.#isExhausted && queue.goingBytes === 0) || queue.outcome === "refused";
     return isStuck && this.#overBytes > 0;
   }
 
@@ -101,7 +101,7 @@ export class Evictor {
    */
   admits(requestBytes: number, isBounded: boolean): boolean {
     const bytes = requestBytes + recordOverheadBytes;
-    const line = this.#line;
+    const queue = this.#queue;
     if (bytes > this.#creditBytes || (!isBounded && this.#isFarOver)) {
       this.#makeRoom();
       if (this.isFull) {
@@ -112,7 +112,7 @@ export class Evictor {
       this.#goOnSoon();
     }
     this.#creditBytes -= bytes;
-    line.unmarkedBytes += bytes;
+    queue.unmarkedBytes += bytes;
     return true;
   }
 
@@ -132,12 +132,12 @@ export class Evictor {
     this.#backlogBytes = Math.max(0, Math.min(this.#backlogBytes, this.#overBytes));
     this.#tighten();
     if (status !== undefined && status.leaderId === undefined) return;
-    const line = this.#line;
+    const queue = this.#queue;
     // After a failure, an empty command finds out whether the log takes commands again.
-    const isInDoubt = line.outcome !== "applied";
-    if (line.isFull || (isInDoubt && line.isWaiting)) return;
+    const isInDoubt = queue.outcome !== "applied";
+    if (queue.isFull || (isInDoubt && queue.isWaiting)) return;
     const news = eviction.accesses.takeNews();
-    if (isInDoubt || (this.#members > 1 && news.length > 0)) line.offer("used", 0, [news], 0);
+    if (isInDoubt || (this.#members > 1 && news.length > 0)) queue.offer("used", 0, [news], 0);
     this.#goOn();
   }
 
@@ -162,7 +162,7 @@ export class Evictor {
   /** Evicts for the writes on their way and for some to come, and gives those their credit. */
   #makeRoom(): void {
     this.#shortenHistory();
-    const { comingBytes, goingBytes } = this.#line;
+    const { comingBytes, goingBytes } = this.#queue;
     const lackingBytes = this.#overBytes + Math.min(comingBytes, this.#windowBytes) - goingBytes;
     const freedBytes = lackingBytes > 0 ? this.#evict(lackingBytes) : 0;
     // While room is lacking, writes get half of what is freed.
@@ -173,14 +173,14 @@ export class Evictor {
   #shortenHistory(): void {
     if (this.#budget.overdueBytes === 0) return;
     for (const { db, revision } of this.#budget.overdueChanges())
-      this.#line.offer("forget", db, [Buffer.from(String(revision))], 0);
+      this.#queue.offer("forget", db, [Buffer.from(String(revision))], 0);
   }
 
   /** Does one short step towards freeing so many bytes. Returns the bytes of the keys that it has chosen. */
   #evict(bytes: number): number {
     const { eviction } = this.#replica;
     this.#isExhausted = false;
-    if (this.#line.isFull) return 0;
+    if (this.#queue.isFull) return 0;
     // A large collection is freed bit by bit. Evicting for its memory meanwhile would empty the cache.
     if (eviction.hasGarbage) eviction.tidy();
     if (eviction.hasGarbage) return 0;
@@ -188,7 +188,7 @@ export class Evictor {
     const wanted = Math.min(bytes + this.#windowBytes / 4, this.#windowBytes, stepBytesMax);
     const victims = eviction.choose(wanted, limits.evictedPerCommand);
     const scope = Buffer.from(eviction.policy?.isVolatile ? "VOLATILE" : "ALLKEYS");
-    for (const each of victims) this.#line.offer("evict", each.db, [scope, ...each.keys], each.bytes);
+    for (const each of victims) this.#queue.offer("evict", each.db, [scope, ...each.keys], each.bytes);
     const freedBytes = victims.reduce((sum, each) => sum + each.bytes, 0);
     this.#isExhausted = victims.length === 0 && eviction.isExhausted;
     this.#backlogBytes = Math.max(0, this.#backlogBytes - freedBytes / 2);
@@ -197,12 +197,12 @@ export class Evictor {
 
   /** Decides whether writes wait, behind one of `nextBytes` that is not offered yet. */
   #pace(nextBytes: number): void {
-    const line = this.#line;
-    if (line.unmarkedBytes > this.#windowBytes / 2) line.offer("used", 0, [Buffer.alloc(0)], 0);
-    const isEvicting = this.#isFarOver && (!this.#isExhausted || line.isWaiting);
-    const isBehind = line.isFull || line.comingBytes + nextBytes > this.#windowBytes || isEvicting;
+    const queue = this.#queue;
+    if (queue.unmarkedBytes > this.#windowBytes / 2) queue.offer("used", 0, [Buffer.alloc(0)], 0);
+    const isEvicting = this.#isFarOver && (!this.#isExhausted || queue.isWaiting);
+    const isBehind = queue.isFull || queue.comingBytes + nextBytes > this.#windowBytes || isEvicting;
     // While the log takes nothing, writes go on to get its error.
-    if (isBehind && line.outcome === "applied") this.isBehind = true;
+    if (isBehind && queue.outcome === "applied") this.isBehind = true;
     else this.#release();
   }
 
@@ -216,24 +216,24 @@ export class Evictor {
   /** Evicts a little in each turn while the data is over the limit, and lets writes go on that need not wait any more. */
   #goOn(): void {
     const { leads, trouble } = this.#replica;
-    const line = this.#line;
+    const queue = this.#queue;
     if (
       !this.isOn ||
-      line.outcome !== "applied" ||
+      queue.outcome !== "applied" ||
       (trouble?.everything ?? trouble?.everyWrite) !== undefined
     ) {
       this.#release();
       return;
     }
     // A small excess is left to the leader, or all members would evict for it.
-    const lackingBytes = this.#overBytes - line.goingBytes - (leads ? 0 : this.#windowBytes);
+    const lackingBytes = this.#overBytes - queue.goingBytes - (leads ? 0 : this.#windowBytes);
     const isAsked = leads || this.#held.size > 0;
-    if (isAsked && lackingBytes > 0 && line.goingBytes < this.#windowBytes && !line.isFull) {
+    if (isAsked && lackingBytes > 0 && queue.goingBytes < this.#windowBytes && !queue.isFull) {
       this.#shortenHistory();
       this.#evict(lackingBytes);
       if (!this.#isExhausted) this.#goOnSoon();
     }
-    if (isAsked || line.isWaiting) this.#pace(0);
+    if (isAsked || queue.isWaiting) this.#pace(0);
     else this.#release();
   }
 

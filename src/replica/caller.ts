@@ -1,0 +1,98 @@
+import { assert } from "../base/assert.ts";
+import { encodeArguments } from "../engine/executor/transaction.ts";
+import type { Arguments } from "../protocol/arguments.ts";
+import { commandOf } from "../protocol/commands/table.ts";
+import { type Reply, ReplyError } from "../protocol/reply.ts";
+import { REPLY, ReplyDecoder } from "../protocol/reply-decoder.ts";
+import { ReplyWriter } from "../protocol/reply-writer.ts";
+import { DONE, FULL, LATER, type Origin, type Replica, type Request, type Verdict } from "./contract.ts";
+
+/** Where a call is submitted: a replica, or something that applies further rules first. */
+export type CallTarget = Pick<Replica, "submit"> & Partial<Pick<Replica, "trouble">>;
+
+/** The defaults are database 0, a linearizable read, and the configured write quorum. */
+export type CallOptions = Partial<
+  Pick<Request, "db" | "readMode" | "readQuorum" | "readLagMs" | "writeQuorum">
+>;
+
+/** An argument of a command. A string has one character per byte (latin1). */
+export type CallArgument = string | number | Buffer;
+
+/**
+ * Executes a command that the node itself issues, such as `["KVORUM", "DROPUSER", name]`. Never rejects: an error reply resolves
+ * as a `ReplyError`. Bulk strings resolve as Buffers.
+ */
+export function call(
+  target: CallTarget,
+  args: readonly CallArgument[],
+  options: CallOptions = {},
+): Promise<Reply> {
+  return new Promise((resolve) => new Call(target, encodeCall(args), options, resolve).submit());
+}
+
+/**
+ * Resolves with "" once this member has applied every write that any member acknowledged before the call, or with the error of the
+ * linearizable read that proves it.
+ */
+export async function catchUp(target: CallTarget): Promise<string> {
+  const reply = await call(target, ["EXISTS", ""]);
+  return reply instanceof ReplyError ? reply.message : "";
+}
+
+export function encodeCall(args: readonly CallArgument[]): Arguments {
+  return encodeArguments(
+    args.map((arg) => (Buffer.isBuffer(arg) ? arg : Buffer.from(String(arg), "latin1"))),
+  );
+}
+
+/** The command that `call` submits. Use it directly when the reply or the verdict is needed in the same event loop iteration. */
+export class Call implements Origin {
+  readonly out: ReplyWriter = new ReplyWriter();
+  readonly isGone = false;
+  isWaiting = false;
+  /** Called when the target has capacity again after the verdict FULL. By default, submits the command again. */
+  onDrain: () => void = () => this.submit();
+  readonly #target: CallTarget;
+  readonly #request: Request;
+  readonly #onReply: (reply: Reply) => void;
+
+  /** `onReply` is called within `submit` if the verdict is DONE. The command may be submitted again after its reply. */
+  constructor(target: CallTarget, args: Arguments, options: CallOptions, onReply: (reply: Reply) => void) {
+    const { db = 0, readMode = "linearizable", readQuorum = 0, readLagMs = 0, writeQuorum = 0 } = options;
+    const command = commandOf(args);
+    this.#target = target;
+    this.#request = { command, args, db, origin: this, readMode, readQuorum, readLagMs, writeQuorum };
+    this.#onReply = onReply;
+  }
+
+  submit(): Verdict {
+    assert(!this.isWaiting, "a call is in flight at most once");
+    const { trouble } = this.#target;
+    const error = trouble?.everything ?? (this.#request.command.isWrite ? trouble?.everyWrite : undefined);
+    if (error !== undefined) {
+      this.#onReply(new ReplyError(error));
+      return DONE;
+    }
+    const verdict = this.#target.submit(this.#request);
+    if (verdict === LATER) this.isWaiting = true;
+    else if (verdict !== FULL) this.answered();
+    return verdict;
+  }
+
+  answered(): void {
+    this.isWaiting = false;
+    const decoder = new ReplyDecoder("bytes");
+    decoder.push(this.out.buffer, this.out.length);
+    assert(decoder.next() === REPLY, "the replica writes one complete reply");
+    this.out.truncate(0);
+    this.#onReply(decoder.value);
+  }
+
+  drain(): void {
+    this.onDrain();
+  }
+
+  perform(): void {}
+
+  progressed(): void {}
+}

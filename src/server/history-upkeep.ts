@@ -1,0 +1,37 @@
+import { ReplyError } from "../protocol/reply.ts";
+import { Call, type CallArgument, encodeCall } from "../replica/caller.ts";
+import { DONE, type Replica } from "../replica/contract.ts";
+import type { Forgetting } from "../watches/history-limit.ts";
+
+/**
+ * Writes the commands that start and trim the change history of a database. Callers ask again on every tick until the command has
+ * taken effect, so a request is ignored while an earlier one is in flight.
+ */
+export class HistoryUpkeep {
+  readonly #replica: Replica;
+  #inFlight = 0;
+
+  constructor(replica: Replica) {
+    this.#replica = replica;
+  }
+
+  /** Starts the history of `db`. Returns the error if the replica refuses at once, otherwise "". */
+  keep(db: number): string {
+    return this.#inFlight > 0 ? "" : this.#submit(db, ["etcd", "keep", ""]);
+  }
+
+  trim(overdue: readonly Forgetting[]): void {
+    if (this.#inFlight > 0) return;
+    for (const { db, revision } of overdue) this.#submit(db, ["kvorum", "forget", revision]);
+  }
+
+  #submit(db: number, args: readonly CallArgument[]): string {
+    let error = "";
+    this.#inFlight++;
+    const call = new Call(this.#replica, encodeCall(args), { db }, (reply) => {
+      this.#inFlight--;
+      if (reply instanceof ReplyError) error = reply.message;
+    });
+    return call.submit() === DONE ? error : "";
+  }
+}
