@@ -93,9 +93,20 @@ export class Follower implements RoleState {
     const isLeadersEntry =
       commitIndex <= this.#acknowledgedIndex || raft.log.termOf(commitIndex) === raft.term;
     if (isLeadersEntry) raft.log.commitTo(commitIndex);
+    else if (commitIndex > raft.log.commitIndex) this.#requestProbe(from, commitIndex);
     raft.send({ type: "heartbeatReply", from: raft.id, to: from, term: raft.term, round });
     const request = raft.forwardedReads.unanswered;
     if (request !== undefined) this.#ask(request);
+  }
+
+  /**
+   * Makes the leader check this log by rejecting the entry after `countedIndex`. An idle leader that counts all of its entries for
+   * this member sends only heartbeats, which neither confirm those entries nor reveal that they are lost.
+   */
+  #requestProbe(to: NodeId, countedIndex: LogIndex): void {
+    const { id, term, log } = this.#raft;
+    const conflict = { index: log.commitIndex, term: log.termOf(log.commitIndex) ?? 0 };
+    this.#raft.send({ type: "appendReply", from: id, to, term, index: countedIndex + 1, conflict });
   }
 
   #installSnapshot({ from, snapshot }: InstallSnapshot): void {

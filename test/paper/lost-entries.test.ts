@@ -1,5 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { defaultConfig } from "../../src/raft/config.ts";
+import { Progress } from "../../src/raft/progress.ts";
 import { Cluster } from "../raft/cluster.ts";
 import { say } from "../raft/say.ts";
 
@@ -12,6 +14,17 @@ test("entries that a leader had replaced, and that a lost write brought back, ar
   cluster.hand(say("n1", "n2", 2).append("3/2"));
   assert.deepEqual(cluster.member("n2").disk.hardState.lostEntries, { term: 2, leaderId: "n1" });
   assert.equal(cluster.node("n2").term, 3);
+});
+
+test("an idle leader replaces entries that a lost write brought back, without a new proposal", () => {
+  const cluster = new Cluster({ voters: 3, logs: { n2: [1, 1, 1] } });
+  const replies = cluster.hand(say("n1", "n2", 2).heartbeat({ commitIndex: 3 }));
+  const refusal = replies.find((reply) => reply.type === "appendReply");
+  assert.ok(refusal?.conflict !== undefined, "the member asks for a probe");
+  const progress = new Progress("n2", 4, 0, defaultConfig);
+  progress.acknowledged(3, 1);
+  progress.refused(refusal.index, refusal.conflict.index);
+  assert.deepEqual([progress.state, progress.next], ["probe", 4]);
 });
 
 const candidates = [

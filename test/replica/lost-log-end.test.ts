@@ -30,12 +30,13 @@ function loseLogFrom(cluster: ClusterRun, id: string, value: string, damage: Dam
   disk.put(path, damage(bytes, bytes.indexOf(value)));
 }
 
-for (const [name, damage, writes] of [
-  ["is truncated", truncate, 20],
-  ["ends in zeros before the commit index", zero, 2],
-  ["ends in zeros after the commit index", zero, 20],
+for (const [name, damage, writes, role] of [
+  ["is truncated", truncate, 20, "leader"],
+  ["ends in zeros before the commit index", zero, 2, "leader"],
+  ["ends in zeros after the commit index", zero, 20, "leader"],
+  ["ends in zeros after the commit index", zero, 20, "follower"],
 ] as const)
-  test(`a member whose log ${name} does not apply entries that a leader had replaced`, async (t) => {
+  test(`a ${role} whose log ${name} does not apply entries that a leader had replaced`, async (t) => {
     const { cluster, leader: id, others } = await startCluster(t, ids);
     const { member } = cluster.nodes.get(id)!.durable;
     const committed = member.appliedIndex;
@@ -51,9 +52,13 @@ for (const [name, damage, writes] of [
     // An election saves the commit index.
     const { appliedIndex, status } = member;
     const { term } = status!;
-    await next.durable.member.transferLeadership();
+    const third = others.find((other) => cluster.nodes.get(other) !== next);
+    await cluster.settled();
+    await next.durable.member.transferLeadership(role === "leader" ? id : third);
     await cluster.leader();
     await until(() => member.status!.term > term && member.appliedIndex > appliedIndex);
+    // An idle leader sends only heartbeats, which must be enough to reveal the loss.
+    await cluster.settled();
 
     cluster.loses = () => true;
     loseLogFrom(cluster, id, `uncommitted ${writes};`, damage);
