@@ -109,7 +109,7 @@ export class NodeConnection implements Origin {
     const call = this.#taken[0] ?? this.#line[0]!;
     this.#watched = call.watches.map((key) => {
       const bytes = Buffer.from(key, "latin1");
-      return { db: 0, key: bytes, revision: this.#replica.revisionOf(0, bytes) };
+      return { db: 0, key: bytes, revision: this.#replica.store.revisionOf(0, bytes) };
     });
     this.out.ok();
   }

@@ -95,7 +95,7 @@ export class EtcdServer implements CallHost {
       changes,
       hasPeerTls,
     });
-    this.#firstRanges = new FirstRanges(server.replica.changes, server.watches);
+    this.#firstRanges = new FirstRanges(server.replica.store.history, server.watches);
     this.#gateway = new Gateway(this, pagesOf(server));
     this.#looks = server.clock.every(lookMs, () => this.#look());
     this.#look();
@@ -142,7 +142,7 @@ export class EtcdServer implements CallHost {
     this.#stats.began(path);
     const rights = this.#services.auth.check(client, pass);
     pass.rights = rights;
-    pass.checkedAt = this.#server.replica.users.changes;
+    pass.checkedAt = this.#server.replica.store.users.changes;
     const method = rights === undefined ? found : limited(found, rights);
     if (!this.#keepsHistory && !client.isStranger) this.#keepHistory();
     if (needsLeader && standingOf(this.#server)?.leader === undefined) throw noLeader;
@@ -156,7 +156,7 @@ export class EtcdServer implements CallHost {
 
   review(call: Call): void {
     const { pass } = call;
-    const { changes } = this.#server.replica.users;
+    const { changes } = this.#server.replica.store.users;
     if (pass.checkedAt === changes || call.isOver) return;
     pass.checkedAt = changes;
     try {
@@ -234,7 +234,7 @@ export class EtcdServer implements CallHost {
   #look(): void {
     this.answers.identify(identityOf(this.#server, standingOf(this.#server)));
     this.#guard.enforce();
-    const { changes } = this.#server.replica.users;
+    const { changes } = this.#server.replica.store.users;
     if (changes !== this.#reviewedAt) for (const call of this.longCalls) this.review(call);
     this.#reviewedAt = changes;
   }

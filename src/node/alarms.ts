@@ -43,7 +43,8 @@ export class LocalAlarms {
     const { maxmemoryBytes, maxmemoryPolicy } = settings;
     if (maxmemoryBytes === 0) return undefined;
     // Memory that deleted keys have freed is still allocated, but new keys can use it.
-    const isNearlyFull = budget.countedBytes - replica.eviction.looseBytes > nearlyFull * maxmemoryBytes;
+    const isNearlyFull =
+      budget.countedBytes - replica.store.eviction.looseBytes > nearlyFull * maxmemoryBytes;
     const advice = "Raise maxmemory on all members, or delete keys.";
     if (clock.monotonicMs() - this.#lastOomMs < oomAlarmMs && (isNearlyFull || budget.roomBytes() < 0)) {
       const detail = `Writes were refused with OOM in the last minute (maxmemory-policy ${maxmemoryPolicy}). ${advice}`;
@@ -56,7 +57,7 @@ export class LocalAlarms {
 }
 
 function hasEvictionCandidates({ replica }: ServerContext): boolean {
-  if (replica.eviction.policy?.isVolatile !== true) return true;
+  if (replica.store.eviction.policy?.isVolatile !== true) return true;
   for (let db = 0; db < limits.databases; db++) if (replica.store.keyspace(db).expires > 0) return true;
   return false;
 }

@@ -20,6 +20,7 @@ import type { NodeConfig } from "./config.ts";
 import { DefaultUser } from "./default-user.ts";
 import { HealthMonitor } from "./health-monitor.ts";
 import { type OpenPorts, Place } from "./place.ts";
+import { type PublicReplica, publicReplica } from "./public-replica.ts";
 import { ScheduledBackups } from "./scheduled-backups.ts";
 import { logScripts } from "./script-log.ts";
 import { checkStack } from "./stack-check.ts";
@@ -29,7 +30,7 @@ import { WriteTraces } from "./write-traces.ts";
 export interface Node {
   /** HOST:PORT where clients reach the node. */
   readonly address: string;
-  readonly replica: Replica;
+  readonly replica: PublicReplica;
   /**
    * Resolves with true once the node serves clients, or with false if it was stopped before. Rejects with a KvorumError if its
    * data is damaged; the node has stopped then.
@@ -68,7 +69,7 @@ export async function startNode(
   const opened = config.memory
     ? inMemory(platform, logger)
     : durable(config, logger, { ...platform, ...tls?.members }, health, (ending) => void stop(false, ending));
-  const store = await Promise.resolve(opened)
+  const storage = await Promise.resolve(opened)
     .catch((error: unknown) => {
       tls?.close();
       throw error;
@@ -76,16 +77,16 @@ export async function startNode(
     .finally(() => opening.cancel());
   const backups =
     config.backups &&
-    new ScheduledBackups(config.backups, { ...platform, logger, replica: store.member, nodeId: config.id });
+    new ScheduledBackups(config.backups, { ...platform, logger, replica: storage.member, nodeId: config.id });
   const server = new Server(
     {
-      replica: store.member,
+      replica: storage.member,
       clock: platform.clock,
       net: tls?.net ?? platform.net,
       logger,
-      relay: store.network,
+      relay: storage.network,
       nodeId: config.id,
-      clusterId: store.clusterId,
+      clusterId: storage.clusterId,
       writeQuorum: config.writeQuorum,
       runId: platform.random.bytes(20).toString("hex"),
       process: platform.process,
@@ -102,7 +103,7 @@ export async function startNode(
     config.etcdListen &&
     new EtcdServer(server, platform.random, {
       secret: config.place.secret,
-      changes: store.changes,
+      changes: storage.changes,
       hasPeerTls: config.tls?.cluster === "yes",
     });
   const http = config.httpListen && new HttpServer(server);
@@ -111,14 +112,14 @@ export async function startNode(
     new SentinelServer(server, {
       name: config.sentinelName,
       electionTimeoutMs: config.electionTimeoutMs,
-      isUp: store.reaches,
+      isUp: storage.reaches,
     });
   try {
     await server.listen(config.host, config.port);
     await http?.listen(config.httpListen!, config.httpAnnounce);
     if (etcd !== undefined) await etcd.listen(config.etcdListen!, config.etcdAnnounce);
     if (sentinel !== undefined) await sentinel.listen(config.sentinelListen!, config.sentinelAnnounce);
-    await store.listen(server.port, {
+    await storage.listen(server.port, {
       etcd: etcd?.address,
       sentinel: sentinel?.address,
       http: http?.address,
@@ -129,11 +130,11 @@ export async function startNode(
     await sentinel?.close();
     await backups?.close();
     await server.close();
-    await store.close(false);
+    await storage.close(false);
     tls?.close();
     throw error;
   }
-  health.start(server, store.network);
+  health.start(server, storage.network);
   let isStopping = false;
   async function stop(saves: boolean, ending?: Ending): Promise<void> {
     if (isStopping) {
@@ -146,12 +147,12 @@ export async function startNode(
     const awake = stayAwake();
     try {
       health.close();
-      if (ending === undefined) await store.handOver();
+      if (ending === undefined) await storage.handOver();
       await etcd?.close();
       await sentinel?.close();
       await backups?.close();
       await server.close();
-      await store.close(saves);
+      await storage.close(saves);
       // The last one: a node that stops says so until it has.
       await http?.close();
       tls?.close();
@@ -160,7 +161,7 @@ export async function startNode(
     }
     stopped.resolve(ending);
   }
-  const ready = store.start().then(
+  const ready = storage.start().then(
     async () => {
       const defaultUser = new DefaultUser(server, () => isStopping);
       if (config.resetsDefaultUser) await defaultUser.reset();
@@ -174,11 +175,17 @@ export async function startNode(
     },
   );
   const { address } = server;
-  return { address, replica: store.member, ready, stopped: stopped.promise, stop: () => stop(true) };
+  return {
+    address,
+    replica: publicReplica(storage.member),
+    ready,
+    stopped: stopped.promise,
+    stop: () => stop(true),
+  };
 }
 
 /** The data of a node: in memory, or with a data directory. */
-interface Store {
+interface Storage {
   readonly member: Replica;
   readonly network: PeerNetwork | undefined;
   /** Id of the cluster; "" if there is none, or it is not known yet. */
@@ -198,7 +205,7 @@ interface Store {
 /** Where clients of other protocols connect, if this node serves them. */
 type OtherPorts = Pick<OpenPorts, "etcd" | "sentinel" | "http">;
 
-function inMemory({ random, clock }: Platform, logger: Logger): Store {
+function inMemory({ random, clock }: Platform, logger: Logger): Storage {
   const hashKey = [random.uint32() | 0, random.uint32() | 0] as const;
   const engine = new Engine(hashKey);
   logScripts(engine, logger);
@@ -219,7 +226,7 @@ async function durable(
   platform: Platform,
   health: HealthMonitor,
   endedBy: (ending: Ending) => void,
-): Promise<Store> {
+): Promise<Storage> {
   const { listed, join } = config.place;
   const { disk, clock, random } = platform;
   const directory = await DataDirectory.open({

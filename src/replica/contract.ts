@@ -32,29 +32,11 @@ export interface Replica {
    */
   submit(request: Request): Verdict;
 
-  /** The revision that last modified a key in the state applied here; 0: there is no such key. WATCH remembers it. */
-  revisionOf(db: number, key: Buffer): number;
-
-  /** The figures of INFO and MEMORY about the store. */
-  readonly store: StoreView;
-
-  /** Chooses keys to remove when memory is full, and knows which ones are used. */
-  readonly eviction: Eviction;
+  /** The data that this node has applied. */
+  readonly store: Store;
 
   /** Clients whose commands wait for a key. */
   readonly waiting: WaitingCommands;
-
-  /** Tells what becomes of keys while it happens, for notices and for client-side caching. */
-  readonly events: Changes;
-
-  /** Reads which keys have changed, for watches. */
-  readonly changes: ChangeReader;
-
-  /** The users of the cluster. */
-  readonly users: Users;
-
-  /** Memory is used up: commands that may need more are refused with OOM. */
-  readonly isFull: boolean;
 
   /** Why commands cannot be taken at the moment; undefined where all can. */
   readonly trouble: Trouble | undefined;
@@ -268,8 +250,21 @@ export interface HeldSnapshot {
   release(): Promise<void>;
 }
 
-/** Figures about the store. Reading them changes nothing. */
-export interface StoreView {
+/** The data that this node has applied, and its metrics. Nothing here changes replicated state: writes go through `submit`. */
+export interface Store {
+  /** Tracks which keys are used, and chooses the keys to evict when memory is full. */
+  readonly eviction: Eviction;
+  /** Emits key events as they happen, for keyspace notifications and client-side caching. */
+  readonly events: Changes;
+  /** Reads past changes of keys by revision, for watches. */
+  readonly history: ChangeReader;
+  /** The ACL users of the cluster. */
+  readonly users: Users;
+  /** Whether memory is exhausted. Commands that may need more are then rejected with OOM. */
+  readonly isFull: boolean;
+  /** Returns the revision that last modified a key, or 0 if the key does not exist. WATCH remembers it. */
+  revisionOf(db: number, key: Buffer): number;
+
   keyspace(db: number): KeyspaceView;
   /** Memory of all records and tables, as the operating system counts it. */
   readonly residentBytes: number;

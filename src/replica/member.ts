@@ -2,11 +2,7 @@ import { assert } from "../base/assert.ts";
 import type { KvorumError } from "../base/errors.ts";
 import type { Histogram } from "../base/histogram.ts";
 import type { Engine } from "../engine/engine.ts";
-import type { Eviction } from "../engine/eviction/eviction.ts";
 import { routedScript } from "../engine/scripts/route.ts";
-import type { Changes } from "../engine/state/changes.ts";
-import { ChangeReader } from "../engine/state/history/change-reader.ts";
-import type { Users } from "../engine/state/users/users.ts";
 import type { SkippedCommand } from "../log/directory/skipped-commands.ts";
 import type { Wal } from "../log/wal/wal.ts";
 import type { PeerMessage } from "../peers/message.ts";
@@ -28,7 +24,6 @@ import {
   type Persistence,
   type Replica,
   type Request,
-  type StoreView,
   type Trouble,
   type Verdict,
   type WriteTracer,
@@ -38,7 +33,7 @@ import { Holders, noRound } from "./members/holders.ts";
 import { type Lag, LagHistory } from "./members/lag.ts";
 import { Quorums } from "./read/quorums.ts";
 import { Reads } from "./read/reads.ts";
-import { EngineView } from "./store-view.ts";
+import { EngineStore } from "./store.ts";
 import { notApplied, unknownInTime } from "./trouble.ts";
 import { KeptReplies } from "./waiting/kept-replies.ts";
 import { pagesPerWait, WaitingClients } from "./waiting/waiting-clients.ts";
@@ -79,13 +74,8 @@ export interface MemberOptions {
  *       └─ reads: at once if their mode allows that
  */
 export class Member implements Replica, Administration, ConsensusHost {
-  readonly store: StoreView;
-  readonly eviction: Eviction;
-  readonly changes: ChangeReader;
-  readonly events: Changes;
+  readonly store: EngineStore;
   readonly waiting: WaitingClients;
-  readonly users: Users;
-  isFull = false;
   persistence: Persistence | undefined;
 
   readonly writeTimes: Histogram;
@@ -122,10 +112,6 @@ export class Member implements Replica, Administration, ConsensusHost {
 
   constructor(engine: Engine, clock: Clock, options: MemberOptions) {
     this.#engine = engine;
-    this.eviction = engine.eviction;
-    this.changes = new ChangeReader(engine);
-    this.users = engine.users;
-    this.events = engine.changes;
     this.#clock = clock;
     this.#options = options;
     const time = new ClusterTime(clock, engine, false);
@@ -199,7 +185,7 @@ export class Member implements Replica, Administration, ConsensusHost {
       consensus: () => this.#consensus!,
       applied: () => this.#loop.applied,
     });
-    this.store = new EngineView(engine, () => this.#reads.learnTime());
+    this.store = new EngineStore(engine);
     this.#ticks = clock.every(tickMs, () => this.#tick());
   }
 
@@ -362,10 +348,6 @@ export class Member implements Replica, Administration, ConsensusHost {
     return isWrite ? this.#writes.submit(request) : this.#reads.submit(request);
   }
 
-  revisionOf(db: number, key: Buffer): number {
-    return this.#engine.revisionOf(db, key);
-  }
-
   async close(): Promise<void> {
     if (!this.#queue.isAtRest) {
       await new Promise<void>((resolve) => {
@@ -491,7 +473,7 @@ export class Member implements Replica, Administration, ConsensusHost {
   // The loop
 
   #tick(): void {
-    this.isFull = this.#engine.isAlmostFull;
+    this.store.tick();
     const consensus = this.#consensus;
     consensus?.tick();
     if (this.#log !== undefined)

@@ -1,10 +1,6 @@
 import { limits } from "../base/limits.ts";
 import type { Engine } from "../engine/engine.ts";
-import type { Eviction } from "../engine/eviction/eviction.ts";
 import { applyTransaction } from "../engine/executor/transaction.ts";
-import type { Changes } from "../engine/state/changes.ts";
-import { ChangeReader } from "../engine/state/history/change-reader.ts";
-import type { Users } from "../engine/state/users/users.ts";
 import { engineVersionMax } from "../engine/version.ts";
 import type { Clock, Timer } from "../platform/clock.ts";
 import type { Arguments } from "../protocol/arguments.ts";
@@ -18,11 +14,10 @@ import {
   type Origin,
   type Replica,
   type Request,
-  type StoreView,
   type Verdict,
 } from "./contract.ts";
 import { LongReads } from "./read/long-reads.ts";
-import { EngineView } from "./store-view.ts";
+import { EngineStore } from "./store.ts";
 import { WaitingClients } from "./waiting/waiting-clients.ts";
 import { outOfMemory, tickMs } from "./words.ts";
 import { WriteInSlices } from "./write/write-in-slices.ts";
@@ -32,13 +27,8 @@ import { WriteInSlices } from "./write/write-in-slices.ts";
  * Without a log no other member can join.
  */
 export class MemoryReplica implements Replica {
-  readonly store: StoreView;
-  readonly eviction: Eviction;
-  readonly changes: ChangeReader;
-  readonly events: Changes;
+  readonly store: EngineStore;
   readonly waiting: WaitingClients;
-  readonly users: Users;
-  isFull = false;
   readonly trouble = undefined;
   readonly persistence = undefined;
   readonly writeTimes = undefined;
@@ -57,10 +47,6 @@ export class MemoryReplica implements Replica {
 
   constructor(engine: Engine, clock: Clock) {
     this.#engine = engine;
-    this.eviction = engine.eviction;
-    this.changes = new ChangeReader(engine);
-    this.users = engine.users;
-    this.events = engine.changes;
     this.#clock = clock;
     engine.raiseVersion(engineVersionMax);
     this.#time = new ClusterTime(clock, engine, true);
@@ -72,7 +58,7 @@ export class MemoryReplica implements Replica {
       clock,
       offer: (args, db, origin) => this.#offer(args, db, origin),
     });
-    this.store = new EngineView(engine, () => this.#learnTime());
+    this.store = new EngineStore(engine, () => this.#learnTime());
     this.#ticks = clock.every(tickMs, () => this.#tick());
   }
 
@@ -139,11 +125,6 @@ export class MemoryReplica implements Replica {
     return this.#longWrite.later(origin);
   }
 
-  revisionOf(db: number, key: Buffer): number {
-    this.#learnTime();
-    return this.#engine.revisionOf(db, key);
-  }
-
   /** Counts no holders, since there are no other members. */
   countHolders(heard: (others: number) => void): Count {
     heard(0);
@@ -168,7 +149,7 @@ export class MemoryReplica implements Replica {
   }
 
   #tick(): void {
-    this.isFull = this.#engine.isAlmostFull;
+    this.store.tick();
     if (!this.#isOpen || this.#longWrite.isUnderWay) return;
     this.#engine.tidy();
     this.waiting.tick();

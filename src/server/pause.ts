@@ -1,7 +1,7 @@
 import type { Clock, Timer } from "../platform/clock.ts";
 import type { Arguments } from "../protocol/arguments.ts";
 import type { Command } from "../protocol/commands/row.ts";
-import type { StoreView } from "../replica/contract.ts";
+import type { Store } from "../replica/contract.ts";
 
 /** What a pause holds up: everything, or only what may write. */
 type PauseKind = "all" | "write";
@@ -74,7 +74,7 @@ export class Pause {
 const timerMsMax = 2 ** 31 - 1;
 
 /** Whether other clients may see what a command does. A script that is only loaded changes no key, and Redis lets it pass. */
-export function isSeenByOthers(store: StoreView, command: Command, args: Arguments): boolean {
+export function isSeenByOthers(store: Store, command: Command, args: Arguments): boolean {
   const { fullName, isWrite, publishes, pausesAsWrite } = command;
   if (fullName === "script|load" || store.isReadOnlyScript(command, args)) return false;
   return isWrite || publishes !== undefined || pausesAsWrite === true;

@@ -105,7 +105,7 @@ export class Server implements ServerContext {
     this.stats = new Stats(parts.clock);
     this.budget = new MemoryBudget(this.replica, this.settings, this.stats);
     this.evictor = new Evictor(this.replica, this.clock, this.settings, this.budget);
-    this.replica.eviction.servesEtcd = () =>
+    this.replica.store.eviction.servesEtcd = () =>
       this.stats.etcd !== undefined ||
       (standingOf(this)?.members ?? []).some(({ etcd }) => etcd !== undefined);
     this.#history = new HistoryUpkeep(this.replica);
@@ -114,7 +114,7 @@ export class Server implements ServerContext {
       this.replica.trouble?.everything === undefined &&
       (this.replica.leads || this.replica.status?.leaderId !== undefined);
     this.watches = new WatchHub({
-      reader: this.replica.changes,
+      reader: this.replica.store.history,
       clock: parts.clock,
       keep: (db) => this.#history.keep(db),
       hasLeader,
@@ -122,11 +122,11 @@ export class Server implements ServerContext {
     });
     this.messages = new MessageHub({
       ...parts,
-      events: this.replica.events,
+      events: this.replica.store.events,
       isLoading: () => this.replica.trouble?.everything !== undefined,
     });
     this.tracking = new Tracking({
-      events: this.replica.events,
+      events: this.replica.store.events,
       clock: parts.clock,
       hasLeader,
       keysMax: () => this.settings.trackedKeysMax,
@@ -266,7 +266,7 @@ export class Server implements ServerContext {
   /** Whether memory is over maxmemory, so that a command that may take more is refused. A cache makes room for it instead. */
   isOverMemory(command: Command, args: Arguments): boolean {
     const { maxmemoryBytes } = this.settings;
-    if (this.replica.isFull) return true;
+    if (this.replica.store.isFull) return true;
     if (maxmemoryBytes === 0) return false;
     if (this.evictor.isOn) return !this.evictor.admits(args.to - args.from, growsWithRequest(command));
     if (this.evictor.awaitsLeader) return false;

@@ -100,7 +100,7 @@ test("a restored node goes on: its writes survive, and its revisions and time ar
   const run = await DurableRun.start(disk, { clock });
   assert.ok(run.engine.now >= before.timeMs);
   await run.client().call("SET", "new", "1");
-  assert.equal(run.durable.member.revisionOf(0, Buffer.from("new")), meta.revision + 1);
+  assert.equal(run.durable.member.store.revisionOf(0, Buffer.from("new")), meta.revision + 1);
   assert.ok(run.engine.now >= before.timeMs, "time does not follow a clock that is behind");
   const again = await DurableRun.start(disk.crash("all-lost"));
   run.die();

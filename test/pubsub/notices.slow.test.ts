@@ -92,7 +92,7 @@ for (const classes of ["KEA", "KEAnm", "Kg$n", "Elshz"])
 
 test("a member tells events only while somebody can hear them", async () => {
   await using node = await LiveServer.start({ notifyClasses: "KEA" });
-  const { events } = node.server.replica;
+  const { events } = node.server.replica.store;
   using client = await RawClient.connect(node.port);
   await client.call("hello", 3);
   for (const words of [

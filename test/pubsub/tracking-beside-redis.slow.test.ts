@@ -46,13 +46,13 @@ test("clients forget everything when other data takes the place of all keys", as
   await writer.call("swapdb", 0, 1);
   assert.deepEqual(await client.reply(), ["invalidate", null]);
   // The member has installed a snapshot of its leader.
-  node.server.replica.events.replaced(100);
+  node.server.replica.store.events.replaced(100);
   assert.deepEqual(await client.reply(), ["invalidate", null]);
   await client.call("get", "k");
   await client.call("reset");
   await writer.call("set", "k", "2");
   assert.equal(await client.call("ping"), "PONG");
-  assert.equal(node.server.replica.events.isHeard, false);
+  assert.equal(node.server.replica.store.events.isHeard, false);
 });
 
 test("beyond its bound, the table of keys tells clients to drop the oldest", async () => {

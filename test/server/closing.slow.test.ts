@@ -62,14 +62,8 @@ test("whoever waits for a reply is not idle", async () => {
   const conversation = new Conversation(
     (replica) => ({
       submit: () => LATER,
-      revisionOf: () => 0,
       store: replica.store,
-      eviction: replica.eviction,
-      changes: replica.changes,
-      events: replica.events,
       waiting: replica.waiting,
-      users: replica.users,
-      isFull: false,
       trouble: undefined,
       persistence: undefined,
       status: undefined,

@@ -131,7 +131,7 @@ test("a user with limited rights has only the sessions that it has opened", asyn
     [await joe.call("SESSION", "CLOSE", own), await joe.call("SESSION", "CLOSE", own)],
     [1, 0],
   );
-  assert.equal(live.server.replica.users.sessionOwners.find(Number(own)), undefined);
+  assert.equal(live.server.replica.store.users.sessionOwners.find(Number(own)), undefined);
 });
 
 test("the text protocol takes the name of a user in front of the password", async () => {

@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { commands } from "../../src/protocol/commands/table.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
-import type { Replica } from "../../src/replica/contract.ts";
 import { redis, startRedis } from "../support/redis-server.ts";
 import { Conversation, late, local, type MakeReplica } from "./conversation.ts";
 import { LiveServer } from "./live-server.ts";
@@ -124,9 +123,9 @@ for (const [name, makeReplica] of [
   });
 }
 
-/** The same replica, with some of its properties changed. */
-function changed(replica: Replica, changes: Partial<Replica>): Replica {
-  return new Proxy(replica, {
+/** The same object, with some of its properties changed. */
+function changed<T extends object>(original: T, changes: Partial<T>): T {
+  return new Proxy(original, {
     get(target, name) {
       if (name in changes) return Reflect.get(changes, name);
       const found: unknown = Reflect.get(target, name, target);
@@ -136,7 +135,9 @@ function changed(replica: Replica, changes: Partial<Replica>): Replica {
 }
 
 test("a replica without room refuses what may grow, whatever maxmemory is", async () => {
-  await using live = await LiveServer.start({}, (replica) => changed(replica, { isFull: true }));
+  await using live = await LiveServer.start({}, (replica) =>
+    changed(replica, { store: changed(replica.store, { isFull: true }) }),
+  );
   using client = await RawClient.connect(live.port);
   assert.equal(await client.call("SET", "k", "1"), oom);
   assert.deepEqual([await client.call("GET", "k"), await client.call("DEL", "k")], [null, 0]);

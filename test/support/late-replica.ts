@@ -14,7 +14,7 @@ import {
   type Persistence,
   type Replica,
   type Request,
-  type StoreView,
+  type Store,
   type Trouble,
   type Verdict,
   type WaitingCommands,
@@ -51,20 +51,8 @@ export class LateReplica implements Replica {
     this.#lateness = lateness;
   }
 
-  get store(): StoreView {
+  get store(): Store {
     return this.#inner.store;
-  }
-
-  get eviction(): Replica["eviction"] {
-    return this.#inner.eviction;
-  }
-
-  get events(): Replica["events"] {
-    return this.#inner.events;
-  }
-
-  get changes(): Replica["changes"] {
-    return this.#inner.changes;
   }
 
   get waiting(): WaitingCommands {
@@ -74,14 +62,6 @@ export class LateReplica implements Replica {
       unblock: (origin, isError, ended) => waiting.unblock(this.#laneOf(origin), isError, ended),
       leave: (origin) => waiting.leave(this.#laneOf(origin)),
     };
-  }
-
-  get users(): Replica["users"] {
-    return this.#inner.users;
-  }
-
-  get isFull(): boolean {
-    return this.#inner.isFull;
   }
 
   get trouble(): Trouble | undefined {
@@ -108,10 +88,6 @@ export class LateReplica implements Replica {
 
   get persistence(): Persistence | undefined {
     return this.#inner.persistence;
-  }
-
-  revisionOf(db: number, key: Buffer): number {
-    return this.#inner.revisionOf(db, key);
   }
 
   submit(request: Request): Verdict {

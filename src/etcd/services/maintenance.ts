@@ -80,7 +80,8 @@ function statusOf(server: ServerContext): Draft<"StatusResponse"> {
 
 /** This member's alarms: NOSPACE for a full store, CORRUPT after a failed state check. Each ends when its cause is gone. */
 function alarmsOf(server: ServerContext): Draft<"AlarmMember">[] {
-  const { isFull, trouble, persistence } = server.replica;
+  const { trouble, persistence } = server.replica;
+  const { isFull } = server.replica.store;
   const { maxmemoryBytes } = server.settings;
   const { evictor, budget } = server;
   const isOver =

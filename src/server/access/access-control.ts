@@ -50,7 +50,7 @@ export class AccessControl {
   constructor(server: ServerContext) {
     this.#server = server;
     this.logins = new Logins(server);
-    server.replica.users.onDenied = ({ reason, object, user, out }) => {
+    server.replica.store.users.onDenied = ({ reason, object, user, out }) => {
       for (const client of server.clients.values())
         if (client.out === out) this.note(client, reason, object, user, "lua");
     };
@@ -62,12 +62,12 @@ export class AccessControl {
 
   /** Every user may do everything, as far as this is known: false also stands for rules that were not read since they changed. */
   get isOpen(): boolean {
-    return this.#isOpen && this.#server.replica.users.changes === this.#seen;
+    return this.#isOpen && this.#server.replica.store.users.changes === this.#seen;
   }
 
   /** All users by name. */
   get users(): ReadonlyMap<string, User> {
-    const { users } = this.#server.replica;
+    const { users } = this.#server.replica.store;
     if (users.changes !== this.#seen) {
       this.#seen = users.changes;
       const rows = users.all();
@@ -224,7 +224,7 @@ export class AccessControl {
    * the rules have changed after it was queued.
    */
   admit(client: ClientContext, queued: readonly Queued[]): readonly Queued[] | string {
-    const mayBeFull = this.#server.settings.maxmemoryBytes > 0 || this.#server.replica.isFull;
+    const mayBeFull = this.#server.settings.maxmemoryBytes > 0 || this.#server.replica.store.isFull;
     if (this.users.size > 0 && this.#isOpen && !mayBeFull) return queued;
     const args = new Arguments();
     const admitted: Queued[] = [];

@@ -117,7 +117,9 @@ async function changeNow(server: ServerContext, args: readonly CallArgument[]): 
 async function wordsFor(server: ServerContext, name: string, rules: readonly string[]): Promise<Buffer[]> {
   const { access, settings } = server;
   const { passwords } = access;
-  const trial = UserRules.from(access.users.get(name)?.rules.text ?? server.replica.users.find(name) ?? "");
+  const trial = UserRules.from(
+    access.users.get(name)?.rules.text ?? server.replica.store.users.find(name) ?? "",
+  );
   const changed: string[] = [];
   // Who changes the user "default" for the first time keeps its password.
   if (name === defaultUser && !access.isDefaultChanged && settings.requirepass !== "")

@@ -81,7 +81,7 @@ function watchkeys(client: ClientContext, args: Arguments): void {
   late.block(0, interrupted, () => keyWatches.remove(beginning));
   whenReached(client, question.since, interrupted, (from) => {
     beginning = keyWatches.add(question.range, from, (begun) => {
-      const oldest = server.replica.changes.firstKnown(state.db);
+      const oldest = server.replica.store.history.firstKnown(state.db);
       const outcome =
         from > 0 && from < oldest ? { reason: "compacted" as const, next: from, oldest } : begun;
       if (!("reason" in outcome)) beginning = 0;

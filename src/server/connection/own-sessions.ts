@@ -22,7 +22,8 @@ export function refusalOfSession(client: ClientContext, command: Command, args: 
   const user = command.session === "names" ? limitedUser(client) : undefined;
   const id = user === undefined ? undefined : integerAt(args, 2);
   if (id === undefined) return "";
-  const { users, store } = client.server.replica;
+  const { store } = client.server.replica;
+  const { users } = store;
   if (id > store.revision) return `TRYAGAIN this member has not yet applied the opening of session ${id}`;
   if (!store.hasSession(Number(id)) || users.sessionOwners.find(Number(id)) === user) return "";
   return `NOSESSION session ${id} is not one of this user's: the write may have been applied before`;

@@ -86,7 +86,7 @@ export class ClientReplies extends ReplyWriter {
 
   /** Calls `action` when the running transaction is carried out, and not at all if it is undone. */
   afterReply(action: () => void): void {
-    this.#server.replica.events.messages.whenCommitted(action);
+    this.#server.replica.store.events.messages.whenCommitted(action);
   }
 
   /** A reply is complete: goes on with what waited for it, unless another reply around it is not complete. */
@@ -208,7 +208,7 @@ export class ClientReplies extends ReplyWriter {
   #muteUses(isMuted: boolean): void {
     // A script goes on after each of its commands.
     this.#mutesUses = isMuted || this.#depth > 0;
-    this.#server.replica.eviction.accesses.isMuted = this.#mutesUses;
+    this.#server.replica.store.eviction.accesses.isMuted = this.#mutesUses;
   }
 
   #show(command: Command, args: Arguments): void {

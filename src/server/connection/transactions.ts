@@ -176,7 +176,7 @@ export function watch({ state, out, server }: ClientContext, args: Arguments): v
     out.error("ERR WATCH inside MULTI is not allowed");
     return;
   }
-  const refusal = state.watched.add(state.db, args, (db, key) => server.replica.revisionOf(db, key));
+  const refusal = state.watched.add(state.db, args, (db, key) => server.replica.store.revisionOf(db, key));
   if (refusal === "") out.ok();
   else out.error(refusal);
 }

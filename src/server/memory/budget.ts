@@ -37,19 +37,19 @@ export class MemoryBudget {
   roomBytes(): number {
     const roomBytes = this.#settings.maxmemoryBytes - this.countedBytes;
     if (roomBytes >= 0) return roomBytes;
-    this.#replica.eviction.dropSpares();
+    this.#replica.store.eviction.dropSpares();
     return this.#settings.maxmemoryBytes - this.countedBytes;
   }
 
   /** Bytes by which the history is over its bound. They are about to be forgotten, so no key has to be evicted for them. */
   get overdueBytes(): number {
-    return Math.max(0, this.#replica.changes.bytes - this.#historyBytesMax);
+    return Math.max(0, this.#replica.store.history.bytes - this.#historyBytesMax);
   }
 
   /** What the history has to forget. */
   overdueChanges(): Forgetting[] {
     const bounds = { bytesMax: this.#historyBytesMax, msMax: this.#settings.historyMsMax };
-    return overdueChanges(this.#replica.changes, bounds);
+    return overdueChanges(this.#replica.store.history, bounds);
   }
 
   get #historyBytesMax(): number {

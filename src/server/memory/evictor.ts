@@ -74,7 +74,8 @@ export class Evictor {
 
   /** Whether there is a limit, and a policy that evicts, here and at the leader. */
   get isOn(): boolean {
-    const { eviction, leads } = this.#replica;
+    const { leads } = this.#replica;
+    const { eviction } = this.#replica.store;
     const evicts = eviction.policy !== undefined && (this.leaderEvicts === true || leads);
     return this.#isOpen && this.#settings.maxmemoryBytes > 0 && evicts;
   }
@@ -84,7 +85,7 @@ export class Evictor {
    * always at its limit, so writes must not be refused for that meanwhile.
    */
   get awaitsLeader(): boolean {
-    if (this.leaderEvicts !== undefined || this.#replica.eviction.policy === undefined) return false;
+    if (this.leaderEvicts !== undefined || this.#replica.store.eviction.policy === undefined) return false;
     return this.#leaderKnownMs === undefined || this.#clock.monotonicMs() - this.#leaderKnownMs < policyMsMax;
   }
 
@@ -126,7 +127,8 @@ export class Evictor {
     if (this.awaitsLeader && this.#replica.status?.leaderId !== undefined)
       this.#leaderKnownMs ??= this.#clock.monotonicMs();
     if (!this.isOn || this.#replica.trouble?.everything !== undefined) return;
-    const { eviction, status } = this.#replica;
+    const { status } = this.#replica;
+    const { eviction } = this.#replica.store;
     this.#members = Math.max(1, status?.configuration.members.length ?? 1);
     this.#creditBytes = 0;
     this.#backlogBytes = Math.max(0, Math.min(this.#backlogBytes, this.#overBytes));
@@ -148,7 +150,9 @@ export class Evictor {
   /** By how much the data is over the limit. Gaps do not count, since evicting would only add to them. */
   get #overBytes(): number {
     const { countedBytes, overdueBytes } = this.#budget;
-    return countedBytes - overdueBytes - this.#replica.eviction.looseBytes - this.#settings.maxmemoryBytes;
+    return (
+      countedBytes - overdueBytes - this.#replica.store.eviction.looseBytes - this.#settings.maxmemoryBytes
+    );
   }
 
   get #windowBytes(): number {
@@ -178,7 +182,7 @@ export class Evictor {
 
   /** Does one short step towards freeing so many bytes. Returns the bytes of the keys that it has chosen. */
   #evict(bytes: number): number {
-    const { eviction } = this.#replica;
+    const { eviction } = this.#replica.store;
     this.#isExhausted = false;
     if (this.#queue.isFull) return 0;
     // A large collection is freed bit by bit. Evicting for its memory meanwhile would empty the cache.
@@ -248,14 +252,14 @@ export class Evictor {
 
   /** Near the limit, has gaps closed sooner. Over the limit, gives empty memory back. */
   #tighten(): void {
-    const { eviction } = this.#replica;
+    const { eviction } = this.#replica.store;
     const share = this.isOn ? this.#budget.countedBytes / this.#settings.maxmemoryBytes : 0;
     eviction.isTight = share > tightShare;
     if (share > 1 + limits.cacheWritesShare) eviction.dropSpares();
   }
 
   #followSettings(): void {
-    const { eviction } = this.#replica;
+    const { eviction } = this.#replica.store;
     const { maxmemoryPolicy, maxmemorySamples, lfuLogFactor, lfuDecayMinutes } = this.#settings;
     eviction.samples = maxmemorySamples;
     eviction.accesses.logFactor = lfuLogFactor;

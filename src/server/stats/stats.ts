@@ -3,7 +3,7 @@ import { limits } from "../../base/limits.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Command } from "../../protocol/commands/row.ts";
 import { commands } from "../../protocol/commands/table.ts";
-import type { StoreView } from "../../replica/contract.ts";
+import type { Store } from "../../replica/contract.ts";
 import type { EtcdStats } from "./etcd-stats.ts";
 
 /** Counters that INFO shows. CONFIG RESETSTAT sets them back. */
@@ -95,7 +95,7 @@ export class Stats {
     expiredKeys,
     expiredFields,
     evictedKeys,
-  }: Pick<StoreView, "expiredKeys" | "expiredFields" | "evictedKeys">): void {
+  }: Pick<Store, "expiredKeys" | "expiredFields" | "evictedKeys">): void {
     this.peakBytes = 0;
     this.acceptedClients = 0;
     this.rejectedClients = 0;

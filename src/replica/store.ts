@@ -1,29 +1,53 @@
 import { encodingOf } from "../engine/commands/keys/introspect.ts";
 import type { Engine } from "../engine/engine.ts";
+import type { Eviction } from "../engine/eviction/eviction.ts";
 import { encodeArguments } from "../engine/executor/transaction.ts";
 import { isReadOnlyScript } from "../engine/scripts/route.ts";
 import { datasetDigest, valueDigest } from "../engine/snapshot/redis-digest.ts";
 import { reloadFault } from "../engine/snapshot/reload.ts";
 import { stateHash } from "../engine/snapshot/state-hash.ts";
+import type { Changes } from "../engine/state/changes.ts";
+import { ChangeReader } from "../engine/state/history/change-reader.ts";
+import type { Users } from "../engine/state/users/users.ts";
 import type { FormLimits } from "../engine/structures/collections/forms.ts";
 import type { Arguments } from "../protocol/arguments.ts";
 import type { Command } from "../protocol/commands/row.ts";
 import { commandOf } from "../protocol/commands/table.ts";
 import { ReplyWriter } from "../protocol/reply-writer.ts";
-import type { KeyspaceView, StoreView, ValueFacts } from "./contract.ts";
+import type { KeyspaceView, Store, ValueFacts } from "./contract.ts";
 
-/** The figures of INFO and MEMORY about an engine. `learnTime` lets it remove expired keys before they are counted. */
-export class EngineView implements StoreView {
+/** The `Store` of an engine. */
+export class EngineStore implements Store {
+  readonly eviction: Eviction;
+  readonly events: Changes;
+  readonly history: ChangeReader;
+  readonly users: Users;
+  isFull = false;
   readonly #engine: Engine;
-  readonly #learnTime: () => void;
+  readonly #removeExpired: () => void;
 
-  constructor(engine: Engine, learnTime: () => void) {
+  /** `removeExpired` is called before keys are read, if the engine may remove expired keys without a log entry. */
+  constructor(engine: Engine, removeExpired: () => void = () => {}) {
+    this.eviction = engine.eviction;
+    this.events = engine.changes;
+    this.history = new ChangeReader(engine);
+    this.users = engine.users;
     this.#engine = engine;
-    this.#learnTime = learnTime;
+    this.#removeExpired = removeExpired;
+  }
+
+  /** Refreshes `isFull`. */
+  tick(): void {
+    this.isFull = this.#engine.isAlmostFull;
+  }
+
+  revisionOf(db: number, key: Buffer): number {
+    this.#removeExpired();
+    return this.#engine.revisionOf(db, key);
   }
 
   keyspace(db: number): KeyspaceView {
-    this.#learnTime();
+    this.#removeExpired();
     const keyspace = this.#engine.keyspaces[db]!;
     const { earliestDeadline } = keyspace;
     return {
@@ -58,7 +82,7 @@ export class EngineView implements StoreView {
     return isReadOnlyScript(this.#engine, command, args);
   }
 
-  get scripting(): StoreView["scripting"] {
+  get scripting(): Store["scripting"] {
     const { scripts, functions, scriptTime } = this.#engine;
     return {
       scripts: scripts.count,
@@ -85,18 +109,18 @@ export class EngineView implements StoreView {
   }
 
   digest(): string {
-    this.#learnTime();
+    this.#removeExpired();
     return datasetDigest(this.#engine);
   }
 
   digestOf(db: number, key: Buffer): string {
-    this.#learnTime();
+    this.#removeExpired();
     const keyspace = this.#engine.keyspaces[db]!;
     return valueDigest(keyspace, keyspace.find(key, 0, key.length));
   }
 
   describe(db: number, key: Buffer): ValueFacts | undefined {
-    this.#learnTime();
+    this.#removeExpired();
     const keyspace = this.#engine.keyspaces[db]!;
     const place = keyspace.find(key, 0, key.length);
     if (place === 0) return undefined;
