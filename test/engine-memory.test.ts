@@ -12,7 +12,7 @@ import { PagePool } from "../src/engine/storage/memory/pages.ts";
 
 // This test needs a process, and so a file, of its own: memory that other tests gave back would be counted.
 test("what is accounted agrees with the memory of the process within 15 % at a million keys", () => {
-  const moment = {
+  const context = {
     now: 0,
     estimate: 0,
     metOverdue: false,
@@ -23,17 +23,17 @@ test("what is accounted agrees with the memory of the process within 15 % at a m
     revision: 1,
   };
   const pages = new PagePool();
-  const tables = new Tables(pages, moment);
+  const tables = new Tables(pages, context);
   const shared = {
     pages,
     segments: new SegmentPool(),
     changes: new Changes(),
     accesses: new Accesses(),
-    history: new History(tables, moment),
-    leases: new Leases(tables, moment),
-    waiters: new Waiters(tables, moment),
+    history: new History(tables, context),
+    leases: new Leases(tables, context),
+    waiters: new Waiters(tables, context),
   };
-  const keyspace = new Keyspace({ ...shared, hashKey: [1, 2], moment }, 0);
+  const keyspace = new Keyspace({ ...shared, hashKey: [1, 2], context }, 0);
   const key = Buffer.alloc(16, "k");
   const value = Buffer.alloc(64, "v");
   // A first round settles the heap of the runtime.
@@ -53,7 +53,7 @@ test("what is accounted agrees with the memory of the process within 15 % at a m
   assert.ok(accounted / 980_000 < 120, `${accounted / 980_000} bytes a key`);
 
   const written = keyspace.residentBytes;
-  moment.revision++;
+  context.revision++;
   for (let i = 0; i < 1_000_000; i++) {
     key.writeUInt32BE((i * 7_919) % 1_000_000, 4);
     keyspace.put(key, 0, 16, value, 0, 64, 0);

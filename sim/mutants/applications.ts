@@ -9,10 +9,10 @@ export const applications: readonly Mutant[] = [
     foundBy: ["simulator"],
     run: { applications: 8 },
     file: "engine/executor/serving.js",
-    right: "const next = engine.waiters.next(ready, kindOf(keyspace.arena, handle), after);",
+    right: "const next = state.waiters.next(ready, kindOf(keyspace.arena, handle), after);",
     wrong: `const kind = kindOf(keyspace.arena, handle);
-        let next = engine.waiters.next(ready, kind, after);
-        for (let later = next; later !== undefined; later = engine.waiters.next(ready, kind, later.waiter.id))
+        let next = state.waiters.next(ready, kind, after);
+        for (let later = next; later !== undefined; later = state.waiters.next(ready, kind, later.waiter.id))
             next = later;`,
   },
   {
@@ -23,7 +23,7 @@ export const applications: readonly Mutant[] = [
     run: { applications: 8 },
     file: "engine/commands/list/blocking.js",
     right: "list.remove(rank, 1);",
-    wrong: "if (x.engine.waiters.caller !== undefined)\n        list.remove(rank, 1);",
+    wrong: "if (x.state.waiters.caller !== undefined)\n        list.remove(rank, 1);",
   },
   {
     name: "waited-reply-forgotten",
@@ -54,7 +54,7 @@ export const applications: readonly Mutant[] = [
     run: { applications: 8 },
     file: "engine/commands/stream/deliveries.js",
     right: "group.advance(stream, walk.id, firstId);",
-    wrong: "if (x.engine.waiters.caller !== undefined)\n            group.advance(stream, walk.id, firstId);",
+    wrong: "if (x.state.waiters.caller !== undefined)\n            group.advance(stream, walk.id, firstId);",
   },
   {
     name: "claimed-too-early",
@@ -82,12 +82,12 @@ export const applications: readonly Mutant[] = [
   {
     name: "scripts-draw-for-themselves",
     bug: "What a script draws depends on how many scripts have only read on this member.",
-    rule: "A script that writes draws the same on all members (src/engine/engine.ts).",
+    rule: "A script that writes draws the same on all members (src/engine/state/state.ts).",
     foundBy: ["simulator"],
     run: { applications: 8 },
-    file: "engine/engine.js",
-    right: "isWrite ? this.#scriptsRun++ : ++this.#readsDrawn;",
-    wrong: "++this.#readsDrawn;",
+    file: "engine/state/state.js",
+    right: "isWrite ? this.#scriptsRun++ : ++this.#readScriptsRun;",
+    wrong: "++this.#readScriptsRun;",
   },
   {
     name: "scripts-not-in-snapshot",
@@ -95,7 +95,7 @@ export const applications: readonly Mutant[] = [
     rule: "Scripts are state: no member forgets one that was loaded (src/engine/state/scripts/scripts.ts).",
     foundBy: ["simulator"],
     run: { applications: 8 },
-    file: "engine/engine.js",
+    file: "engine/state/state.js",
     right: "this.scripts.reload();",
     wrong: "",
   },

@@ -19,10 +19,10 @@ export const collections: readonly Mutant[] = [
     file: "replica/member.js",
     right: "this.#engine.tidy();",
     wrong: `for (const keyspace of this.#engine.keyspaces) {
-            const before = { ...keyspace.moment };
-            keyspace.moment.now = keyspace.moment.estimate = this.#clock.wallMs();
+            const before = { ...keyspace.context };
+            keyspace.context.now = keyspace.context.estimate = this.#clock.wallMs();
             keyspace.removeExpiredFields(1);
-            Object.assign(keyspace.moment, before);
+            Object.assign(keyspace.context, before);
         }`,
   },
   {
@@ -31,7 +31,7 @@ export const collections: readonly Mutant[] = [
     rule: "What a transaction drops stays until it is committed (src/engine/storage/trees/nodes.ts).",
     foundBy: ["simulator"],
     file: "engine/storage/trees/nodes.js",
-    right: "this.#readers.moment.isUndoable ? this.#dropped : this.#bin",
+    right: "this.#readers.context.isUndoable ? this.#dropped : this.#bin",
     wrong: "this.#bin",
   },
   {
@@ -46,12 +46,12 @@ export const collections: readonly Mutant[] = [
   {
     name: "members-evict-by-own-choice",
     bug: "The log says how many keys make room, and each member draws which ones.",
-    rule: "One member chooses which keys go, and all members remove them (src/engine/eviction/eviction.ts).",
+    rule: "One member chooses which keys go, and all members remove them (src/engine/state/eviction/eviction.ts).",
     foundBy: ["simulator"],
     file: "engine/commands/keys/eviction.js",
     right: "const handle = peekKey(x, i);",
     wrong: `let handle = 0;
-        x.keyspace.sample(false, Math.imul(x.engine.evictedKeys + i, 0x9e3779b1) >>> 1, 1, (one) => {
+        x.keyspace.sample(false, Math.imul(x.state.evictedKeys + i, 0x9e3779b1) >>> 1, 1, (one) => {
             handle = one;
         });`,
   },

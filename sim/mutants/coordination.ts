@@ -56,7 +56,7 @@ export const coordination: readonly Mutant[] = [
     run: { programs: 5 },
     file: "engine/state/history/history.js",
     right: "this.#begins(db, readNumber(found, 0), readNumber(found, 6));",
-    wrong: "this.#begins(db, this.#moment.revision, this.#moment.revision + 1);",
+    wrong: "this.#begins(db, this.#context.revision, this.#context.revision + 1);",
   },
   {
     name: "renewal-adds-nothing",
@@ -102,8 +102,8 @@ export const coordination: readonly Mutant[] = [
     run: { programs: 5 },
     file: "engine/commands/coordination/leases.js",
     right: "out.integer(createdOf(x.keyspace.arena, record));",
-    wrong: `engine.tokens = (engine.tokens ?? 0) + 1;
-    out.integer(engine.tokens);`,
+    wrong: `x.state.tokens = (x.state.tokens ?? 0) + 1;
+    out.integer(x.state.tokens);`,
   },
   {
     name: "lock-taken-out-of-turn",

@@ -9,7 +9,7 @@ import { ReplyWriter } from "../../src/protocol/reply-writer.ts";
 export function askEngine(engine: Engine, ...words: readonly string[]): Reply {
   const args = encodeArguments(words.map((word) => Buffer.from(word)));
   const out = new ReplyWriter();
-  engine.read(commandOf(args), args, 0, out, engine.now);
+  engine.executor.read(commandOf(args), args, 0, out, engine.now);
   const decoder = new ReplyDecoder("text");
   decoder.push(out.buffer, out.length);
   decoder.next();

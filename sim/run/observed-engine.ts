@@ -1,7 +1,8 @@
+import { commandTable } from "../../src/engine/commands/index.ts";
 import { Engine } from "../../src/engine/engine.ts";
 import type { Slice } from "../../src/engine/executor/execution.ts";
+import { Executor } from "../../src/engine/executor/executor.ts";
 import type { Waiter } from "../../src/engine/state/waiters/waiter.ts";
-import type { PagePool } from "../../src/engine/storage/memory/pages.ts";
 import type { Arguments } from "../../src/protocol/arguments.ts";
 import type { Command } from "../../src/protocol/commands/row.ts";
 import type { ReplyWriter } from "../../src/protocol/reply-writer.ts";
@@ -46,31 +47,40 @@ export class ObservedEngine extends Engine {
   readonly onCommand: ((command: Command, args: Arguments) => void)[] = [];
   /** Is told of each command that has waited for a key and has got something. */
   onServed: ((waiter: Waiter) => void) | undefined;
-  /** The session's write that is being carried out. */
-  #outer: Arguments | undefined;
-  /** What runs is undone in any case. */
-  #isTrying = false;
-
-  constructor(hashKey: readonly [number, number], pages?: PagePool) {
-    super(hashKey, pages);
-  }
+  override readonly executor: Executor = new ObservedExecutor(this);
 
   override advance(now: number, most: number): number {
     this.observer?.between();
     return super.advance(now, most);
   }
+}
+
+/** The production executor, which reports to the listeners of its engine. */
+class ObservedExecutor extends Executor {
+  readonly #engine: ObservedEngine;
+  /** The session's write that is being carried out. */
+  #outer: Arguments | undefined;
+  /** What runs is undone in any case. */
+  #isTrying = false;
+
+  constructor(engine: ObservedEngine) {
+    super(engine, commandTable);
+    this.#engine = engine;
+  }
 
   override execute(command: Command, args: Arguments, db: number, out: ReplyWriter): Slice | undefined {
     if (command.carriesAt !== undefined) this.#outer = args;
-    const before = this.revision;
+    const before = this.#engine.revision;
     const slice = super.execute(command, args, db, out);
     if (command.carriesAt !== undefined) this.#outer = undefined;
     if (command.carriesAt === undefined && slice === undefined)
-      for (const told of this.onCommand) told(command, args);
+      for (const told of this.#engine.onCommand) told(command, args);
     if (this.#outer !== undefined) return slice;
     const wire = wireOf(args);
     return (
-      afterwards(command.isWrite ? slice : undefined, () => this.#tell(wire, out, this.now, before)) ?? slice
+      afterwards(command.isWrite ? slice : undefined, () =>
+        this.#tell(wire, out, this.#engine.now, before),
+      ) ?? slice
     );
   }
 
@@ -78,21 +88,28 @@ export class ObservedEngine extends Engine {
     const outer = this.#outer;
     // KVORUM WAIT carries a command without a number, or SESSION ID.
     if (outer === undefined) return super.executeWithin(command, args, out);
-    const before = this.revision;
+    const before = this.#engine.revision;
     const slice = super.executeWithin(command, args, out);
     const session = outer.text(2);
     const [sequence, low] = [Number(outer.text(3)), Number(outer.text(4))];
     return afterwards(slice, () => {
       // The command only waits so far, and begins to wait anew when the client sends it again.
-      if (this.waiters.findNumbered(Number(session), sequence) !== undefined) return;
-      const { revision, now: time } = this;
-      this.observer?.carriedOut({ session, sequence, low, revision, hasChanged: revision > before, time });
+      if (this.#engine.waiters.findNumbered(Number(session), sequence) !== undefined) return;
+      const { revision, now: time } = this.#engine;
+      this.#engine.observer?.carriedOut({
+        session,
+        sequence,
+        low,
+        revision,
+        hasChanged: revision > before,
+        time,
+      });
     });
   }
 
   override serve(waiter: Waiter, key: number, out: ReplyWriter): boolean {
     const isServed = super.serve(waiter, key, out);
-    if (isServed) this.onServed?.(waiter);
+    if (isServed) this.#engine.onServed?.(waiter);
     return isServed;
   }
 
@@ -108,7 +125,7 @@ export class ObservedEngine extends Engine {
     run: (step: (command: Command, args: Arguments, db: number) => boolean) => void,
   ): boolean {
     if (this.#isTrying) return super.transaction(out, run);
-    const before = this.revision;
+    const before = this.#engine.revision;
     const parts: string[] = [];
     const isDone = super.transaction(out, (step) =>
       run((command, args, db) => {
@@ -116,9 +133,9 @@ export class ObservedEngine extends Engine {
         return step(command, args, db);
       }),
     );
-    const { revision, now: time } = this;
+    const { revision, now: time } = this.#engine;
     for (const wire of parts)
-      this.observer?.partExecuted({ wire, out, revision, hasChanged: revision > before, time });
+      this.#engine.observer?.partExecuted({ wire, out, revision, hasChanged: revision > before, time });
     return isDone;
   }
 
@@ -130,13 +147,14 @@ export class ObservedEngine extends Engine {
     estimate: number,
   ): boolean | Slice {
     const isSure = super.read(command, args, db, out, estimate);
-    if (isSure !== false) this.#tell(wireOf(args), out, Math.max(0, this.now, estimate), this.revision);
+    if (isSure !== false)
+      this.#tell(wireOf(args), out, Math.max(0, this.#engine.now, estimate), this.#engine.revision);
     return isSure;
   }
 
   #tell(wire: string, out: ReplyWriter, time: number, before: number): void {
-    const { revision } = this;
-    this.observer?.executed({ wire, out, revision, hasChanged: revision > before, time });
+    const { revision } = this.#engine;
+    this.#engine.observer?.executed({ wire, out, revision, hasChanged: revision > before, time });
   }
 }
 

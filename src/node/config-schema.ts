@@ -2,7 +2,7 @@ import { z } from "zod";
 import { type Address, formatAddress } from "../base/address.ts";
 import { limits } from "../base/limits.ts";
 import { nodeIdExpected, nodeIdPattern } from "../base/node-id.ts";
-import { noEviction, policyNames } from "../engine/eviction/policy.ts";
+import { noEviction, policyNames } from "../engine/state/eviction/policy.ts";
 import {
   address,
   addressOrNone,

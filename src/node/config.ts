@@ -1,5 +1,5 @@
 import { type Address, isEverywhere, isLoopback } from "../base/address.ts";
-import { noEviction } from "../engine/eviction/policy.ts";
+import { noEviction } from "../engine/state/eviction/policy.ts";
 import { formerPeerPortFor, peerPortFor } from "../peers/about.ts";
 import { isS3, s3AccessOf, s3KeysMissing } from "../platform/s3/place.ts";
 import type { ServerSettings } from "../server/settings.ts";

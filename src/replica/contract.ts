@@ -1,6 +1,6 @@
 import type { Histogram } from "../base/histogram.ts";
-import type { Eviction } from "../engine/eviction/eviction.ts";
 import type { Changes } from "../engine/state/changes.ts";
+import type { Eviction } from "../engine/state/eviction/eviction.ts";
 import type { ChangeReader } from "../engine/state/history/change-reader.ts";
 import type { Users } from "../engine/state/users/users.ts";
 import type { FormLimits } from "../engine/structures/collections/forms.ts";

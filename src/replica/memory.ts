@@ -1,6 +1,6 @@
 import { limits } from "../base/limits.ts";
 import type { Engine } from "../engine/engine.ts";
-import { applyTransaction } from "../engine/executor/transaction.ts";
+import { applyTransaction } from "../engine/executor/apply-transaction.ts";
 import { engineVersionMax } from "../engine/version.ts";
 import type { Clock, Timer } from "../platform/clock.ts";
 import type { Arguments } from "../protocol/arguments.ts";
@@ -67,19 +67,20 @@ export class MemoryReplica implements Replica {
     if (this.#longReads.has(origin)) return FULL;
     if (this.#longWrite.isUnderWay) return this.#submitBeside(request);
     if (!this.#knowsTime) this.#learnTime();
-    if (command.becomesItem && !this.#engine.hasRoomFor(command, args)) {
+    if (command.becomesItem && !this.#engine.executor.hasRoomFor(command, args)) {
       origin.out.error(outOfMemory);
       return DONE;
     }
     if (mayWait(command, args)) return this.#submitWaiting(this.waiting.entryOf(args), db, origin);
     if (command.route === "read" || command.route === "write") {
-      const slice = this.#engine.execute(command, args, db, origin.out);
+      const slice = this.#engine.executor.execute(command, args, db, origin.out);
       if (slice === undefined) return DONE;
       if (command.becomesItem) this.#longWrite.begin(origin, slice);
       else this.#longReads.add(origin, slice);
       return LATER;
     }
-    if (command.becomesItem) applyTransaction(this.#engine, args, origin.out, (c, a) => origin.perform(c, a));
+    if (command.becomesItem)
+      applyTransaction(this.#engine.executor, args, origin.out, (c, a) => origin.perform(c, a));
     else origin.perform(command, args);
     return DONE;
   }
@@ -87,7 +88,7 @@ export class MemoryReplica implements Replica {
   /** Carries out a command that may wait. */
   #submitWaiting(entry: Arguments, db: number, origin: Origin): Verdict {
     const { waiters } = this.#engine;
-    this.#engine.execute(commandOf(entry), entry, db, origin.out);
+    this.#engine.executor.execute(commandOf(entry), entry, db, origin.out);
     if (waiters.begun === 0) return DONE;
     this.waiting.begun(waiters.begun, origin);
     waiters.begun = 0;
@@ -102,7 +103,7 @@ export class MemoryReplica implements Replica {
         return;
       }
       this.#learnTime();
-      this.#engine.execute(commandOf(args), args, db, origin.out);
+      this.#engine.executor.execute(commandOf(args), args, db, origin.out);
       origin.answered();
     });
     return LATER;
@@ -113,7 +114,7 @@ export class MemoryReplica implements Replica {
     if (command.route === "read" && !mayWait(command, args) && !this.#longWrite.isOf(origin)) {
       const { out } = origin;
       const before = out.length;
-      const rest = this.#engine.read(command, args, db, out, this.#time.estimate());
+      const rest = this.#engine.executor.read(command, args, db, out, this.#time.estimate());
       if (rest === true) return DONE;
       if (rest !== false) {
         this.#longReads.add(origin, rest);

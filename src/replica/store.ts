@@ -1,12 +1,12 @@
 import { encodingOf } from "../engine/commands/keys/introspect.ts";
 import type { Engine } from "../engine/engine.ts";
-import type { Eviction } from "../engine/eviction/eviction.ts";
 import { encodeArguments } from "../engine/executor/transaction.ts";
 import { isReadOnlyScript } from "../engine/scripts/route.ts";
 import { datasetDigest, valueDigest } from "../engine/snapshot/redis-digest.ts";
 import { reloadFault } from "../engine/snapshot/reload.ts";
 import { stateHash } from "../engine/snapshot/state-hash.ts";
 import type { Changes } from "../engine/state/changes.ts";
+import type { Eviction } from "../engine/state/eviction/eviction.ts";
 import { ChangeReader } from "../engine/state/history/change-reader.ts";
 import type { Users } from "../engine/state/users/users.ts";
 import type { FormLimits } from "../engine/structures/collections/forms.ts";
@@ -38,7 +38,7 @@ export class EngineStore implements Store {
 
   /** Refreshes `isFull`. */
   tick(): void {
-    this.isFull = this.#engine.isAlmostFull;
+    this.isFull = this.#engine.executor.isAlmostFull;
   }
 
   revisionOf(db: number, key: Buffer): number {
@@ -138,7 +138,7 @@ export class EngineStore implements Store {
   #ask(db: number, ...words: readonly (string | Buffer)[]): string {
     const args = encodeArguments(words.map((word) => Buffer.from(word)));
     const out = new ReplyWriter();
-    this.#engine.execute(commandOf(args), args, db, out);
+    this.#engine.executor.execute(commandOf(args), args, db, out);
     return out.buffer.toString("latin1", 0, out.buffer.indexOf("\r\n"));
   }
 }

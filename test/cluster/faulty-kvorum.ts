@@ -1,5 +1,5 @@
-import { Engine } from "../../src/engine/engine.ts";
 import type { Slice } from "../../src/engine/executor/execution.ts";
+import { Executor } from "../../src/engine/executor/executor.ts";
 import { encodeArguments } from "../../src/engine/executor/transaction.ts";
 
 /*
@@ -10,9 +10,9 @@ import { encodeArguments } from "../../src/engine/executor/transaction.ts";
  *     differ:ID      the member with this id stores another value
  */
 const ownId = process.argv[process.argv.indexOf("--id") + 1];
-const execute = Engine.prototype.execute;
+const execute = Executor.prototype.execute;
 
-Engine.prototype.execute = function (command, args, db, out): Slice | undefined {
+Executor.prototype.execute = function (command, args, db, out): Slice | undefined {
   const key = command.isWrite && args.count > 1 ? args.text(1) : "";
   if (key === `differ:${ownId}`) {
     const wrong = encodeArguments([args.copyOf(0), args.copyOf(1), Buffer.from("wrong")]);

@@ -22,13 +22,16 @@ test("a command counts the same work on each member, whichever writes its reply"
     for (const { args: words } of [...ownSteps, ...steps, ...ownSteps]) {
       const args = encodeArguments(words);
       const command = findCommand(args);
-      if (command === undefined || !engines[0]!.has(command) || !arityFits(command, args.count)) continue;
+      if (command === undefined || !engines[0]!.executor.has(command) || !arityFits(command, args.count))
+        continue;
       const work = new Set<number>();
       for (const [i, engine] of engines.entries()) {
         const out = outs[i]!;
         out.truncate(0);
         engine.advance(1_700_000_000_000, 0);
-        engine.transaction(out, () => work.add(engine.executeInside(command, args, 0, out)));
+        engine.executor.transaction(out, () =>
+          work.add(engine.executor.executeInside(command, args, 0, out)),
+        );
         engine.revision++;
       }
       seen.add(command.name);

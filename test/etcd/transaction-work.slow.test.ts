@@ -42,7 +42,7 @@ const argumentsOf = (request: Txn) =>
 function replay({ engine }: EngineClient, request: Txn): void {
   const out = new ReplyWriter();
   out.muted = true;
-  engine.execute(commandOf(["ETCD", "TXN", ""]), argumentsOf(request), 0, out);
+  engine.executor.execute(commandOf(["ETCD", "TXN", ""]), argumentsOf(request), 0, out);
 }
 
 /** Runs a function, and fails if it looks up more keys by name, as every key of a range is. */

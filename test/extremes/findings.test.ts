@@ -59,7 +59,7 @@ test("SINTER with many keys needs no stack for them", () => {
   };
   const args = encodeArguments(["SINTER", ...keys].map((word) => Buffer.from(word)));
   const sinter = (): string =>
-    String(client.engine.execute(commandOf(["SINTER", 0]), args, 0, new ReplyWriter()));
+    String(client.engine.executor.execute(commandOf(["SINTER", 0]), args, 0, new ReplyWriter()));
   let reply = "";
   descend();
   assert.equal(reply, "undefined");
@@ -89,7 +89,12 @@ test("XCLAIM stops building a reply that no client can receive, and still claims
   const words = ["XCLAIM", "stream", "group", "consumer", "0", ...times(1000, () => "1-0"), "FORCE"];
   const out = new ReplyWriter();
   out.muted = true;
-  client.engine.execute(commandOf(words), encodeArguments(words.map((word) => Buffer.from(word))), 0, out);
+  client.engine.executor.execute(
+    commandOf(words),
+    encodeArguments(words.map((word) => Buffer.from(word))),
+    0,
+    out,
+  );
   assert.ok(out.bulkBytes < 2 * limits.outputBytesMax, `${out.bulkBytes} bytes`);
   assert.equal(client.run("XPENDING", "stream", "group", "-", "+", 1), '[["1-0", "consumer", 0, 1001]]');
 });

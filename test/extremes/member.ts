@@ -1,8 +1,8 @@
 import { createHash } from "node:crypto";
 import { handlersById } from "../../src/engine/commands/index.ts";
 import { Engine } from "../../src/engine/engine.ts";
+import { applyTransaction } from "../../src/engine/executor/apply-transaction.ts";
 import type { Handler, Slice } from "../../src/engine/executor/execution.ts";
-import { applyTransaction } from "../../src/engine/executor/transaction.ts";
 import { routedScript } from "../../src/engine/scripts/route.ts";
 import { loadChunk } from "../../src/engine/snapshot/chunk.ts";
 import { Image } from "../../src/engine/snapshot/image.ts";
@@ -56,7 +56,7 @@ export class Member {
       if (handler === undefined) continue;
       handlers[id] = (x) => {
         handler(x);
-        if (x.engine.isInTransaction) this.#work += x.work;
+        if (x.state.isInTransaction) this.#work += x.work;
       };
     }
   }
@@ -91,12 +91,12 @@ export class Member {
     if (!isLocal) this.#timed(() => engine.advance(nowMs, 256));
     const routed = command.isWrite ? asRead(command, args) : command;
     if ((isLocal || step.isMulti ? routed : this.#scriptRoute(routed, args)).route === "read") {
-      this.#finish(this.#timed(() => engine.read(routed, args, 0, out, engine.now)));
+      this.#finish(this.#timed(() => engine.executor.read(routed, args, 0, out, engine.now)));
       return routed.script === undefined && !localReplies.test(routed.fullName);
     }
     if (isLocal) return false;
-    if (step.isMulti) this.#timed(() => applyTransaction(engine, args, out, () => {}));
-    else this.#finish(this.#timed(() => engine.execute(command, args, 0, out)));
+    if (step.isMulti) this.#timed(() => applyTransaction(engine.executor, args, out, () => {}));
+    else this.#finish(this.#timed(() => engine.executor.execute(command, args, 0, out)));
     engine.waiters.begun = 0;
     return true;
   }
@@ -131,7 +131,7 @@ function newEngine(): Engine {
 /** Returns a new engine that is loaded from a snapshot of this one. */
 export function restored(engine: Engine): Engine {
   const image = new Image(engine);
-  const copy = engine.twin();
+  const copy = new Engine(engine.keyspaces[0]!.hashKey);
   copy.begin(image.revision, image.now, [], engine.version, engine.wallAheadMs);
   for (let hasMore = true; hasMore; ) {
     hasMore = image.next(10_000);

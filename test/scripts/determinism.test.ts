@@ -103,7 +103,7 @@ test("loading libraries and compiling wrong scripts counts as work of a transact
     const { engine } = newestClient();
     const args = encodeArguments(command.map((word) => Buffer.from(word)));
     let executed = 1;
-    const isDone = engine.transaction(new ReplyWriter(), (step) => {
+    const isDone = engine.executor.transaction(new ReplyWriter(), (step) => {
       while (executed < 100 && step(commandOf(command), args, 0)) executed++;
     });
     assert.ok(!isDone && executed < 30, `${executed} commands were executed`);

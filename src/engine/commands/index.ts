@@ -1,6 +1,6 @@
 import type { Command } from "../../protocol/commands/row.ts";
 import { commands } from "../../protocol/commands/table.ts";
-import type { EngineCommand, EngineCommands, Handler } from "../executor/execution.ts";
+import type { CommandTable, EngineCommand, EngineCommands, Handler } from "../executor/execution.ts";
 import { type ChangeNames, usualRemoval } from "../state/changes.ts";
 import { broughtBy } from "../version.ts";
 import { bitRangeCommands } from "./bitmap/bit-ranges.ts";
@@ -165,6 +165,8 @@ export const changeNamesById: readonly ChangeNames[] = commandsById.map((command
   const changes = command?.changes ?? "nothing";
   return typeof changes === "string" ? { set: changes, removed: usualRemoval } : changes;
 });
+
+export const commandTable: CommandTable = { commandsById, handlersById, isTransactionById, changeNamesById };
 
 /**
  * Whether a command always takes a short time, apart from copying a value into its reply. The caller then saves a look at

@@ -37,7 +37,7 @@ class Writing {
   constructor({ engine, now }: EngineClient, words: readonly Word[]) {
     const args = encodeArguments(words.map((word) => Buffer.from(String(word))));
     engine.advance(now, 0);
-    const slice = engine.execute(commandNamed(String(words[0]).toLowerCase())!, args, 0, this.#out);
+    const slice = engine.executor.execute(commandNamed(String(words[0]).toLowerCase())!, args, 0, this.#out);
     assert.ok(slice !== undefined, `${words[0]} goes on in slices`);
     this.#slice = slice;
     // The request's bytes belong to the caller again.

@@ -1,8 +1,9 @@
 import type { Spend } from "../costs.ts";
-import type { Engine } from "../engine.ts";
 import { forEachKey } from "../state/history/key-range.ts";
 import { KeyVersion } from "../state/history/key-version.ts";
-import { etcdDatabase, keyRangeOf } from "./range.ts";
+import type { State } from "../state/state.ts";
+import { etcdDatabase } from "../storage/keys/databases.ts";
+import { keyRangeOf } from "./range.ts";
 import type { Compare } from "./requests.ts";
 
 /** One side of a comparison: a version or a revision, or the bytes of a value or a lease ID. */
@@ -12,9 +13,9 @@ export type Operand = number | Buffer;
  * Whether a condition of a transaction holds. One for a range must hold for each key there. An absent key has version 0 and
  * revisions 0, but no value: a condition on its value never holds.
  */
-export function holds(engine: Engine, compare: Compare, spend: Spend): boolean {
+export function holds(state: State, compare: Compare, spend: Spend): boolean {
   const { key, rangeEnd } = compare;
-  const keyspace = engine.keyspaces[etcdDatabase]!;
+  const keyspace = state.keyspaces[etcdDatabase]!;
   if (rangeEnd === undefined) {
     present.readRecord(keyspace, keyspace.find(key, 0, key.length));
     return isTrue(compare, present);

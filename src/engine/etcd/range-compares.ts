@@ -1,9 +1,10 @@
 import { firstIndexWhere } from "../../base/binary-search.ts";
 import { type Spend, stepsPerCompareBound, stepsPerComparedNumber, stepsPerComparedValue } from "../costs.ts";
-import type { Engine } from "../engine.ts";
 import { forEachKey } from "../state/history/key-range.ts";
+import type { State } from "../state/state.ts";
+import { etcdDatabase } from "../storage/keys/databases.ts";
 import { absent, actualOf, isTrue, type Operand, orderOf, targetOf, wantedOf } from "./compare.ts";
-import { etcdDatabase, keyRangeOf } from "./range.ts";
+import { keyRangeOf } from "./range.ts";
 import type { Compare, TransactionRequest } from "./requests.ts";
 
 /**
@@ -15,7 +16,7 @@ import type { Compare, TransactionRequest } from "./requests.ts";
  *     compare B        ├──────────────┤
  */
 export function evaluateRanges(
-  engine: Engine,
+  state: State,
   request: TransactionRequest,
   spend: Spend,
 ): Map<Compare, boolean> {
@@ -47,7 +48,7 @@ export function evaluateRanges(
     if (open.size === 0 || key === undefined) continue;
     const range = { from: key, to: bounds[segment + 1]!.key };
     forEachKey(
-      engine.keyspaces[etcdDatabase]!,
+      state.keyspaces[etcdDatabase]!,
       range,
       false,
       (_, version) => {

@@ -7,7 +7,6 @@ import {
   stepsPerKeyValue,
   uncounted,
 } from "../costs.ts";
-import type { Engine } from "../engine.ts";
 import type { Slice } from "../executor/execution.ts";
 import {
   countKeys,
@@ -19,13 +18,12 @@ import {
   type VisitKey,
 } from "../state/history/key-range.ts";
 import { KeyVersion } from "../state/history/key-version.ts";
+import type { State } from "../state/state.ts";
+import { etcdDatabase } from "../storage/keys/databases.ts";
 import { Span } from "../storage/trees/item.ts";
 import { compacted, EtcdFault, futureRevision } from "./fault.ts";
 import { writeKeyValue } from "./key-value.ts";
 import type { RangeRequest } from "./requests.ts";
-
-/** The database that etcd's clients see. */
-export const etcdDatabase = 0;
 
 /** The keys that a request names: one key, or those from `key` on, up to `rangeEnd`. etcd writes "to the end" as a single 0. */
 export function keyRangeOf(key: Buffer, rangeEnd: Buffer | undefined): KeyRange {
@@ -44,24 +42,24 @@ interface RangeOptions {
  * writes before. Throws EtcdFault if the revision that the request names is forgotten or has not come yet.
  */
 export function answerRange(
-  engine: Engine,
+  state: State,
   request: RangeRequest,
   revision: number,
   writer: ProtobufWriter,
   { isCommitted = false, spend = uncounted }: RangeOptions,
 ): void {
   const { key, rangeEnd, keysOnly, limit } = request;
-  const keyspace = engine.keyspaces[etcdDatabase]!;
-  const { history } = engine;
-  checkRevision(engine, request.revision, revision);
+  const keyspace = state.keyspaces[etcdDatabase]!;
+  const { history } = state;
+  checkRevision(state, request.revision, revision);
   const isPast = request.revision !== 0 && request.revision < revision;
   if (rangeEnd === undefined) {
-    answerKey(engine, request, isPast, writer);
+    answerKey(state, request, isPast, writer);
     return;
   }
   const range = keyRangeOf(key, rangeEnd);
   const count = isPast
-    ? ((isCommitted ? engine.listings.find(request.revision, range.from, range.to) : undefined) ??
+    ? ((isCommitted ? state.listings.find(request.revision, range.from, range.to) : undefined) ??
       countKeysAt(keyspace, history, range, request.revision, spend))
     : countKeys(keyspace, range, spend);
   if (!request.countOnly && count > 0) {
@@ -89,7 +87,7 @@ export function answerRange(
     // Keys that have expired and wait to be removed are still there for who reads this revision later.
     const isWhole = isCommitted && (isPast || keyspace.forEachExpired(() => {}) === 0);
     if (hasMore && last !== undefined && isWhole && request.sortOrder !== 2 && !isFiltered(request))
-      engine.listings.noteBehind(isPast ? request.revision : revision, last, range.to, count - written);
+      state.listings.noteBehind(isPast ? request.revision : revision, last, range.to, count - written);
     return hasMore;
   }
 
@@ -133,18 +131,18 @@ export function answerRange(
  * Counts the keys that a range had at an earlier revision, a little with each call, and returns true when the number is known, or
  * not needed. Others may write in between.
  */
-export function countingOf(engine: Engine, request: RangeRequest): Slice {
+export function countingOf(state: State, request: RangeRequest): Slice {
   const { key, rangeEnd, revision } = request;
   if (rangeEnd === undefined || revision === 0) return () => true;
   const range = keyRangeOf(key, rangeEnd);
   let from: Buffer | undefined = range.from;
   let count = 0;
   return () => {
-    const { history, listings } = engine;
-    const keyspace = engine.keyspaces[etcdDatabase]!;
+    const { history, listings } = state;
+    const keyspace = state.keyspaces[etcdDatabase]!;
     // Of a revision that is forgotten or has not come there is nothing to count: the answer says so.
     const isKept = history.isKept(etcdDatabase) && revision >= history.oldest(etcdDatabase);
-    if (!isKept || revision >= engine.revision) return true;
+    if (!isKept || revision >= state.revision) return true;
     if (listings.find(revision, range.from, range.to) !== undefined) return true;
     const part = countPartAt(keyspace, history, { from: from!, to: range.to }, revision, changedKeysPerSlice);
     count += part.count;
@@ -156,18 +154,18 @@ export function countingOf(engine: Engine, request: RangeRequest): Slice {
 }
 
 /** Throws EtcdFault if a revision is forgotten, or has not come yet: `now` is the last one. 0 stands for now. */
-export function checkRevision({ history }: Engine, revision: number, now: number): void {
+export function checkRevision({ history }: State, revision: number, now: number): void {
   if (revision > now) throw futureRevision();
   if (revision === 0 || revision === now) return;
   if (!history.isKept(etcdDatabase) || revision < history.oldest(etcdDatabase)) throw compacted();
 }
 
 /** Answers a range of one key. */
-function answerKey(engine: Engine, request: RangeRequest, isPast: boolean, writer: ProtobufWriter): void {
+function answerKey(state: State, request: RangeRequest, isPast: boolean, writer: ProtobufWriter): void {
   const { key } = request;
-  const keyspace = engine.keyspaces[etcdDatabase]!;
+  const keyspace = state.keyspaces[etcdDatabase]!;
   named.set(key, 0, key.length);
-  if (isPast) engine.history.readAt(keyspace, named, request.revision, present);
+  if (isPast) state.history.readAt(keyspace, named, request.revision, present);
   else present.readRecord(keyspace, keyspace.find(key, 0, key.length));
   if (!present.exists) return;
   if (!request.countOnly && isWanted(request, present))

@@ -1,11 +1,12 @@
 import { firstIndexWhere } from "../../base/binary-search.ts";
-import type { Engine } from "../engine.ts";
 import { countRecords, forEachRecord } from "../state/history/key-range.ts";
 import { KeyVersion } from "../state/history/key-version.ts";
+import type { State } from "../state/state.ts";
 import { RowKey } from "../state/tables/row-key.ts";
 import { Rows, tables } from "../state/tables/tables.ts";
+import { etcdDatabase } from "../storage/keys/databases.ts";
 import { Span } from "../storage/trees/item.ts";
-import { etcdDatabase, foundBytes, keyRangeOf } from "./range.ts";
+import { foundBytes, keyRangeOf } from "./range.ts";
 import type { RangeRequest } from "./requests.ts";
 
 /**
@@ -13,7 +14,7 @@ import type { RangeRequest } from "./requests.ts";
  * which undoes its transaction. So a member that sends no reply can skip the ranges of a transaction whose bounds fit.
  */
 export class ReplyBounds {
-  readonly #engine: Engine;
+  readonly #state: State;
   readonly #byModified: Sums;
   readonly #byCreated: Sums;
   #largest = 0;
@@ -21,8 +22,8 @@ export class ReplyBounds {
   #putBytes = 0;
 
   /** Reads the sizes of all current and earlier versions of keys. */
-  constructor(engine: Engine) {
-    this.#engine = engine;
+  constructor(state: State) {
+    this.#state = state;
     const sizes: Size[] = [];
     const add = (key: Span, { created, modified, value }: KeyVersion): boolean => {
       const bytes = key.length + value.length + foundBytes;
@@ -30,14 +31,8 @@ export class ReplyBounds {
       sizes.push({ created, modified, bytes });
       return true;
     };
-    forEachRecord(
-      engine.keyspaces[etcdDatabase]!,
-      { from: Buffer.alloc(0), to: undefined },
-      false,
-      true,
-      add,
-    );
-    const [rows, span, version] = [new Rows(engine.tables), new Span(), new KeyVersion()];
+    forEachRecord(state.keyspaces[etcdDatabase]!, { from: Buffer.alloc(0), to: undefined }, false, true, add);
+    const [rows, span, version] = [new Rows(state.tables), new Span(), new KeyVersion()];
     for (rows.seek(tables.replaced, new RowKey()); rows.isAt(tables.replaced); rows.next()) {
       version.readRow(rows.readValue(span));
       if (version.exists) add(rows.readKey(span), version);
@@ -56,9 +51,9 @@ export class ReplyBounds {
   of(request: RangeRequest): { readonly matching: number; readonly reply: number } {
     const { key, rangeEnd, revision, limit, countOnly } = request;
     if (countOnly) return { matching: 0, reply: foundBytes };
-    const keyspace = this.#engine.keyspaces[etcdDatabase]!;
+    const keyspace = this.#state.keyspaces[etcdDatabase]!;
     // The puts of the transaction take the next revision.
-    const mayMatchPuts = Math.max(request.modifiedMin, request.createdMin) <= this.#engine.revision + 1;
+    const mayMatchPuts = Math.max(request.modifiedMin, request.createdMin) <= this.#state.revision + 1;
     const putBytes = mayMatchPuts ? this.#putBytes : 0;
     const matching = Math.min(
       putBytes + this.#byModified.between(request.modifiedMin, request.modifiedMax),

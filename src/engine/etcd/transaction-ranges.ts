@@ -1,8 +1,9 @@
 import { limits } from "../../base/limits.ts";
 import type { ProtobufWriter } from "../../base/protobuf.ts";
 import { stepsPerWalkedKey } from "../costs.ts";
-import type { Engine } from "../engine.ts";
-import { answerRange, checkRevision, etcdDatabase } from "./range.ts";
+import type { State } from "../state/state.ts";
+import { etcdDatabase } from "../storage/keys/databases.ts";
+import { answerRange, checkRevision } from "./range.ts";
 import { ReplyBounds } from "./reply-bounds.ts";
 import type { RangeRequest } from "./requests.ts";
 import type { WorkMeter } from "./work-meter.ts";
@@ -12,7 +13,7 @@ export class InexactReply extends Error {}
 
 /** Answers the ranges of one transaction. A range that is repeated with no write in between is read once. */
 export class TransactionRanges {
-  readonly #engine: Engine;
+  readonly #state: State;
   readonly #writer: ProtobufWriter;
   readonly #meter: WorkMeter;
   readonly #maySkip: boolean;
@@ -22,8 +23,8 @@ export class TransactionRanges {
   #skippedBytes = 0;
 
   /** `maySkip`: nobody reads the reply and no work limit applies, as when a log entry of release 0.1.0 is replayed. */
-  constructor(engine: Engine, writer: ProtobufWriter, meter: WorkMeter, maySkip: boolean) {
-    this.#engine = engine;
+  constructor(state: State, writer: ProtobufWriter, meter: WorkMeter, maySkip: boolean) {
+    this.#state = state;
     this.#writer = writer;
     this.#meter = meter;
     this.#maySkip = maySkip;
@@ -34,7 +35,7 @@ export class TransactionRanges {
     const writer = this.#writer;
     const { spend } = this.#meter;
     if (request.rangeEnd === undefined) {
-      answerRange(this.#engine, request, revision, writer, { spend });
+      answerRange(this.#state, request, revision, writer, { spend });
       return;
     }
     const { key, rangeEnd, ...options } = request;
@@ -46,7 +47,7 @@ export class TransactionRanges {
       writer.raw(known);
     } else if (!this.#skip(request, revision)) {
       const start = writer.length;
-      answerRange(this.#engine, request, revision, writer, { spend });
+      answerRange(this.#state, request, revision, writer, { spend });
       if (writer.length - start <= rememberedBytesMax)
         this.#replies.set(name, Buffer.from(writer.buffer.subarray(start, writer.length)));
     }
@@ -65,14 +66,14 @@ export class TransactionRanges {
   }
 
   #skip(request: RangeRequest, revision: number): boolean {
-    const engine = this.#engine;
+    const state = this.#state;
     // Computing the bounds reads all keys, which pays only after the transaction has done as much work.
-    const worthwhile = (engine.keyspaces[etcdDatabase]!.records + engine.tables.count) * stepsPerWalkedKey;
+    const worthwhile = (state.keyspaces[etcdDatabase]!.records + state.tables.count) * stepsPerWalkedKey;
     if (!this.#maySkip || this.#meter.steps < worthwhile) return false;
-    this.#bounds ??= new ReplyBounds(engine);
+    this.#bounds ??= new ReplyBounds(state);
     const { matching, reply } = this.#bounds.of(request);
     if (matching > limits.listingBytesMax) return false;
-    checkRevision(engine, request.revision, revision);
+    checkRevision(state, request.revision, revision);
     this.#skippedBytes += reply;
     return true;
   }

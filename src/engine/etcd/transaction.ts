@@ -1,9 +1,10 @@
 import type { ProtobufWriter } from "../../base/protobuf.ts";
 import { stepsPerCommand } from "../costs.ts";
-import type { Engine } from "../engine.ts";
 import { countRecords } from "../state/history/key-range.ts";
+import type { State } from "../state/state.ts";
+import { etcdDatabase } from "../storage/keys/databases.ts";
 import { holds } from "./compare.ts";
-import { checkLength, checkRevision, etcdDatabase, keyRangeOf } from "./range.ts";
+import { checkLength, checkRevision, keyRangeOf } from "./range.ts";
 import { evaluateRanges } from "./range-compares.ts";
 import type { Compare, Operation, TransactionRequest } from "./requests.ts";
 import { InexactReply, TransactionRanges } from "./transaction-ranges.ts";
@@ -11,7 +12,7 @@ import type { EtcdWrites } from "./writes.ts";
 
 /** Executes a TxnRequest: evaluates all comparisons, checks the chosen operations, then applies all of them or none. */
 export class EtcdTransaction {
-  readonly #engine: Engine;
+  readonly #state: State;
   readonly #writer: ProtobufWriter;
   readonly #writes: EtcdWrites;
   readonly #root: TransactionRequest;
@@ -22,8 +23,8 @@ export class EtcdTransaction {
   /** Steps of the comparisons that were evaluated one by one. */
   #comparedSteps = 0;
 
-  constructor(engine: Engine, writer: ProtobufWriter, writes: EtcdWrites, request: TransactionRequest) {
-    this.#engine = engine;
+  constructor(state: State, writer: ProtobufWriter, writes: EtcdWrites, request: TransactionRequest) {
+    this.#state = state;
     this.#writer = writer;
     this.#writes = writes;
     this.#root = request;
@@ -31,16 +32,16 @@ export class EtcdTransaction {
 
   /** Writes the fields of TxnResponse, which may be incomplete if `isMuted`. Throws EtcdFault and changes nothing on failure. */
   execute(isMuted: boolean): void {
-    const engine = this.#engine;
+    const state = this.#state;
     this.#decide(this.#root);
     // Puts are checked before ranges, as in etcd, so that a client gets the same error.
     for (const taken of this.#branches.keys())
       for (const { kind, request } of this.#operationsOf(taken)) {
         if (kind !== "range") continue;
-        checkRevision(engine, request.revision, engine.revision);
+        checkRevision(state, request.revision, state.revision);
         // Builds the order of keys now: undoing the transaction would discard it.
         if (request.rangeEnd !== undefined)
-          countRecords(engine.keyspaces[etcdDatabase]!, keyRangeOf(request.key, request.rangeEnd));
+          countRecords(state.keyspaces[etcdDatabase]!, keyRangeOf(request.key, request.rangeEnd));
       }
     const start = this.#writer.length;
     try {
@@ -69,20 +70,20 @@ export class EtcdTransaction {
   #holds(compare: Compare): boolean {
     const { meter } = this.#writes;
     meter.spend(stepsPerCommand);
-    if (compare.rangeEnd === undefined) return holds(this.#engine, compare, meter.spend);
+    if (compare.rangeEnd === undefined) return holds(this.#state, compare, meter.spend);
     if (this.#comparedSteps > separateStepsMax) {
-      this.#rangeResults ??= evaluateRanges(this.#engine, this.#root, meter.spend);
+      this.#rangeResults ??= evaluateRanges(this.#state, this.#root, meter.spend);
       return this.#rangeResults.get(compare)!;
     }
     const before = meter.steps;
-    const result = holds(this.#engine, compare, meter.spend);
+    const result = holds(this.#state, compare, meter.spend);
     this.#comparedSteps += meter.steps - before;
     return result;
   }
 
   #applyAll(maySkip: boolean): void {
-    const ranges = new TransactionRanges(this.#engine, this.#writer, this.#writes.meter, maySkip);
-    this.#engine.atomically(() => this.#apply(this.#root, ranges));
+    const ranges = new TransactionRanges(this.#state, this.#writer, this.#writes.meter, maySkip);
+    this.#state.atomically(() => this.#apply(this.#root, ranges));
   }
 
   #apply(request: TransactionRequest, ranges: TransactionRanges): void {

@@ -2,8 +2,8 @@ import { ProtobufError, ProtobufReader, ProtobufWriter } from "../../base/protob
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/row.ts";
 import { type Spend, stepsPerLegacyOperation } from "../costs.ts";
-import type { Engine } from "../engine.ts";
 import { forEachWithin } from "../executor/within.ts";
+import type { State } from "../state/state.ts";
 import { broughtBy } from "../version.ts";
 import { holds } from "./compare.ts";
 import { EtcdFault } from "./fault.ts";
@@ -16,8 +16,8 @@ import { WorkFault, WorkMeter } from "./work-meter.ts";
  * The error for an etcd write that must not be proposed while members of release 0.1.0 may be in the cluster; "": none. Those apply
  * a request without limits, so the proposer checks the limits, and measures the reads of a transaction on its own data.
  */
-export function etcdRefusalWhileUpgrading(engine: Engine, command: Command, args: Arguments): string {
-  if (engine.version >= broughtBy.containment) return "";
+export function etcdRefusalWhileUpgrading(state: State, command: Command, args: Arguments): string {
+  if (state.version >= broughtBy.containment) return "";
   try {
     forEachWithin(command, args, ({ fullName }, { bytes, start, end }) => {
       if (fullName !== "etcd|put" && fullName !== "etcd|txn" && fullName !== "etcd|txndelete") return;
@@ -26,7 +26,7 @@ export function etcdRefusalWhileUpgrading(engine: Engine, command: Command, args
       else {
         const request = readTransaction(reader);
         checkTransaction(request);
-        measure(engine, request, true, new WorkMeter(true).spend);
+        measure(state, request, true, new WorkMeter(true).spend);
       }
     });
     return "";
@@ -38,16 +38,16 @@ export function etcdRefusalWhileUpgrading(engine: Engine, command: Command, args
 }
 
 /** Executes the comparisons and ranges one by one, as release 0.1.0 does. `isTaken`: the transaction is in a branch that runs. */
-function measure(engine: Engine, request: TransactionRequest, isTaken: boolean, spend: Spend): void {
-  const succeeds = isTaken && request.compares.every((compare) => holds(engine, compare, spend));
+function measure(state: State, request: TransactionRequest, isTaken: boolean, spend: Spend): void {
+  const succeeds = isTaken && request.compares.every((compare) => holds(state, compare, spend));
   for (const operations of [request.success, request.failure]) {
     const runs = isTaken && succeeds === (operations === request.success);
     for (const operation of operations) {
       spend(stepsPerLegacyOperation);
-      if (operation.kind === "transaction") measure(engine, operation.request, runs, spend);
+      if (operation.kind === "transaction") measure(state, operation.request, runs, spend);
       if (!runs || operation.kind !== "range" || operation.request.rangeEnd === undefined) continue;
       try {
-        answerRange(engine, operation.request, engine.revision, new ProtobufWriter(), { spend });
+        answerRange(state, operation.request, state.revision, new ProtobufWriter(), { spend });
       } catch (error) {
         // Other faults depend on the data when the entry is applied.
         if (error instanceof WorkFault || !(error instanceof EtcdFault)) throw error;

@@ -1,15 +1,16 @@
 import { limits } from "../../base/limits.ts";
 import type { ProtobufWriter } from "../../base/protobuf.ts";
 import { stepsPerChange } from "../costs.ts";
-import type { Engine } from "../engine.ts";
 import { countRecords, forEachKey } from "../state/history/key-range.ts";
 import { KeyVersion } from "../state/history/key-version.ts";
+import type { State } from "../state/state.ts";
+import { etcdDatabase } from "../storage/keys/databases.ts";
 import { markEtcdKey } from "../storage/memory/record.ts";
 import { Span } from "../storage/trees/item.ts";
 import { broughtBy } from "../version.ts";
 import { EtcdFault, noLease } from "./fault.ts";
 import { writeKeyValue } from "./key-value.ts";
-import { checkLength, etcdDatabase, keyRangeOf } from "./range.ts";
+import { checkLength, keyRangeOf } from "./range.ts";
 import type { DeleteRequest, PutRequest } from "./requests.ts";
 import { WorkMeter } from "./work-meter.ts";
 
@@ -22,24 +23,24 @@ export class EtcdWrites {
   #toDelete = 0;
   /** Keys that ranges have deleted. */
   #deleted = 0;
-  readonly #engine: Engine;
+  readonly #state: State;
   readonly #writer: ProtobufWriter;
 
-  constructor(engine: Engine, writer: ProtobufWriter) {
-    this.#engine = engine;
+  constructor(state: State, writer: ProtobufWriter) {
+    this.#state = state;
     this.#writer = writer;
-    this.meter = new WorkMeter(engine.version >= broughtBy.containment);
+    this.meter = new WorkMeter(state.version >= broughtBy.containment);
   }
 
   /** The store's revision as a reader inside the request sees it. */
   get revision(): number {
-    return this.#engine.revision + (this.changed ? 1 : 0);
+    return this.#state.revision + (this.changed ? 1 : 0);
   }
 
   /** Throws EtcdFault if a put cannot be done. Of two reasons, etcd names the lease first, but not in a transaction. */
   checkPut({ key, lease, ignoresValue, ignoresLease }: PutRequest, isInTransaction: boolean = false): void {
-    const { leases } = this.#engine;
-    const keyspace = this.#engine.keyspaces[etcdDatabase]!;
+    const { leases } = this.#state;
+    const keyspace = this.#state.keyspaces[etcdDatabase]!;
     const lacksLease = lease !== undefined && leases.read(lease) === undefined;
     if (lacksLease && !isInTransaction) throw noLease();
     before.readRecord(keyspace, keyspace.find(key, 0, key.length));
@@ -60,8 +61,8 @@ export class EtcdWrites {
       this.changed = true;
       return key.length;
     }
-    const keyspace = this.#engine.keyspaces[etcdDatabase]!;
-    const { leases } = this.#engine;
+    const keyspace = this.#state.keyspaces[etcdDatabase]!;
+    const { leases } = this.#state;
     const handle = keyspace.find(key, 0, key.length);
     before.readRecord(keyspace, handle);
     this.#spendOnChange(key, ignoresValue ? before.value.length : value.length);
@@ -70,7 +71,7 @@ export class EtcdWrites {
     const owner = ignoresLease ? before.lease : lease;
     const bytes = ignoresValue ? before.value.copy() : value;
     const record = keyspace.put(key, 0, key.length, bytes, 0, bytes.length, 0);
-    if (this.#engine.version >= broughtBy.containment) markEtcdKey(keyspace.arena, record);
+    if (this.#state.version >= broughtBy.containment) markEtcdKey(keyspace.arena, record);
     if (owner !== undefined) leases.attach(etcdDatabase, named, owner);
     this.changed = true;
     return key.length + bytes.length;
@@ -79,7 +80,7 @@ export class EtcdWrites {
   /** Throws EtcdFault if a range has more keys than a request may delete. */
   checkDelete({ key, rangeEnd }: DeleteRequest): void {
     if (rangeEnd === undefined) return;
-    const count = countRecords(this.#engine.keyspaces[etcdDatabase]!, keyRangeOf(key, rangeEnd));
+    const count = countRecords(this.#state.keyspaces[etcdDatabase]!, keyRangeOf(key, rangeEnd));
     // Earlier engine versions count a key once for each range that contains it.
     this.#toDelete = this.meter.isLimited ? count : this.#toDelete + count;
     if (this.#toDelete > deletedMax) throw tooManyDeletes(count);
@@ -87,7 +88,7 @@ export class EtcdWrites {
 
   /** Deletes keys, and writes fields of DeleteRangeResponse. Returns the number of keys. May throw after deleting some. */
   delete({ key, rangeEnd, wantsPrevious }: DeleteRequest): number {
-    const keyspace = this.#engine.keyspaces[etcdDatabase]!;
+    const keyspace = this.#state.keyspaces[etcdDatabase]!;
     const { spend, isLimited } = this.meter;
     const keys: Buffer[] = [];
     if (rangeEnd === undefined) {

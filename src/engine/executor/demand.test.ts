@@ -10,9 +10,10 @@ import { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { commandsById } from "../commands/index.ts";
 import { Engine } from "../engine.ts";
 import { PagePool, pageBytes } from "../storage/memory/pages.ts";
+import { applyTransaction } from "./apply-transaction.ts";
 import { Demand } from "./demand.ts";
 import type { Room } from "./execution.ts";
-import { applyTransaction, encodeArguments, encodeTransaction } from "./transaction.ts";
+import { encodeArguments, encodeTransaction } from "./transaction.ts";
 
 /** A number of pages that a test can fill. */
 const pages = 32;
@@ -28,7 +29,7 @@ class Proposer {
     const { client } = this;
     const args = encode(words);
     const command = commandOf(words);
-    if (!client.engine.hasRoomFor(command, args)) return false;
+    if (!client.engine.executor.hasRoomFor(command, args)) return false;
     this.#demand.clear();
     this.#demand.add(roomOf(command), command, args);
     const before = this.pool.leastLeft;
@@ -44,8 +45,8 @@ class Proposer {
       [],
       queued.map((words) => ({ db: 0, bytes: bytesOf(encode(words)) })),
     );
-    if (!engine.hasRoomFor(commandNamed("exec")!, item)) return false;
-    applyTransaction(engine, item, new ReplyWriter(), () => {});
+    if (!engine.executor.hasRoomFor(commandNamed("exec")!, item)) return false;
+    applyTransaction(engine.executor, item, new ReplyWriter(), () => {});
     return true;
   }
 }
@@ -113,7 +114,7 @@ test("when commands that add data are refused, EXPIRE and its like work, and del
   let keys = 0;
   while (proposer.propose("SET", `k${keys}`, large)) keys++;
   assert.equal(keys, pages - 1 - pages / 32);
-  assert.equal(proposer.client.engine.isAlmostFull, false);
+  assert.equal(proposer.client.engine.executor.isAlmostFull, false);
   assert.equal(proposer.propose("MSET", "k0", large, "k1", large), false);
   for (let i = 0; i < keys; i++) assert.ok(proposer.propose("EXPIRE", `k${i}`, 100));
   assert.ok(proposer.propose("RENAME", "k0", "a"));
@@ -131,10 +132,10 @@ test("pages promised to proposed commands do not count as left", () => {
   const args = encode(["SET", "k", "v"]);
   const set = commandNamed("set")!;
   const { engine } = proposer.client;
-  assert.equal(engine.hasRoomFor(set, args, 0), true);
-  assert.equal(engine.hasRoomFor(set, args, pages - 10), true);
-  assert.equal(engine.hasRoomFor(set, args, pages - 2), false);
-  assert.equal(engine.hasRoomFor(commandNamed("del")!, encode(["DEL", "k"]), pages), true);
+  assert.equal(engine.executor.hasRoomFor(set, args, 0), true);
+  assert.equal(engine.executor.hasRoomFor(set, args, pages - 10), true);
+  assert.equal(engine.executor.hasRoomFor(set, args, pages - 2), false);
+  assert.equal(engine.executor.hasRoomFor(commandNamed("del")!, encode(["DEL", "k"]), pages), true);
 });
 
 test("many small records demand as many pages as they fill, and one for each class", () => {

@@ -1,9 +1,10 @@
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/row.ts";
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
-import type { Engine } from "../engine.ts";
 import type { ChangeNames } from "../state/changes.ts";
+import type { State } from "../state/state.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
+import type { Branch } from "./branch.ts";
 
 /**
  * What a handler sees while it carries out one command. The engine reuses the object, so a handler keeps nothing of it.
@@ -13,7 +14,8 @@ import type { Keyspace } from "../storage/keys/keyspace.ts";
  * RANDOMKEY outside a transaction may answer differently on another member.)
  */
 export interface Execution {
-  readonly engine: Engine;
+  readonly state: State;
+  readonly executor: NestedExecutor;
   readonly command: Command;
   readonly args: Arguments;
   readonly out: ReplyWriter;
@@ -45,6 +47,31 @@ export interface Execution {
    * a turn in between: any command beside a long read, and only reads beside a long write.
    */
   slice: Slice | undefined;
+}
+
+/** The part of the Executor that a handler may use. */
+export interface NestedExecutor {
+  /** What IF has decided in the running transaction. */
+  readonly branch: Branch;
+  /** Whether this is an engine command that all members know. */
+  has(command: Command): boolean;
+  /**
+   * Executes the write or transaction that the running command wraps, such as SESSION ID. Only the inner command takes a
+   * revision. Its reply goes to `out`, at once or with the last of the returned slices.
+   */
+  executeWithin(command: Command, args: Arguments, out: ReplyWriter): Slice | undefined;
+  /** Executes a command as a part of the running one: a script, or KVORUM AS. Returns how many of `steps` it took. */
+  executeInside(command: Command, args: Arguments, db: number, out: ReplyWriter, steps?: number): number;
+  /** Returns the slice of a long write. All calls of `step` together are one transaction, which commits when it returns true. */
+  sliceOfWrite(x: Execution, step: () => boolean): Slice;
+}
+
+/** The commands that an Executor runs, in arrays indexed by command id. */
+export interface CommandTable {
+  readonly commandsById: readonly (EngineCommand | undefined)[];
+  readonly handlersById: readonly (Handler | undefined)[];
+  readonly isTransactionById: readonly boolean[];
+  readonly changeNamesById: readonly ChangeNames[];
 }
 
 /** Does one slice of a long command. Returns true when the reply is written. With `isGone` nobody takes it: a read ends at once. */

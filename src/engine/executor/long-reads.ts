@@ -3,11 +3,11 @@ import type { Arguments } from "../../protocol/arguments.ts";
 import { firstKeyOf, keysAfter } from "../../protocol/commands/keys.ts";
 import type { Command } from "../../protocol/commands/row.ts";
 import { commandsById } from "../commands/index.ts";
-import type { Engine } from "../engine.ts";
+import type { State } from "../state/state.ts";
 import { countOf, isTree } from "../storage/trees/head.ts";
 
 /** Whether a read looks at all keys, or at their order, which is not complete yet: it has to be answered in slices. */
-export function readsAllKeys({ keyspaces }: Engine, { id }: Command, db: number): boolean {
+export function readsAllKeys({ keyspaces }: State, { id }: Command, db: number): boolean {
   const known = commandsById[id];
   if (known?.needsOrder === true) return keyspaces[db]!.order?.isComplete !== true;
   return known?.isLong === true;
@@ -17,10 +17,10 @@ export function readsAllKeys({ keyspaces }: Engine, { id }: Command, db: number)
  * Whether a read that has to wait for its turn will be answered in slices then, since it has to look at many elements of large
  * collections. Others find out when they are carried out.
  */
-export function isLongRead(engine: Engine, command: Command, args: Arguments, db: number): boolean {
+export function isLongRead(state: State, command: Command, args: Arguments, db: number): boolean {
   const isLong = commandsById[command.id]?.isLong;
-  if (typeof isLong !== "function") return readsAllKeys(engine, command, db);
-  const keyspace = engine.keyspaces[db]!;
+  if (typeof isLong !== "function") return readsAllKeys(state, command, db);
+  const keyspace = state.keyspaces[db]!;
   const { keyCount, lastKey } = command;
   const first = firstKeyOf(command, args);
   if (first === 0) return false;

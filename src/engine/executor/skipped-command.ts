@@ -1,7 +1,7 @@
 import type { Arguments } from "../../protocol/arguments.ts";
 import { numberArguments } from "../../protocol/commands/families/session.ts";
 import { findCommand } from "../../protocol/commands/table.ts";
-import type { Engine } from "../engine.ts";
+import type { State } from "../state/state.ts";
 import { isTransactionAt } from "./item-words.ts";
 
 const skippedReply =
@@ -11,7 +11,7 @@ const skippedReply =
  * Replaces the execution of a logged command that an operator has skipped. The session of a numbered write stores an error as the
  * reply: otherwise the client's retry would execute the command after all.
  */
-export function skipCommand({ sessions }: Engine, args: Arguments): void {
+export function skipCommand({ sessions }: State, args: Arguments): void {
   const at = afterMemberPrefix(args);
   if (!isNumberedAt(args, at)) return;
   const [id, sequence, low] = [2, 3, 4].map((i) => Number(args.text(at + i))) as [number, number, number];

@@ -1,13 +1,9 @@
-import { limits } from "../../base/limits.ts";
 import { copyBytes } from "../../base/words.ts";
 import { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/row.ts";
 import { commandOf } from "../../protocol/commands/table.ts";
-import type { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { writeNumber, writeText } from "../../protocol/text-bytes.ts";
 import { readWholeCommand } from "../../protocol/whole-command.ts";
-import { commandsById } from "../commands/index.ts";
-import type { Engine } from "../engine.ts";
 import { transactionWord } from "./item-words.ts";
 
 /** A key that WATCH names, with the revision that it had then; 0: it was absent. */
@@ -43,64 +39,6 @@ export function encodeTransaction(
   return encodeArguments(parts);
 }
 
-/**
- * Carries out a transaction and writes its reply: an array of the commands' replies, or null if a watched key has changed.
- * A transaction that takes too much work is undone and answered with an error; then the result is false. Commands that
- * the connection carries out itself go to `perform`.
- */
-export function applyTransaction(
-  engine: Engine,
-  item: Arguments,
-  out: ReplyWriter,
-  perform: (command: Command, args: Arguments) => void,
-): boolean {
-  out.beginsTransaction();
-  let isDone = true;
-  if (isUnchanged(engine, item)) isDone = applyCommands(engine, item, out, perform);
-  else out.nullArray();
-  if (!isDone) {
-    out.undoesTransaction();
-    const { reason } = engine.scriptTime;
-    out.error(reason === "" ? tooMuchWork : `EXECABORT Transaction discarded because of: ${reason}`);
-  }
-  out.endsTransaction(item);
-  return isDone;
-}
-
-/** Whether every watched key has the revision that WATCH saw. */
-function isUnchanged(engine: Engine, item: Arguments): boolean {
-  const watched = Number(item.text(1));
-  for (let i = 2; i < 2 + watched * 3; i += 3) {
-    const revision = engine.revisionOf(Number(item.text(i)), item.copyOf(i + 1));
-    if (revision !== Number(item.text(i + 2))) return false;
-  }
-  return true;
-}
-
-function applyCommands(
-  engine: Engine,
-  item: Arguments,
-  out: ReplyWriter,
-  perform: (command: Command, args: Arguments) => void,
-): boolean {
-  out.array((item.count - firstQueued(item)) / 2);
-  const { branch } = engine;
-  branch.begin();
-  return engine.transaction(out, (step) => {
-    forEachQueued(item, (command, args, db) => {
-      if (branch.isPassedOver && command.insideMulti !== "branch") {
-        out.null();
-        return true;
-      }
-      if (commandsById[command.id] !== undefined) return step(command, args, db);
-      perform(command, args);
-      return true;
-    });
-  });
-}
-
-export const tooMuchWork: string = `EXECABORT Transaction discarded because of: TOO_LARGE it takes longer than ${limits.transactionWorkMax / 1e6} ms: split it`;
-
 /** Visits the commands of a transaction in order, each with its database, until `visit` returns false. */
 export function forEachQueued(
   item: Arguments,
@@ -114,7 +52,7 @@ export function forEachQueued(
 }
 
 /** Index of the argument with the first queued command's database. */
-function firstQueued(item: Arguments): number {
+export function firstQueued(item: Arguments): number {
   return 2 + Number(item.text(1)) * 3;
 }
 

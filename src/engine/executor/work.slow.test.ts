@@ -75,8 +75,8 @@ test("before all members know the bound, a transaction is carried out however lo
   // So the member that a client has sent it to tries it before it is proposed.
   const before = [dump(engine), stateHash(engine)];
   const exec = commandNamed("exec")!;
-  assert.equal(engine.staysInBounds(exec, itemOf(copies)), false);
-  assert.equal(engine.staysInBounds(exec, itemOf(copies.slice(2))), true);
+  assert.equal(engine.executor.staysInBounds(exec, itemOf(copies)), false);
+  assert.equal(engine.executor.staysInBounds(exec, itemOf(copies.slice(2))), true);
   assert.deepEqual([dump(engine), stateHash(engine)], before);
   assert.match(carryOut(engine, itemOf(copies)), /^\*4\r\n/);
 });

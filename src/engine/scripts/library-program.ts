@@ -7,6 +7,7 @@ import type { Rules } from "../../lua/rules.ts";
 import { run } from "../../lua/run/current.ts";
 import { keepsNothing } from "../../lua/syntax/keeps-nothing.ts";
 import type { LuaFunction, Values } from "../../lua/value.ts";
+import type { CompiledLibrary, Functions, Library } from "../state/scripts/functions.ts";
 import { functionApi, loadApi } from "./redis-library.ts";
 import { type RegisteredFunction, registeredBy, registerFunction } from "./register.ts";
 
@@ -17,8 +18,15 @@ const globals: Globals = [
 ];
 const source = "@user_function";
 
+/** Returns the program of a library, and compiles it if this member has not done so under these rules. */
+export function programOfLibrary(functions: Functions, library: Library, rules: Rules): CompiledLibrary {
+  if (library.program?.rules !== rules)
+    library.program = new LibraryProgram(functions.codeOf(library), rules);
+  return library.program;
+}
+
 /** A library of functions that is ready to run. */
-export class LibraryProgram {
+export class LibraryProgram implements CompiledLibrary {
   readonly rules: Rules;
   readonly #load: LuaFunction;
   readonly #keepsNothing: boolean;

@@ -30,9 +30,9 @@ export function answerOwn(client: ScriptClient, command: Command): void {
 }
 
 /** Answers 0: members count subscribers differently for a moment, and a script could store the number. */
-function publish({ engine, args, out }: ScriptClient, kind: "channel" | "shard"): void {
+function publish({ state, args, out }: ScriptClient, kind: "channel" | "shard"): void {
   spend(stepsPerMessage);
-  engine.changes.messages.add({ kind, channel: args.copyOf(1), message: args.copyOf(2) });
+  state.changes.messages.add({ kind, channel: args.copyOf(1), message: args.copyOf(2) });
   out.integer(0);
 }
 
@@ -54,8 +54,8 @@ function select(client: ScriptClient): void {
 }
 
 /** The time stands still while a script runs. */
-function time({ engine, out }: ScriptClient): void {
-  const now = Math.floor((engine.estimate + engine.wallAheadMs) * 1_000);
+function time({ state, out }: ScriptClient): void {
+  const now = Math.floor((state.estimate + state.wallAheadMs) * 1_000);
   out.array(2);
   out.bulkText(String(Math.floor(now / 1_000_000)));
   out.bulkText(String(now % 1_000_000));

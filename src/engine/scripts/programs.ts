@@ -5,7 +5,7 @@ import { library, makeGlobals } from "../../lua/libraries.ts";
 import type { Rules } from "../../lua/rules.ts";
 import { Table } from "../../lua/table.ts";
 import type { LuaFunction } from "../../lua/value.ts";
-import { flagsOf, noFlags, type ScriptFlags } from "./flags.ts";
+import { flagsOf, noFlags, type ScriptFlags } from "../state/scripts/flags.ts";
 import { scriptApi, sha1Of } from "./redis-library.ts";
 import { TextCache } from "./text-cache.ts";
 

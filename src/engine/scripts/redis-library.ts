@@ -55,10 +55,10 @@ function log(...args: Value[]): Value[] {
   if (level < 0 || level > 3) fail("Invalid debug level.", 0);
   const words = args.slice(1).filter((word) => typeof word === "string" || typeof word === "number");
   spend(stepsPerLogLine + words.reduce((sum: number, word) => sum + 50 + String(word).length, 0));
-  const { engine } = client;
+  const { state } = client;
   const line = ++client.logged;
-  if (engine.changes.isRepeated || line > limits.scriptLogLinesMax + 1) return none;
-  engine.onScriptLog(level, line > limits.scriptLogLinesMax ? tooManyLines : words.join(" "));
+  if (state.changes.isRepeated || line > limits.scriptLogLinesMax + 1) return none;
+  state.onScriptLog(level, line > limits.scriptLogLinesMax ? tooManyLines : words.join(" "));
   return none;
 }
 

@@ -3,7 +3,7 @@ import { fail } from "../../lua/error.ts";
 import { textOfNumber } from "../../lua/numbers/format.ts";
 import { Table } from "../../lua/table.ts";
 import type { LuaFunction, Value } from "../../lua/value.ts";
-import { isFlag, type ScriptFlag } from "./flags.ts";
+import { isFlag, type ScriptFlag } from "../state/scripts/flags.ts";
 
 /** A function of a library, as redis.register_function has got it. */
 export interface RegisteredFunction {

@@ -1,7 +1,7 @@
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/row.ts";
 import { commands, findCommand, routed } from "../../protocol/commands/table.ts";
-import type { Engine } from "../engine.ts";
+import type { State } from "../state/state.ts";
 import { nameOfScript, scriptPrograms } from "./programs.ts";
 import { rulesOf } from "./rules.ts";
 
@@ -27,36 +27,36 @@ export function runsScript({ script }: Command): boolean {
  * The command with the route that it needs here and now. A script that says that it does not write is a read, and needs no entry of the
  * log. But EVAL_RO of a script that the cluster does not know yet is a write, which makes it known for EVALSHA_RO.
  */
-export function routedScript(engine: Engine, command: Command, args: Arguments): Command {
+export function routedScript(state: State, command: Command, args: Arguments): Command {
   const route = command.isPlain ? undefined : routes[command.id];
   if (route === undefined) return command;
   const at = command.scriptAt ?? 0;
   const runner = at === 0 ? command : findCommand(args, at)!;
-  return isReading(engine, runner, args.text(at + 1)) ? route.read : route.write;
+  return isReading(state, runner, args.text(at + 1)) ? route.read : route.write;
 }
 
 /** Whether a command runs a script that cannot change a key, also one that the cluster does not know yet. */
-export function isReadOnlyScript(engine: Engine, command: Command, args: Arguments): boolean {
+export function isReadOnlyScript(state: State, command: Command, args: Arguments): boolean {
   if (!runsScript(command)) return false;
   if (command.flags.includes("readonly")) return true;
   const script = args.text(1);
-  if (command.script === "function") return isReading(engine, command, script);
-  const text = command.script === "text" ? script : engine.scripts.textOf(script.toLowerCase());
+  if (command.script === "function") return isReading(state, command, script);
+  const text = command.script === "text" ? script : state.scripts.textOf(script.toLowerCase());
   return readOnlyHead.test(text ?? "");
 }
 
 /** The first line of a script that declares the flag `no-writes`. */
 const readOnlyHead = /^#![^\n]*[=,]no-writes[,\s]/;
 
-function isReading(engine: Engine, { script: namedBy, flags }: Command, script: string): boolean {
+function isReading(state: State, { script: namedBy, flags }: Command, script: string): boolean {
   // A function that this member does not know yet may be on its way through the log, and may write.
   if (namedBy === "function")
     return (
-      flags.includes("readonly") || engine.functions.find(script)?.facts.flags.includes("no-writes") === true
+      flags.includes("readonly") || state.functions.find(script)?.facts.flags.includes("no-writes") === true
     );
   const name = namedBy === "text" ? nameOfScript(script) : script.toLowerCase();
-  if (namedBy === "text" && !engine.scripts.has(name)) return false;
+  if (namedBy === "text" && !state.scripts.has(name)) return false;
   return (
-    flags.includes("readonly") || scriptPrograms.find(name, rulesOf(engine))?.flags.has("no-writes") === true
+    flags.includes("readonly") || scriptPrograms.find(name, rulesOf(state))?.flags.has("no-writes") === true
   );
 }

@@ -30,19 +30,19 @@ export interface Run {
  * work is too much for any.
  */
 export function runScript(x: Execution, { name, keys, argv, mayWrite, allowsFullMemory, body }: Run): void {
-  const { engine, out, now } = x;
+  const { state, out, now } = x;
   if (client.isMemoryFull && mayWrite && allowsFullMemory === false) {
     out.error(overMaxmemory);
     return;
   }
   if (allowsFullMemory === true) client.isMemoryFull = false;
   const before = out.length;
-  const isRead = !engine.isInTransaction;
-  const allowed = engine.scriptTime.stepsOf(name, now, isRead);
+  const isRead = !state.isInTransaction;
+  const allowed = state.scriptTime.stepsOf(name, now, isRead);
   const steps = isRead ? allowed : Math.min(allowed, x.workLeft);
-  start({ rules: rulesOf(engine), keys, argv, steps, seed: engine.drawSeed() });
+  start({ rules: rulesOf(state), keys, argv, steps, seed: state.drawSeed() });
   const { chance } = luaRun;
-  client.begin(engine, x.db, mayWrite);
+  client.begin(x, mayWrite);
   client.callerOut = out;
   try {
     writeValue(out, one(body()), client.out.protocol);
@@ -51,21 +51,21 @@ export function runScript(x: Execution, { name, keys, argv, mayWrite, allowsFull
     out.truncate(before);
     if (error instanceof Exhausted) {
       x.work = Number.POSITIVE_INFINITY;
-      engine.scriptTime.stop(
+      state.scriptTime.stop(
         name,
         steps,
         now,
         isRead,
         error instanceof OutOfMemory ? error.message : undefined,
       );
-      out.error(engine.scriptTime.reason);
+      out.error(state.scriptTime.reason);
     } else if (error instanceof LuaError) {
       x.work += steps - budget.steps;
       out.error(`${messageOf(error)} script: ${name}, on ${error.source}:${error.line}.`);
     } else throw error;
   } finally {
     // The revision decides what the next script draws.
-    if (luaRun.chance !== chance && engine.isInTransaction) x.changed = true;
+    if (luaRun.chance !== chance && state.isInTransaction) x.changed = true;
     client.end();
     finish();
   }

@@ -9,8 +9,9 @@ import { arityFits, findCommand, findSubcommand } from "../../protocol/commands/
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { writeText } from "../../protocol/text-bytes.ts";
 import { stepsPerArgument, stepsPerCommand } from "../costs.ts";
-import type { Engine } from "../engine.ts";
+import type { Execution, NestedExecutor } from "../executor/execution.ts";
 import { requestWork } from "../executor/work.ts";
+import type { State } from "../state/state.ts";
 import type { Denial } from "../state/users/permissions.ts";
 import { denialOf, type User } from "../state/users/rights.ts";
 import { answerOwn, isOwn } from "./own-commands.ts";
@@ -18,7 +19,8 @@ import { ReplyReader } from "./reply-reader.ts";
 
 /** The client that a script is for redis.call: it has a database, a protocol and rights of its own. */
 export class ScriptClient {
-  engine!: Engine;
+  state!: State;
+  #executor!: NestedExecutor;
   db = 0;
   /** A library of functions is being loaded, which may run no commands. */
   isLoading = false;
@@ -38,8 +40,9 @@ export class ScriptClient {
   #bytes: Buffer = Buffer.allocUnsafeSlow(bytesKept);
 
   /** Prepares the client for the next script. */
-  begin(engine: Engine, db: number, mayWrite: boolean): void {
-    this.engine = engine;
+  begin({ state, executor, db }: Execution, mayWrite: boolean): void {
+    this.state = state;
+    this.#executor = executor;
     this.db = db;
     this.mayWrite = mayWrite;
     this.isLoading = false;
@@ -48,8 +51,8 @@ export class ScriptClient {
   }
 
   /** Prepares the client for a library of functions that is being loaded. */
-  beginLoading(engine: Engine): void {
-    this.begin(engine, 0, false);
+  beginLoading(x: Execution): void {
+    this.begin(x, false);
     this.isLoading = true;
   }
 
@@ -87,7 +90,7 @@ export class ScriptClient {
     const command = this.#find();
     if (command === undefined) return "ERR Invalid command passed to redis.acl_check_cmd()";
     return (
-      this.user === undefined || denialOf(this.user, command, this.args, this.engine.version) === undefined
+      this.user === undefined || denialOf(this.user, command, this.args, this.state.version) === undefined
     );
   }
 
@@ -101,7 +104,7 @@ export class ScriptClient {
 
   #execute(command: Command): void {
     if (command.isWrite) this.isMemoryFull = false;
-    budget.steps -= this.engine.executeInside(command, this.args, this.db, this.out, budget.steps);
+    budget.steps -= this.#executor.executeInside(command, this.args, this.db, this.out, budget.steps);
     if (budget.steps < 0) throw new Exhausted();
   }
 
@@ -151,18 +154,18 @@ export class ScriptClient {
 
   /** Why a script may not run this command; "": it may. The checks stand in Redis' order. */
   #refusalOf(command: Command | undefined): string {
-    const { args, engine } = this;
+    const { args, state } = this;
     if (command === undefined) return "ERR Unknown Redis command called from script";
     if (!arityFits(command, args.count)) return "ERR Wrong number of args calling Redis command from script";
     // A command that waits for an element answers at once here.
     const isForbidden = command.flags.includes("noscript") && !command.flags.includes("blocking");
-    if (isForbidden || !(isOwn(command) || engine.has(command)))
+    if (isForbidden || !(isOwn(command) || this.#executor.has(command)))
       return "ERR This Redis command is not allowed from script";
-    const denial = this.user && denialOf(this.user, command, args, engine.version);
+    const denial = this.user && denialOf(this.user, command, args, state.version);
     if (denial !== undefined) {
       const { reason, at } = denial;
       const object = at === 0 ? command.fullName : args.text(at);
-      engine.users.onDenied({ reason, object, user: this.user!.name, out: this.callerOut });
+      state.users.onDenied({ reason, object, user: this.user!.name, out: this.callerOut });
       return denied[reason];
     }
     // A script that only reads runs at one member, so it may not publish. Redis forbids that, too.

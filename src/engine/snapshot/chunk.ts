@@ -1,11 +1,11 @@
 import { limits } from "../../base/limits.ts";
 import { readU32 } from "../../base/numbers.ts";
 import { copyRange, viewOf } from "../../base/words.ts";
-import type { Engine } from "../engine.ts";
 import { refuseChunk as refuse } from "../state/chunk-fault.ts";
 import { loadPart, readPart } from "../state/long-arguments/part-chunk.ts";
 import type { Session } from "../state/sessions/session.ts";
 import { readSession, sessionLength, writeSession } from "../state/sessions/session-chunk.ts";
+import type { State } from "../state/state.ts";
 import { areRows } from "../state/tables/tables.ts";
 import type { RecordFacts } from "../storage/keys/shared.ts";
 import type { Arena } from "../storage/memory/arena.ts";
@@ -285,17 +285,17 @@ function writeHead(into: Buffer, at: number, db: number, arena: Arena, handle: n
  * Loads the records or sessions of a chunk into an engine, after Engine.begin. Throws KvorumError if the chunk is damaged:
  * then the caller must reset the engine.
  */
-export function loadChunk(engine: Engine, chunk: Buffer): void {
-  for (const _ of loadSteps(engine, chunk));
+export function loadChunk(state: State, chunk: Buffer): void {
+  for (const _ of loadSteps(state, chunk));
 }
 
 /** Loads a chunk as `loadChunk` does, in steps that are short also for long values. Keep the chunk until the last step. */
-export function* loadSteps(engine: Engine, chunk: Buffer): Iterable<void> {
-  const { revision, sessions } = engine;
-  if (chunk[0] === recordsKind) return yield* recordSteps(engine, chunk);
-  if (chunk[0] === elementsKind) return loadElements(engine, chunk);
-  if (chunk[0] === rowsKind) return loadRows(engine, chunk);
-  if (chunk[0] === partKind) return loadPart(engine.longArguments, chunk);
+export function* loadSteps(state: State, chunk: Buffer): Iterable<void> {
+  const { revision, sessions } = state;
+  if (chunk[0] === recordsKind) return yield* recordSteps(state, chunk);
+  if (chunk[0] === elementsKind) return loadElements(state, chunk);
+  if (chunk[0] === rowsKind) return loadRows(state, chunk);
+  if (chunk[0] === partKind) return loadPart(state.longArguments, chunk);
   forEachIn(
     chunk,
     revision,
@@ -306,7 +306,7 @@ export function* loadSteps(engine: Engine, chunk: Buffer): Iterable<void> {
   );
 }
 
-function* recordSteps({ revision, keyspaces }: Engine, chunk: Buffer): Iterable<void> {
+function* recordSteps({ revision, keyspaces }: State, chunk: Buffer): Iterable<void> {
   for (let at = 1; at < chunk.length; ) {
     readRecord(chunk, at, revision);
     const { db, keyFrom, keyTo, valueTo } = place;
@@ -328,16 +328,16 @@ function* recordSteps({ revision, keyspaces }: Engine, chunk: Buffer): Iterable<
 }
 
 /** Appends the elements of a chunk to their collection, whose record was loaded before. */
-function loadElements({ keyspaces }: Engine, chunk: Buffer): void {
+function loadElements({ keyspaces }: State, chunk: Buffer): void {
   const keyTo = elementsStart(chunk);
   const keyspace = keyspaces[chunk[1]!]!;
   if (!appendElements(keyspace, chunk.subarray(elementsHeadBytes, keyTo), chunk.subarray(keyTo)))
     refuse(0, "elements of a collection that has no record, or that are damaged");
 }
 
-function loadRows(engine: Engine, chunk: Buffer): void {
-  if (!engine.tables.append(chunk.subarray(1))) refuse(0, "damaged rows");
-  engine.reloadTables();
+function loadRows(state: State, chunk: Buffer): void {
+  if (!state.tables.append(chunk.subarray(1))) refuse(0, "damaged rows");
+  state.reloadTables();
 }
 
 /** Checks the head of a chunk with elements, and returns the length of the key. */

@@ -1,8 +1,8 @@
 import { assert } from "../../base/assert.ts";
-import type { Engine } from "../engine.ts";
 import type { LongArgument } from "../state/long-arguments/long-arguments.ts";
 import { partChunks } from "../state/long-arguments/part-chunk.ts";
 import type { Session, SessionSaver, Sessions } from "../state/sessions/session.ts";
+import type { State } from "../state/state.ts";
 import { Rows, type Tables } from "../state/tables/tables.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
 import type { Saver } from "../storage/keys/shared.ts";
@@ -40,7 +40,7 @@ export class Image {
   /** The image serves the state check: any other image closes it, and its memory does not count toward maxmemory. */
   readonly isBackground: boolean;
 
-  readonly #engine: Engine;
+  readonly #state: State;
   readonly #parts: readonly Part[];
   readonly #sessions: SessionPart;
   readonly #rows: RowsPart;
@@ -54,19 +54,19 @@ export class Image {
   readonly #lingering: Part[] = [];
 
   /** Begins an image, between two commands. An engine has at most one at a time. */
-  constructor(engine: Engine, { isBackground = false }: { readonly isBackground?: boolean } = {}) {
-    if (engine.image?.isBackground) engine.image.close();
+  constructor(state: State, { isBackground = false }: { readonly isBackground?: boolean } = {}) {
+    if (state.image?.isBackground) state.image.close();
     this.isBackground = isBackground;
-    assert(engine.image === undefined, "one image is taken at a time");
-    this.#engine = engine;
-    this.revision = engine.revision;
-    this.now = Math.max(0, engine.now);
-    this.#parts = engine.keyspaces.map((keyspace, db) => new Part(keyspace, db, this.revision, this.#chunks));
-    this.#sessions = new SessionPart(engine.sessions, this.#chunks);
-    this.#rows = new RowsPart(engine.tables, this.#chunks);
-    this.#longArguments = engine.longArguments.all();
+    assert(state.image === undefined, "one image is taken at a time");
+    this.#state = state;
+    this.revision = state.revision;
+    this.now = Math.max(0, state.now);
+    this.#parts = state.keyspaces.map((keyspace, db) => new Part(keyspace, db, this.revision, this.#chunks));
+    this.#sessions = new SessionPart(state.sessions, this.#chunks);
+    this.#rows = new RowsPart(state.tables, this.#chunks);
+    this.#longArguments = state.longArguments.all();
     this.#longParts = partsOf(this.#longArguments);
-    engine.image = this;
+    state.image = this;
   }
 
   /** Whether the image reads the memory of a long argument, which then must not change. */
@@ -132,7 +132,7 @@ export class Image {
     this.#done = this.#parts.length;
     this.#sessions.end();
     this.#rows.end();
-    if (this.#engine.image === this) this.#engine.image = undefined;
+    if (this.#state.image === this) this.#state.image = undefined;
   }
 
   #releaseLingering(): void {
@@ -141,11 +141,11 @@ export class Image {
 
   #release(part: Part): void {
     part.keyspace.endImage();
-    this.#engine.databases.retireUnused(part.keyspace);
+    this.#state.databases.retireUnused(part.keyspace);
   }
 
   #isInUse({ keyspace }: Part): boolean {
-    return this.#engine.keyspaces.includes(keyspace);
+    return this.#state.keyspaces.includes(keyspace);
   }
 }
 

@@ -2,7 +2,7 @@ import { formatShortest } from "../../base/double.ts";
 import { Sha1, sha1Bytes } from "../../base/sha1.ts";
 import { StreamId } from "../../base/stream-id.ts";
 import { viewOf } from "../../base/words.ts";
-import type { Engine } from "../engine.ts";
+import type { State } from "../state/state.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
 import {
   bytesOf,
@@ -26,7 +26,7 @@ import { Stream } from "../structures/streams/stream.ts";
  * The digest of all keys that DEBUG DIGEST of Redis 7.2 gives, in hex. So a copy can be compared with the Redis that it comes from.
  * Walks through every key in one turn.
  */
-export function datasetDigest({ keyspaces }: Engine): string {
+export function datasetDigest({ keyspaces }: State): string {
   const all = new Digest();
   const one = new Digest();
   for (const [db, keyspace] of keyspaces.entries()) {

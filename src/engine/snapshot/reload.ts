@@ -1,4 +1,4 @@
-import type { Engine } from "../engine.ts";
+import { State } from "../state/state.ts";
 import { loadChunk } from "./chunk.ts";
 import { Image } from "./image.ts";
 import { stateHash } from "./state-hash.ts";
@@ -7,18 +7,18 @@ import { stateHash } from "./state-hash.ts";
  * Writes the state as a snapshot has it, reads it into another engine and compares the two. Returns what is wrong; "": nothing. For
  * DEBUG RELOAD: it needs as much memory again, and all of it happens in one turn.
  */
-export function reloadFault(engine: Engine): string {
-  if (engine.image?.isBackground === false) return "a snapshot is being taken: try again when it is finished";
-  const image = new Image(engine);
-  const copy = engine.twin();
-  copy.begin(image.revision, image.now, [], engine.version, engine.wallAheadMs);
+export function reloadFault(state: State): string {
+  if (state.image?.isBackground === false) return "a snapshot is being taken: try again when it is finished";
+  const image = new Image(state);
+  const copy = new State(state.keyspaces[0]!.hashKey);
+  copy.begin(image.revision, image.now, [], state.version, state.wallAheadMs);
   for (let goesOn = true; goesOn; ) {
     goesOn = image.next(recordsPerStep);
     for (let chunk = image.take(); chunk !== undefined; chunk = image.take())
       loadChunk(copy, Buffer.concat(chunk));
   }
   image.close();
-  return stateHash(copy) === stateHash(engine) ? "" : "what was read differs from what was written";
+  return stateHash(copy) === stateHash(state) ? "" : "what was read differs from what was written";
 }
 
 const recordsPerStep = 10_000;

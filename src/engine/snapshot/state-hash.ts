@@ -1,8 +1,8 @@
 import { halfSipHash } from "../../base/half-sip-hash.ts";
 import { viewOf } from "../../base/words.ts";
-import type { Engine } from "../engine.ts";
 import type { LongArgument } from "../state/long-arguments/long-arguments.ts";
 import type { Session } from "../state/sessions/session.ts";
+import type { State } from "../state/state.ts";
 import { Rows, type Tables } from "../state/tables/tables.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
 import type { Arena } from "../storage/memory/arena.ts";
@@ -28,19 +28,19 @@ import { TreeWalk } from "../structures/collections/load.ts";
  *
  * The hash finds faults. It does not stop an attacker, since its keys are in the source.
  */
-export function stateHash(engine: Engine): string {
+export function stateHash(state: State): string {
   const sums = new Uint32Array(lanes.length);
-  for (const [db, keyspace] of engine.keyspaces.entries())
+  for (const [db, keyspace] of state.keyspaces.entries())
     if (keyspace.records > 0) addKeyspace(sums, db, keyspace);
   facts.fill(0);
-  facts[0] = engine.revision;
-  facts[1] = Math.max(0, engine.now);
-  facts[2] = engine.version;
-  facts[3] = engine.wallAheadMs;
+  facts[0] = state.revision;
+  facts[1] = Math.max(0, state.now);
+  facts[2] = state.version;
+  facts[3] = state.wallAheadMs;
   addFacts(sums);
-  for (const session of engine.sessions.all()) addSession(sums, session);
-  addRows(sums, engine.tables);
-  for (const argument of engine.longArguments.all()) addLongArgument(sums, argument);
+  for (const session of state.sessions.all()) addSession(sums, session);
+  addRows(sums, state.tables);
+  for (const argument of state.longArguments.all()) addLongArgument(sums, argument);
   return [...sums].map((sum) => sum.toString(16).padStart(8, "0")).join("");
 }
 

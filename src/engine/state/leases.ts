@@ -1,7 +1,7 @@
 import { limits } from "../../base/limits.ts";
 import { viewOf } from "../../base/words.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
-import { endsAt, type Moment } from "../storage/keys/shared.ts";
+import { type ApplyContext, endsAt } from "../storage/keys/shared.ts";
 import { Span } from "../storage/trees/item.ts";
 import { RowKey, readNumber } from "./tables/row-key.ts";
 import { Rows, type Table, type Tables, tables } from "./tables/tables.ts";
@@ -29,14 +29,14 @@ export class Leases {
   earliest: number = Number.POSITIVE_INFINITY;
 
   readonly #tables: Tables;
-  readonly #moment: Moment;
+  readonly #context: ApplyContext;
   readonly #rows: Rows;
   /** The number of keys that have a lease, by database. */
   readonly #keys: Int32Array = new Int32Array(limits.databases);
 
-  constructor(tablesOfEngine: Tables, moment: Moment) {
+  constructor(tablesOfEngine: Tables, context: ApplyContext) {
     this.#tables = tablesOfEngine;
-    this.#moment = moment;
+    this.#context = context;
     this.#rows = new Rows(tablesOfEngine);
   }
 
@@ -56,9 +56,9 @@ export class Leases {
     if (!rows.seek(tables.leases, named(id))) return undefined;
     rows.readValue(found);
     const times = { ttlMs: readNumber(found, 0), deadline: readNumber(found, 6) };
-    if (times.deadline > this.#moment.estimate) return times;
+    if (times.deadline > this.#context.estimate) return times;
     // A read's estimate is ahead of the log, where a renewal may still come first: the read is repeated.
-    if (times.deadline > this.#moment.now) this.#moment.metOverdue = true;
+    if (times.deadline > this.#context.now) this.#context.metOverdue = true;
     return undefined;
   }
 
@@ -83,7 +83,7 @@ export class Leases {
   /** Begins a lease, or gives one its life again: the whole of it, or what is left of it. */
   grant(id: LeaseId, ttlMs: number, leftMs: number = ttlMs): void {
     this.#forgetEnd(id);
-    const deadline = this.#moment.now + leftMs;
+    const deadline = this.#context.now + leftMs;
     this.#tables.set(tables.leases, named(id), value.clear().number(ttlMs).number(deadline));
     this.#tables.set(tables.ends, row.clear().number(deadline).rest(id, 0, id.length), nothing);
     this.#readEarliest();
@@ -198,7 +198,7 @@ export class Leases {
 
   /** Ends the lease whose time has come first. Returns what `revoke` does; 0: none has ended. */
   expireFirst(keyspaces: readonly Keyspace[]): number {
-    if (this.earliest > this.#moment.now || !this.#seekFirst(tables.ends)) return 0;
+    if (this.earliest > this.#context.now || !this.#seekFirst(tables.ends)) return 0;
     return this.revoke(this.#rows.readKey(found).copy().subarray(6), keyspaces);
   }
 
@@ -219,7 +219,7 @@ export class Leases {
     this.earliest = this.#seekFirst(tables.ends)
       ? readNumber(this.#rows.readKey(found), 0)
       : Number.POSITIVE_INFINITY;
-    endsAt(this.#moment, this.earliest);
+    endsAt(this.#context, this.earliest);
   }
 
   /** Goes to the first row of a table. Returns false if it has none. */

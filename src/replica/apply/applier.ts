@@ -1,10 +1,10 @@
 import { limits } from "../../base/limits.ts";
 import { isQuick } from "../../engine/commands/index.ts";
 import type { Engine } from "../../engine/engine.ts";
+import { applyTransaction } from "../../engine/executor/apply-transaction.ts";
 import { BatchReader } from "../../engine/executor/batch.ts";
 import type { Slice } from "../../engine/executor/execution.ts";
 import { loggedName, skipCommand } from "../../engine/executor/skipped-command.ts";
-import { applyTransaction } from "../../engine/executor/transaction.ts";
 import type { Admission } from "../../engine/state/sessions/session.ts";
 import { decodeEngineVersion } from "../../engine/version.ts";
 import type { SkippedCommand } from "../../log/directory/skipped-commands.ts";
@@ -288,11 +288,11 @@ export class Applier {
     const before = out.length;
     try {
       if (command.route !== "transaction") {
-        this.#rest = this.#engine.execute(command, args, db, out);
+        this.#rest = this.#engine.executor.execute(command, args, db, out);
         this.#restOut = out;
         this.#isRestRead = false;
       } else {
-        applyTransaction(this.#engine, args, out, (c, a) => origin.perform(c, a));
+        applyTransaction(this.#engine.executor, args, out, (c, a) => origin.perform(c, a));
       }
     } catch (error) {
       // The client gets an error instead of a partial reply.
@@ -311,7 +311,13 @@ export class Applier {
       origin.perform(command, args);
       return;
     }
-    const rest = this.#engine.read(command, args, db, out, this.#engine.quietTimeUpTo(batch.sealedAtMs));
+    const rest = this.#engine.executor.read(
+      command,
+      args,
+      db,
+      out,
+      this.#engine.quietTimeUpTo(batch.sealedAtMs),
+    );
     if (typeof rest !== "function") return;
     this.#rest = rest;
     this.#isRestRead = true;

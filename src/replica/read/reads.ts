@@ -66,7 +66,7 @@ export class Reads {
     }
     const { out } = origin;
     const before = out.length;
-    const rest = engine.read(command, args, db, out, estimate);
+    const rest = engine.executor.read(command, args, db, out, estimate);
     if (rest === true) return DONE;
     if (rest !== false) {
       this.#longReads.add(origin, rest);
@@ -132,7 +132,7 @@ export class Reads {
       origin.out.raw(arrival.out.buffer.subarray(0, arrival.out.length));
       return DONE;
     }
-    const slice = engine.execute(command, args, db, origin.out);
+    const slice = engine.executor.execute(command, args, db, origin.out);
     if (slice === undefined) return DONE;
     this.#longReads.add(origin, slice);
     return LATER;

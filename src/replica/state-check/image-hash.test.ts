@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EngineClient } from "../../../test/support/engine/harness.ts";
-import type { Engine } from "../../engine/engine.ts";
+import { Engine } from "../../engine/engine.ts";
 import { loadChunk } from "../../engine/snapshot/chunk.ts";
 import { Image } from "../../engine/snapshot/image.ts";
 import { reloadFault } from "../../engine/snapshot/reload.ts";
@@ -72,7 +72,7 @@ test("a member that loaded a snapshot has the same hash", () => {
   for (const i of numbers) if (i % 3 > 0) client.run("ZREM", "zset", i);
   const { engine } = client;
   const image = new Image(engine);
-  const copy = engine.twin();
+  const copy = new Engine(engine.keyspaces[0]!.hashKey);
   copy.begin(image.revision, image.now, [], engine.version, engine.wallAheadMs);
   while (image.next(1000));
   for (let chunk = image.take(); chunk !== undefined; chunk = image.take())

@@ -61,7 +61,7 @@ export class Batch {
   /** A key has expired: the batch becomes an entry even without writes. */
   isTick = false;
   writes = 0;
-  /** Pages of memory that the batch takes at most when it is applied: Engine.hasRoomFor. */
+  /** Pages of memory that the batch takes at most when it is applied: Engine.executor.hasRoomFor. */
   pages = 0;
   /** The session and the number of the batch in it; 0: it has none. */
   session = 0;

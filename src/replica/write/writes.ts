@@ -2,7 +2,7 @@ import { limits } from "../../base/limits.ts";
 import { reached } from "../../base/reached.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { etcdRefusalWhileUpgrading } from "../../engine/etcd/upgrade-check.ts";
-import { tooMuchWork } from "../../engine/executor/transaction.ts";
+import { tooMuchWork } from "../../engine/executor/apply-transaction.ts";
 import { broughtBy, engineVersionMax } from "../../engine/version.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/row.ts";
@@ -63,7 +63,7 @@ export class Writes {
       origin.out.error(everything ?? everyWrite!);
       return DONE;
     }
-    if (!this.#engine.hasRoomFor(command, args, this.#queue.pages)) {
+    if (!this.#engine.executor.hasRoomFor(command, args, this.#queue.pages)) {
       // Writes under way may take less memory than was reserved for them: then there is room after all.
       if (!this.#queue.isAtRest) return this.#queue.later(origin);
       origin.out.error(outOfMemory);
@@ -123,7 +123,7 @@ export class Writes {
     if (refusal !== "") return refusal;
     const refusalOfLong = this.#refusalOfLong(command, args);
     if (refusalOfLong !== "") return refusalOfLong;
-    if (!this.#engine.staysInBounds(command, args)) return tooMuchWork;
+    if (!this.#engine.executor.staysInBounds(command, args)) return tooMuchWork;
     return etcdRefusalWhileUpgrading(this.#engine, command, args);
   }
 }

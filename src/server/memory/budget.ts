@@ -1,4 +1,4 @@
-import { noEviction } from "../../engine/eviction/policy.ts";
+import { noEviction } from "../../engine/state/eviction/policy.ts";
 import type { Replica } from "../../replica/contract.ts";
 import { type Forgetting, overdueChanges } from "../../watches/history-limit.ts";
 import type { Settings } from "../settings.ts";

@@ -1,10 +1,7 @@
 import { limits } from "../../../src/base/limits.ts";
 import { Engine } from "../../../src/engine/engine.ts";
-import {
-  applyTransaction,
-  encodeArguments,
-  encodeTransaction,
-} from "../../../src/engine/executor/transaction.ts";
+import { applyTransaction } from "../../../src/engine/executor/apply-transaction.ts";
+import { encodeArguments, encodeTransaction } from "../../../src/engine/executor/transaction.ts";
 import { engineVersionMax } from "../../../src/engine/version.ts";
 import type { Arguments } from "../../../src/protocol/arguments.ts";
 import { ReplyWriter } from "../../../src/protocol/reply-writer.ts";
@@ -31,7 +28,7 @@ export function itemOf(queued: readonly Words[]): Arguments {
 /** Carries out a transaction and gives its reply. */
 export function carryOut(engine: Engine, item: Arguments): string {
   const out = new ReplyWriter();
-  applyTransaction(engine, item, out, () => {});
+  applyTransaction(engine.executor, item, out, () => {});
   return out.buffer.toString("latin1", 0, Math.min(out.length, 200));
 }
 

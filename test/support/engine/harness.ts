@@ -42,7 +42,7 @@ export class EngineClient {
     const args = argumentsOf(words);
     const out = this.#writer();
     this.engine.advance(this.now, 0);
-    const slice = this.engine.execute(commandOf(words), args, this.db, out);
+    const slice = this.engine.executor.execute(commandOf(words), args, this.db, out);
     // The request's bytes belong to the caller again.
     args.bytes.fill(0);
     this.turns = 1;
@@ -56,7 +56,7 @@ export class EngineClient {
   transaction(...commands: readonly (readonly Word[])[]): string[] {
     const out = this.#writer();
     this.engine.advance(this.now, 0);
-    this.engine.transaction(out, (step) => {
+    this.engine.executor.transaction(out, (step) => {
       for (const words of commands) {
         step(commandOf(words), argumentsOf(words), this.db);
       }

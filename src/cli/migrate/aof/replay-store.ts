@@ -58,7 +58,7 @@ export class ReplayStore implements KeySource {
   execute(db: number, words: readonly RequestArgument[]): Reply {
     const [engine, args] = [this.#engine, this.#args];
     const command = this.#parse(words);
-    if (command === undefined || !engine.has(command))
+    if (command === undefined || !engine.executor.has(command))
       return new ReplyError("ERR kvorum does not support it");
     const refusal = this.#refusalOf(command);
     if (refusal !== "") return new ReplyError(refusal);
@@ -76,7 +76,7 @@ export class ReplayStore implements KeySource {
     engine.usesRealTime = isStreamRestore || command.group === "stream" || command.name === "xrestore";
     // As for each log entry: frees the memory of deleted keys.
     engine.advance(engine.now, 0);
-    const slice = engine.execute(command, args, db, this.#out);
+    const slice = engine.executor.execute(command, args, db, this.#out);
     while (slice?.() === false);
     engine.usesRealTime = false;
     return this.#takeReply();
@@ -127,7 +127,7 @@ export class ReplayStore implements KeySource {
     if (command.isOfMembers) return "ERR kvorum does not support it";
     if (!arityFits(command, args.count)) return "ERR wrong number of arguments";
     if (!command.isWrite) return "";
-    if (!this.#engine.hasRoomFor(command, args)) return "OOM the database is full";
+    if (!this.#engine.executor.hasRoomFor(command, args)) return "OOM the database is full";
     if (args.to <= limits.keyBytesMax) return "";
     if (this.#keyPositions(command).some((at) => args.lengthOf(at) > limits.keyBytesMax))
       return `TOO_LARGE a key may have ${limits.keyBytesMax} bytes`;

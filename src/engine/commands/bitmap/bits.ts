@@ -11,8 +11,8 @@ export const bitCommands: EngineCommands = {
 };
 
 /** Bits of the longest value that a command may write. */
-export function writtenBitsMax({ engine }: Execution): number {
-  return engine.valueBytesMax * 8;
+export function writtenBitsMax({ state }: Execution): number {
+  return state.valueBytesMax * 8;
 }
 
 /** Bits of the longest value in Redis: a command may read there, and finds zeros. */

@@ -14,30 +14,30 @@ export const conditionCommands: EngineCommands = {
 
 /** IF key fact comparison operand [AND …]: answers 1 if all conditions hold, else 0. */
 function decide(x: Execution): void {
-  const { engine, out } = x;
-  if (!engine.isInTransaction) {
+  const { state, out } = x;
+  if (!state.isInTransaction) {
     out.error("ERR IF without MULTI");
     return;
   }
   const conditions = readConditions(x.args);
   if (typeof conditions === "string") {
-    engine.branch.takeNone();
+    x.executor.branch.takeNone();
     out.error(conditions);
     return;
   }
   const holds = conditions.every((condition) => isFulfilled(x, condition));
-  engine.branch.decide(holds);
+  x.executor.branch.decide(holds);
   out.integer(holds ? 1 : 0);
 }
 
 /** ELSE: answers 1 if the commands behind it are carried out, else 0. */
-function turn({ engine, out }: Execution): void {
-  if (!engine.isInTransaction) {
+function turn({ state, executor, out }: Execution): void {
+  if (!state.isInTransaction) {
     out.error("ERR ELSE without MULTI");
     return;
   }
-  engine.branch.turn();
-  out.integer(engine.branch.isPassedOver ? 0 : 1);
+  executor.branch.turn();
+  out.integer(executor.branch.isPassedOver ? 0 : 1);
 }
 
 function isFulfilled(x: Execution, condition: Condition): boolean {

@@ -27,8 +27,8 @@ function grant(x: Execution): void {
     return;
   }
   // The number is the revision of this write, which must take one. A transaction may grant several leases with one revision.
-  const number = x.engine.leases.firstUnused(x.engine.revision + 1);
-  x.engine.leases.grant(idOf(BigInt(number)), Number(ttlMs));
+  const number = x.state.leases.firstUnused(x.state.revision + 1);
+  x.state.leases.grant(idOf(BigInt(number)), Number(ttlMs));
   x.changed = true;
   x.out.integer(number);
 }
@@ -37,7 +37,7 @@ function grant(x: Execution): void {
 function renew(x: Execution): void {
   const id = readId(x);
   if (id === undefined) return;
-  const { leases } = x.engine;
+  const { leases } = x.state;
   const times = leases.read(id);
   if (times !== undefined) leases.grant(id, times.ttlMs);
   x.out.integer(times?.ttlMs ?? 0);
@@ -47,7 +47,7 @@ function renew(x: Execution): void {
 function revoke(x: Execution): void {
   const id = readId(x);
   if (id === undefined) return;
-  const { leases, keyspaces } = x.engine;
+  const { leases, keyspaces } = x.state;
   const isThere = leases.read(id) !== undefined;
   if (isThere) {
     if (leases.keysOf(id, 1).length > 0) x.changed = true;
@@ -61,7 +61,7 @@ function revoke(x: Execution): void {
  * for later owners of the same key; with NX null if the key exists.
  */
 function set(x: Execution): void {
-  const { args, out, engine, db } = x;
+  const { args, out, state, db } = x;
   const isNew = args.count === 6 && args.is(5, "nx");
   if (args.count > 5 && !isNew) {
     out.error(syntaxError);
@@ -69,7 +69,7 @@ function set(x: Execution): void {
   }
   const id = readId(x);
   if (id === undefined) return;
-  if (engine.leases.read(id) === undefined) {
+  if (state.leases.read(id) === undefined) {
     out.error("NOLEASE the lease has ended, and its keys with it: grant another one");
     return;
   }
@@ -79,7 +79,7 @@ function set(x: Execution): void {
     return;
   }
   const record = putArgument(x, 3, 4, 0);
-  engine.leases.attach(db, readArgument(x, 3, key), id);
+  state.leases.attach(db, readArgument(x, 3, key), id);
   out.integer(createdOf(x.keyspace.arena, record));
 }
 
@@ -87,7 +87,7 @@ function set(x: Execution): void {
 function ttl(x: Execution): void {
   const id = readId(x);
   if (id === undefined) return;
-  const times = x.engine.leases.read(id);
+  const times = x.state.leases.read(id);
   x.out.integer(times === undefined ? -2 : times.deadline - x.now);
 }
 
@@ -95,7 +95,7 @@ function ttl(x: Execution): void {
 function keys(x: Execution): void {
   const id = readId(x);
   if (id === undefined) return;
-  const all = x.engine.leases.keysOf(id, Number.POSITIVE_INFINITY);
+  const all = x.state.leases.keysOf(id, Number.POSITIVE_INFINITY);
   addWork(
     x,
     all.reduce((steps, { key: name }) => steps + stepsPerWalkedKey + name.length, 0),

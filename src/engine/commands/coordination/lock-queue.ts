@@ -26,7 +26,7 @@ export function keyOfPlace(name: Buffer, lease: bigint): Buffer {
  */
 export function readQueue(x: Execution, name: Buffer): Place[] | undefined {
   const prefix = Buffer.concat([Buffer.from([x.db]), name, Buffer.from("/")]);
-  const rows = new Rows(x.engine.tables);
+  const rows = new Rows(x.state.tables);
   const leased: Omit<Place, "token">[] = [];
   rows.seek(tables.owners, first.clear().rest(prefix, 0, prefix.length));
   for (; rows.isAt(tables.owners); rows.next()) {

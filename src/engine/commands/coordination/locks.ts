@@ -46,7 +46,7 @@ function join(x: Execution, claim: Claim): void {
   else if (inFront === undefined) out.integer(token);
   else {
     out.array(3);
-    out.integer(x.engine.revision);
+    out.integer(x.state.revision);
     out.bulk(key, 0, key.length);
     out.bulk(inFront.key, 0, inFront.key.length);
   }
@@ -100,7 +100,7 @@ function addPlace(x: Execution, { id, key, queue }: Claim): number | string {
     return "ERR the key for this lease below the lock's name holds other data: choose a name below which no keys lie";
   x.changed = true;
   const token = createdOf(keyspace.arena, keyspace.put(key, 0, key.length, key, 0, 0, 0));
-  x.engine.leases.attach(x.db, new Span().set(key, 0, key.length), id);
+  x.state.leases.attach(x.db, new Span().set(key, 0, key.length), id);
   return token;
 }
 
@@ -120,7 +120,7 @@ function withClaim(run: (x: Execution, claim: Claim) => void): Handler {
     const lease = BigInt(number);
     const id = Buffer.alloc(8);
     viewOf(id).setBigInt64(0, lease);
-    const isAlive = x.engine.leases.read(id) !== undefined;
+    const isAlive = x.state.leases.read(id) !== undefined;
     const position = queue.findIndex((place) => place.lease === lease);
     run(x, { id, isAlive, key: keyOfPlace(name, lease), queue, position });
   };

@@ -45,15 +45,15 @@ function countedRange(x: Execution): void {
 function range(x: Execution): void {
   const options = readOptions(x);
   if (options === undefined) return;
-  const { engine, db, out, scratch } = x;
+  const { state, db, out, scratch } = x;
   const { revision, answer } = options;
-  const isPast = revision !== 0 && revision < engine.revision;
-  if (revision > engine.revision) {
-    out.error(`ERR revision ${revision} has not come yet: the last one is ${engine.revision}`);
+  const isPast = revision !== 0 && revision < state.revision;
+  if (revision > state.revision) {
+    out.error(`ERR revision ${revision} has not come yet: the last one is ${state.revision}`);
     return;
   }
-  if (isPast && (!engine.history.isKept(db) || revision < engine.history.oldest(db))) {
-    const oldest = engine.history.isKept(db) ? engine.history.oldest(db) : engine.revision;
+  if (isPast && (!state.history.isKept(db) || revision < state.history.oldest(db))) {
+    const oldest = state.history.isKept(db) ? state.history.oldest(db) : state.revision;
     out.error(`COMPACTED revision ${revision} is forgotten: the oldest one that can be read is ${oldest}`);
     return;
   }
@@ -80,7 +80,7 @@ function range(x: Execution): void {
   }
   if (answer === "full") {
     out.array(options.withTotal ? 4 : 3);
-    out.integer(isPast ? revision : engine.revision);
+    out.integer(isPast ? revision : state.revision);
     out.integer(hasMore ? 1 : 0);
     out.array(count);
   } else if (answer === "keys") out.array(count);
@@ -89,19 +89,19 @@ function range(x: Execution): void {
   if (options.withTotal) out.integer(hasMore ? countOf(x, options, isPast) : count);
 }
 
-function countOf({ engine, keyspace }: Execution, options: RangeOptions, isPast: boolean): number {
+function countOf({ state, keyspace }: Execution, options: RangeOptions, isPast: boolean): number {
   return isPast
-    ? countKeysAt(keyspace, engine.history, options.range, options.revision)
+    ? countKeysAt(keyspace, state.history, options.range, options.revision)
     : countKeys(keyspace, options.range);
 }
 
 function visit(
-  { engine, keyspace }: Execution,
+  { state, keyspace }: Execution,
   { range: wanted, isReversed, revision }: RangeOptions,
   isPast: boolean,
   visitKey: VisitKey,
 ): void {
-  if (isPast) forEachKeyAt(keyspace, engine.history, wanted, revision, visitKey);
+  if (isPast) forEachKeyAt(keyspace, state.history, wanted, revision, visitKey);
   else forEachKey(keyspace, wanted, isReversed, visitKey);
 }
 

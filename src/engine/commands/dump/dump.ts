@@ -48,7 +48,7 @@ function dump(x: Execution): void {
   try {
     const payload = encodeDump(version, (value) => {
       // Only in a transaction or a script can the reply become part of the state.
-      value.roundsLargeIntegers = x.engine.isInTransaction && roundsIntegers(x);
+      value.roundsLargeIntegers = x.state.isInTransaction && roundsIntegers(x);
       giveValue(x, handle, value);
     });
     x.out.bulk(payload, 0, payload.length);
@@ -88,7 +88,7 @@ function restore(x: Execution): void {
   try {
     // The payload may be damaged at its very end. So all of it is read once before the first change.
     check.begins(x);
-    if (x.engine.version >= broughtBy.applications && isStreamDump(args.bytes, from, to)) {
+    if (x.state.version >= broughtBy.applications && isStreamDump(args.bytes, from, to)) {
       const value = streamAt(x, 3);
       if (deadline === 0 || !hasPassed(x, deadline)) putStream(x, value, deadline);
       else if (old !== 0) removeRecord(x, old);
@@ -127,8 +127,8 @@ function streamAt(x: Execution, index: number): ReturnType<typeof takeStream> {
 }
 
 /** Whether DUMP and RESTORE must change integers near 2^53 as members of release 0.1.0 do: see `Text.roundsLargeIntegers`. */
-function roundsIntegers({ engine }: Execution): boolean {
-  return engine.version < broughtBy.containment;
+function roundsIntegers({ state }: Execution): boolean {
+  return state.version < broughtBy.containment;
 }
 
 /** Puts the value that was just checked in the place of the record `old`; 0: the key is absent. */
@@ -138,7 +138,7 @@ function putChecked(x: Execution, old: number, deadline: number): void {
     if (x.maySlice && needsSlices(check.elements, check.bytes) && !check.hasDeadlines) {
       const own = new KeptExecution(x);
       const steps = putInSlices(own, deadline, { ...options });
-      x.slice = x.engine.sliceOfWrite(own, () => steps.next().done === true);
+      x.slice = x.executor.sliceOfWrite(own, () => steps.next().done === true);
       return;
     }
     x.work += check.elements * stepsPerChange + check.bytes * stepsPerHashedByte;
@@ -219,12 +219,12 @@ function readDeadline(x: Execution): number | undefined {
     refuseTime(x);
     return undefined;
   }
-  return options.isPoint ? calendarDeadline(endMs, x.engine.version) : endMs;
+  return options.isPoint ? calendarDeadline(endMs, x.state.version) : endMs;
 }
 
 /** Remembers how the key was used where it comes from, for a policy that evicts by that. */
 function noteUse(x: Execution, { idleSeconds, frequency }: typeof options = options): void {
-  const { accesses } = x.engine;
+  const { accesses } = x.state;
   if (accesses.kind === undefined || (idleSeconds < 0 && frequency < 0)) return;
   const handle = findKey(x, 1);
   if (handle !== 0)

@@ -63,7 +63,7 @@ function namesAt(part: number): Span[] {
 }
 
 function writeGroup(x: Execution, out: Output, name: Span, size: DumpSize): void {
-  const { wallAheadMs } = x.engine;
+  const { wallAheadMs } = x.state;
   const { leaf } = stream.tree;
   group.find(stream, name);
   out.text(name.bytes, name.from, name.to);
@@ -141,7 +141,7 @@ function isBehind({ entries: [first], lastId }: StreamValue, id: StreamId): bool
 
 /** Adds entries, groups and consumers to the open stream. Groups, consumers and pending entries that it has already are changed. */
 function addTo(x: Execution, from: StreamValue): void {
-  const { wallAheadMs } = x.engine;
+  const { wallAheadMs } = x.state;
   const isContinued = stream.exists;
   stream.touch();
   const { facts } = stream;

@@ -67,7 +67,7 @@ function giveFields(x: Execution, handle: number, sink: ValueSink): void {
     hash.readField(element);
     hash.readValue(value);
     size.add(element.length + value.length);
-    const deadline = hash.deadline === 0 ? 0 : wallTimeOf(hash.deadline, x.engine.wallAheadMs);
+    const deadline = hash.deadline === 0 ? 0 : wallTimeOf(hash.deadline, x.state.wallAheadMs);
     sink.field(element.bytes, element.from, element.to);
     sink.value(value.bytes, value.from, value.to, deadline);
   }
@@ -92,8 +92,8 @@ function giveMembers(x: Execution, sink: ValueSink): void {
 }
 
 /** Bytes of a value without compression that DUMP writes and RESTORE reads: the largest string at least. */
-export function dumpBytesMaxOf({ engine }: Execution): number {
-  return Math.max(limits.dumpBytesMax, engine.valueBytesMax);
+export function dumpBytesMaxOf({ state }: Execution): number {
+  return Math.max(limits.dumpBytesMax, state.valueBytesMax);
 }
 
 /** Counts what DUMP or RESTORE handles, so that none takes too long. */

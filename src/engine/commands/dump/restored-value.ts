@@ -71,7 +71,7 @@ export class ValueCheck implements ValueSink {
 
   /** Counts an element; `more` bytes stand beside it. */
   #count(bytes: number, more: number = 0): void {
-    const most = this.#kind === "string" ? this.#x.engine.valueBytesMax : limits.elementBytesMax;
+    const most = this.#kind === "string" ? this.#x.state.valueBytesMax : limits.elementBytesMax;
     if (bytes > most)
       throw new KvorumError("TOO_LARGE", `a value may have ${most} bytes, this one has ${bytes}`);
     this.#size.add(bytes + more);
@@ -135,7 +135,7 @@ export class RestoredValue implements ValueSink {
 
   value(bytes: Buffer, from: number, to: number, deadlineMs: number): void {
     const x = this.#x;
-    const deadline = deadlineMs === 0 ? 0 : calendarDeadline(deadlineMs, x.engine.version);
+    const deadline = deadlineMs === 0 ? 0 : calendarDeadline(deadlineMs, x.state.version);
     if (deadline !== 0 && hasPassed(x, deadline)) return;
     this.#hash.set(this.#element, this.#value.set(bytes, from, to), deadline);
   }

@@ -47,12 +47,12 @@ const writerBytesKept = 1 << 20;
 
 function answering(serve: Service): (x: Execution) => void {
   return (x) => {
-    const { args, out, engine } = x;
+    const { args, out, state } = x;
     writer.clear();
     writer.raw(noRevision);
     try {
       serve(x, reader.open(args.bytes, args.start[2]!, args.end[2]!), writer);
-      writeU48(writer.buffer, 0, engine.revision + (x.changed ? 1 : 0));
+      writeU48(writer.buffer, 0, state.revision + (x.changed ? 1 : 0));
       out.bulk(writer.buffer, 0, writer.length);
     } catch (error) {
       if (error instanceof EtcdFault) out.error(error.reply);
@@ -68,14 +68,14 @@ const noRevision: Buffer = Buffer.alloc(6);
 
 function range(x: Execution, request: ProtobufReader, response: ProtobufWriter): void {
   // Within a transaction there may be writes before it, which may still be undone.
-  answerRange(x.engine, readRange(request), x.engine.revision, response, { isCommitted: x.maySlice });
+  answerRange(x.state, readRange(request), x.state.revision, response, { isCommitted: x.maySlice });
   x.work += response.length;
 }
 
 /** A range of an earlier revision: its keys are counted first, in slices. */
-function countedBefore({ engine, args }: Execution): Slice {
+function countedBefore({ state, args }: Execution): Slice {
   try {
-    return countingOf(engine, readRange(reader.open(args.bytes, args.start[2]!, args.end[2]!)));
+    return countingOf(state, readRange(reader.open(args.bytes, args.start[2]!, args.end[2]!)));
   } catch (error) {
     // The answer will say so.
     if (error instanceof EtcdFault || error instanceof ProtobufError) return () => true;
@@ -84,7 +84,7 @@ function countedBefore({ engine, args }: Execution): Slice {
 }
 
 function put(x: Execution, request: ProtobufReader, response: ProtobufWriter): void {
-  const writes = new EtcdWrites(x.engine, response);
+  const writes = new EtcdWrites(x.state, response);
   const wanted = readPut(request);
   if (writes.meter.isLimited) checkKey(wanted);
   writes.checkPut(wanted);
@@ -93,15 +93,15 @@ function put(x: Execution, request: ProtobufReader, response: ProtobufWriter): v
 }
 
 function deleteRange(x: Execution, request: ProtobufReader, response: ProtobufWriter): void {
-  const writes = new EtcdWrites(x.engine, response);
+  const writes = new EtcdWrites(x.state, response);
   const wanted = readDelete(request);
   writes.checkDelete(wanted);
-  x.engine.atomically(() => writes.delete(wanted));
+  x.state.atomically(() => writes.delete(wanted));
   finish(x, writes);
 }
 
 function transaction(x: Execution, request: ProtobufReader, response: ProtobufWriter): void {
-  const writes = new EtcdWrites(x.engine, response);
+  const writes = new EtcdWrites(x.state, response);
   const { isLimited } = writes.meter;
   // Only a Redis client can send more than this, as an ETCD command.
   if (isLimited && x.args.lengthOf(2) > limits.etcdJsonBytesMax)
@@ -109,7 +109,7 @@ function transaction(x: Execution, request: ProtobufReader, response: ProtobufWr
   const wanted = readTransaction(request, isLimited ? limits.etcdOperationsMax : oldDepthMax);
   if (isLimited) checkTransaction(wanted);
   refuseDuplicates(wanted, writes.meter);
-  new EtcdTransaction(x.engine, response, writes, wanted).execute(x.out.muted);
+  new EtcdTransaction(x.state, response, writes, wanted).execute(x.out.muted);
   finish(x, writes);
 }
 
@@ -128,7 +128,7 @@ function finish(x: Execution, { changed, meter }: EtcdWrites): void {
 
 /** Forgets the history before a revision. */
 function compact(x: Execution, request: ProtobufReader): void {
-  const { history, revision } = x.engine;
+  const { history, revision } = x.state;
   const { db } = x;
   let wanted = 0;
   while (request.next()) {
@@ -142,7 +142,7 @@ function compact(x: Execution, request: ProtobufReader): void {
 
 /** Begins the history of the selected database. A node sends this before the first watch, and before the first client of etcd. */
 function keep(x: Execution): void {
-  const { history } = x.engine;
+  const { history } = x.state;
   if (history.isKept(x.db)) return;
   x.keyspace.orderKeys();
   history.keep(x.db);
@@ -158,7 +158,7 @@ function grantLease(x: Execution, request: ProtobufReader, response: ProtobufWri
     else if (request.field === 2) id = readLease(request);
     else request.skip();
   }
-  const { leases } = x.engine;
+  const { leases } = x.state;
   if (id === undefined) throw noLease();
   if (seconds > leaseSecondsMax) throw new EtcdFault("outOfRange", "too large lease TTL");
   if (leases.read(id) !== undefined) throw new EtcdFault("failedPrecondition", "lease already exists");
@@ -181,12 +181,12 @@ function copyLease(x: Execution, request: ProtobufReader): void {
   }
   if (id === undefined) throw noLease();
   if (Math.max(seconds, left) > leaseSecondsMax) throw new EtcdFault("outOfRange", "too large lease TTL");
-  x.engine.leases.grant(id, Math.max(seconds, leaseSecondsMin) * 1000, Math.max(left, 0) * 1000);
+  x.state.leases.grant(id, Math.max(seconds, leaseSecondsMin) * 1000, Math.max(left, 0) * 1000);
 }
 
 function revokeLease(x: Execution, request: ProtobufReader): void {
   const id = readId(request);
-  const { leases, keyspaces } = x.engine;
+  const { leases, keyspaces } = x.state;
   if (id === undefined || leases.read(id) === undefined) throw noLease();
   if (leases.keysOf(id, 1).length > 0) x.changed = true;
   leases.revoke(id, keyspaces);
@@ -195,7 +195,7 @@ function revokeLease(x: Execution, request: ProtobufReader): void {
 /** Gives a lease its whole life again. An unknown one is answered with no time left, and without an error. */
 function keepAlive(x: Execution, request: ProtobufReader, response: ProtobufWriter): void {
   const id = readId(request);
-  const { leases } = x.engine;
+  const { leases } = x.state;
   const times = id === undefined ? undefined : leases.read(id);
   if (id !== undefined) writeLease(response, id);
   if (id === undefined || times === undefined) return;
@@ -211,7 +211,7 @@ function timeToLive(x: Execution, request: ProtobufReader, response: ProtobufWri
     else if (request.field === 2) wantsKeys = request.boolean();
     else request.skip();
   }
-  const { leases } = x.engine;
+  const { leases } = x.state;
   const times = id === undefined ? undefined : leases.read(id);
   if (id !== undefined) writeLease(response, id);
   if (id === undefined || times === undefined) {
@@ -227,7 +227,7 @@ function timeToLive(x: Execution, request: ProtobufReader, response: ProtobufWri
 }
 
 function listLeases(x: Execution, _request: ProtobufReader, response: ProtobufWriter): void {
-  for (const id of x.engine.leases.all()) {
+  for (const id of x.state.leases.all()) {
     const status = response.begin(2);
     const view = viewOf(id);
     response.int64(1, view.getInt32(0), view.getInt32(4));

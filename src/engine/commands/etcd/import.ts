@@ -29,20 +29,20 @@ function raiseRevision(x: Execution): void {
     x.out.error(`ERR the revision must be between 0 and ${raisedRevisionMax}`);
     return;
   }
-  const { engine, db } = x;
-  const { history } = engine;
+  const { state, db } = x;
+  const { history } = state;
   const revision = Number(wanted);
-  engine.revision = Math.max(engine.revision, revision);
+  state.revision = Math.max(state.revision, revision);
   if (history.isKept(db) && history.firstKnown(db) <= revision) {
     history.forgetUpTo(db, revision);
     history.wake();
   }
-  x.out.integer(engine.revision);
+  x.out.integer(state.revision);
 }
 
 /** ETCD ROLES: replies with the name and the key ranges ("range:KEY:END=PERMISSION", separated by spaces) of each role. */
-function listRoles({ engine, out }: Execution): void {
-  const roles = engine.users.all().filter(([name]) => name.startsWith(roleMark));
+function listRoles({ state, out }: Execution): void {
+  const roles = state.users.all().filter(([name]) => name.startsWith(roleMark));
   out.array(roles.length);
   for (const [name, rules] of roles) {
     out.array(2);
@@ -58,8 +58,8 @@ function listRoles({ engine, out }: Execution): void {
 
 /** ETCD ROLEADD name ranges: creates a role with key ranges in the format of ETCD ROLES. Does not change an existing role. */
 function addRole(x: Execution): void {
-  const { args, engine, out } = x;
-  const { users } = engine;
+  const { args, state, out } = x;
+  const { users } = state;
   // The default rules of a role take less than 64 bytes.
   const isTooLong = Math.max(args.lengthOf(2), args.lengthOf(3) + 64) > limits.userBytesMax;
   if (isTooLong || users.all().length >= limits.usersMax) {

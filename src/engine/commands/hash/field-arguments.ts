@@ -39,7 +39,7 @@ export function readFieldDeadline(x: Execution, index: number, { ms, isPoint }: 
   }
   // The first millisecond of 1970 has passed as well, and 0 would mean that there is no deadline.
   const end = Math.max(1, endMs);
-  return isPoint ? calendarDeadline(end, x.engine.version) : end;
+  return isPoint ? calendarDeadline(end, x.state.version) : end;
 }
 
 /**

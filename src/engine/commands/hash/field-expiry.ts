@@ -59,7 +59,7 @@ function expire(x: Execution, unit: TimeUnit): void {
 
 /** A deadline that has passed deletes fields, and Redis reports that. */
 export function namesDeletion(x: Execution): void {
-  if (x.engine.changes.isHeard) x.engine.changes.namedBy(deletion);
+  if (x.state.changes.isHeard) x.state.changes.namedBy(deletion);
 }
 
 const deletion: ChangeNames = { set: "hdel", removed: usualRemoval };
@@ -90,7 +90,7 @@ function replyTimes(x: Execution, { ms, isPoint }: TimeUnit): void {
   if (!openToRead(x, hash)) return;
   const first = readFields(x, 2);
   if (first === 0) return;
-  const { wallAheadMs } = x.engine;
+  const { wallAheadMs } = x.state;
   const sinceMs = isPoint ? 0 : x.now + wallAheadMs;
   x.out.array(x.args.count - first);
   for (let i = first; i < x.args.count; i++) {

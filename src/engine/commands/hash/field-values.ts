@@ -35,8 +35,7 @@ function hgetex(x: Execution): void {
   if (areTooLong(x, first, end)) return;
   const isOver = deadline !== 0 && hasPassed(x, deadline);
   if (isOver) namesDeletion(x);
-  else if (persists && x.engine.changes.isHeard)
-    x.engine.changes.namedBy({ set: "hpersist", removed: "del" });
+  else if (persists && x.state.changes.isHeard) x.state.changes.namedBy({ set: "hpersist", removed: "del" });
   replyAndChange(x, first, end, () => {
     if (isOver) hash.remove(field);
     else if (deadline !== 0 || (persists && hash.deadline !== 0)) hash.expire(field, deadline);
@@ -86,7 +85,7 @@ function hsetex(x: Execution): void {
     x.work += (end - first) * stepsPerDeadline;
     hash.hold();
     setFields(x, isOver ? { ...options, deadline: 0 } : options);
-    if (deadline !== 0 && x.engine.changes.isHeard) x.engine.changes.also(isOver ? "hdel" : "hexpire");
+    if (deadline !== 0 && x.state.changes.isHeard) x.state.changes.also(isOver ? "hdel" : "hexpire");
     if (isOver) for (let i = first; i < end; i += 2) hash.remove(readArgument(x, i, field));
     hash.release();
   }

@@ -29,21 +29,21 @@ function part(x: Execution): void {
   const [room, total, offset] = numbers as [number, number, number];
   const bytes = args.bytes.subarray(args.start[6]!, args.end[6]!);
   x.work += bytes.length;
-  if (x.engine.longArguments.add(args.text(2), room, total, offset, bytes)) x.out.ok();
+  if (x.state.longArguments.add(args.text(2), room, total, offset, bytes)) x.out.ok();
   else x.out.error("BUSY too many long arguments are under way: this was not applied, try again");
 }
 
 function join(x: Execution): void {
   const index = readCount(x, 3, 0, syntaxError);
   if (index === undefined) return;
-  const { engine, args } = x;
-  const argument = engine.longArguments.take(args.text(2));
+  const { state, args } = x;
+  const argument = state.longArguments.take(args.text(2));
   const joined = argument && joinWords(args, 4, index, argument);
   if (argument === undefined || joined === undefined) {
     x.out.error("CLUSTERDOWN parts of a long argument are missing: this was not applied, try again");
     return;
   }
-  engine.gift = argument;
-  x.slice = engine.executeWithin(commandOf(joined), joined, x.out);
-  engine.gift = undefined;
+  state.adoptedBuffer = argument;
+  x.slice = x.executor.executeWithin(commandOf(joined), joined, x.out);
+  state.adoptedBuffer = undefined;
 }

@@ -7,8 +7,9 @@ import { commandOf } from "../../../protocol/commands/table.ts";
 import { KeptReplyWriter, writeKept } from "../../../protocol/kept-reply.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import type { EngineCommands, Execution } from "../../executor/execution.ts";
-import { takeOver } from "../../executor/serving.ts";
-import type { Session, Sessions } from "../../state/sessions/session.ts";
+import { keepReply } from "../../state/sessions/keep-reply.ts";
+import type { Session } from "../../state/sessions/session.ts";
+import { takeOver } from "../../state/waiters/replies.ts";
 import { broughtBy } from "../../version.ts";
 import { notAnInteger, readInteger } from "../shared/access.ts";
 
@@ -28,15 +29,15 @@ function open(x: Execution): void {
     x.out.error(`ERR a session may last 1 to ${limits.sessionTtlMsMax} milliseconds`);
     return;
   }
-  const { engine } = x;
-  const refusal = engine.sessions.openRefusal;
+  const { state } = x;
+  const refusal = state.sessions.openRefusal;
   if (refusal !== "") {
     x.out.error(refusal);
     return;
   }
-  const id = engine.revision + 1;
-  engine.sessions.open(id, Number(ttlMs));
-  if (x.args.count > 3) engine.users.sessionOwners.set(id, x.args.copyOf(3));
+  const id = state.revision + 1;
+  state.sessions.open(id, Number(ttlMs));
+  if (x.args.count > 3) state.users.sessionOwners.set(id, x.args.copyOf(3));
   // The id is the revision of this write, so the write must take one.
   x.changed = true;
   x.out.integer(id);
@@ -45,7 +46,7 @@ function open(x: Execution): void {
 function close(x: Execution): void {
   const id = readCount(x, 2);
   if (id < 0) return;
-  const { sessions } = x.engine;
+  const { sessions } = x.state;
   const session = sessions.find(id);
   if (session !== undefined) sessions.close(session);
   x.out.integer(session === undefined ? 0 : 1);
@@ -61,7 +62,7 @@ function numbered(x: Execution): void {
     x.out.error("ERR the sequence of a write is not below the lowest outstanding one, which is 1 at least");
     return;
   }
-  const { sessions } = x.engine;
+  const { sessions } = x.state;
   const session = sessions.find(id);
   if (session === undefined) {
     reached("session-unknown");
@@ -86,10 +87,10 @@ function answer(x: Execution, session: Session, sequence: number): void {
     );
     return;
   }
-  const { sessions, waiters } = x.engine;
+  const { sessions, waiters } = x.state;
   // The client has lost the connection on which the same command waits.
   const waiter = waiters.findNumbered(session.id, sequence);
-  if (waiter !== undefined) takeOver(x.engine, waiter);
+  if (waiter !== undefined) takeOver(x.state, waiter);
   const refusal = sessions.writeRefusal(session);
   if (refusal === "") carryOut(x, session, sequence);
   else x.out.error(refusal);
@@ -99,44 +100,24 @@ function answer(x: Execution, session: Session, sequence: number): void {
  * Applies a numbered write for the first time and keeps its reply, also an error: another copy of the write may still be on its way.
  */
 function carryOut(x: Execution, session: Session, sequence: number): void {
-  const { engine, out } = x;
+  const { state, out } = x;
   inner.takeRest(x.args, numberArguments);
   const command = commandOf(inner);
-  const { waiters } = engine;
+  const { waiters } = state;
   if (waiters.caller !== undefined) waiters.caller = { ...waiters.caller, session: session.id, sequence };
-  const slice = mayBeNumbered(command) ? engine.executeWithin(command, inner, kept) : undefined;
+  const slice = mayBeNumbered(command) ? x.executor.executeWithin(command, inner, kept) : undefined;
   if (!mayBeNumbered(command)) kept.error(`ERR '${command.fullName}' cannot be numbered`);
   inner.clear();
   if (waiters.findNumbered(session.id, sequence) !== undefined) return;
   if (slice === undefined) {
-    keepReply(engine.sessions, session, sequence, kept, out);
+    keepReply(state.sessions, session, sequence, kept, out);
     return;
   }
   x.slice = () => {
     const isDone = slice();
-    if (isDone) keepReply(engine.sessions, session, sequence, kept, out, writeLong);
+    if (isDone) keepReply(state.sessions, session, sequence, kept, out, writeLong);
     return isDone;
   };
-}
-
-/** Keeps the reply of a numbered write that is done, which stands in `from`, and answers it. */
-export function keepReply(
-  sessions: Sessions,
-  session: Session,
-  sequence: number,
-  from: KeptReplyWriter,
-  out: ReplyWriter,
-  write: typeof writeKept = writeKept,
-): void {
-  const { buffer, length, overflowed, hits, misses } = from;
-  const isKept = !overflowed && length <= limits.sessionReplyBytesMax;
-  sessions.keep(session, sequence, isKept ? buffer.toString("latin1", 0, length) : undefined);
-  out.hits += hits;
-  out.misses += misses;
-  // The reply is longer than any client may get: the connection is closed.
-  if (overflowed) out.overflowed = true;
-  else write(out, buffer, length);
-  from.clear();
 }
 
 /** Answers a write that went on in slices. A long reply of such a write has elements alone, whose kept form is plain RESP3. */

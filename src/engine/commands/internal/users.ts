@@ -16,8 +16,8 @@ export const userCommands: EngineCommands = {
 };
 
 function user(x: Execution): void {
-  const { args, engine, out } = x;
-  const { users } = engine;
+  const { args, state, out } = x;
+  const { users } = state;
   const name = args.text(2);
   const before = users.find(name);
   const rules = UserRules.from(before ?? (name === defaultUser ? defaultRules : ""));
@@ -41,7 +41,7 @@ function user(x: Execution): void {
 
 function dropUser(x: Execution): void {
   let removed = 0;
-  for (let i = 2; i < x.args.count; i++) if (x.engine.users.remove(x.args.text(i))) removed++;
+  for (let i = 2; i < x.args.count; i++) if (x.state.users.remove(x.args.text(i))) removed++;
   if (removed > 0) x.changed = true;
   x.out.integer(removed);
 }

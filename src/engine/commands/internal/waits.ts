@@ -2,7 +2,7 @@ import { parseInt64 } from "../../../base/int64.ts";
 import { Arguments } from "../../../protocol/arguments.ts";
 import { commandOf } from "../../../protocol/commands/table.ts";
 import type { EngineCommands, Execution } from "../../executor/execution.ts";
-import { endWaiter } from "../../executor/serving.ts";
+import { endWaiter } from "../../state/waiters/replies.ts";
 import type { Wanted } from "../../state/waiters/waiters.ts";
 import { readCount, syntaxError } from "../shared/access.ts";
 import { readLongDouble } from "../string/counters.ts";
@@ -21,7 +21,7 @@ export const waitCommands: EngineCommands = {
 };
 
 function wait(x: Execution): void {
-  const { engine, args, out } = x;
+  const { state, args, out } = x;
   const deadline = readCount(x, 3, 0, syntaxError);
   if (deadline === undefined) return;
   if (args.lengthOf(2) > memberBytesMax) {
@@ -29,15 +29,15 @@ function wait(x: Execution): void {
     return;
   }
   inner.takeRest(args, 4);
-  engine.waiters.caller = { member: args.text(2), deadline, session: 0, sequence: 0 };
-  engine.executeWithin(commandOf(inner), inner, out);
-  engine.waiters.caller = undefined;
+  state.waiters.caller = { member: args.text(2), deadline, session: 0, sequence: 0 };
+  x.executor.executeWithin(commandOf(inner), inner, out);
+  state.waiters.caller = undefined;
   inner.clear();
 }
 
 function unblock(x: Execution): void {
-  const { engine, args, out } = x;
-  const { waiters } = engine;
+  const { state, args, out } = x;
+  const { waiters } = state;
   let ended = 0;
   for (let i = 3; i < args.count; i++) {
     const id = readCount(x, i, 1, syntaxError);
@@ -49,14 +49,14 @@ function unblock(x: Execution): void {
       waiters.remove(waiter);
       waiters.callers.removed(waiter);
     } else if (args.is(2, "error"))
-      endWaiter(engine, waiter, (to) => to.error("UNBLOCKED client unblocked via CLIENT UNBLOCK"));
-    else endWaiter(engine, waiter, (to) => to.nullArray());
+      endWaiter(state, waiter, (to) => to.error("UNBLOCKED client unblocked via CLIENT UNBLOCK"));
+    else endWaiter(state, waiter, (to) => to.nullArray());
   }
   out.integer(ended);
 }
 
-function present({ engine, args, out }: Execution): void {
-  const { waiters } = engine;
+function present({ state, args, out }: Execution): void {
+  const { waiters } = state;
   const members = new Set<string>();
   for (let i = 2; i < args.count; i++) members.add(args.text(i));
   const lost = waiters.all().filter(({ member }) => !members.has(member));
@@ -69,7 +69,7 @@ function present({ engine, args, out }: Execution): void {
 
 /** Lets a command wait that has found nothing. Where it must not wait, as in a transaction, answers null at once. */
 export function waitFor(x: Execution, wanted: Wanted): void {
-  if (!x.engine.waiters.begin(x, wanted)) x.out.nullArray();
+  if (!x.state.waiters.begin(x, wanted)) x.out.nullArray();
 }
 
 /**

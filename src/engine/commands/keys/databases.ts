@@ -105,7 +105,7 @@ function copyTrees(x: Execution, source: number, target: Keyspace, finish: typeo
     return;
   }
   const own = new KeptExecution(x);
-  x.slice = x.engine.sliceOfWrite(own, () => {
+  x.slice = x.executor.sliceOfWrite(own, () => {
     if (steps.next().done !== true) return false;
     finish(own, findKey(own, 1), target, trees);
     return true;
@@ -122,13 +122,13 @@ function swapdb(x: Execution): void {
   if (first === undefined) return;
   const second = readIndex(x, 2, "second");
   if (second === undefined) return;
-  const { keyspaces } = x.engine;
+  const { keyspaces } = x.state;
   if (keyspaces[first] === undefined || keyspaces[second] === undefined) {
     x.out.error(databaseOutOfRange);
     return;
   }
   if (first !== second) addWork(x, 2 * (stepsToEmpty(x, first) + stepsToEmpty(x, second)));
-  if (x.engine.databases.swap(first, second)) x.changed = true;
+  if (x.state.databases.swap(first, second)) x.changed = true;
   x.out.ok();
 }
 
@@ -162,14 +162,14 @@ function flushdb(x: Execution): void {
 
 function clear(x: Execution, db: number): void {
   const steps = stepsToEmpty(x, db);
-  if (!x.engine.databases.clear(db, x.engine.version)) return;
+  if (!x.state.databases.clear(db, x.state.version)) return;
   x.changed = true;
   addWork(x, steps);
 }
 
 /** Steps to detach the keys of a database from their leases, and to check the blocked commands. */
-function stepsToEmpty({ engine }: Execution, db: number): number {
-  return engine.leases.countKeysIn(db) * stepsPerChange + engine.waiters.count * stepsPerElement;
+function stepsToEmpty({ state }: Execution, db: number): number {
+  return state.leases.countKeysIn(db) * stepsPerChange + state.waiters.count * stepsPerElement;
 }
 
 /** Checks the argument ASYNC or SYNC. Both do the same here, since a database is emptied at once and quickly. */

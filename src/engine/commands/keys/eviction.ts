@@ -21,18 +21,18 @@ export const evictionCommands: EngineCommands = {
  * that has got a lease or an etcd put since, or with VOLATILE has lost its deadline.
  */
 function evict(x: Execution): void {
-  const { args, engine, keyspace } = x;
+  const { args, state, keyspace } = x;
   const isVolatile = args.is(2, "volatile");
   let removed = 0;
   for (let i = isVolatile || args.is(2, "allkeys") ? 3 : 2; i < args.count; i++) {
     const handle = peekKey(x, i);
-    if (handle === 0 || !engine.eviction.mayGo(keyspace, handle, isVolatile)) continue;
-    engine.eviction.goes(keyspace, handle);
+    if (handle === 0 || !state.eviction.mayGo(keyspace, handle, isVolatile)) continue;
+    state.eviction.goes(keyspace, handle);
     removeRecord(x, handle);
     removed++;
   }
-  if (!engine.isInTransaction) for (let i = 0; i < removed * tidyStepsPerKey; i++) keyspace.tidy();
-  engine.evictedKeys += removed;
+  if (!state.isInTransaction) for (let i = 0; i < removed * tidyStepsPerKey; i++) keyspace.tidy();
+  state.evictedKeys += removed;
   x.out.integer(removed);
 }
 
@@ -40,13 +40,13 @@ function evict(x: Execution): void {
 const tidyStepsPerKey = 12;
 
 /** Notes which keys were read at a member. */
-function used({ args, engine, out, now }: Execution): void {
-  engine.accesses.heard(engine.keyspaces, args.bytes.subarray(args.start[2], args.end[2]), now);
+function used({ args, state, out, now }: Execution): void {
+  state.accesses.heard(state.keyspaces, args.bytes.subarray(args.start[2], args.end[2]), now);
   out.ok();
 }
 
 /** KVORUM FORGET revision: shortens the history of the selected database, and frees changes that are forgotten. */
-function forget({ args, engine: { history, revision }, db, out }: Execution): void {
+function forget({ args, state: { history, revision }, db, out }: Execution): void {
   const upTo = Math.min(Number(args.text(2)), revision);
   if (history.isKept(db) && upTo >= history.firstKnown(db)) history.forgetUpTo(db, upTo);
   history.tidy(changesFreedAtOnce);

@@ -12,8 +12,8 @@ export const expiryCommands: EngineCommands = {
   pexpire: { run: (x) => expire(x, 1, false), room: "value", changes: "expire" },
   expireat: { run: (x) => expire(x, 1000, true), room: "value", changes: "expire" },
   pexpireat: { run: (x) => expire(x, 1, true), room: "value", changes: "expire" },
-  ttl: { run: (x) => replyTime(x, x.now + x.engine.wallAheadMs, 1000), room: "none", changes: "nothing" },
-  pttl: { run: (x) => replyTime(x, x.now + x.engine.wallAheadMs, 1), room: "none", changes: "nothing" },
+  ttl: { run: (x) => replyTime(x, x.now + x.state.wallAheadMs, 1000), room: "none", changes: "nothing" },
+  pttl: { run: (x) => replyTime(x, x.now + x.state.wallAheadMs, 1), room: "none", changes: "nothing" },
   expiretime: { run: (x) => replyTime(x, 0, 1000), room: "none", changes: "nothing" },
   pexpiretime: { run: (x) => replyTime(x, 0, 1), room: "none", changes: "nothing" },
   persist: { run: persist, room: "value", changes: "persist" },
@@ -46,7 +46,7 @@ export function conditionAt({ args }: Execution, index: number): number {
 /** Whether NX, XX, GT and LT allow the deadline. `old` 0 means none, which GT and LT take for the latest of all. */
 export function isAllowed(x: Execution, conditions: number, old: number, deadline: number): boolean {
   if (conditions === 0) return true;
-  const { wallAheadMs } = x.engine;
+  const { wallAheadMs } = x.state;
   if ((conditions & NX) !== 0 && old !== 0) return false;
   if ((conditions & XX) !== 0 && old === 0) return false;
   if ((conditions & GT) !== 0 && (old === 0 || !isLater(deadline, old, wallAheadMs))) return false;
@@ -90,7 +90,7 @@ function readEnd(x: Execution, unitMs: number, isPoint: boolean): number | undef
   }
   // A deadline in or before 1970's first millisecond has passed, and 1 says that as well: 0 would mean no deadline.
   const pastOrLaterMs = Math.max(1, endMs);
-  return isPoint ? calendarDeadline(pastOrLaterMs, x.engine.version) : pastOrLaterMs;
+  return isPoint ? calendarDeadline(pastOrLaterMs, x.state.version) : pastOrLaterMs;
 }
 
 /** The lowest number of seconds that Redis accepts: as milliseconds, it still fits into 64 bits. */
@@ -103,7 +103,7 @@ function replyTime(x: Execution, sinceMs: number, unitMs: number): void {
   if (handle === 0) x.out.integer(-2);
   else if (deadline === 0) x.out.integer(-1);
   else {
-    const leftMs = wallTimeOf(deadline, x.engine.wallAheadMs) - sinceMs;
+    const leftMs = wallTimeOf(deadline, x.state.wallAheadMs) - sinceMs;
     x.out.integer(unitMs === 1 ? leftMs : Math.floor((leftMs + 500) / unitMs));
   }
 }

@@ -41,7 +41,7 @@ const sharedIntegers = 10_000;
 const sharedCount = 2 ** 31 - 1;
 
 function encoding(x: Execution): void {
-  const { engine, keyspace } = x;
+  const { state, keyspace } = x;
   const handle = inspectKey(x, 2);
   if (handle === 0) {
     x.out.null();
@@ -49,7 +49,7 @@ function encoding(x: Execution): void {
   }
   if (kindOf(keyspace.arena, handle) === kinds.list)
     addWork(x, Math.min(countOf(keyspace.arena, handle), measuredElementsMax) * stepsPerElement);
-  x.out.bulkText(encodingOf(keyspace, handle, engine.isInTransaction ? usualForms : engine.forms));
+  x.out.bulkText(encodingOf(keyspace, handle, state.isInTransaction ? usualForms : state.forms));
 }
 
 /** The encoding of a list follows from its first 8 KiB as a listpack, which hold at most this many elements. */
@@ -68,10 +68,10 @@ export function encodingOf(keyspace: Keyspace, handle: number, forms: Readonly<F
 
 /** OBJECT FREQ. Only an LFU policy counts accesses. In a transaction no member may answer by what it alone knows. */
 function freq(x: Execution): void {
-  const { accesses } = x.engine;
+  const { accesses } = x.state;
   const handle = inspectKey(x, 2);
   if (handle === 0) x.out.null();
-  else if (accesses.kind !== "lfu" || x.engine.isInTransaction) x.out.error(notTracked);
+  else if (accesses.kind !== "lfu" || x.state.isInTransaction) x.out.error(notTracked);
   else x.out.integer(accesses.frequency(x.keyspace, x.keyspace.hashOf(handle), x.now));
 }
 
@@ -81,10 +81,10 @@ const notTracked =
 
 /** OBJECT IDLETIME. Only an LRU policy notes reads; without one, the last write counts. In a transaction it is 0, as for FREQ. */
 function idletime(x: Execution): void {
-  const { accesses, writeTimes } = x.engine;
+  const { accesses, writeTimes } = x.state;
   const handle = inspectKey(x, 2);
   if (handle === 0) x.out.null();
-  else if (x.engine.isInTransaction) x.out.integer(0);
+  else if (x.state.isInTransaction) x.out.integer(0);
   else if (accesses.kind === "lfu") x.out.error(isTracked);
   else {
     const idleMs =

@@ -55,7 +55,7 @@ test("between the slices of KEYS other commands change what they like", () => {
   fill(count);
   const out = new ReplyWriter();
   const args = encodeArguments([Buffer.from("KEYS"), Buffer.from("key:*")]);
-  const slice = c.engine.execute(commandNamed("keys")!, args, 0, out)!;
+  const slice = c.engine.executor.execute(commandNamed("keys")!, args, 0, out)!;
   assert.equal(out.length, 0);
   for (let i = 0; i < count; i += 2) c.run("DEL", `key:${i}`);
   for (let i = 0; i < count; i++) c.run("SET", `other:${i}`, "v");
@@ -71,7 +71,7 @@ test("a flush between the slices ends the walk", () => {
   fill(limits.keysPerSlice * 2);
   const out = new ReplyWriter();
   const args = encodeArguments([Buffer.from("KEYS"), Buffer.from("nothing*")]);
-  const slice = c.engine.execute(commandNamed("keys")!, args, 0, out)!;
+  const slice = c.engine.executor.execute(commandNamed("keys")!, args, 0, out)!;
   c.run("FLUSHALL");
   assert.equal(slice(), true);
   assert.equal(out.buffer.toString("latin1", 0, out.length), "*0\r\n");

@@ -32,7 +32,7 @@ function exists(x: Execution): void {
 
 /** TOUCH counts as a use also after CLIENT NO-TOUCH. */
 function touch(x: Execution): void {
-  const { accesses } = x.engine;
+  const { accesses } = x.state;
   const { isMuted } = accesses;
   accesses.isMuted = false;
   countKeys(x, readKey);

@@ -81,7 +81,7 @@ test("a scan takes no buffer of its own", (t) => {
   const args = encodeArguments(["SCAN", cursor, "COUNT", "5"].map((word) => Buffer.from(word)));
   const buffers = t.mock.method(Buffer, "allocUnsafeSlow");
   const out = new ReplyWriter();
-  c.engine.execute(commandNamed("scan")!, args, 0, out);
+  c.engine.executor.execute(commandNamed("scan")!, args, 0, out);
   // The buffer of the reply.
   assert.equal(buffers.mock.callCount(), 1);
   assert.ok(out.length > 0);

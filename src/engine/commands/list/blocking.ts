@@ -82,5 +82,5 @@ function moveOrWait(x: Execution, from: End, to: End): void {
   const timeoutMs = readTimeout(x, x.args.count - 1);
   if (timeoutMs === undefined || move(x, from, to)) return;
   const wanted = { kind: kinds.list, firstKey: 1, endKey: 2, timeoutMs };
-  if (!x.engine.waiters.begin(x, wanted)) x.out.null();
+  if (!x.state.waiters.begin(x, wanted)) x.out.null();
 }

@@ -12,12 +12,12 @@ import {
   stepsPerPatternStep,
 } from "../../costs.ts";
 import type { EngineCommands, Execution } from "../../executor/execution.ts";
-import type { FunctionFacts, Library } from "../../scripts/functions.ts";
 import { readLibraryName } from "../../scripts/library-head.ts";
-import { LibraryProgram } from "../../scripts/library-program.ts";
+import { LibraryProgram, programOfLibrary } from "../../scripts/library-program.ts";
 import { client } from "../../scripts/redis-library.ts";
 import { rulesOf } from "../../scripts/rules.ts";
 import { messageOf, runScript } from "../../scripts/run-script.ts";
+import type { FunctionFacts, Library } from "../../state/scripts/functions.ts";
 import { readPattern } from "../keys/key-walk.ts";
 import { addWork, isContained } from "../shared/added-work.ts";
 import { readKeyCount } from "../shared/key-count.ts";
@@ -37,8 +37,8 @@ export const functionCommands: EngineCommands = {
 };
 
 function call(x: Execution, mayWrite: boolean): void {
-  const { args, engine } = x;
-  const known = engine.functions.find(args.text(1));
+  const { args, state } = x;
+  const known = state.functions.find(args.text(1));
   if (known === undefined) {
     x.out.error("ERR Function not found");
     return;
@@ -51,7 +51,7 @@ function call(x: Execution, mayWrite: boolean): void {
     return;
   }
   // The call was taken as a read, and then an entry replaced the function. A write outside the log would change this member alone.
-  if (!isReadOnly && !engine.isInTransaction) {
+  if (!isReadOnly && !state.isInTransaction) {
     x.out.error("TRYAGAIN the function was just replaced by one that writes, and was not run: call it again");
     return;
   }
@@ -59,7 +59,7 @@ function call(x: Execution, mayWrite: boolean): void {
   const argv: string[] = [];
   for (let i = 3; i < args.count; i++) (i < 3 + count ? keys : argv).push(args.text(i));
   const name = known.facts.name;
-  const program = engine.functions.programOf(known.library, rulesOf(engine));
+  const program = programOfLibrary(state.functions, known.library, rulesOf(state));
   payToCompile(x, `#${known.library.name}`, known.library.bytes);
   // Also in a read, Lua needs the reply of each command at once.
   x.maySlice = false;
@@ -85,7 +85,7 @@ interface Loaded {
 }
 
 function load(x: Execution): void {
-  const { args, engine, out } = x;
+  const { args, state, out } = x;
   let replaces = false;
   for (let i = 2; i < args.count - 1; i++) {
     if (!args.is(i, "replace")) {
@@ -99,17 +99,17 @@ function load(x: Execution): void {
     out.error(loaded);
     return;
   }
-  const old = engine.functions.libraries.get(loaded.name);
+  const old = state.functions.libraries.get(loaded.name);
   if (old !== undefined && !replaces) {
     out.error(`ERR Library '${loaded.name}' already exists`);
     return;
   }
-  const refusal = engine.functions.refusalOf(loaded.functions, loaded.code.length, old);
+  const refusal = state.functions.refusalOf(loaded.functions, loaded.code.length, old);
   if (refusal !== "") {
     out.error(refusal);
     return;
   }
-  engine.functions.add(loaded.name, loaded.functions, loaded.code, loaded.program);
+  state.functions.add(loaded.name, loaded.functions, loaded.code, loaded.program);
   out.bulkText(loaded.name);
 }
 
@@ -120,7 +120,7 @@ function prepare(x: Execution, code: string): Loaded | string {
   const head = readLibraryName(code);
   if ("error" in head) return `ERR ${head.error}`;
   x.work += stepsPerCompiledByte * code.length;
-  const rules = rulesOf(x.engine);
+  const rules = rulesOf(x.state);
   let program: LibraryProgram;
   try {
     program = new LibraryProgram(code, rules);
@@ -129,7 +129,7 @@ function prepare(x: Execution, code: string): Loaded | string {
     throw error;
   }
   start({ rules, keys: [], argv: [], steps: x.workLeft, seed: 0 });
-  client.beginLoading(x.engine);
+  client.beginLoading(x);
   try {
     const functions = [...program.load().values()].map(({ name, description, flags }) => {
       return { name, ...(description !== undefined && { description }), flags };
@@ -163,12 +163,12 @@ function metadataBytesOf(functions: readonly FunctionFacts[]): number {
   );
 }
 
-function remove({ args, engine, out }: Execution): void {
-  if (engine.functions.delete(args.text(2))) out.ok();
+function remove({ args, state, out }: Execution): void {
+  if (state.functions.delete(args.text(2))) out.ok();
   else out.error("ERR Library not found");
 }
 
-function flush({ args, engine, out }: Execution): void {
+function flush({ args, state, out }: Execution): void {
   if (args.count > 3) {
     out.error(
       `ERR unknown subcommand or wrong number of arguments for '${args.text(1)}'. Try FUNCTION HELP.`,
@@ -179,14 +179,14 @@ function flush({ args, engine, out }: Execution): void {
     out.error("ERR FUNCTION FLUSH only supports SYNC|ASYNC option");
     return;
   }
-  engine.functions.flush();
+  state.functions.flush();
   out.ok();
 }
 
 // ---- listing, copying
 
 function list(x: Execution): void {
-  const { args, engine, out } = x;
+  const { args, state, out } = x;
   let glob: Glob | undefined;
   let hasCode = false;
   for (let i = 2; i < args.count; i++) {
@@ -203,10 +203,10 @@ function list(x: Execution): void {
       return;
     }
   }
-  const wanted = engine.functions.sorted.filter(({ name }) => glob === undefined || matches(glob, name));
+  const wanted = state.functions.sorted.filter(({ name }) => glob === undefined || matches(glob, name));
   out.array(wanted.length);
   for (const library of wanted) writeLibrary(x, library, hasCode);
-  const { libraries, functionCount, bytes } = engine.functions;
+  const { libraries, functionCount, bytes } = state.functions;
   const matching = (glob?.steps ?? 0) * stepsPerPatternStep;
   addWork(x, (libraries.size + functionCount) * stepsPerLookup + matching + (hasCode ? bytes : 0));
 }
@@ -216,7 +216,7 @@ function matches(glob: Glob, name: string): boolean {
   return glob.matches(bytes, 0, bytes.length);
 }
 
-function writeLibrary({ engine, out }: Execution, library: Library, hasCode: boolean): void {
+function writeLibrary({ state, out }: Execution, library: Library, hasCode: boolean): void {
   out.map(hasCode ? 4 : 3);
   for (const word of ["library_name", library.name, "engine", "LUA", "functions"]) out.bulkText(word);
   out.array(library.functions.length);
@@ -231,10 +231,10 @@ function writeLibrary({ engine, out }: Execution, library: Library, hasCode: boo
   }
   if (!hasCode) return;
   out.bulkText("library_code");
-  out.bulkText(engine.functions.codeOf(library));
+  out.bulkText(state.functions.codeOf(library));
 }
 
-function stats({ engine, out }: Execution): void {
+function stats({ state, out }: Execution): void {
   out.map(2);
   out.bulkText("running_script");
   // Scripts end before any other command is read.
@@ -244,15 +244,15 @@ function stats({ engine, out }: Execution): void {
   out.bulkText("LUA");
   out.map(2);
   out.bulkText("libraries_count");
-  out.integer(engine.functions.libraries.size);
+  out.integer(state.functions.libraries.size);
   out.bulkText("functions_count");
-  out.integer(engine.functions.functionCount);
+  out.integer(state.functions.functionCount);
 }
 
 function dump(x: Execution): void {
-  const { engine, out } = x;
-  addWork(x, engine.functions.bytes * stepsPerPackedByte);
-  const { functions } = engine;
+  const { state, out } = x;
+  addWork(x, state.functions.bytes * stepsPerPackedByte);
+  const { functions } = state;
   const payload = encodeFunctions(
     functions.sorted.map((library) => Buffer.from(functions.codeOf(library), "latin1")),
   );
@@ -294,7 +294,7 @@ function restore(x: Execution): void {
 }
 
 function add(x: Execution, codes: readonly string[], policy: string): string {
-  const { functions } = x.engine;
+  const { functions } = x.state;
   const added: Loaded[] = [];
   for (const code of codes) {
     if (x.work > x.workLeft) return tooMuchToLoad;

@@ -18,17 +18,17 @@ export const scriptUserCommands: EngineCommands = {
 };
 
 function runAs(x: Execution): void {
-  const { args, db, engine, out } = x;
+  const { args, db, state, out } = x;
   inner.takeRest(args, x.command.scriptAt!);
   const command = commandNamed(inner.text(0).toLowerCase());
   if (command === undefined || !runsScript(command)) {
     out.error("ERR KVORUM AS runs scripts and functions only");
     return;
   }
-  client.user = engine.users.rightsOf(args.text(2));
+  client.user = state.users.rightsOf(args.text(2));
   client.isMemoryFull = args.is(1, "full");
   try {
-    x.work += engine.executeInside(command, inner, db, out);
+    x.work += x.executor.executeInside(command, inner, db, out);
   } finally {
     client.user = undefined;
     client.isMemoryFull = false;

@@ -24,7 +24,7 @@ function evaluate(x: Execution, mayWrite: boolean): void {
   if (keys < 0) return;
   const text = x.args.text(1);
   const name = nameOfScript(text);
-  const { scripts, isInTransaction } = x.engine;
+  const { scripts, isInTransaction } = x.state;
   const program = compile(x, name, text);
   if (program === undefined) return;
   // A read cannot change the state. It runs scripts that are known already, but for a script that was just flushed.
@@ -39,12 +39,12 @@ function evaluateKnown(x: Execution, mayWrite: boolean): void {
   const keys = readKeyCount(x);
   if (keys < 0) return;
   const name = x.args.text(1).toLowerCase();
-  const { scripts, isInTransaction } = x.engine;
+  const { scripts, isInTransaction } = x.state;
   if (!scripts.has(name)) {
     x.out.error("NOSCRIPT No matching script. Please use EVAL.");
     return;
   }
-  const rules = rulesOf(x.engine);
+  const rules = rulesOf(x.state);
   const program = scriptPrograms.find(name, rules) ?? scriptPrograms.make(name, scripts.textOf(name)!, rules);
   payToCompile(x, name, program.bytes);
   if (isInTransaction) scripts.use(name);
@@ -69,9 +69,9 @@ function run(x: Execution, name: string, program: Program, keyCount: number, may
 
 /** Counts the work of compiling a script or a library, so that a transaction cannot compile any number of them. */
 export function payToCompile(x: Execution, name: string, bytes: number): void {
-  const { engine } = x;
-  if (engine.isInTransaction && !rulesOf(engine).isLegacy)
-    x.work += engine.scriptTime.stepsToCompile(name, bytes);
+  const { state } = x;
+  if (state.isInTransaction && !rulesOf(state).isLegacy)
+    x.work += state.scriptTime.stepsToCompile(name, bytes);
 }
 
 /** Compiles a script, or finds it in the cache. Undefined: it is wrong, and the client has got the error. */
@@ -80,7 +80,7 @@ function compile(x: Execution, name: string, text: string): Program | undefined 
     x.out.error(`TOO_LARGE a script may have ${limits.scriptBytesMax} bytes`);
     return undefined;
   }
-  const rules = rulesOf(x.engine);
+  const rules = rulesOf(x.state);
   try {
     const program = scriptPrograms.find(name, rules) ?? scriptPrograms.make(name, text, rules);
     payToCompile(x, name, program.bytes);
@@ -98,7 +98,7 @@ function compile(x: Execution, name: string, text: string): Program | undefined 
 function load(x: Execution): void {
   const text = x.args.text(2);
   const name = nameOfScript(text);
-  const { scripts } = x.engine;
+  const { scripts } = x.state;
   if (compile(x, name, text) === undefined) return;
   if (!scripts.hasRoomFor(text.length)) {
     x.out.error(
@@ -111,23 +111,23 @@ function load(x: Execution): void {
 }
 
 /** KVORUM SCRIPTTIME ms, which a member writes to the log for CONFIG SET busy-reply-threshold. */
-function setTime({ args, engine, out }: Execution): void {
-  engine.scriptTime.setLimit(Number(args.text(2)));
+function setTime({ args, state, out }: Execution): void {
+  state.scriptTime.setLimit(Number(args.text(2)));
   out.ok();
 }
 
 function exists(x: Execution): void {
-  const { args, out, engine } = x;
+  const { args, out, state } = x;
   out.array(args.count - 2);
-  for (let i = 2; i < args.count; i++) out.integer(engine.scripts.has(args.text(i).toLowerCase()) ? 1 : 0);
+  for (let i = 2; i < args.count; i++) out.integer(state.scripts.has(args.text(i).toLowerCase()) ? 1 : 0);
 }
 
 function flush(x: Execution): void {
-  const { args, out, engine } = x;
+  const { args, out, state } = x;
   if (args.count > 3 || (args.count === 3 && !args.is(2, "sync") && !args.is(2, "async"))) {
     out.error("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
     return;
   }
-  engine.scripts.flush();
+  state.scripts.flush();
   out.ok();
 }

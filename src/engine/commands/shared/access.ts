@@ -117,17 +117,17 @@ export function putBytes(
 ): number {
   const { args } = x;
   x.changed = true;
-  const { gift } = x.engine;
+  const { adoptedBuffer } = x.state;
   if (
-    gift !== undefined &&
-    gift.bytes === value &&
-    gift.from === from &&
+    adoptedBuffer !== undefined &&
+    adoptedBuffer.bytes === value &&
+    adoptedBuffer.from === from &&
     to === value.length &&
-    fitsRecord(gift, args.lengthOf(key))
+    fitsRecord(adoptedBuffer, args.lengthOf(key))
   ) {
     const handle = x.keyspace.putGiven(args.bytes, args.start[key]!, args.end[key]!, value, from, deadline);
     // A snapshot may still read the parts.
-    if (x.engine.image?.reads(gift) === true) x.keyspace.arena.lend(handle);
+    if (x.state.image?.reads(adoptedBuffer) === true) x.keyspace.arena.lend(handle);
     return handle;
   }
   // requestWork has counted the bytes of the request already.
@@ -162,7 +162,7 @@ export function removeRecord(x: Execution, handle: number): void {
 
 /** Whether a deadline has passed. It is not 0. */
 export function hasPassed(x: Execution, deadline: number): boolean {
-  return clusterTimeOf(deadline, x.engine.wallAheadMs) <= x.now;
+  return clusterTimeOf(deadline, x.state.wallAheadMs) <= x.now;
 }
 
 /** Gives a record another deadline. Removes the record if the deadline has passed already. */
@@ -190,7 +190,7 @@ export function clearDeadline(x: Execution, handle: number): boolean {
 
 /** Names the changes that follow, for a command whose changes have more than one name. */
 export function nameChanges(x: Execution, event: string): void {
-  if (x.engine.changes.isHeard) x.engine.changes.namedBy({ set: event, removed: usualRemoval });
+  if (x.state.changes.isHeard) x.state.changes.namedBy({ set: event, removed: usualRemoval });
 }
 
 /** Writes a record's value as a bulk. */
@@ -244,7 +244,7 @@ export function readDatabase(x: Execution, index: number): Keyspace | undefined 
     x.out.error("ERR value is out of range, value must between -2147483648 and 2147483647");
     return undefined;
   }
-  const keyspace = x.engine.keyspaces[Number(number)];
+  const keyspace = x.state.keyspaces[Number(number)];
   if (keyspace === undefined) x.out.error(databaseOutOfRange);
   return keyspace;
 }

@@ -3,14 +3,14 @@ import type { Execution } from "../../executor/execution.ts";
 import { broughtBy } from "../../version.ts";
 
 /** Whether the command is subject to the limits and the work accounting of engine version 8. */
-export function isContained({ engine }: Pick<Execution, "engine">): boolean {
-  return engine.version >= broughtBy.containment;
+export function isContained({ state }: Pick<Execution, "state">): boolean {
+  return state.version >= broughtBy.containment;
 }
 
 /**
  * Counts steps of work that engine versions before 8 did not count. One call counts at most a quarter of a transaction's limit,
  * so a transaction may still contain such a command at any data size, but cannot repeat it without bound.
  */
-export function addWork(x: Pick<Execution, "engine" | "work">, steps: number): void {
+export function addWork(x: Pick<Execution, "state" | "work">, steps: number): void {
   if (isContained(x)) x.work += Math.min(steps, limits.transactionWorkMax / 4);
 }

@@ -41,7 +41,7 @@ function readWhile(c: EngineClient, words: readonly Word[], between: () => void)
   out.protocol = c.protocol;
   const args = encodeArguments(words.map((word) => Buffer.from(String(word))));
   c.engine.advance(c.now, 0);
-  const slice = c.engine.execute(commandNamed(String(words[0]).toLowerCase())!, args, c.db, out);
+  const slice = c.engine.executor.execute(commandNamed(String(words[0]).toLowerCase())!, args, c.db, out);
   assert.ok(slice !== undefined, "it is answered in slices");
   do between();
   while (!slice());
@@ -50,7 +50,7 @@ function readWhile(c: EngineClient, words: readonly Word[], between: () => void)
 
 for (const words of commands)
   for (const protocol of [2, 3])
-    test(`${words.join(" ")} shows one moment while others change everything, in RESP${protocol}`, () => {
+    test(`${words.join(" ")} shows one context while others change everything, in RESP${protocol}`, () => {
       const c = filled();
       c.protocol = protocol;
       const [atOnce] = c.transaction(words);
@@ -87,7 +87,7 @@ test("nodes wait for the reads that need them, and no longer", () => {
   const c = filled();
   const begin = (): ((isGone?: boolean) => boolean) => {
     const args = encodeArguments(["SMEMBERS", "s"].map((word) => Buffer.from(word)));
-    return c.engine.execute(commandNamed("smembers")!, args, 0, new ReplyWriter())!;
+    return c.engine.executor.execute(commandNamed("smembers")!, args, 0, new ReplyWriter())!;
   };
   const { nodes } = c.engine.keyspaces[0]!;
   // Reads that always overlap, of clients that leave early: what the first ones needed is freed all the same.

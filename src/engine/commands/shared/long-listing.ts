@@ -2,8 +2,8 @@ import { limits } from "../../../base/limits.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import type { Command } from "../../../protocol/commands/row.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
-import type { Engine } from "../../engine.ts";
 import type { Execution } from "../../executor/execution.ts";
+import type { State } from "../../state/state.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import type { Hold } from "../../storage/trees/held-nodes.ts";
 import { Span } from "../../storage/trees/item.ts";
@@ -64,7 +64,7 @@ export function countBetweenRanks([count = 0]: readonly number[], args: Argument
 }
 
 class ListingInSlices {
-  readonly #engine: Engine;
+  readonly #state: State;
   readonly #keyspace: Keyspace;
   readonly #command: Command;
   readonly #out: ReplyWriter;
@@ -78,8 +78,8 @@ class ListingInSlices {
   /** Elements that are still to come. */
   #left = 0;
 
-  constructor({ engine, keyspace, command, out }: Execution, { kind, handle }: Elements, listing: Listing) {
-    this.#engine = engine;
+  constructor({ state, keyspace, command, out }: Execution, { kind, handle }: Elements, listing: Listing) {
+    this.#state = state;
     this.#keyspace = keyspace;
     this.#command = command;
     this.#out = out;
@@ -93,7 +93,7 @@ class ListingInSlices {
     this.#isMeasured = this.#elements.countWithin(listing.from, count, room) === count;
     if (this.#isMeasured) listing.begin(out);
     this.#rewind();
-    this.#hold = keyspace.nodes.beginRead(engine.revision);
+    this.#hold = keyspace.nodes.beginRead(state.revision);
   }
 
   #rewind(): void {
@@ -106,7 +106,7 @@ class ListingInSlices {
   next(isGone: boolean): boolean {
     if (!isGone && !(this.#isMeasured ? this.#write(this.#out) : this.#measureOn())) return false;
     this.#keyspace.nodes.endRead(this.#hold);
-    this.#engine.databases.retireUnused(this.#keyspace);
+    this.#state.databases.retireUnused(this.#keyspace);
     return true;
   }
 

@@ -50,7 +50,7 @@ function inSlices({ engine }: EngineClient, words: readonly string[], between: (
   return withLimits(small, () => {
     const out = new ReplyWriter();
     const args = encodeArguments(words.map((word) => Buffer.from(word, "latin1")));
-    const slice = engine.execute(commandOf(words), args, 0, out);
+    const slice = engine.executor.execute(commandOf(words), args, 0, out);
     assert.ok(slice !== undefined, "the command goes on in slices");
     args.bytes.fill(0);
     let slices = 0;
@@ -218,7 +218,7 @@ test("a script that runs as a read gets whole replies of long commands", () => {
   const args = encodeArguments(words.map((word) => Buffer.from(word)));
   const out = new ReplyWriter();
   assert.equal(
-    withLimits(small, () => engine.read(commandOf(words), args, 0, out, now)),
+    withLimits(small, () => engine.executor.read(commandOf(words), args, 0, out, now)),
     true,
   );
   assert.deepEqual(decode(out), [[1_999, 2_000]]);
@@ -249,6 +249,6 @@ test("listeners hear a long write from its own client, not from one that read in
   const isOfReader: boolean[] = [];
   client.engine.changes.listen((_, by) => isOfReader.push(by === reader));
   const args = encodeArguments([Buffer.from("GET"), Buffer.from("a")]);
-  inSlices(client, words, () => client.engine.read(commandOf(["GET", "a"]), args, 0, reader, 0));
+  inSlices(client, words, () => client.engine.executor.read(commandOf(["GET", "a"]), args, 0, reader, 0));
   assert.deepEqual(isOfReader, [false]);
 });

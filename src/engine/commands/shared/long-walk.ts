@@ -35,7 +35,7 @@ export interface Walk<Opened extends Collection> {
  */
 export function walk<Opened extends Collection>(x: Execution, opened: Opened, plan: Walk<Opened>): void {
   // KVORUM WAIT, which carries BLMPOP and BZMPOP, takes no slices.
-  if (!x.maySlice || !isLong(opened.elements, plan) || x.engine.waiters.caller !== undefined) {
+  if (!x.maySlice || !isLong(opened.elements, plan) || x.state.waiters.caller !== undefined) {
     if (plan.event !== undefined) nameChanges(x, plan.event);
     walkAtOnce(x, plan.steps(x, opened));
     return;
@@ -46,10 +46,10 @@ export function walk<Opened extends Collection>(x: Execution, opened: Opened, pl
   const collection = new (opened.constructor as new () => Opened)();
   const { elements } = collection;
   const steps = plan.steps(own, collection);
-  const { engine, keyspace } = x;
+  const { state, keyspace } = x;
   if (x.command.isWrite) {
     elements.openAside(own, opened.elements);
-    x.slice = engine.sliceOfWrite(own, () => {
+    x.slice = x.executor.sliceOfWrite(own, () => {
       if (plan.event !== undefined) nameChanges(own, plan.event);
       const isDone = reply.takeSlice(steps);
       if (isDone) elements.putInPlace();
@@ -60,11 +60,11 @@ export function walk<Opened extends Collection>(x: Execution, opened: Opened, pl
   elements.openRecord(keyspace, opened.elements.handle);
   own.draws = x.draws;
   x.draws = (x.draws + plan.elements) | 0;
-  const hold = keyspace.nodes.beginRead(engine.revision);
+  const hold = keyspace.nodes.beginRead(state.revision);
   x.slice = (isGone = false) => {
     if (!isGone && !reply.takeSlice(steps)) return false;
     keyspace.nodes.endRead(hold);
-    engine.databases.retireUnused(keyspace);
+    state.databases.retireUnused(keyspace);
     return true;
   };
 }

@@ -30,7 +30,12 @@ class Reading {
   constructor(...words: readonly (string | number)[]) {
     const args = encodeArguments(words.map((word) => Buffer.from(String(word))));
     c.engine.advance(c.now, 0);
-    this.#slice = c.engine.execute(commandNamed(String(words[0]).toLowerCase())!, args, 0, this.#out);
+    this.#slice = c.engine.executor.execute(
+      commandNamed(String(words[0]).toLowerCase())!,
+      args,
+      0,
+      this.#out,
+    );
     // The request's bytes belong to the caller again.
     args.bytes.fill(0);
     this.isDone = this.#slice === undefined;

@@ -3,8 +3,8 @@ import type { Arguments } from "../../../protocol/arguments.ts";
 import type { Command } from "../../../protocol/commands/row.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { stepsPerLookup } from "../../costs.ts";
-import type { Engine } from "../../engine.ts";
 import type { Execution, Handler, Slice } from "../../executor/execution.ts";
+import type { State } from "../../state/state.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import { treeBytesOf } from "../../structures/collections/size.ts";
 import { isContained } from "./added-work.ts";
@@ -79,7 +79,7 @@ function writeInSlices(work: LongWork): void {
   const own = new KeptExecution(x);
   work.x = own;
   const steps = work.steps(new Pace(own));
-  x.slice = x.engine.sliceOfWrite(own, () => steps.next().done === true);
+  x.slice = x.executor.sliceOfWrite(own, () => steps.next().done === true);
 }
 
 /**
@@ -133,7 +133,8 @@ function isTooMany({ command, out }: Execution, elements: number): boolean {
 
 /** The execution of a command that goes on in slices. The engine uses its own one for the commands in between. */
 export class KeptExecution implements Execution {
-  readonly engine: Engine;
+  readonly state: State;
+  readonly executor: Execution["executor"];
   readonly command: Command;
   readonly args: Arguments;
   readonly out: ReplyWriter;
@@ -158,8 +159,9 @@ export class KeptExecution implements Execution {
   #elementsPerSlice: number = limits.elementsPerSlice;
 
   constructor(x: Execution, out: ReplyWriter = x.out) {
-    const { engine, command, args, scratch, db, keyspace } = x;
-    this.engine = engine;
+    const { state, command, args, scratch, db, keyspace } = x;
+    this.state = state;
+    this.executor = x.executor;
     this.command = command;
     this.args = args.copy();
     this.out = out;
@@ -169,12 +171,12 @@ export class KeptExecution implements Execution {
   }
 
   get now(): number {
-    return this.engine.estimate;
+    return this.state.estimate;
   }
 
   /** Enters more keys into their order. Runs the command when all are there and prepared. Returns true when the reply is written. */
   runOnceOrdered(run: Handler, isPrepared: Slice): boolean {
-    this.keyspace = this.engine.keyspaces[this.db]!;
+    this.keyspace = this.state.keyspaces[this.db]!;
     if (!this.keyspace.orderKeys().build(keysOrderedPerSlice) || !isPrepared()) return false;
     run(this);
     return true;
@@ -189,7 +191,7 @@ export class KeptExecution implements Execution {
     this.#steps = work.steps(new Pace(this, Math.max(this.#elementsPerSlice, least)));
     this.#isReading = true;
     this.#revisions = this.#revisionsNow();
-    this.#revision = this.engine.revision;
+    this.#revision = this.state.revision;
   }
 
   /** Does one slice. Returns true when the reply is written. */
@@ -205,10 +207,10 @@ export class KeptExecution implements Execution {
 
   /** Begins anew with a longer slice. Returns true when the reply is written. */
   #beginAnew(): boolean {
-    const { out, engine, db } = this;
+    const { out, state, db } = this;
     const { hits, misses } = out;
     this.#elementsPerSlice *= 4;
-    this.keyspace = engine.keyspaces[db]!;
+    this.keyspace = state.keyspaces[db]!;
     this.slice = undefined;
     this.#run(this);
     Object.assign(out, { hits, misses });
@@ -216,10 +218,10 @@ export class KeptExecution implements Execution {
   }
 
   #hasChanged(): boolean {
-    const { revision } = this.engine;
+    const { revision } = this.state;
     if (revision === this.#revision) return false;
     this.#revision = revision;
-    if (this.engine.keyspaces[this.db] !== this.keyspace) return true;
+    if (this.state.keyspaces[this.db] !== this.keyspace) return true;
     const before = this.#revisions;
     return this.#revisionsNow().some((revision, i) => revision !== before[i]);
   }
@@ -227,7 +229,7 @@ export class KeptExecution implements Execution {
   #revisionsNow(): number[] {
     const { firstKey, endOfKeys } = this.#work;
     return Array.from({ length: endOfKeys - firstKey }, (_, i) =>
-      this.engine.revisionOf(this.db, this.args.copyOf(firstKey + i)),
+      this.state.revisionOf(this.db, this.args.copyOf(firstKey + i)),
     );
   }
 }

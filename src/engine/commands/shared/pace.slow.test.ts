@@ -8,7 +8,8 @@ import {
 import { commandOf, decode, newestClient, show, type Word } from "../../../../test/support/engine/harness.ts";
 import { limits } from "../../../base/limits.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
-import { applyTransaction, encodeArguments } from "../../executor/transaction.ts";
+import { applyTransaction } from "../../executor/apply-transaction.ts";
+import { encodeArguments } from "../../executor/transaction.ts";
 import { stateHash } from "../../snapshot/state-hash.ts";
 
 const c = newestClient();
@@ -52,7 +53,13 @@ test("a command stops in a script that only reads, too", () => {
     return find(...given);
   };
   const out = new ReplyWriter();
-  c.engine.read(commandOf(words), encodeArguments(words.map((word) => Buffer.from(word))), 0, out, c.now);
+  c.engine.executor.read(
+    commandOf(words),
+    encodeArguments(words.map((word) => Buffer.from(word))),
+    0,
+    out,
+    c.now,
+  );
   keyspace.find = find;
   assert.match(show(decode(out)[0]!), /^-TOO_LARGE the script/);
   assert.ok(found < 40_000, `${found} of 80,000 keys were looked for`);
@@ -62,7 +69,7 @@ test("a member that writes no reply counts the bytes of long elements, too", () 
   const out = new ReplyWriter();
   out.muted = true;
   const listings = Array.from({ length: 13 }, () => ["ZRANGE", "long:zset", 0, -1]);
-  applyTransaction(c.engine, itemOf([["SET", "k", "v"], ...listings]), out, () => {});
+  applyTransaction(c.engine.executor, itemOf([["SET", "k", "v"], ...listings]), out, () => {});
   assert.equal(c.run("GET", "k"), "nil");
 });
 

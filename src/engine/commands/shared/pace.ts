@@ -53,7 +53,7 @@ export function isLongRange(elements: Elements, from: number, count: number): bo
  */
 export function hasNoWorkLeft(x: Execution): boolean {
   // A script that only reads is no transaction. A command that has waited is none either, and has no bound.
-  return x.work > x.workLeft && !x.maySlice && (x.engine.isInTransaction || !x.command.isWrite);
+  return x.work > x.workLeft && !x.maySlice && (x.state.isInTransaction || !x.command.isWrite);
 }
 
 /** Whether a command stops, since it has no work left. An error takes the place of the reply, which begins at `start`. */

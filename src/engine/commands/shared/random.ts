@@ -18,7 +18,7 @@ export function draw(x: Execution): number {
  * before the first draw.
  */
 export function seedWrite(x: Execution): void {
-  if (x.maySlice) x.draws = Math.imul(x.engine.revision, 0x9e3779b1);
+  if (x.maySlice) x.draws = Math.imul(x.state.revision, 0x9e3779b1);
 }
 
 /** Draws a whole number from 0 up to, and without, `end`. */

@@ -105,7 +105,7 @@ export function addMembers(
 ): void {
   const { args, out } = x;
   if (!openToWrite(x, zset)) return;
-  if ((options & incr) > 0 && x.engine.changes.isHeard) x.engine.changes.namedBy(increment);
+  if ((options & incr) > 0 && x.state.changes.isHeard) x.state.changes.namedBy(increment);
   if (args.count - first > step) zset.expect(x, first, step);
   let added = 0;
   let updated = 0;

@@ -85,7 +85,7 @@ const lastId = new StreamId();
 
 /** Reads the options of XCLAIM, from an argument on. If one is wrong, answers the error and returns false. */
 function readOptions(x: Execution, first: number): boolean {
-  const { args, engine, now } = x;
+  const { args, state, now } = x;
   lastId.fill(0);
   claim.deliveredAt = now;
   claim.deliveries = -1;
@@ -98,7 +98,7 @@ function readOptions(x: Execution, first: number): boolean {
     else if (hasNext && (args.is(i, "idle") || args.is(i, "time"))) {
       const value = readNumber(x, i + 1, args.text(i).toUpperCase());
       if (value === undefined) return false;
-      claim.deliveredAt = args.is(i, "idle") ? now - Number(value) : Number(value) - engine.wallAheadMs;
+      claim.deliveredAt = args.is(i, "idle") ? now - Number(value) : Number(value) - state.wallAheadMs;
       i++;
     } else if (hasNext && args.is(i, "retrycount")) {
       const value = readNumber(x, ++i, "RETRYCOUNT");
@@ -147,7 +147,7 @@ function beginClaim(x: Execution): void {
   stream.touch();
   if (!consumer.find(stream, group.number, readArgument(x, 3, consumerName))) {
     consumer.add(stream, group.number, consumerName, x.now);
-    if (x.engine.changes.isHeard) x.engine.changes.also("xgroup-createconsumer");
+    if (x.state.changes.isHeard) x.state.changes.also("xgroup-createconsumer");
   }
   consumer.seenAt = x.now;
 }

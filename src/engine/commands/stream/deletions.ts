@@ -111,7 +111,7 @@ function answerEach(x: Execution, each: (id: StreamId, groups: readonly Reader[]
 function remove(x: Execution, id: StreamId, groups: readonly Reader[]): Outcome {
   if (request.references === "delref") for (const { number } of groups) acknowledge(x, number, id);
   if (!deleteEntry(stream, id)) return outcomes.absent;
-  if (lastEvent === "xack" && x.engine.changes.isHeard) x.engine.changes.also("xdel");
+  if (lastEvent === "xack" && x.state.changes.isHeard) x.state.changes.also("xdel");
   lastEvent = "xdel";
   return outcomes.deleted;
 }

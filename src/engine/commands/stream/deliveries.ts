@@ -169,7 +169,7 @@ function openConsumer(x: Execution, key: number): void {
 function findConsumer(x: Execution): void {
   if (!consumer.find(stream, group.number, consumerName)) {
     consumer.add(stream, group.number, consumerName, x.now);
-    if (x.engine.changes.isHeard) x.engine.changes.also("xgroup-createconsumer");
+    if (x.state.changes.isHeard) x.state.changes.also("xgroup-createconsumer");
   }
   consumer.seenAt = x.now;
 }

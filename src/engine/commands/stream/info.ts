@@ -214,7 +214,7 @@ function replyAll(x: Execution, most: number): void {
 
 function replyGroup(x: Execution, most: number): void {
   const { out } = x;
-  const { wallAheadMs } = x.engine;
+  const { wallAheadMs } = x.state;
   const { rank } = stream.tree;
   out.map(7);
   out.bulkText("name");
@@ -253,7 +253,7 @@ function replyPending(x: Execution, owner: number, most: number): void {
     out.array(isOfGroup ? 4 : 3);
     replyId(out, id);
     if (isOfGroup) replyNameOf(x, aside, pending.consumer);
-    out.integer(pending.deliveredAt + x.engine.wallAheadMs);
+    out.integer(pending.deliveredAt + x.state.wallAheadMs);
     replyInteger(x, pending.deliveries);
     isThere = id.forward() && seekPending(owner, id);
   }

@@ -87,7 +87,7 @@ function replySome(x: Execution, rest: Rest, fields: number): boolean {
 
 /** Goes on with a long range in slices, which see the stream as it is now. The client gets the whole reply with the last one. */
 function replyInSlices(x: Execution, begun: Rest, written: Buffer): void {
-  const { engine, keyspace } = x;
+  const { state, keyspace } = x;
   const client = new KeptExecution(x);
   const aside = new KeptExecution(x, new ReplyWriter());
   // The handlers' own objects open other streams between two slices.
@@ -95,13 +95,13 @@ function replyInSlices(x: Execution, begun: Rest, written: Buffer): void {
   const kept = new Stream();
   kept.open(x, 1);
   rest.walk.seek(kept, walk.id);
-  const hold = keyspace.nodes.beginRead(engine.revision);
+  const hold = keyspace.nodes.beginRead(state.revision);
   const parts = [written];
   aside.out.bulkBytes = x.out.bulkBytes;
   x.slice = (isGone = false) => {
     if (!isGone && !next()) return false;
     keyspace.nodes.endRead(hold);
-    engine.databases.retireUnused(keyspace);
+    state.databases.retireUnused(keyspace);
     return true;
   };
 

@@ -47,19 +47,19 @@ function xadd(x: Execution): void {
   }
   if (!chooseId(x)) return;
   addEntry(stream, { id, texts: args, first, fields: texts / 2 });
-  if (cut(x) > 0 && x.engine.changes.isHeard) x.engine.changes.also("xtrim");
+  if (cut(x) > 0 && x.state.changes.isHeard) x.state.changes.also("xtrim");
   replyId(out, id);
 }
 
 /** Completes the id of a new entry. If there is none that is greater than the last one, answers the error and returns false. */
-function chooseId({ out, now, engine }: Execution): boolean {
+function chooseId({ out, now, state }: Execution): boolean {
   const { id, open } = addition;
   const { lastId } = stream.facts;
   if (lastId.isGreatest) {
     out.error("ERR The stream has exhausted the last possible ID, unable to add more items");
     return false;
   }
-  if (open === "id") id.setTime(Math.max(0, now + engine.wallAheadMs));
+  if (open === "id") id.setTime(Math.max(0, now + state.wallAheadMs));
   const isSameTime = id.msHigh === lastId.msHigh && id.msLow === lastId.msLow;
   if (open === "id" ? id.compare(lastId) <= 0 : open === "sequence" && isSameTime) {
     id.assign(lastId).forward();

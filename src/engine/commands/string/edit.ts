@@ -45,7 +45,7 @@ function setrange(x: Execution): void {
 }
 
 function isShortEnough(x: Execution, size: number): boolean {
-  if (size <= x.engine.valueBytesMax) return true;
+  if (size <= x.state.valueBytesMax) return true;
   x.out.error("ERR string exceeds maximum allowed size (proto-max-bulk-len)");
   return false;
 }

@@ -83,7 +83,7 @@ export function readDeadline(x: Execution, index: number, unitMs: number, isPoin
   if (time === undefined) return 0;
   if (typeof time === "number" && time > 0) {
     const endMs = time * unitMs + (isPoint ? 0 : x.now);
-    if (endMs <= limits.deadlineMsMax) return isPoint ? calendarDeadline(endMs, x.engine.version) : endMs;
+    if (endMs <= limits.deadlineMsMax) return isPoint ? calendarDeadline(endMs, x.state.version) : endMs;
   }
   refuseTime(x);
   return 0;

@@ -99,7 +99,7 @@ function setUntil(x: Execution, value: number, deadline: number): number {
 }
 
 function putWithDeadline(x: Execution, value: number, deadline: number): number {
-  const { changes } = x.engine;
+  const { changes } = x.state;
   const handle = putArgument(x, 1, value, deadline);
   if (changes.isHeard) changes.also("expire");
   return handle;

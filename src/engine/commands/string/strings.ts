@@ -40,7 +40,7 @@ function mget(x: Execution): void {
     bytes += length;
     if (length <= limits.wholeArgumentBytesMax) copied += length;
   }
-  const most = Math.min(limits.mgetBytesMax, x.engine.valueBytesMax);
+  const most = Math.min(limits.mgetBytesMax, x.state.valueBytesMax);
   if (bytes > most) {
     x.out.error(`TOO_LARGE MGET would answer ${bytes} bytes, it may answer ${most}`);
     return;

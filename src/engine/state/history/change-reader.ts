@@ -1,6 +1,6 @@
 import type { KeyState } from "../../../protocol/key-state.ts";
-import type { Engine } from "../../engine.ts";
 import { Span } from "../../storage/trees/item.ts";
+import type { State } from "../state.ts";
 import { KeyVersion, stateOf } from "./key-version.ts";
 
 export type { KeyState };
@@ -17,46 +17,46 @@ export interface KeyChange {
 
 /** Reads from the history of an engine which keys have changed, for watches. */
 export class ChangeReader {
-  readonly #engine: Engine;
+  readonly #state: State;
 
-  constructor(engine: Engine) {
-    this.#engine = engine;
+  constructor(state: State) {
+    this.#state = state;
   }
 
   /** The last revision. */
   get revision(): number {
-    return this.#engine.revision;
+    return this.#state.revision;
   }
 
   /** The first revision whose changes can be read; 0: the database has no history. */
   firstKnown(db: number): number {
-    const { history } = this.#engine;
+    const { history } = this.#state;
     return history.isKept(db) ? history.firstKnown(db) : 0;
   }
 
   /** Bytes of memory that the histories of all databases take. */
   get bytes(): number {
-    return this.#engine.tables.historyBytes;
+    return this.#state.tables.historyBytes;
   }
 
   /** The last revision that was there at a cluster time so many ms ago; 0: it is not known. */
   revisionBefore(ageMs: number): number {
-    return this.#engine.writeTimes.revisionAt(this.#engine.now - ageMs);
+    return this.#state.writeTimes.revisionAt(this.#state.now - ageMs);
   }
 
   /** The number of changes that are kept of a database. */
   countChanges(db: number): number {
-    return this.#engine.history.countChanges(db);
+    return this.#state.history.countChanges(db);
   }
 
   /** The revision of the change before which a share of a database's changes lies, 0 to 1. */
   revisionOfShare(db: number, share: number): number {
-    return this.#engine.history.revisionOfShare(db, share);
+    return this.#state.history.revisionOfShare(db, share);
   }
 
   /** Calls `wake` whenever a key changes in a database that has a history. Other changes of the revision may follow. */
   onChange(wake: () => void): void {
-    this.#engine.history.wake = wake;
+    this.#state.history.wake = wake;
   }
 
   /**
@@ -73,7 +73,7 @@ export class ChangeReader {
     let passed = 0;
     let last = from;
     let bytes = 0;
-    for (const { revision, key } of this.#engine.history.changesFrom(db, from)) {
+    for (const { revision, key } of this.#state.history.changesFrom(db, from)) {
       if (revision !== last && (passed >= most || bytes > bytesPerReading))
         return { changes, next: revision, passed };
       last = revision;
@@ -87,7 +87,7 @@ export class ChangeReader {
   }
 
   #changeOf(db: number, revision: number, key: Buffer): KeyChange {
-    const { history, keyspaces } = this.#engine;
+    const { history, keyspaces } = this.#state;
     named.set(key, 0, key.length);
     history.readAt(keyspaces[db]!, named, revision, version);
     const state = stateOf(version);

@@ -2,7 +2,7 @@ import { limits } from "../../../base/limits.ts";
 import { u48Max } from "../../../base/numbers.ts";
 import { type Spend, stepsPerChangedKey } from "../../costs.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
-import type { Moment } from "../../storage/keys/shared.ts";
+import type { ApplyContext } from "../../storage/keys/shared.ts";
 import {
   bytesOf,
   isCollection,
@@ -38,7 +38,7 @@ export class History {
   wake: () => void = () => {};
 
   readonly #tables: Tables;
-  readonly #moment: Moment;
+  readonly #context: ApplyContext;
   readonly #rows: Rows;
   /** The oldest revision that can be read, by database; 0: there is no history. */
   readonly #oldest: number[] = Array.from({ length: limits.databases }, () => 0);
@@ -50,9 +50,9 @@ export class History {
   #revision = 0;
   #changes = 0;
 
-  constructor(tablesOfEngine: Tables, moment: Moment) {
+  constructor(tablesOfEngine: Tables, context: ApplyContext) {
     this.#tables = tablesOfEngine;
-    this.#moment = moment;
+    this.#context = context;
     this.#rows = new Rows(tablesOfEngine);
   }
 
@@ -72,7 +72,7 @@ export class History {
 
   /** Begins the history of a database with its present keys, at the revision of the command that asks for it. */
   keep(db: number): void {
-    this.#begin(db, this.#moment.revision - 1, this.#moment.revision);
+    this.#begin(db, this.#context.revision - 1, this.#context.revision);
     this.wake();
   }
 
@@ -88,7 +88,7 @@ export class History {
 
   /** Begins the history anew behind the present write, which changes too many keys to note them. */
   restart(db: number): void {
-    this.forgetUpTo(db, this.#moment.revision);
+    this.forgetUpTo(db, this.#context.revision);
   }
 
   /** What was before goes a few rows at a time: `tidy`. */
@@ -123,13 +123,13 @@ export class History {
   replaces(keyspace: Keyspace, handle: number): void {
     const { arena, db } = keyspace;
     // No reader sees the middle of a revision: what it has written itself is not kept.
-    if (modifiedOf(arena, handle) === this.#moment.revision) return;
+    if (modifiedOf(arena, handle) === this.#context.revision) return;
     const start = keyStart(arena, handle);
     before.readRecord(keyspace, handle);
     const isTooLong = before.value.length > limits.historyValueBytesMax;
     if (isTooLong) before.value.to = before.value.from;
     this.#add(db, bytesOf(arena, handle), start, start + keyLength(arena, handle), before);
-    if (isTooLong) this.forget(db, this.#moment.revision);
+    if (isTooLong) this.forget(db, this.#context.revision);
   }
 
   /** Notes that all keys of a database are about to be removed. The history of one with many keys begins anew. */
@@ -148,7 +148,7 @@ export class History {
   }
 
   #add(db: number, bytes: Buffer, from: number, to: number, version: KeyVersion): void {
-    const { revision } = this.#moment;
+    const { revision } = this.#context;
     rowKey.clear().byte(db).text(bytes, from, to).number(revision);
     // A key that is removed and set again in one revision has one change.
     if (!this.#tables.add(tables.replaced, rowKey, version.writeRow(rowValue))) return;

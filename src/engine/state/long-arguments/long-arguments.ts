@@ -1,5 +1,5 @@
 import { limits } from "../../../base/limits.ts";
-import { endsAt, type Moment } from "../../storage/keys/shared.ts";
+import { type ApplyContext, endsAt } from "../../storage/keys/shared.ts";
 
 /**
  * An argument that comes in parts, each in a log entry of its own, so that the entries of other clients stand between them. The
@@ -35,12 +35,12 @@ export class LongArgument {
 
 /** The arguments of which parts have come. They are state, the same on all members. */
 export class LongArguments {
-  readonly #moment: Moment;
+  readonly #context: ApplyContext;
   readonly #byId = new Map<string, LongArgument>();
   #bytes = 0;
 
-  constructor(moment: Moment) {
-    this.#moment = moment;
+  constructor(context: ApplyContext) {
+    this.#context = context;
   }
 
   /** Memory for all of them, also for parts that have still to come. */
@@ -73,8 +73,8 @@ export class LongArguments {
     if (argument.length !== offset || offset + part.length > argument.total) return false;
     part.copy(argument.bytes, argument.from + offset);
     argument.length += part.length;
-    argument.deadline = this.#moment.now + limits.longArgumentMsMax;
-    endsAt(this.#moment, argument.deadline);
+    argument.deadline = this.#context.now + limits.longArgumentMsMax;
+    endsAt(this.#context, argument.deadline);
     return true;
   }
 
@@ -89,7 +89,7 @@ export class LongArguments {
   /** Adds an argument from a snapshot. */
   restore(argument: LongArgument): void {
     this.#byId.set(argument.id, argument);
-    endsAt(this.#moment, argument.deadline);
+    endsAt(this.#context, argument.deadline);
     this.#bytes += argument.bytes.length;
   }
 
@@ -100,7 +100,7 @@ export class LongArguments {
   /** Drops arguments of which no more parts come. */
   expire(): void {
     for (const argument of this.#byId.values())
-      if (argument.deadline <= this.#moment.now) this.#remove(argument);
+      if (argument.deadline <= this.#context.now) this.#remove(argument);
   }
 
   clear(): void {

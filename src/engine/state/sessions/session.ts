@@ -1,7 +1,7 @@
 import { assert } from "../../../base/assert.ts";
 import { limits } from "../../../base/limits.ts";
 import { reached } from "../../../base/reached.ts";
-import { endsAt, type Moment } from "../../storage/keys/shared.ts";
+import { type ApplyContext, endsAt } from "../../storage/keys/shared.ts";
 import type { SessionOwners } from "./owners.ts";
 import { SessionQueue } from "./session-queue.ts";
 
@@ -54,14 +54,14 @@ export class Sessions {
   /** Set while an image is taken that still needs sessions. */
   saver: SessionSaver | undefined = undefined;
 
-  readonly #moment: Moment;
+  readonly #context: ApplyContext;
   readonly #owners: SessionOwners;
   readonly #byId = new Map<number, Session>();
   readonly #queue = new SessionQueue();
   #replyBytes = 0;
 
-  constructor(moment: Moment, owners: SessionOwners) {
-    this.#moment = moment;
+  constructor(context: ApplyContext, owners: SessionOwners) {
+    this.#context = context;
     this.#owners = owners;
   }
 
@@ -90,19 +90,19 @@ export class Sessions {
   }
 
   open(id: number, ttlMs: number): void {
-    this.#add(new Session(id, ttlMs, this.#moment.now + ttlMs));
+    this.#add(new Session(id, ttlMs, this.#context.now + ttlMs));
   }
 
   /** Finds an open session. Undefined if it was never opened, is closed, or has expired. */
   find(id: number): Session | undefined {
     const session = this.#byId.get(id);
-    return session === undefined || session.deadline <= this.#moment.now ? undefined : session;
+    return session === undefined || session.deadline <= this.#context.now ? undefined : session;
   }
 
   /** Prolongs a session, and forgets its replies below `low`, which the client does not need any more. */
   use(session: Session, low: number): void {
     this.saver?.save(session);
-    session.deadline = this.#moment.now + session.ttlMs;
+    session.deadline = this.#context.now + session.ttlMs;
     this.#queue.putOff(session);
     if (low <= session.low) return;
     for (const sequence of passedBy(session, low)) this.#forget(session, sequence);
@@ -139,7 +139,7 @@ export class Sessions {
     let removed = 0;
     for (; removed < most; removed++) {
       const { first } = this.#queue;
-      if (first === undefined || first.deadline > this.#moment.now) break;
+      if (first === undefined || first.deadline > this.#context.now) break;
       this.close(first);
     }
     return removed;
@@ -178,7 +178,7 @@ export class Sessions {
     assert(!this.#byId.has(session.id), "no two sessions have the same id");
     this.#byId.set(session.id, session);
     this.#queue.add(session);
-    endsAt(this.#moment, session.deadline);
+    endsAt(this.#context, session.deadline);
   }
 
   #remove(session: Session): void {

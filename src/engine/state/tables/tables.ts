@@ -1,5 +1,5 @@
 import { limits } from "../../../base/limits.ts";
-import type { Moment } from "../../storage/keys/shared.ts";
+import type { ApplyContext } from "../../storage/keys/shared.ts";
 import type { PagePool } from "../../storage/memory/pages.ts";
 import { Item, type Shape, type Span } from "../../storage/trees/item.ts";
 import { Pack } from "../../storage/trees/pack.ts";
@@ -54,15 +54,15 @@ export type Table = (typeof tables)[keyof typeof tables];
  */
 export class Tables {
   readonly #side: SideTree;
-  readonly #moment: Moment;
+  readonly #context: ApplyContext;
   readonly #item: Item = new Item();
   /** Bytes of the history's rows, now and before the running transaction. */
   #historyBytes = 0;
   #historyBytesBefore = 0;
 
-  constructor(pages: PagePool, moment: Moment) {
+  constructor(pages: PagePool, context: ApplyContext) {
     this.#side = new SideTree(pages, rowShape);
-    this.#moment = moment;
+    this.#context = context;
   }
 
   /** Number of rows of all tables. */
@@ -122,7 +122,7 @@ export class Tables {
 
   /** Goes to a row that is about to change, or to its place. */
   #seek(table: Table, key: Span): boolean {
-    if (this.#moment.isUndoable && this.#side.changesInTransaction())
+    if (this.#context.isUndoable && this.#side.changesInTransaction())
       this.#historyBytesBefore = this.#historyBytes;
     this.#item.high = table;
     this.#item.key.assign(key);

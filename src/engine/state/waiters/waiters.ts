@@ -2,7 +2,7 @@ import { limits } from "../../../base/limits.ts";
 import { u48Max } from "../../../base/numbers.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import type { Execution } from "../../executor/execution.ts";
-import type { Moment } from "../../storage/keys/shared.ts";
+import type { ApplyContext } from "../../storage/keys/shared.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { RowKey, readNumber, readText, textEnd } from "../tables/row-key.ts";
 import { Rows, type Tables, tables } from "../tables/tables.ts";
@@ -60,13 +60,13 @@ export class Waiters {
   callers: Callers = noCallers;
 
   readonly #tables: Tables;
-  readonly #moment: Moment;
+  readonly #context: ApplyContext;
   readonly #rows: Rows;
   #ready: ReadyKey[] = [];
 
-  constructor(tablesOfEngine: Tables, moment: Moment) {
+  constructor(tablesOfEngine: Tables, context: ApplyContext) {
     this.#tables = tablesOfEngine;
-    this.#moment = moment;
+    this.#context = context;
     this.#rows = new Rows(tablesOfEngine);
   }
 
@@ -87,7 +87,7 @@ export class Waiters {
     }
     const { member, session, sequence } = caller;
     const until = caller.deadline || (timeoutMs === 0 ? 0 : x.now + timeoutMs);
-    const id = this.#moment.revision;
+    const id = this.#context.revision;
     const deadline = until > u48Max ? 0 : until;
     this.#add({ id, db: x.db, kind, deadline, member, session, sequence, args, firstKey, endKey });
     // The id is the revision of this command, so the command must take one.
@@ -193,7 +193,7 @@ export class Waiters {
 
   /** The waiter whose time has ended first; undefined: none has. */
   firstOver(): Waiter | undefined {
-    if (this.earliest > this.#moment.now) return undefined;
+    if (this.earliest > this.#context.now) return undefined;
     this.#rows.seek(tables.waitEnds, row.clear());
     return this.find(readNumber(this.#rows.readKey(found), 6));
   }

@@ -2,6 +2,9 @@ import { limits } from "../../../base/limits.ts";
 import { Keyspace } from "./keyspace.ts";
 import { endsAt, type Shared } from "./shared.ts";
 
+/** The database that holds the keys of etcd clients. */
+export const etcdDatabase = 0;
+
 /**
  * Which keyspace has the keys of which database. FLUSHDB and SWAPDB change that, also in a transaction that is undone later. A keyspace
  * that has left its database is retired when no transaction, image or long read needs it.
@@ -12,6 +15,10 @@ export class Databases {
   readonly #shared: Shared;
   /** The keyspaces as the running transaction has found them; undefined while it has moved none. */
   #before: readonly Keyspace[] | undefined;
+  /** The database that `tidy` checked last. */
+  #lastChecked = 0;
+  /** The database in which `tidy` last found work. */
+  #lastBusy = 0;
 
   constructor(shared: Shared) {
     this.#shared = shared;
@@ -59,6 +66,13 @@ export class Databases {
     for (const keyspace of this.keyspaces) this.#empty(keyspace, false);
   }
 
+  /** Does background work in the next database, or, if that one has none, in the last one that had some. */
+  tidy(): void {
+    this.#lastChecked = (this.#lastChecked + 1) % limits.databases;
+    if (this.keyspaces[this.#lastChecked]!.tidyTurn()) this.#lastBusy = this.#lastChecked;
+    else this.keyspaces[this.#lastBusy]!.tidyTurn();
+  }
+
   /** Ends a transaction that succeeded. */
   commit(): void {
     for (const keyspace of this.keyspaces) keyspace.commit();
@@ -97,12 +111,12 @@ export class Databases {
 
   /** Keyspaces are about to change places: remembers where they are, for a transaction that may be undone. */
   #rearrange(): void {
-    if (this.#shared.moment.isUndoable) this.#before ??= [...this.keyspaces];
+    if (this.#shared.context.isUndoable) this.#before ??= [...this.keyspaces];
   }
 
   #place(keyspace: Keyspace, db: number): void {
     this.keyspaces[db] = keyspace;
     keyspace.db = db;
-    endsAt(this.#shared.moment, keyspace.earliestDeadline);
+    endsAt(this.#shared.context, keyspace.earliestDeadline);
   }
 }

@@ -9,7 +9,7 @@ import {
 } from "../memory/record.ts";
 import { clusterTimeOf } from "./deadline.ts";
 import { DeadlineHeap } from "./deadline-heap.ts";
-import { endsAt, type Moment } from "./shared.ts";
+import { type ApplyContext, endsAt } from "./shared.ts";
 
 /**
  * Records with a deadline, in two heaps: one for spans to live, one for points of the calendar. A correction of wall time
@@ -18,13 +18,13 @@ import { endsAt, type Moment } from "./shared.ts";
  */
 export class Deadlines {
   readonly #arena: Arena;
-  readonly #moment: Moment;
+  readonly #context: ApplyContext;
   readonly #spans: DeadlineHeap;
   readonly #points: DeadlineHeap;
 
-  constructor(arena: Arena, moment: Moment) {
+  constructor(arena: Arena, context: ApplyContext) {
     this.#arena = arena;
-    this.#moment = moment;
+    this.#context = context;
     this.#spans = new DeadlineHeap(arena);
     this.#points = new DeadlineHeap(arena);
   }
@@ -44,7 +44,7 @@ export class Deadlines {
 
   /** The earliest point of the calendar, in cluster time; Infinity where there is none. */
   get earliestPoint(): number {
-    return this.#points.earliest - this.#moment.wallAheadMs;
+    return this.#points.earliest - this.#context.wallAheadMs;
   }
 
   /** The record with the earliest deadline, 0 where there is none. */
@@ -55,7 +55,7 @@ export class Deadlines {
   /** Counts the records whose deadline has passed at this cluster time, up to `most`, and visits each. */
   countUpTo(timeMs: number, most: number, visit?: (handle: number) => void): number {
     const spans = this.#spans.countUpTo(timeMs, most, visit);
-    return spans + this.#points.countUpTo(timeMs + this.#moment.wallAheadMs, most - spans, visit);
+    return spans + this.#points.countUpTo(timeMs + this.#context.wallAheadMs, most - spans, visit);
   }
 
   /** Visits `count` records from a random place on, among all with a deadline. */
@@ -112,7 +112,7 @@ export class Deadlines {
 
   #write(handle: number, deadline: number): void {
     writeDeadline(wordsOf(this.#arena, handle), firstWord(handle), deadline);
-    endsAt(this.#moment, clusterTimeOf(deadline, this.#moment.wallAheadMs));
+    endsAt(this.#context, clusterTimeOf(deadline, this.#context.wallAheadMs));
   }
 
   #heapOf(deadline: number): DeadlineHeap {

@@ -105,7 +105,7 @@ export class KeyOrder {
   }
 
   #note(): void {
-    if (this.#keyspace.moment.isUndoable && this.#side.changesInTransaction()) this.#fromBefore = this.#from;
+    if (this.#keyspace.context.isUndoable && this.#side.changesInTransaction()) this.#fromBefore = this.#from;
   }
 
   /** Ends a transaction that succeeded. */

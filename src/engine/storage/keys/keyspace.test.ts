@@ -23,7 +23,7 @@ import { Accesses } from "./accesses.ts";
 import { SegmentPool } from "./index-table.ts";
 import { Keyspace } from "./keyspace.ts";
 
-const moment = {
+const context = {
   now: 0,
   estimate: 0,
   metOverdue: false,
@@ -35,25 +35,25 @@ const moment = {
 };
 
 function passTo(now: number): void {
-  moment.now = now;
-  moment.estimate = now;
+  context.now = now;
+  context.estimate = now;
 }
 
 function make(): Keyspace {
   const changes = new Changes();
   const pages = new PagePool();
-  const tables = new Tables(pages, moment);
+  const tables = new Tables(pages, context);
   return new Keyspace(
     {
       pages,
       segments: new SegmentPool(),
       hashKey: [1, 2],
-      moment,
+      context,
       changes,
       accesses: new Accesses(),
-      history: new History(tables, moment),
-      leases: new Leases(tables, moment),
-      waiters: new Waiters(tables, moment),
+      history: new History(tables, context),
+      leases: new Leases(tables, context),
+      waiters: new Waiters(tables, context),
     },
     0,
   );
@@ -70,7 +70,7 @@ function put(
   const k = Buffer.from(key);
   const v = Buffer.from(value);
   passTo(now);
-  moment.revision = revision;
+  context.revision = revision;
   return keyspace.put(k, 0, k.length, v, 0, v.length, deadline);
 }
 
@@ -110,10 +110,10 @@ test("a record keeps when it was created, when it was modified, and how often", 
   assert.deepEqual(facts(), [large, large, 1]);
   put(keyspace, "a", "2", 0, 0, large + 1);
   assert.deepEqual(facts(), [large, large + 1, 2]);
-  moment.revision = large + 2;
+  context.revision = large + 2;
   keyspace.expire(find(keyspace, "a"), 99);
   assert.deepEqual(facts(), [large, large + 2, 3]);
-  moment.revision = large + 3;
+  context.revision = large + 3;
   keyspace.resize(find(keyspace, "a"), 5000);
   assert.deepEqual(facts(), [large, large + 3, 4]);
   keyspace.remove(find(keyspace, "a"));

@@ -53,7 +53,7 @@ import type { Index } from "./index.ts";
 import type { SegmentPool } from "./index-table.ts";
 import { KeyFinder } from "./key-finder.ts";
 import { KeyOrder } from "./key-order.ts";
-import type { Moment, RecordFacts, Saver, Shared } from "./shared.ts";
+import type { ApplyContext, RecordFacts, Saver, Shared } from "./shared.ts";
 
 /**
  * The keys of one database. A handle names a record, and is good until the next change of this keyspace; a method that
@@ -83,7 +83,7 @@ export class Keyspace {
   readonly #index: Index;
   readonly #deadlines: Deadlines;
   readonly #tidier: Tidier;
-  readonly moment: Moment;
+  readonly context: ApplyContext;
   readonly #pages: PagePool;
   readonly #segments: SegmentPool;
   readonly leases: Leases;
@@ -104,9 +104,9 @@ export class Keyspace {
     this.arena = new Arena(shared.pages);
     this.#finder = new KeyFinder(this.arena, shared.segments, shared.hashKey);
     this.#index = this.#finder.index;
-    this.#deadlines = new Deadlines(this.arena, shared.moment);
-    this.#tidier = new Tidier(this.arena, shared.moment, (from) => this.#relocate(from));
-    this.moment = shared.moment;
+    this.#deadlines = new Deadlines(this.arena, shared.context);
+    this.#tidier = new Tidier(this.arena, shared.context, (from) => this.#relocate(from));
+    this.context = shared.context;
     this.nodes = new Nodes(shared.pages, this);
     this.expiring = new ExpiringHashes(this);
   }
@@ -139,7 +139,7 @@ export class Keyspace {
 
   /** Whether a key or a field that has expired by the calendar still waits to be removed. */
   get hasDuePoint(): boolean {
-    return Math.min(this.#deadlines.earliestPoint, this.expiring.earliestPoint) <= this.moment.now;
+    return Math.min(this.#deadlines.earliestPoint, this.expiring.earliestPoint) <= this.context.now;
   }
 
   get residentBytes(): number {
@@ -156,10 +156,10 @@ export class Keyspace {
 
   /** Number of keys that a reader can see. Exact while at most limits.expiredPerTick expired ones wait to be removed. */
   count(): number {
-    const { now, estimate } = this.moment;
+    const { now, estimate } = this.context;
     const expired = this.#deadlines.countUpTo(now, limits.expiredPerTick);
     if (estimate > now && this.#deadlines.countUpTo(estimate, expired + 1) > expired) {
-      this.moment.metOverdue = true;
+      this.context.metOverdue = true;
     }
     return this.#index.size - expired;
   }
@@ -172,7 +172,7 @@ export class Keyspace {
 
   /** Visits keys that have expired and wait to be removed: up to limits.expiredPerTick. Returns how many. */
   forEachExpired(visit: (handle: number) => void): number {
-    return this.#deadlines.countUpTo(this.moment.now, limits.expiredPerTick, visit);
+    return this.#deadlines.countUpTo(this.context.now, limits.expiredPerTick, visit);
   }
 
   /** The record of a key, or 0 where the key is absent or has expired. */
@@ -182,7 +182,7 @@ export class Keyspace {
     const hash = this.#finder.hash(bytes, start, end);
     const handle = this.#finder.locate(hash, bytes, start, end);
     if (handle === 0 || !this.isLive(handle)) return 0;
-    if (this.#accesses.kind !== undefined) this.#accesses.used(this, hash, this.moment.estimate);
+    if (this.#accesses.kind !== undefined) this.#accesses.used(this, hash, this.context.estimate);
     return handle;
   }
 
@@ -231,20 +231,20 @@ export class Keyspace {
   /** Whether a key or a field with this deadline has expired; 0: it never does. */
   isOver(deadline: number): boolean {
     if (deadline === 0) return false;
-    const endMs = clusterTimeOf(deadline, this.moment.wallAheadMs);
-    return endMs <= this.moment.estimate && this.#isDue(endMs);
+    const endMs = clusterTimeOf(deadline, this.context.wallAheadMs);
+    return endMs <= this.context.estimate && this.#isDue(endMs);
   }
 
   /** Tells of deadlines whether they have passed by now, however much later it is asked. */
   expiredNow(): (deadline: number) => boolean {
-    const { estimate, wallAheadMs } = this.moment;
+    const { estimate, wallAheadMs } = this.context;
     return (deadline) => deadline !== 0 && clusterTimeOf(deadline, wallAheadMs) <= estimate;
   }
 
-  /** Whether a deadline that the estimate has reached has passed by the log's time, too. If not, notes that in Moment. */
+  /** Whether a deadline that the estimate has reached has passed by the log's time, too. If not, notes that in ApplyContext. */
   #isDue(endMs: number): boolean {
-    if (endMs <= this.moment.now) return true;
-    this.moment.metOverdue = true;
+    if (endMs <= this.context.now) return true;
+    this.context.metOverdue = true;
     return false;
   }
 
@@ -293,7 +293,7 @@ export class Keyspace {
     valueFrom: number,
     deadline: number,
   ): number {
-    const { arena, moment } = this;
+    const { arena, context } = this;
     const hash = this.#finder.hash(key, keyFrom, keyTo);
     const before = this.#liveOrRemoved(hash, key, keyFrom, keyTo);
     if (before !== 0) this.#noteWrite(hash);
@@ -304,7 +304,7 @@ export class Keyspace {
     const words = wordsOf(arena, handle);
     words[0] =
       shape | (before !== 0 && isEtcdKey(arena, before) ? etcdFlags : 0) | (value.length - valueFrom);
-    writeModified(words, 0, keyTo - keyFrom, moment.revision);
+    writeModified(words, 0, keyTo - keyFrom, context.revision);
     key.copy(value, keyAt, keyFrom, keyTo);
     if (before === 0) {
       this.#enter(hash, handle, deadline);
@@ -327,7 +327,7 @@ export class Keyspace {
   }
 
   #noteWrite(hash: number): void {
-    if (this.#accesses.kind !== undefined) this.#accesses.used(this, hash, this.moment.now);
+    if (this.#accesses.kind !== undefined) this.#accesses.used(this, hash, this.context.now);
   }
 
   #unlessExpired(handle: number): number {
@@ -348,7 +348,7 @@ export class Keyspace {
     if ((word0 & (historyFlag | deadlineFlag | collectionFlag)) !== (historyFlag | kind)) return false;
     if (this.#isFollowed) return false;
     const bytes = recordBytes(word0, keyLengthAt(words, at), size);
-    if (!this.#fits(handle, bytes, bytes) || !bumpVersion(words, at, this.moment.revision)) return false;
+    if (!this.#fits(handle, bytes, bytes) || !bumpVersion(words, at, this.context.revision)) return false;
     words[at] = (word0 & ~(rawFlag | lengthMask)) | size;
     return true;
   }
@@ -356,7 +356,7 @@ export class Keyspace {
   /** Whether a transaction, a snapshot, a reply on its way, a listener, the history, a lease or the eviction follows the keys. */
   get #isFollowed(): boolean {
     return (
-      this.moment.isUndoable ||
+      this.context.isUndoable ||
       this.saver !== undefined ||
       this.arena.hasLent ||
       this.#followers.areThere ||
@@ -486,7 +486,7 @@ export class Keyspace {
     this.nodes.undo();
     this.expiring.undo();
     this.order?.undo();
-    const { revision } = this.moment;
+    const { revision } = this.context;
     const hashes = [...this.#added, ...this.#replaced.map((handle) => this.#finder.hashOf(handle))];
     for (const hash of hashes) {
       for (
@@ -511,8 +511,8 @@ export class Keyspace {
 
   /** Whether a record must stay as it is, since it is older than the running transaction, which may be undone. */
   #mustKeep(handle: number): boolean {
-    const moment = this.moment;
-    return moment.isUndoable && modifiedOf(this.arena, handle) !== moment.revision;
+    const context = this.context;
+    return context.isUndoable && modifiedOf(this.arena, handle) !== context.revision;
   }
 
   /** Takes a record out of the index and the deadlines. */
@@ -529,7 +529,7 @@ export class Keyspace {
 
   /** Removes the expired record with the earliest deadline. Returns false if no record has expired. */
   removeExpired(): boolean {
-    if (this.#deadlines.earliest > this.moment.now) return false;
+    if (this.#deadlines.earliest > this.context.now) return false;
     this.remove(this.#deadlines.first());
     return true;
   }
@@ -540,7 +540,7 @@ export class Keyspace {
    */
   removeExpiredFields(most: number): number {
     const { earliest } = this.expiring;
-    if (earliest > this.moment.now || earliest >= this.#deadlines.earliest) return 0;
+    if (earliest > this.context.now || earliest >= this.#deadlines.earliest) return 0;
     this.#followers.expiresFields();
     return removeExpiredFields(this, most);
   }
@@ -662,7 +662,7 @@ export class Keyspace {
     const words = wordsOf(this.arena, handle);
     const at = firstWord(handle);
     words[at] = shape | size;
-    writeModified(words, at, keyTo - keyFrom, this.moment.revision);
+    writeModified(words, at, keyTo - keyFrom, this.context.revision);
     this.#write(key, keyFrom, keyTo, handle, firstByte(handle) + headerBytes(shape));
     this.#enter(hash, handle, deadline);
     if (this.order !== undefined) this.order.enter(hash, handle);
@@ -682,10 +682,10 @@ export class Keyspace {
   }
 
   #enter(hash: number, handle: number, deadline: number): void {
-    if (this.moment.isUndoable) this.#added.push(hash);
+    if (this.context.isUndoable) this.#added.push(hash);
     this.#index.insert(hash, handle);
     if (this.candidates !== undefined) this.candidates.add(hash);
-    if (this.#accesses.kind !== undefined) this.#accesses.created(this, hash, this.moment.now);
+    if (this.#accesses.kind !== undefined) this.#accesses.created(this, hash, this.context.now);
     if (deadline !== 0) this.#deadlines.add(handle, deadline);
   }
 
@@ -725,7 +725,7 @@ export class Keyspace {
     if (!mustMove && ((word0 & deadlineFlag) === 0) === (deadline === 0)) {
       const valueAt = recordBytes(word0, keyLengthAt(words, at), 0);
       const fits = this.#fits(handle, valueAt + size, valueAt + Math.max(room, size));
-      if (fits && bumpVersion(words, at, this.moment.revision)) {
+      if (fits && bumpVersion(words, at, this.context.revision)) {
         setFlagsAndLength(this.arena, handle, newFlags, size);
         if (deadline !== 0) this.#deadlines.change(handle, deadline);
         return handle;
@@ -747,7 +747,7 @@ export class Keyspace {
     const keyBytes = keyLength(arena, handle);
     const created = createdOf(arena, handle);
     const version = versionOf(arena, handle) + 1;
-    const history = historyFor(keyBytes, created, this.moment.revision, version);
+    const history = historyFor(keyBytes, created, this.context.revision, version);
     const shape = history | (deadline === 0 ? 0 : deadlineFlag) | flags;
     const wanted = recordBytes(shape, keyBytes, Math.max(size, room));
     // A large value that grew will probably grow again: leave an eighth spare.
@@ -756,7 +756,7 @@ export class Keyspace {
     const words = wordsOf(arena, moved);
     const at = firstWord(moved);
     words[at] = shape | size;
-    writeModified(words, at, keyBytes, this.moment.revision);
+    writeModified(words, at, keyBytes, this.context.revision);
     writeHistory(words, at, created, version);
     const from = keyStart(arena, handle);
     const to = firstByte(moved) + headerBytes(shape);

@@ -12,7 +12,7 @@ export interface Shared {
   readonly segments: SegmentPool;
   /** The cluster's hash key: the same on all members, so that a SCAN cursor is good on each of them. */
   readonly hashKey: readonly [number, number];
-  readonly moment: Moment;
+  readonly context: ApplyContext;
   readonly changes: Changes;
   readonly accesses: Accesses;
   readonly history: History;
@@ -24,7 +24,7 @@ export interface Shared {
  * The time and the revision at which the engine runs a command, shared by all its keyspaces. They are not passed as
  * arguments, since V8 allocates heap memory for each such number.
  */
-export interface Moment {
+export interface ApplyContext {
   /** Cluster time of the last entry, in ms since 1970. Keys with a deadline up to it have expired. */
   now: number;
   /** Time as a read estimates it, at or after `now`. Whether a key with a deadline between the two has expired is open. */
@@ -47,8 +47,8 @@ export interface Moment {
 }
 
 /** Notes that a key, a field, a lease, a session or a long argument ends at this cluster time. */
-export function endsAt(moment: Moment, timeMs: number): void {
-  if (timeMs < moment.quietUntil) moment.quietUntil = timeMs;
+export function endsAt(context: ApplyContext, timeMs: number): void {
+  if (timeMs < context.quietUntil) context.quietUntil = timeMs;
 }
 
 /** Receives records just before they change, while an image is taken: image.ts. */

@@ -24,7 +24,7 @@ const bytesPerTurn = 1 << 16;
  */
 export class Tidier {
   readonly #arena: Arena;
-  readonly #moment: { readonly isTight: boolean };
+  readonly #context: { readonly isTight: boolean };
   readonly #relocate: (handle: number) => number;
   /** The number of the page that is being emptied; 0: none. */
   #page = 0;
@@ -32,9 +32,9 @@ export class Tidier {
   #unit = 0;
 
   /** `relocate` moves a record to another page and returns its bytes; 0 where no other page has room. */
-  constructor(arena: Arena, moment: { readonly isTight: boolean }, relocate: (handle: number) => number) {
+  constructor(arena: Arena, context: { readonly isTight: boolean }, relocate: (handle: number) => number) {
     this.#arena = arena;
-    this.#moment = moment;
+    this.#context = context;
     this.#relocate = relocate;
   }
 
@@ -43,7 +43,7 @@ export class Tidier {
     if (this.#page !== 0) return true;
     const { residentBytes, usedBytes } = this.#arena;
     const waste = residentBytes - usedBytes;
-    if (this.#moment.isTight)
+    if (this.#context.isTight)
       return waste >= tightWasteBytesMin && waste >= residentBytes * tightWasteFraction;
     return waste >= wasteBytesMin && waste >= residentBytes * wasteFraction;
   }
@@ -53,7 +53,7 @@ export class Tidier {
     if (this.#page !== 0) return this.#empty();
     if (!this.isBusy) return 0;
     this.#page = this.#arena.sparsePage(
-      this.#moment.isTight ? tightSparseFraction : sparseFraction,
+      this.#context.isTight ? tightSparseFraction : sparseFraction,
       movesPerStep,
     );
     this.#unit = 0;

@@ -118,7 +118,7 @@ export const childrenMin = 4;
 
 /** What decides who still needs a node: the running transaction, and the image that is being taken. A keyspace has both. */
 export interface Readers {
-  readonly moment: { readonly revision: number; readonly isUndoable: boolean };
+  readonly context: { readonly revision: number; readonly isUndoable: boolean };
   readonly saver: { readonly revision: number } | undefined;
 }
 
@@ -179,7 +179,7 @@ export class Nodes {
     assert(handle !== 0, "a write was proposed without asking Engine.hasRoomFor");
     const view = this.#arena.views[handle >>> 17]!;
     const start = firstByte(handle);
-    const { revision, isUndoable } = this.#readers.moment;
+    const { revision, isUndoable } = this.#readers.context;
     view.setUint32(start, revision % 2 ** 32, true);
     view.setUint16(start + 4, Math.floor(revision / 2 ** 32), true);
     view.setUint16(start + 6, 0, true);
@@ -205,24 +205,24 @@ export class Nodes {
 
   /** Whether a node must stay as it is, since the running transaction may be undone, or an image or a long read needs the node. */
   isShared(handle: number): boolean {
-    const { moment, saver } = this.#readers;
+    const { context, saver } = this.#readers;
     const { upTo } = this.#held;
-    if (!moment.isUndoable && saver === undefined && upTo < 0) return false;
+    if (!context.isUndoable && saver === undefined && upTo < 0) return false;
     const revision = this.#revisionOf(handle);
-    if (moment.isUndoable && revision !== moment.revision) return true;
+    if (context.isUndoable && revision !== context.revision) return true;
     return revision <= upTo || (saver !== undefined && revision <= saver.revision);
   }
 
   /** Frees a node that its tree has replaced, as soon as nothing else needs it. */
   release(handle: number): void {
     // A node that the running transaction has made itself is needed by nothing else.
-    if (this.#readers.moment.isUndoable && !this.#made.delete(handle)) this.#replaced.push(handle);
+    if (this.#readers.context.isUndoable && !this.#made.delete(handle)) this.#replaced.push(handle);
     else this.#free(handle);
   }
 
   /** Frees a whole tree, a few nodes with each write. */
   drop(root: number, height: number, { prefixBytes }: Shape): void {
-    const list = this.#readers.moment.isUndoable ? this.#dropped : this.#bin;
+    const list = this.#readers.context.isUndoable ? this.#dropped : this.#bin;
     if (root !== 0) list.push(root, height, prefixBytes);
   }
 

@@ -13,7 +13,7 @@ import { Tree } from "./tree.ts";
  */
 export class SideTree implements Readers {
   readonly tree: Tree = new Tree();
-  readonly moment = { revision: 1, isUndoable: false };
+  readonly context = { revision: 1, isUndoable: false };
   saver: { readonly revision: number } | undefined = undefined;
   readonly #nodes: Nodes;
   readonly #shape: Shape;
@@ -45,8 +45,8 @@ export class SideTree implements Readers {
     if (this.#before !== undefined) return false;
     const { root, height, count } = this.tree;
     this.#before = { root, height, count };
-    this.moment.revision++;
-    this.moment.isUndoable = true;
+    this.context.revision++;
+    this.context.isUndoable = true;
     return true;
   }
 
@@ -68,12 +68,12 @@ export class SideTree implements Readers {
 
   #endTransaction(): void {
     this.#before = undefined;
-    this.moment.isUndoable = false;
+    this.context.isUndoable = false;
   }
 
   /** Keeps all nodes that are there now, until `endImage`. */
   beginImage(): void {
-    this.saver = { revision: this.moment.revision++ };
+    this.saver = { revision: this.context.revision++ };
   }
 
   endImage(): void {

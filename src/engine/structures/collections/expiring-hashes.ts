@@ -37,7 +37,7 @@ export class ExpiringHashes {
 
   /** The earliest point of the calendar, in cluster time; Infinity where there is none. */
   get earliestPoint(): number {
-    return this.#point - this.#keyspace.moment.wallAheadMs;
+    return this.#point - this.#keyspace.context.wallAheadMs;
   }
 
   /** The record of the hash with the earliest deadline. Only where there is one. */
@@ -69,10 +69,10 @@ export class ExpiringHashes {
 
   /** Seeks the entry of each kind that a hash has or would have. Returns whether `change` has changed one of them. */
   #forEach(handle: number, change: (isThere: boolean) => boolean): boolean {
-    const { arena, moment } = this.#keyspace;
+    const { arena, context } = this.#keyspace;
     const tree = this.#tree;
     const { root, height, count } = tree;
-    if (moment.isUndoable) this.#before ??= { root, height, count, size: this.size };
+    if (context.isUndoable) this.#before ??= { root, height, count, size: this.size };
     elements.openRecord(this.#keyspace, handle);
     const start = keyStart(arena, handle);
     key.set(bytesOf(arena, handle), start, start + keyLength(arena, handle), viewOfPage(arena, handle));
@@ -89,7 +89,7 @@ export class ExpiringHashes {
   #readEarliest(): void {
     this.#span = seekSpan(this.#tree) || Number.POSITIVE_INFINITY;
     this.#point = -seekPoint(this.#tree) || Number.POSITIVE_INFINITY;
-    endsAt(this.#keyspace.moment, this.earliest);
+    endsAt(this.#keyspace.context, this.earliest);
   }
 
   /** Ends a transaction that succeeded. */

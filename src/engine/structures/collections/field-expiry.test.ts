@@ -217,7 +217,7 @@ test("a read at an estimated time is repeated where a field may have expired by 
     client.run("HPEXPIRE", "h", 100, "FIELDS", 1, "f0");
     const isSure = (estimate: number, ...words: Word[]): boolean => {
       const args = encodeArguments(words.map((word) => Buffer.from(String(word))));
-      return engine.read(commandOf(words), args, 0, new ReplyWriter(), estimate) === true;
+      return engine.executor.read(commandOf(words), args, 0, new ReplyWriter(), estimate) === true;
     };
     for (const words of [
       ["HGET", "h", "f0"],

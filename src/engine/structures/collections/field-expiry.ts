@@ -7,15 +7,15 @@ import { Elements, type Writer } from "./elements.ts";
 
 /** Counts the fields of a hash that have expired and are not removed yet. */
 export function countExpired(elements: Elements): number {
-  const { moment } = elements.keyspace;
-  const expired = countUpTo(elements, moment.now);
-  if (moment.estimate > moment.now && countUpTo(elements, moment.estimate) > expired)
-    moment.metOverdue = true;
+  const { context } = elements.keyspace;
+  const expired = countUpTo(elements, context.now);
+  if (context.estimate > context.now && countUpTo(elements, context.estimate) > expired)
+    context.metOverdue = true;
   return expired;
 }
 
 function countUpTo({ isTree, members, pack, count, keyspace }: Elements, timeMs: number): number {
-  const { wallAheadMs } = keyspace.moment;
+  const { wallAheadMs } = keyspace.context;
   if (isTree) return countPassed(members, timeMs, wallAheadMs);
   let passed = 0;
   let at = pack.first;

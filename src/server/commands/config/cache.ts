@@ -1,4 +1,4 @@
-import { noEviction } from "../../../engine/eviction/policy.ts";
+import { noEviction } from "../../../engine/state/eviction/policy.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import type { ServerContext } from "../../context.ts";
 import { parameterNamed } from "./parameters.ts";

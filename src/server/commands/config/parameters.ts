@@ -1,5 +1,5 @@
 import { limits } from "../../../base/limits.ts";
-import { policyNames } from "../../../engine/eviction/policy.ts";
+import { policyNames } from "../../../engine/state/eviction/policy.ts";
 import { readClasses, unknownClass } from "../../../pubsub/notice-classes.ts";
 import { nodeBytesMax, nodeEntriesMax } from "../../../rdb/packed/stream-node.ts";
 import type { ServerContext } from "../../context.ts";

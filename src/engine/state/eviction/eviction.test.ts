@@ -1,11 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { etcdEngine, etcdPut, etcdTxn } from "../../../test/etcd/engine-calls.ts";
-import { EngineClient } from "../../../test/support/engine/harness.ts";
-import { loadChunk } from "../snapshot/chunk.ts";
-import { Image } from "../snapshot/image.ts";
-import { stateHash } from "../snapshot/state-hash.ts";
-import { broughtBy } from "../version.ts";
+import { etcdEngine, etcdPut, etcdTxn } from "../../../../test/etcd/engine-calls.ts";
+import { EngineClient } from "../../../../test/support/engine/harness.ts";
+import { Engine } from "../../engine.ts";
+import { loadChunk } from "../../snapshot/chunk.ts";
+import { Image } from "../../snapshot/image.ts";
+import { stateHash } from "../../snapshot/state-hash.ts";
+import { broughtBy } from "../../version.ts";
 import { noEviction, policyNames } from "./policy.ts";
 
 /** Evicts until no evictable key is left. Returns how often keys were chosen. */
@@ -29,7 +30,7 @@ const keysOf = (c: EngineClient): string[] => (c.reply("KEYS", "*") as Buffer[])
 /** A client of an engine that has loaded a snapshot of another one. */
 function reloaded({ engine }: EngineClient): EngineClient {
   const image = new Image(engine);
-  const copy = engine.twin();
+  const copy = new Engine(engine.keyspaces[0]!.hashKey);
   copy.begin(image.revision, image.now, [], engine.version);
   image.next(Number.POSITIVE_INFINITY);
   for (let chunk = image.take(); chunk !== undefined; chunk = image.take())

@@ -1,10 +1,10 @@
-import { limits } from "../../base/limits.ts";
-import type { Rules } from "../../lua/rules.ts";
-import { RowKey } from "../state/tables/row-key.ts";
-import { Rows, type Tables, tables } from "../state/tables/tables.ts";
-import { Span } from "../storage/trees/item.ts";
+import { limits } from "../../../base/limits.ts";
+import type { Rules } from "../../../lua/rules.ts";
+import type { Values } from "../../../lua/value.ts";
+import { Span } from "../../storage/trees/item.ts";
+import { RowKey } from "../tables/row-key.ts";
+import { Rows, type Tables, tables } from "../tables/tables.ts";
 import type { ScriptFlag } from "./flags.ts";
-import { LibraryProgram } from "./library-program.ts";
 
 /** What FUNCTION LIST tells about a function. */
 export interface FunctionFacts {
@@ -13,12 +13,18 @@ export interface FunctionFacts {
   readonly flags: readonly ScriptFlag[];
 }
 
+/** A library that is ready to run. */
+export interface CompiledLibrary {
+  readonly rules: Rules;
+  call(name: string): Values;
+}
+
 export interface Library {
   readonly name: string;
   readonly functions: readonly FunctionFacts[];
   readonly bytes: number;
   /** Compiled when one of its functions is first called here. */
-  program: LibraryProgram | undefined;
+  program: CompiledLibrary | undefined;
 }
 
 /** A function that can be called. */
@@ -74,11 +80,6 @@ export class Functions {
     return text.slice(text.indexOf("\n") + 1);
   }
 
-  programOf(library: Library, rules: Rules): LibraryProgram {
-    if (library.program?.rules !== rules) library.program = new LibraryProgram(this.codeOf(library), rules);
-    return library.program;
-  }
-
   /** Why a library cannot be added; "": it can. `replaced`: a library that gives way to it. */
   refusalOf(functions: readonly FunctionFacts[], bytes: number, replaced: Library | undefined): string {
     const taken = functions.find(({ name }) => {
@@ -91,7 +92,7 @@ export class Functions {
   }
 
   /** Adds a library, in the place of one with the same name. */
-  add(name: string, functions: readonly FunctionFacts[], code: string, program: LibraryProgram): void {
+  add(name: string, functions: readonly FunctionFacts[], code: string, program: CompiledLibrary): void {
     this.delete(name);
     this.#note({ name, functions, bytes: code.length, program });
     const bytes = Buffer.from(`${JSON.stringify(functions)}\n${code}`, "latin1");

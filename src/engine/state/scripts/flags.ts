@@ -1,4 +1,4 @@
-import { fail } from "../../lua/error.ts";
+import { fail } from "../../../lua/error.ts";
 
 /** What a script or a function says about itself, in Redis' words. */
 const known = ["no-writes", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys"] as const;

@@ -1,11 +1,9 @@
-import { limits } from "../../base/limits.ts";
-import type { Engine } from "../engine.ts";
-import { etcdDatabase } from "../etcd/range.ts";
-import type { Image } from "../snapshot/image.ts";
-import type { Accesses } from "../storage/keys/accesses.ts";
-import { CandidateSet } from "../storage/keys/candidate-set.ts";
-import { clusterTimeOf } from "../storage/keys/deadline.ts";
-import type { Keyspace } from "../storage/keys/keyspace.ts";
+import { limits } from "../../../base/limits.ts";
+import type { Accesses } from "../../storage/keys/accesses.ts";
+import { CandidateSet } from "../../storage/keys/candidate-set.ts";
+import { etcdDatabase } from "../../storage/keys/databases.ts";
+import { clusterTimeOf } from "../../storage/keys/deadline.ts";
+import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import {
   bytesOf,
   createdOf,
@@ -14,10 +12,11 @@ import {
   keyLength,
   keyStart,
   recordLength,
-} from "../storage/memory/record.ts";
-import { readKeyOf } from "../storage/memory/record-key.ts";
-import { Span } from "../storage/trees/item.ts";
-import { treeBytesOf } from "../structures/collections/size.ts";
+} from "../../storage/memory/record.ts";
+import { readKeyOf } from "../../storage/memory/record-key.ts";
+import { Span } from "../../storage/trees/item.ts";
+import { treeBytesOf } from "../../structures/collections/size.ts";
+import type { ActiveImage, State } from "../state.ts";
 import { type EvictionPolicy, policyNamed } from "./policy.ts";
 import { lastUnmarkedRevision, mayBeEtcdKey } from "./unmarked-keys.ts";
 
@@ -42,13 +41,13 @@ export class Eviction {
   /** Whether any member serves the etcd API. If so, keys that an older release may have stored for etcd clients are not chosen. */
   servesEtcd: () => boolean = () => false;
   readonly accesses: Accesses;
-  readonly #engine: Engine;
+  readonly #state: State;
   #draw = 1;
   /** Bytes of evicted collections that stay in memory until the image has ended which is being taken. */
-  readonly #lingering = new WeakMap<Image, number>();
+  readonly #lingering = new WeakMap<ActiveImage, number>();
 
-  constructor(engine: Engine, accesses: Accesses) {
-    this.#engine = engine;
+  constructor(state: State, accesses: Accesses) {
+    this.#state = state;
     this.accesses = accesses;
   }
 
@@ -58,13 +57,13 @@ export class Eviction {
     const by = this.policy?.by;
     const kind = by === "lru" || by === "lfu" ? by : undefined;
     if (kind === this.accesses.kind) return;
-    for (const { uses } of this.#engine.keyspaces) uses.forgetUses();
-    this.accesses.begin(kind, this.#engine.now);
+    for (const { uses } of this.#state.keyspaces) uses.forgetUses();
+    this.accesses.begin(kind, this.#state.now);
   }
 
   /** Bytes of memory that no eviction would lessen: gaps between records, and what only a snapshot needs. */
   get looseBytes(): number {
-    const { gapBytes, image } = this.#engine;
+    const { gapBytes, image } = this.#state;
     return image === undefined
       ? gapBytes
       : gapBytes + image.residentBytes + (this.#lingering.get(image) ?? 0);
@@ -79,29 +78,29 @@ export class Eviction {
   /** A key is about to be evicted. */
   goes(keyspace: Keyspace, handle: number): void {
     const { arena, saver } = keyspace;
-    const { image } = this.#engine;
+    const { image } = this.#state;
     if (image === undefined || saver === undefined || createdOf(arena, handle) > saver.revision) return;
     this.#lingering.set(image, (this.#lingering.get(image) ?? 0) + treeBytesOf(keyspace, handle));
   }
 
   /** Whether elements of removed collections wait to be freed. */
   get hasGarbage(): boolean {
-    return this.#engine.keyspaces.some(({ nodes }) => nodes.hasGarbage);
+    return this.#state.keyspaces.some(({ nodes }) => nodes.hasGarbage);
   }
 
   /** Frees some of that garbage, and closes some gaps. */
   tidy(): void {
-    this.#engine.tidy();
+    this.#state.tidy();
   }
 
   /** Gives back the empty memory that is kept for reuse. */
   dropSpares(): void {
-    this.#engine.keyspaces[0]!.dropSpares();
+    this.#state.keyspaces[0]!.dropSpares();
   }
 
   /** Whether memory is nearly used up, so that gaps are closed sooner. */
   set isTight(isTight: boolean) {
-    this.#engine.isTight = isTight;
+    this.#state.context.isTight = isTight;
   }
 
   /** Up to `most` keys that take about `bytes` together, the coldest of a sample. If there are none, see `isExhausted`. */
@@ -109,7 +108,7 @@ export class Eviction {
     const { policy } = this;
     this.isExhausted = true;
     if (policy === undefined) return [];
-    const { keyspaces, recordBytes, revision } = this.#engine;
+    const { keyspaces, recordBytes, revision } = this.#state;
     // Members that drew the same numbers would choose the same keys.
     this.#draw ^= Math.imul(revision, 0x9e3779b1) ^ bytes;
     const records = keyspaces.reduce((sum, keyspace) => sum + keyspace.records, 0);
@@ -138,7 +137,7 @@ export class Eviction {
 
   /** Finds about `wanted` random evictable keys. */
   #sample(policy: EvictionPolicy, wanted: number): Candidate[] {
-    const { keyspaces } = this.#engine;
+    const { keyspaces } = this.#state;
     const rules = this.#rules(policy);
     for (const keyspace of keyspaces) {
       if (keyspace.candidates?.rule !== rules[keyspace.db]!.name) keyspace.candidates = undefined;
@@ -176,8 +175,8 @@ export class Eviction {
 
   /** Which keys this member may choose now, by database. */
   #rules({ isVolatile }: EvictionPolicy): Rule[] {
-    const unmarked = lastUnmarkedRevision(this.#engine);
-    return this.#engine.keyspaces.map((keyspace) => {
+    const unmarked = lastUnmarkedRevision(this.#state);
+    return this.#state.keyspaces.map((keyspace) => {
       const upTo = keyspace.db === etcdDatabase && unmarked > 0 && this.servesEtcd() ? unmarked : 0;
       return {
         name: `${isVolatile} ${upTo}`,
@@ -190,24 +189,24 @@ export class Eviction {
   /** The number of keys that samples are drawn from. */
   #population(policy: EvictionPolicy): number {
     let total = 0;
-    for (const keyspace of this.#engine.keyspaces) total += sizeOf(keyspace, policy);
+    for (const keyspace of this.#state.keyspaces) total += sizeOf(keyspace, policy);
     return total;
   }
 
   #coldness({ by }: EvictionPolicy, keyspace: Keyspace, handle: number, hash: number): number {
     if (by === "random") return this.#random(2 ** 31);
-    if (by === "ttl") return -clusterTimeOf(deadlineOf(keyspace.arena, handle), this.#engine.wallAheadMs);
-    return this.accesses.coldness(keyspace, hash, this.#engine.now);
+    if (by === "ttl") return -clusterTimeOf(deadlineOf(keyspace.arena, handle), this.#state.wallAheadMs);
+    return this.accesses.coldness(keyspace, hash, this.#state.now);
   }
 
   /** Draws a database, those with more keys more often. */
   #drawKeyspace(policy: EvictionPolicy, total: number): Keyspace {
     let left = this.#random(total);
-    for (const keyspace of this.#engine.keyspaces) {
+    for (const keyspace of this.#state.keyspaces) {
       left -= sizeOf(keyspace, policy);
       if (left < 0) return keyspace;
     }
-    return this.#engine.keyspaces[0]!;
+    return this.#state.keyspaces[0]!;
   }
 
   /** A whole number below another one. */

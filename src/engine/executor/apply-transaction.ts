@@ -1,0 +1,66 @@
+import { limits } from "../../base/limits.ts";
+import type { Arguments } from "../../protocol/arguments.ts";
+import type { Command } from "../../protocol/commands/row.ts";
+import type { ReplyWriter } from "../../protocol/reply-writer.ts";
+import type { State } from "../state/state.ts";
+import type { Executor } from "./executor.ts";
+import { firstQueued, forEachQueued } from "./transaction.ts";
+
+/**
+ * Executes a transaction and writes its reply: an array of the commands' replies, or null if a watched key has changed.
+ * A transaction that takes too much work is undone and answered with an error; then the result is false. Commands that
+ * the connection executes itself go to `perform`.
+ */
+export function applyTransaction(
+  executor: Executor,
+  item: Arguments,
+  out: ReplyWriter,
+  perform: (command: Command, args: Arguments) => void,
+): boolean {
+  const { state } = executor;
+  out.beginsTransaction();
+  let isDone = true;
+  if (isUnchanged(state, item)) isDone = applyCommands(executor, item, out, perform);
+  else out.nullArray();
+  if (!isDone) {
+    out.undoesTransaction();
+    const { reason } = state.scriptTime;
+    out.error(reason === "" ? tooMuchWork : `EXECABORT Transaction discarded because of: ${reason}`);
+  }
+  out.endsTransaction(item);
+  return isDone;
+}
+
+/** Whether every watched key has the revision that WATCH saw. */
+function isUnchanged(state: State, item: Arguments): boolean {
+  const watched = Number(item.text(1));
+  for (let i = 2; i < 2 + watched * 3; i += 3) {
+    const revision = state.revisionOf(Number(item.text(i)), item.copyOf(i + 1));
+    if (revision !== Number(item.text(i + 2))) return false;
+  }
+  return true;
+}
+
+function applyCommands(
+  executor: Executor,
+  item: Arguments,
+  out: ReplyWriter,
+  perform: (command: Command, args: Arguments) => void,
+): boolean {
+  out.array((item.count - firstQueued(item)) / 2);
+  const { branch, table } = executor;
+  branch.begin();
+  return executor.transaction(out, (step) => {
+    forEachQueued(item, (command, args, db) => {
+      if (branch.isPassedOver && command.insideMulti !== "branch") {
+        out.null();
+        return true;
+      }
+      if (table.commandsById[command.id] !== undefined) return step(command, args, db);
+      perform(command, args);
+      return true;
+    });
+  });
+}
+
+export const tooMuchWork: string = `EXECABORT Transaction discarded because of: TOO_LARGE it takes longer than ${limits.transactionWorkMax / 1e6} ms: split it`;

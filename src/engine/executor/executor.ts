@@ -1,0 +1,363 @@
+import { assert } from "../../base/assert.ts";
+import { limits } from "../../base/limits.ts";
+import { Arguments } from "../../protocol/arguments.ts";
+import { keyPositions, keySpecsOf } from "../../protocol/commands/keys.ts";
+import type { Command } from "../../protocol/commands/row.ts";
+import { commandOf } from "../../protocol/commands/table.ts";
+import { ReplyWriter } from "../../protocol/reply-writer.ts";
+import type { State } from "../state/state.ts";
+import type { Waiter } from "../state/waiters/waiter.ts";
+import type { Keyspace } from "../storage/keys/keyspace.ts";
+import type { ApplyContext } from "../storage/keys/shared.ts";
+import { createdOf } from "../storage/memory/record.ts";
+import { broughtBy } from "../version.ts";
+import { applyTransaction } from "./apply-transaction.ts";
+import { Branch } from "./branch.ts";
+import { Demand, pagesAmple, pagesReserved } from "./demand.ts";
+import type { CommandTable, Execution, NestedExecutor, Slice } from "./execution.ts";
+import { serveWaiters } from "./serving.ts";
+import { forEachWithin } from "./within.ts";
+import { requestWork } from "./work.ts";
+
+/** Executes one command of a transaction. Returns false once the transaction is over its work limit. */
+export type TransactionStep = (command: Command, args: Arguments, db: number) => boolean;
+
+/** Executes commands and transactions against a State: calls their handlers, assigns revisions and enforces work limits. */
+export class Executor implements NestedExecutor {
+  readonly state: State;
+  readonly table: CommandTable;
+  readonly branch: Branch = new Branch();
+
+  readonly #context: ApplyContext;
+  readonly #execution: ReusedExecution;
+  readonly #demand = new Demand();
+  /** Whether the running transaction is a dry run, which is always undone. See `staysInBounds`. */
+  #isDryRun = false;
+  /** Receives the replies of a dry run. */
+  readonly #discarded = new ReplyWriter();
+  /** Whether a command is executing the one that it wraps. Blocked commands are served when both are done. */
+  #isNested = false;
+
+  constructor(state: State, table: CommandTable) {
+    this.state = state;
+    this.table = table;
+    this.#context = state.context;
+    this.#execution = new ReusedExecution(state, this);
+    this.#discarded.muted = true;
+  }
+
+  /** Executes one command and writes its reply. A long command returns a slice instead, which writes the reply later. */
+  execute(command: Command, args: Arguments, db: number, out: ReplyWriter): Slice | undefined {
+    const x = this.#execution;
+    const { state } = this;
+    if (this.table.isTransactionById[command.id]) {
+      const before = out.length;
+      if (!this.transaction(out, (step) => step(command, args, db))) {
+        out.truncate(before);
+        out.error(state.scriptTime.reason);
+      }
+      return undefined;
+    }
+    this.#context.revision = state.revision + 1;
+    this.#context.metOverdue = false;
+    x.maySlice = true;
+    const { misses } = out;
+    this.#run(command, args, db, out);
+    if (state.changes.onMiss !== undefined && out.misses > misses) this.#reportMisses(command.isWrite);
+    const { slice } = x;
+    if (x.changed) this.#finishWrite(db);
+    if (state.waiters.hasReady) this.#serveWaiters();
+    return slice;
+  }
+
+  /**
+   * Executes a read at the cluster time `estimate`, which may be ahead of the last entry. Returns false if the read found a key
+   * that has expired by the estimate but not by the log. The caller then drops the reply and repeats the read after an entry of
+   * that time. A long read returns a slice, as in `execute`; its slices see the time of the last entry.
+   */
+  read(command: Command, args: Arguments, db: number, out: ReplyWriter, estimate: number): boolean | Slice {
+    const x = this.#execution;
+    const context = this.#context;
+    if (estimate > context.now) context.estimate = estimate;
+    context.metOverdue = false;
+    x.maySlice = true;
+    const { misses } = out;
+    this.#run(command, args, db, out);
+    assert(!x.changed, "a read changes nothing");
+    if (this.state.changes.onMiss !== undefined && out.misses > misses && !context.metOverdue)
+      this.#reportMisses(false);
+    context.estimate = context.now;
+    return context.metOverdue ? false : (x.slice ?? true);
+  }
+
+  /**
+   * Executes several commands as one transaction with one revision. `run` calls `step` for each command and stops when it returns
+   * false. The transaction is undone, and the result is false, if its scripts take more work than `State.scriptTime` allows or
+   * its other commands more than `limits.transactionWorkMax`.
+   */
+  transaction(out: ReplyWriter, run: (step: TransactionStep) => unknown): boolean {
+    const x = this.#execution;
+    const context = this.#context;
+    const { state } = this;
+    const { scriptTime, changes } = state;
+    const isBounded = this.#isDryRun || state.version >= broughtBy.boundedTransactions;
+    context.revision = state.revision + 1;
+    context.isUndoable = true;
+    x.maySlice = false;
+    const drawn = x.draws;
+    // Spread the revision over all bits, or the next transaction would draw nearly the same keys.
+    x.draws = Math.imul(state.revision, 0x9e3779b1);
+    /** The database of each command that changed something. */
+    const changedDbs: number[] = [];
+    let workLeft = isBounded ? limits.transactionWorkMax : Number.POSITIVE_INFINITY;
+    let scriptWorkLeft = scriptTime.steps;
+    scriptTime.begin();
+    run((command, args, db) => {
+      const isScript = this.table.isTransactionById[command.id];
+      x.workLeft = isScript ? scriptWorkLeft : workLeft;
+      const { misses } = out;
+      this.#run(command, args, db, out);
+      if (changes.onMiss !== undefined && out.misses > misses) this.#reportMisses(true);
+      if (x.changed) changedDbs.push(db);
+      if (isScript) scriptWorkLeft -= x.work + requestWork(command, args);
+      else workLeft -= x.work + requestWork(command, args);
+      return workLeft >= 0 && scriptWorkLeft >= 0;
+    });
+    x.draws = drawn;
+    x.workLeft = limits.transactionWorkMax;
+    const isDone = workLeft >= 0 && scriptWorkLeft >= 0;
+    const isCommitted = isDone && !this.#isDryRun;
+    if (isCommitted) state.commit();
+    else state.undo();
+    context.isUndoable = false;
+    if (scriptWorkLeft < 0) scriptTime.undone(context.now);
+    if (!isCommitted || changedDbs.length === 0) {
+      changes.messages.end(isCommitted);
+      return isDone;
+    }
+    state.revision++;
+    if (changes.isHeard) changes.flush(state.revision, out);
+    changes.messages.end(true);
+    for (const db of changedDbs) state.keyspaces[db]!.tidy();
+    this.#serveWaiters();
+    return true;
+  }
+
+  /**
+   * Retries a blocked command for the key at argument index `key`. Returns false, without a change or a reply, if the key has
+   * nothing for it.
+   */
+  serve({ args, db }: Waiter, key: number, out: ReplyWriter): boolean {
+    const x = this.#execution;
+    this.#context.revision = this.state.revision + 1;
+    x.maySlice = false;
+    const command = commandOf(args);
+    this.#prepare(command, args, db, out);
+    const serve = this.table.commandsById[command.id]?.serve;
+    assert(serve !== undefined, "a blocking command has a serve function");
+    // Nothing undoes the command, so it must not stop halfway.
+    x.workLeft = Number.POSITIVE_INFINITY;
+    const isServed = serve(x, key);
+    x.workLeft = limits.transactionWorkMax;
+    if (x.changed) this.#finishWrite(db);
+    return isServed;
+  }
+
+  sliceOfWrite(x: Execution, step: () => boolean): Slice {
+    const by = this.#execution.out;
+    return () => {
+      const { state } = this;
+      const context = this.#context;
+      // Reads may have run since the last slice.
+      context.revision = state.revision + 1;
+      if (state.changes.isHeard) state.changes.namedBy(this.table.changeNamesById[x.command.id]!);
+      state.accesses.isShared = false;
+      state.isWritingInSlices = true;
+      context.isUndoable = true;
+      const isDone = step();
+      if (isDone) state.commit();
+      context.isUndoable = false;
+      if (!isDone) return false;
+      state.isWritingInSlices = false;
+      if (x.changed) this.#finishWrite(x.db, by);
+      this.#serveWaiters();
+      return true;
+    };
+  }
+
+  executeWithin(command: Command, args: Arguments, out: ReplyWriter): Slice | undefined {
+    const x = this.#execution;
+    const { command: outerCommand, args: outerArgs, out: outerOut, db } = x;
+    const wasNested = this.#isNested;
+    let slice: Slice | undefined;
+    this.#isNested = true;
+    if (command.route === "transaction") applyTransaction(this, args, out, refuseLocal);
+    else slice = this.execute(command, args, db, out);
+    this.#isNested = wasNested;
+    x.bind(outerCommand, outerArgs, db, outerOut);
+    x.changed = false;
+    x.slice = undefined;
+    return slice;
+
+    function refuseLocal({ fullName }: Command): void {
+      out.error(`ERR '${fullName}' is a connection's own affair, and cannot be numbered`);
+    }
+  }
+
+  executeInside(
+    command: Command,
+    args: Arguments,
+    db: number,
+    out: ReplyWriter,
+    steps: number = this.#execution.workLeft,
+  ): number {
+    const x = this.#execution;
+    const { command: outerCommand, args: outerArgs, out: outerOut, db: outerDb, changed, work, workLeft } = x;
+    x.workLeft = steps;
+    this.#run(command, args, db, out);
+    const taken = x.work + requestWork(command, args);
+    x.bind(outerCommand, outerArgs, outerDb, outerOut);
+    x.changed ||= changed;
+    x.work = work;
+    x.workLeft = workLeft;
+    return taken;
+  }
+
+  has({ id }: Command): boolean {
+    const known = this.table.commandsById[id];
+    return known !== undefined && (known.since ?? 1) <= this.state.version;
+  }
+
+  /**
+   * Whether a write stays within the work limit and may be proposed. Engine versions before `boundedTransactions` execute a
+   * transaction however long it takes. Under those, the member that received the transaction checks it with a dry run.
+   */
+  staysInBounds(command: Command, args: Arguments): boolean {
+    if (this.state.version >= broughtBy.boundedTransactions) return true;
+    if (command.carriesAt !== undefined) {
+      const inner = new Arguments();
+      inner.takeRest(args, command.carriesAt);
+      return this.staysInBounds(commandOf(inner), inner);
+    }
+    if (command.route !== "transaction") return true;
+    this.#isDryRun = true;
+    const isDone = applyTransaction(this, args, this.#discarded, () => {});
+    this.#isDryRun = false;
+    return isDone;
+  }
+
+  /** Whether so few pages are left that commands which add data must be rejected. */
+  get isAlmostFull(): boolean {
+    const { pages } = this.state;
+    return pages.leastLeft < pagesReserved(pages);
+  }
+
+  /**
+   * Whether enough pages are left for the worst case of a command or a whole transaction. The proposer checks this before it
+   * appends to the log, since an entry is always executed. `promised` is the number of pages for entries that are proposed and
+   * not yet applied.
+   *
+   * Commands that may be rejected when memory is short leave a reserve for the others (EXPIRE, RENAME …). Commands that allocate
+   * nothing (DEL, FLUSHALL …) are always admitted.
+   */
+  hasRoomFor(command: Command, args: Arguments, promised = 0): boolean {
+    const { pages } = this.state;
+    if (pages.leastLeft - promised >= pagesAmple(pages)) return true;
+    const demand = this.#demand;
+    demand.clear();
+    forEachWithin(command, args, (each, its) => {
+      const room = this.table.commandsById[each.id]?.room;
+      if (room !== undefined) demand.add(room, each, its);
+    });
+    const reserved = demand.grows ? pagesReserved(pages) : 0;
+    return demand.pages === 0 || pages.leastLeft - promised - reserved >= demand.pages;
+  }
+
+  #run(command: Command, args: Arguments, db: number, out: ReplyWriter): void {
+    const x = this.#execution;
+    const handler = this.table.handlersById[command.id];
+    assert(handler !== undefined, "only engine commands reach the executor");
+    this.#prepare(command, args, db, out);
+    out.begins(command, args);
+    handler(x);
+    // The caller drops this reply, so cancel the remaining slices.
+    if (this.#context.metOverdue && x.slice !== undefined) {
+      x.slice(true);
+      x.slice = undefined;
+    }
+    if (x.slice === undefined) out.ends(command, args);
+    else x.slice = out.goesOn(command, args, x.slice);
+  }
+
+  #prepare(command: Command, args: Arguments, db: number, out: ReplyWriter): void {
+    const x = this.#execution;
+    const { changes, accesses } = this.state;
+    x.bind(command, args, db, out);
+    x.changed = false;
+    x.slice = undefined;
+    x.work = 0;
+    out.bulkBytes = 0;
+    if (changes.isHeard) changes.namedBy(this.table.changeNamesById[command.id]!);
+    accesses.isShared = !command.isWrite;
+  }
+
+  #finishWrite(db: number, by: ReplyWriter = this.#execution.out): void {
+    const { state } = this;
+    state.revision++;
+    if (state.changes.isHeard) state.changes.flush(state.revision, by);
+    state.keyspaces[db]!.tidy();
+  }
+
+  /** Serves the blocked commands whose keys are ready, unless a command is still executing. */
+  #serveWaiters(): void {
+    const { state } = this;
+    if (state.waiters.hasReady && !this.#isNested && !state.isWritingInSlices) serveWaiters(this);
+  }
+
+  /** Reports the keys that the last command tried to read and did not find. */
+  #reportMisses(isShared: boolean): void {
+    const { command, args, db, keyspace } = this.#execution;
+    for (const spec of keySpecsOf(command).filter(({ use }) => /^RO|access/.test(use)))
+      for (const at of keyPositions(spec, args, 0) ?? []) {
+        const handle = keyspace.peek(args.bytes, args.start[at]!, args.end[at]!);
+        // A command that reads the old value, such as GETSET, may have created the key since.
+        if (handle === 0 || createdOf(keyspace.arena, handle) === this.#context.revision)
+          this.state.changes.onMiss!({ db, key: args.copyOf(at), isShared });
+      }
+  }
+}
+
+/** The one Execution of an executor, reused for every command to avoid an allocation. */
+class ReusedExecution implements Execution {
+  readonly state: State;
+  readonly executor: NestedExecutor;
+  readonly scratch: ReplyWriter = new ReplyWriter();
+  command!: Command;
+  args!: Arguments;
+  out!: ReplyWriter;
+  keyspace!: Keyspace;
+  db = 0;
+  maySlice = true;
+  draws = 0;
+  work = 0;
+  workLeft: number = limits.transactionWorkMax;
+  changed = false;
+  slice: Slice | undefined = undefined;
+
+  constructor(state: State, executor: NestedExecutor) {
+    this.state = state;
+    this.executor = executor;
+  }
+
+  get now(): number {
+    return this.state.estimate;
+  }
+
+  bind(command: Command, args: Arguments, db: number, out: ReplyWriter): void {
+    this.command = command;
+    this.args = args;
+    this.out = out;
+    this.db = db;
+    this.keyspace = this.state.keyspaces[db]!;
+  }
+}

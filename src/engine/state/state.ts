@@ -1,0 +1,375 @@
+import { assert } from "../../base/assert.ts";
+import { KvorumError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
+import { Accesses } from "../storage/keys/accesses.ts";
+import { Databases } from "../storage/keys/databases.ts";
+import { SegmentPool } from "../storage/keys/index-table.ts";
+import type { Keyspace } from "../storage/keys/keyspace.ts";
+import type { ApplyContext, Shared } from "../storage/keys/shared.ts";
+import { PagePool } from "../storage/memory/pages.ts";
+import { modifiedOf } from "../storage/memory/record.ts";
+import { type FormLimits, usualForms } from "../structures/collections/forms.ts";
+import { broughtBy, engineVersionMax } from "../version.ts";
+import { Changes } from "./changes.ts";
+import { Eviction } from "./eviction/eviction.ts";
+import { noteMarksBegin } from "./eviction/unmarked-keys.ts";
+import { removeExpired } from "./expiry.ts";
+import { History } from "./history/history.ts";
+import { Listings } from "./history/listings.ts";
+import { Leases } from "./leases.ts";
+import { type LongArgument, LongArguments } from "./long-arguments/long-arguments.ts";
+import { Functions } from "./scripts/functions.ts";
+import { ScriptTime } from "./scripts/script-time.ts";
+import { Scripts } from "./scripts/scripts.ts";
+import { Sessions } from "./sessions/session.ts";
+import { Tables } from "./tables/tables.ts";
+import { Users } from "./users/users.ts";
+import { endWaiters } from "./waiters/replies.ts";
+import { Waiters } from "./waiters/waiters.ts";
+import { WriteTimes } from "./write-times.ts";
+
+/** A point-in-time image of the state that is being read, for a snapshot or a state check. */
+export interface ActiveImage {
+  /** Whether the image is closed when another one begins. */
+  readonly isBackground: boolean;
+  readonly residentBytes: number;
+  /** Whether the image still has to read the memory of this argument. */
+  reads(argument: LongArgument): boolean;
+  close(): void;
+}
+
+/**
+ * The replicated data: sixteen databases, sessions, leases, history, users and scripts, with one revision and one cluster time.
+ * It reads no clock, since each log entry carries its time. Members marked "local" are not replicated.
+ */
+export class State {
+  /** The revision of the last write that changed anything. */
+  revision = 0;
+  /** The engine version under which entries are applied, so that members of different releases agree. See version.ts. */
+  version = 1;
+  /** Number of expired keys removed since the start. */
+  expiredKeys = 0;
+  /** Number of expired hash fields removed since the start. */
+  expiredFields = 0;
+  /** Number of keys evicted since the start. */
+  evictedKeys = 0;
+
+  readonly context: ApplyContext = {
+    now: Number.NEGATIVE_INFINITY,
+    estimate: Number.NEGATIVE_INFINITY,
+    metOverdue: false,
+    wallAheadMs: 0,
+    quietUntil: Number.NEGATIVE_INFINITY,
+    revision: 0,
+    isTight: false,
+    isUndoable: false,
+  };
+  readonly pages: PagePool;
+  readonly databases: Databases;
+  /** The keys of each database, by database number. */
+  readonly keyspaces: readonly Keyspace[];
+  readonly sessions: Sessions;
+  /** The system tables, which store the history, leases, waiters, scripts and users. */
+  readonly tables: Tables;
+  /** Earlier versions of keys, for the databases that keep them. */
+  readonly history: History;
+  readonly leases: Leases;
+  /** Blocked commands. */
+  readonly waiters: Waiters;
+  /** The script cache, for EVALSHA. */
+  readonly scripts: Scripts;
+  /** The time limit of scripts. */
+  readonly scriptTime: ScriptTime;
+  /** Function libraries, for FCALL. */
+  readonly functions: Functions;
+  readonly users: Users;
+  /** Long arguments whose parts are still arriving. */
+  readonly longArguments: LongArguments;
+
+  /** The long argument of the running command, if SET may use its memory as the record instead of copying it. */
+  adoptedBuffer: LongArgument | undefined;
+  /** Whether a long write is between two slices. Records must not move until it ends. */
+  isWritingInSlices = false;
+  /** Local: notifies listeners of changed keys. */
+  readonly changes: Changes = new Changes();
+  /** Local: cached key counts of ranges that etcd clients read page by page. */
+  readonly listings: Listings = new Listings();
+  /** Local: LRU and LFU statistics. */
+  readonly accesses: Accesses = new Accesses();
+  readonly writeTimes: WriteTimes = new WriteTimes();
+  readonly eviction: Eviction = new Eviction(this, this.accesses);
+  /** Local: the thresholds by which OBJECT ENCODING names the encoding of a collection. */
+  forms: Readonly<FormLimits> = usualForms;
+  /** Local: the image that is being read. The image sets and clears this field. */
+  image: ActiveImage | undefined = undefined;
+  /** Local: receives the lines that scripts log, with a level from 0 (debug) to 3 (warning). */
+  onScriptLog: (level: number, message: string) => void = () => {};
+
+  readonly #shared: { -readonly [Part in keyof Shared]: Shared[Part] };
+  /** Number of scripts that the current entry has run. */
+  #scriptsRun = 0;
+  /** Local: number of scripts that this member has run as reads. */
+  #readScriptsRun = 0;
+
+  constructor(hashKey: readonly [number, number], pages: PagePool = new PagePool()) {
+    const { context, changes, accesses } = this;
+    this.pages = pages;
+    this.tables = new Tables(pages, context);
+    this.history = new History(this.tables, context);
+    this.leases = new Leases(this.tables, context);
+    this.waiters = new Waiters(this.tables, context);
+    this.scripts = new Scripts(this.tables);
+    this.scriptTime = new ScriptTime(this.tables);
+    this.functions = new Functions(this.tables);
+    this.users = new Users(this.tables);
+    this.sessions = new Sessions(context, this.users.sessionOwners);
+    this.longArguments = new LongArguments(context);
+    const { history, leases, waiters } = this;
+    const segments = new SegmentPool();
+    this.#shared = { pages, segments, hashKey, context, changes, accesses, history, leases, waiters };
+    this.databases = new Databases(this.#shared);
+    this.keyspaces = this.databases.keyspaces;
+  }
+
+  /** Bytes of resident memory that the state takes. */
+  get residentBytes(): number {
+    let bytes = this.pages.spareBytes + this.#shared.segments.spareBytes;
+    bytes += this.sessions.residentBytes + this.accesses.residentBytes + this.tables.residentBytes;
+    bytes += this.longArguments.residentBytes;
+    for (const keyspace of this.keyspaces) bytes += keyspace.residentBytes;
+    return bytes + (this.image?.residentBytes ?? 0);
+  }
+
+  /** Bytes of all records and sessions, which is about the size of a snapshot. */
+  get recordBytes(): number {
+    let bytes = this.sessions.residentBytes + this.tables.usedBytes + this.longArguments.residentBytes;
+    for (const { arena, nodes } of this.keyspaces) bytes += arena.usedBytes + nodes.usedBytes;
+    return bytes;
+  }
+
+  /** Bytes of `residentBytes` that are free for new records: the gaps left by deleted ones. */
+  get gapBytes(): number {
+    let bytes = this.pages.spareBytes + this.tables.residentBytes - this.tables.usedBytes;
+    for (const { arena, nodes } of this.keyspaces)
+      bytes += arena.residentBytes - arena.usedBytes + nodes.residentBytes - nodes.usedBytes;
+    return bytes;
+  }
+
+  /** Cluster time of the last entry, in ms since 1970. */
+  get now(): number {
+    return this.context.now;
+  }
+
+  /** The time that the running command sees: that of the last entry, or the estimate of a read. */
+  get estimate(): number {
+    return this.context.estimate;
+  }
+
+  /** Wall time minus cluster time, in ms. Keys set with EXAT or EXPIREAT expire by wall time. */
+  get wallAheadMs(): number {
+    return this.context.wallAheadMs;
+  }
+
+  /** Whether a transaction is running. All members execute it, and their replies must be the same. */
+  get isInTransaction(): boolean {
+    return this.context.isUndoable;
+  }
+
+  /** The size limit of a value. Releases without long arguments cannot hold more than `limits.elementBytesMax`. */
+  get valueBytesMax(): number {
+    return this.version < broughtBy.longArguments ? limits.elementBytesMax : limits.valueBytesMax;
+  }
+
+  /** The cluster time at which the next key, field, lease, session or long argument expires; Infinity if none does. */
+  get earliestDeadline(): number {
+    const { sessions, leases, longArguments } = this;
+    let earliest = Math.min(sessions.earliestDeadline, leases.earliest, longArguments.earliestDeadline);
+    for (const keyspace of this.keyspaces) earliest = Math.min(earliest, keyspace.earliestDeadline);
+    return earliest;
+  }
+
+  /** Whether anything expires at or before the cluster time `timeMs`. */
+  isDue(timeMs: number): boolean {
+    const { context } = this;
+    if (context.quietUntil > timeMs) return false;
+    context.quietUntil = this.earliestDeadline;
+    return context.quietUntil <= timeMs;
+  }
+
+  /** Returns `timeMs`, or the last ms before the earliest deadline if that is earlier. A read at that time finds nothing expired. */
+  quietTimeUpTo(timeMs: number): number {
+    return this.isDue(timeMs) ? this.context.quietUntil - 1 : timeMs;
+  }
+
+  /**
+   * Applies a correction of wall time. Returns false for a backward correction while an expired key is not yet removed, since
+   * that key would reappear. The caller retries after `advance` has removed the key.
+   */
+  setWallAhead(wallAheadMs: number): boolean {
+    const goesBack = wallAheadMs < this.context.wallAheadMs;
+    if (goesBack && this.keyspaces.some(({ hasDuePoint }) => hasDuePoint)) return false;
+    this.context.wallAheadMs = wallAheadMs;
+    this.context.quietUntil = Number.NEGATIVE_INFINITY;
+    return true;
+  }
+
+  /**
+   * Advances cluster time to `now`; it never goes back. Removes up to `limit` expired keys, hash fields, leases and sessions
+   * (sessions last, each kind in deadline order) and returns their number. Also does one step of compaction.
+   */
+  advance(now: number, limit: number): number {
+    const { context } = this;
+    if (now > context.now) context.now = now;
+    context.estimate = context.now;
+    context.revision = this.revision + 1;
+    this.#scriptsRun = 0;
+    const removed = this.isDue(context.now) ? removeExpired(this, limit) : 0;
+    if (removed > 0) this.revision++;
+    if (this.tables.count > 0) this.history.tidy(historyRowsRemovedPerEntry);
+    if (this.changes.isHeard) this.changes.flush(this.revision);
+    this.writeTimes.note(this.revision, context.now);
+    this.tidy();
+    this.longArguments.expire();
+    if (this.waiters.count > 0) endWaiters(this, limit);
+    return removed + this.sessions.expire(limit - removed);
+  }
+
+  /**
+   * Does a few microseconds of background work in one keyspace: compacts its memory or builds its ordered index. No reply
+   * depends on it. Writes do the same, and the replica's tick calls this in case they have stopped.
+   */
+  tidy(): void {
+    if (this.isWritingInSlices) return;
+    this.tables.tidy();
+    this.databases.tidy();
+  }
+
+  /** Makes the changes of the running transaction permanent. */
+  commit(): void {
+    this.databases.commit();
+    this.tables.commit();
+  }
+
+  /** Reverts the changes of the running transaction. */
+  undo(): void {
+    this.databases.undo();
+    if (this.tables.undo()) this.reloadTables();
+    if (this.waiters.hasReady) this.waiters.takeReady();
+    this.changes.drop();
+  }
+
+  /** Runs `change` and undoes all that it did if it throws. Must not be called inside a transaction. */
+  atomically(change: () => void): void {
+    const { context } = this;
+    context.isUndoable = true;
+    try {
+      change();
+      this.commit();
+    } catch (error) {
+      this.undo();
+      throw error;
+    } finally {
+      context.isUndoable = false;
+    }
+  }
+
+  /** The revision that last modified a key, which WATCH compares; 0 if the key does not exist. */
+  revisionOf(db: number, key: Buffer): number {
+    const keyspace = this.keyspaces[db]!;
+    const handle = keyspace.peek(key, 0, key.length);
+    return handle === 0 ? 0 : modifiedOf(keyspace.arena, handle);
+  }
+
+  /**
+   * Returns the random seed of the next script. For a script that may write, it derives from the revision and is the same on all
+   * members. A script that uses random numbers takes a revision, so the next script gets another seed.
+   */
+  drawSeed(): number {
+    const isWrite = this.isInTransaction;
+    const count = isWrite ? this.#scriptsRun++ : ++this.#readScriptsRun;
+    return Math.imul(this.revision + 1, 0x9e3779b1) ^ Math.imul(count, isWrite ? 0x85ebca6b : 0xc2b2ae35);
+  }
+
+  /** Opens the session in which a member numbers its batches. Returns its id, or 0 if too many sessions are open. */
+  openSession(ttlMs: number): number {
+    if (this.sessions.openRefusal !== "") return 0;
+    this.revision++;
+    this.sessions.open(this.revision, ttlMs);
+    return this.revision;
+  }
+
+  /**
+   * Applies all further entries under this engine version, unless it is lower than the current one. Throws KvorumError if this
+   * release does not know the version. The member must then stop applying entries, since its state would diverge.
+   */
+  raiseVersion(version: number): void {
+    if (version > engineVersionMax) {
+      const versions = `engine version ${version}, and this one knows ${engineVersionMax}`;
+      throw new KvorumError("ERR", `a newer kvorum wrote this state (${versions}): start that one`);
+    }
+    if (this.version < broughtBy.containment && version >= broughtBy.containment) noteMarksBegin(this);
+    this.version = Math.max(this.version, version);
+  }
+
+  /**
+   * Prepares an empty state for the chunks of a snapshot. `keys` is the number of keys in each database. Throws KvorumError if
+   * an unknown engine version wrote the snapshot.
+   */
+  begin(
+    revision: number,
+    timeMs: number,
+    keys: readonly number[],
+    version: number = 1,
+    wallAheadMs: number = 0,
+  ): void {
+    assert(
+      this.revision === 0 && keys.length <= limits.databases,
+      "a snapshot is loaded into an empty state",
+    );
+    this.raiseVersion(version);
+    this.context.wallAheadMs = wallAheadMs;
+    this.revision = revision;
+    this.advance(timeMs, 0);
+    // Loaded records must be older than the first write, which may be undone.
+    this.context.revision = revision;
+    for (const [db, count] of keys.entries()) this.keyspaces[db]!.reserve(count);
+  }
+
+  /** Sets the cluster's hash key, which a new member learns only after it starts. The state must have no keys. */
+  rekey(hashKey: readonly [number, number]): void {
+    this.#shared.hashKey = hashKey;
+    for (const keyspace of this.keyspaces) keyspace.rekey(hashKey);
+  }
+
+  /** Rebuilds everything that is derived from the system tables, after a snapshot was loaded or a transaction undone. */
+  reloadTables(): void {
+    this.history.reload();
+    this.leases.reload();
+    this.waiters.reload();
+    this.scripts.reload();
+    this.scriptTime.reload();
+    this.users.changes++;
+    this.functions.reload();
+    for (const keyspace of this.keyspaces) if (this.history.isKept(keyspace.db)) keyspace.orderKeys();
+  }
+
+  /** Empties the state, after a snapshot that was being loaded turned out to be damaged. */
+  reset(): void {
+    this.databases.reset();
+    this.sessions.clear();
+    this.tables.clear();
+    this.reloadTables();
+    this.longArguments.clear();
+    this.revision = 0;
+    this.version = 1;
+    this.expiredKeys = 0;
+    this.expiredFields = 0;
+    this.isWritingInSlices = false;
+    this.context.now = Number.NEGATIVE_INFINITY;
+    this.context.estimate = Number.NEGATIVE_INFINITY;
+    this.context.wallAheadMs = 0;
+  }
+}
+
+/** Rows of compacted history that one `advance` may remove: about 0.1 ms. */
+const historyRowsRemovedPerEntry = 32;

@@ -1,0 +1,57 @@
+import { KeptReplyWriter } from "../../../protocol/kept-reply.ts";
+import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
+import { keepReply } from "../sessions/keep-reply.ts";
+import type { State } from "../state.ts";
+import type { Waiter } from "./waiter.ts";
+
+/** Ends up to `most` waiters whose time is over. */
+export function endWaiters(state: State, most: number): void {
+  const { waiters } = state;
+  for (let ended = 0; ended < most; ended++) {
+    const waiter = waiters.firstOver();
+    if (waiter === undefined) return;
+    endWaiter(state, waiter, (out) => out.nullArray());
+  }
+}
+
+/** Ends a waiter with a reply that takes nothing. */
+export function endWaiter(state: State, waiter: Waiter, write: (out: ReplyWriter) => void): void {
+  replyToWaiter(state, waiter, (out) => {
+    write(out);
+    return true;
+  });
+}
+
+/** Ends a waiter whose client sends the same numbered command again, on another connection. */
+export function takeOver({ waiters }: State, waiter: Waiter): void {
+  waiters.remove(waiter);
+  waiters.callers.outOf(waiter).error("UNBLOCKED the same command was sent again on another connection");
+  waiters.callers.answered(waiter);
+}
+
+/**
+ * Lets `write` write the reply of a waiter, which then waits no longer. If `write` returns false, there is no reply yet. The reply
+ * to a numbered command is kept in its session, in case the client has lost its connection.
+ */
+export function replyToWaiter(state: State, waiter: Waiter, write: (out: ReplyWriter) => boolean): boolean {
+  const { sessions, waiters } = state;
+  const { sequence } = waiter;
+  const out = waiters.callers.outOf(waiter);
+  if (waiter.session === 0) {
+    if (!write(out)) return false;
+  } else {
+    const session = sessions.find(waiter.session);
+    if (session === undefined || sequence < session.low)
+      out.error("NOSESSION the session has expired, or has done with this command: nothing was taken for it");
+    else {
+      if (!write(kept)) return false;
+      sessions.use(session, session.low);
+      keepReply(sessions, session, sequence, kept, out);
+    }
+  }
+  waiters.remove(waiter);
+  waiters.callers.answered(waiter);
+  return true;
+}
+
+const kept = new KeptReplyWriter();
