@@ -61,9 +61,13 @@ const damaged = [begun, bulk(piece), bulk(piece), "+OK\r\n"];
 const cases: readonly (readonly [what: string, replies: readonly string[], error: RegExp])[] = [
   ["what was downloaded is damaged", damaged, /damaged at byte 0/],
   ["the node goes away", [begun, bulk(piece), "close"], /closed the connection/],
-  ["the node's disk fails", [begun, bulk(piece), "-ERR read: EIO\r\n"], /makes no backup: ERR read: EIO/],
-  ["the snapshot fails", ["-ERR no room\r\n"], /makes no backup: ERR no room/],
-  ["a piece is too short", [begun, bulk(piece - 1)], /does not answer BACKUP as this kvorum expects it/],
+  [
+    "the node's disk fails",
+    [begun, bulk(piece), "-ERR read: EIO\r\n"],
+    /cannot create a backup: ERR read: EIO/,
+  ],
+  ["the snapshot fails", ["-ERR no room\r\n"], /cannot create a backup: ERR no room/],
+  ["a piece is too short", [begun, bulk(piece - 1)], /sent an unexpected reply to BACKUP/],
   ["it is no kvorum", ["-ERR unknown command 'BACKUP'\r\n"], /it is not kvorum, or an older release/],
 ];
 
@@ -118,7 +122,7 @@ test("a node with a password gives its backup to who has it, and to nobody else"
   await using node = await SpawnedNode.startIn(join(folder.path, "n1"), "--requirepass", "secret");
   const file = join(folder.path, "file");
   const refused = await backupFrom(node.port, file);
-  assert.match(refused.stderr, /wants a password: set KVORUM_PASSWORD, or give --password\n$/);
+  assert.match(refused.stderr, /requires a password: set KVORUM_PASSWORD, or pass --password\n$/);
   const args = ["backup", file, "-c", `127.0.0.1:${node.port}`];
   const { code } = await runKvorum(args, { environment: { KVORUM_PASSWORD: "secret" } });
   assert.deepEqual([refused.code, code], [1, 0]);

@@ -93,7 +93,7 @@ test("a torn tail is exit code 0; --repair cuts it, and then the log is whole", 
   );
   assert.match(
     torn.stdout,
-    /: whole up to an unfinished write, which was never acknowledged; the next start cuts it\n$/,
+    /: whole up to an unfinished write, which was never acknowledged; the next start truncates it\n$/,
   );
   const repaired = await runKvorum(["check", directory, "--repair", "--json"]);
   assert.equal(repaired.code, 0);

@@ -49,7 +49,7 @@ test("lock runs one command at a time, and passes its exit code on", async () =>
   );
   await first.sees(/\d+\n/);
   const second = await kvorum("lock", "job", "--wait", "0", ...script("")).ended;
-  assert.deepEqual([second.code, second.stderr], [1, "kvorum: another one holds the lock job\n"]);
+  assert.deepEqual([second.code, second.stderr], [1, "kvorum: the lock job is held by another client\n"]);
   first.process.stdin!.end();
   assert.equal((await first.ended).code, 7);
   assert.equal((await kvorum("lock", "job", "--wait", "0", ...script("")).ended).code, 0);
@@ -68,7 +68,7 @@ test("lock ends its command when the lock is lost", async () => {
   await client.call("LEASE", "REVOKE", String(Number.parseInt(keys[0]!.slice("lost/".length), 16)));
   const { code, stderr } = await lock.ended;
   assert.equal(code, 1);
-  assert.match(stderr, /was ended: the lease has ended/);
+  assert.match(stderr, /was terminated: the lease has ended/);
 });
 
 test("lease keeps a key for as long as a command runs", async () => {

@@ -65,23 +65,23 @@ test("wrong usage exits with 2 and says what is wrong", async () => {
     [["start", "--lisen", "x"], /unknown option '--lisen' \(Did you mean --listen\?\)/],
     [
       ["start", "--listen"],
-      /option '--listen <HOST:PORT>' argument missing \(kvorum start --help shows how\)/,
+      /option '--listen <HOST:PORT>' argument missing \(kvorum start --help shows the usage\)/,
     ],
-    [["set", "a"], /missing required argument 'value' \(kvorum set --help shows how\)/],
+    [["set", "a"], /missing required argument 'value' \(kvorum set --help shows the usage\)/],
     [["get", "a", "b"], /too many arguments/],
-    [["set", "a", "-x"], /unknown option '-x' .* goes behind --/],
+    [["set", "a", "-x"], /unknown option '-x' .* goes after --/],
     [
       ["get", "a", "-c", "host:port"],
       /--connect: expected HOST:PORT, such as 127\.0\.0\.1:6379, got "host:port"/,
     ],
     [
       ["get", "a", "-c", "h:7000", "-p", "7001"],
-      /--port 7001: --connect \(or KVORUM_CONNECT\) names a port already/,
+      /--port 7001: --connect \(or KVORUM_CONNECT\) already includes a port/,
     ],
     [["get", "a", "-p", "x"], /--port: expected a port, such as 6379, got "x"/],
     [["get", "a", "--host", "x"], /unknown option '--host' \(Did you mean --connect HOST:PORT\?\)/],
     [["mget", "a", "b"], /unknown command 'mget' \(kvorum call mget … sends it to a server\)/],
-    [["-p", "7000", "get", "a"], /unknown option '-p' in front of the command .* kvorum get KEY -p PORT\)/],
+    [["-p", "7000", "get", "a"], /unknown option '-p' before the command .* kvorum get KEY -p PORT\)/],
     [["start", "-p", "7000"], /unknown option '-p' \(Did you mean --listen HOST:PORT\?\)/],
     [["start", "--port", "7000"], /unknown option '--port' \(Did you mean --listen HOST:PORT\?\)/],
     [["start", "--data-dir", "d"], /unknown option '--data-dir' \(Did you mean --data\?\)/],
@@ -152,7 +152,7 @@ test("config prints every value with its source, and hides the password", async 
 
 test("config check says that all is right without starting anything", async () => {
   const { code, stdout } = await runKvorum(["config", "check", "--memory", "--listen", "127.0.0.1:7"]);
-  assert.deepEqual([code, stdout], [0, "the configuration is right: node n1 would listen on 127.0.0.1:7\n"]);
+  assert.deepEqual([code, stdout], [0, "the configuration is valid: node n1 would listen on 127.0.0.1:7\n"]);
 });
 
 test("a server that is not there is one line and exit code 1", async () => {
@@ -225,11 +225,15 @@ test("an error reply goes to standard error and exits with 1", redis, async () =
     1,
     /has no database 99: ERR DB index is out of range/,
   );
-  failedWith(await runKvorum(["call", "subscribe", "a", ...at]), 1, /SUBSCRIBE is not for this shell/);
+  failedWith(
+    await runKvorum(["call", "subscribe", "a", ...at]),
+    1,
+    /SUBSCRIBE is not supported in this shell/,
+  );
   failedWith(
     await runKvorum(["call", "blpop", "a", "0", "-t", "0.2", ...at]),
     1,
-    /did not answer within 200 ms; it may have been carried out/,
+    /did not answer within 200 ms; it may have been executed/,
   );
 });
 
@@ -244,7 +248,7 @@ test("the password comes from the variable or the option, and is asked for in wo
   failedWith(
     await runKvorum(["ping", ...at]),
     1,
-    /wants a password: set KVORUM_PASSWORD, or give --password/,
+    /requires a password: set KVORUM_PASSWORD, or pass --password/,
   );
   failedWith(await runKvorum(["ping", ...at, "--password", "x"]), 1, /refused this client: WRONGPASS/);
 });
@@ -266,7 +270,7 @@ test("commands from a pipe are answered in order, and an error among them exits 
   assert.deepEqual(open, {
     code: 1,
     stdout: "PONG\nPONG\n",
-    stderr: "kvorum: line 2: a quote is left open\n",
+    stderr: "kvorum: line 2: unbalanced quotes\n",
   });
 });
 
@@ -327,7 +331,7 @@ test("the shell prints for people, and its prompt shows database and transaction
   await shell.type("incr n\r", /\nQUEUED\r\n/);
   await shell.type("exec\r", /\n1\) \(integer\) 1\r\n.*\[3\]> $/s);
   await shell.type("help incr\r", /\nINCR key\r\n {2}Adds one/);
-  await shell.type('get "open\r', /a quote is left open/);
+  await shell.type('get "open\r', /unbalanced quotes/);
   await shell.type("exit\r", /exit/);
   assert.equal((await shell.ended).code, 0);
 });
@@ -374,7 +378,7 @@ test("the shell tells when the server is lost, and connects again", needsBoth, a
   shell.stdout = "";
   await first[Symbol.asyncDispose]();
   await shell.sees(
-    /the transaction is lost.*closed the connection; the next command connects again\s+not connected> $/s,
+    /the transaction is lost.*closed the connection; the next command reconnects\s+not connected> $/s,
   );
   await shell.type("ping\r", /nothing listens on .*\s+not connected> $/s);
   await using _second = await startRedis("--port", String(port));
@@ -389,7 +393,7 @@ test("Ctrl-C gives up a command that waits, and the shell lives", needsBoth, asy
   await shell.sees(/> $/);
   shell.process.stdin!.write("blpop nothing 0\r");
   await waitUntilBlocked(server.port);
-  await shell.type("\x03", /interrupted; it may have been carried out\s+not connected> $/);
+  await shell.type("\x03", /interrupted; it may have been executed\s+not connected> $/);
   await shell.type("ping\r", /again\s+PONG/);
   await shell.type("half a li", /half a li/);
   await shell.type("\x03ping\r", /\nPONG/);
@@ -440,7 +444,7 @@ test("a second signal ends a stop that waits for a client", async () => {
   client.write("*2\r\n$3\r\nGET\r\n$1\r\na\r\n".repeat(30));
   await once(client, "readable");
   running.process.kill("SIGINT");
-  await running.sees(/SIGINT: .* a second signal ends at once/, "stderr");
+  await running.sees(/SIGINT: .* a second signal exits immediately/, "stderr");
   client.on("error", () => {});
   running.process.kill("SIGTERM");
   assert.equal((await running.ended).code, 1);

@@ -11,7 +11,9 @@ import { targetOf } from "./target.ts";
 
 export function addCliCommand(program: Command): void {
   addOneShotOptions(program.command("cli [command...]"))
-    .description("Talk to a server: a shell at a terminal, a line a command from a pipe, or one command")
+    .description(
+      "Open an interactive shell, execute commands from a pipe (one per line), or execute one command",
+    )
     .addHelpText("after", examples)
     .action((words: string[], _options: unknown, command: Command) => talk(words, command.optsWithGlobals()));
 }

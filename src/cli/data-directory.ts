@@ -3,8 +3,8 @@ import { isCode } from "../log/calls.ts";
 import { systemDisk } from "../platform/disk/disk-system.ts";
 
 /**
- * Runs `task` while the data directory is locked, so that no node can open it. The lock allows changes only with `isRepair`.
- * Rejects with KvorumError if there is no such directory, or a node uses it.
+ * Runs `task` while holding the data directory's lock, so that no node can open it. The lock is read-only
+ * unless `isRepair` is set. Rejects with `KvorumError` if the directory does not exist or a node is using it.
  */
 export async function withDirectory<T>(
   directory: string,

@@ -6,18 +6,18 @@ import { type Reply, ReplyError } from "../protocol/reply.ts";
 import type { RequestArgument } from "../protocol/request-encoder.ts";
 import type { Line } from "./shell/line.ts";
 
-/** Number of pieces that are requested ahead, so that the next ones arrive while one is written. */
+/** The number of chunks requested ahead, so that downloading overlaps with writing. */
 const piecesAhead = 24;
-/** A node that takes longer for one piece is taken for hanging. */
+/** The timeout for one chunk. A node that takes longer is assumed to be hung. */
 const pieceMsMax = 60_000;
 
 export interface DownloadEvents {
-  /** The node has taken its snapshot. */
+  /** Called when the node has finished taking its snapshot. */
   begun(): void;
   progress(doneBytes: number, totalBytes: number): void;
 }
 
-/** Has a node take a snapshot, and copies it into an empty file. Rejects with KvorumError. */
+/** Asks a node to take a snapshot and downloads it into the empty `file`. Rejects with `KvorumError`. */
 export async function download(
   line: Line,
   file: DiskFile,
@@ -47,14 +47,17 @@ export async function download(
   await ask(line, ["BACKUP", "END", id], pieceMsMax);
 }
 
-/** The reply to a command; an error reply rejects. */
+/** Sends a command and resolves with its reply. Rejects with `KvorumError` on an error reply. */
 async function ask(line: Line, args: readonly RequestArgument[], deadlineMs: number): Promise<Reply> {
   const reply = await line.call(args, deadlineMs).catch((error: Error) => {
     throw new KvorumError("ERR", error.message, { cause: error });
   });
   if (!(reply instanceof ReplyError)) return reply;
   const { message } = reply;
-  throw new KvorumError("ERR", `${line.address} makes no backup: ${message.trim()}${adviceFor(message)}`);
+  throw new KvorumError(
+    "ERR",
+    `${line.address} cannot create a backup: ${message.trim()}${adviceFor(message)}`,
+  );
 }
 
 function adviceFor(error: string): string {
@@ -64,10 +67,10 @@ function adviceFor(error: string): string {
 }
 
 function unexpected({ address }: Line): KvorumError {
-  return new KvorumError("ERR", `${address} does not answer BACKUP as this kvorum expects it`);
+  return new KvorumError("ERR", `${address} sent an unexpected reply to BACKUP`);
 }
 
-/** The fields of a reply, whose values are numbers. */
+/** Converts a map reply with numeric values to a `Map`. */
 function fieldsOf(reply: Reply): Map<string, number> {
   if (!(reply instanceof Map)) return new Map();
   return new Map(

@@ -15,7 +15,10 @@ export class ReportedError extends Error {
   override readonly name = "ReportedError";
 }
 
-/** A command that was run on the user's behalf has ended with this code, which is passed on. */
+/**
+ * A child command, such as the one run by `kvorum lock`, has failed. Its exit code becomes this program's
+ * exit code.
+ */
 export class CommandEnded extends ReportedError {
   readonly exitCode: number;
 
@@ -31,7 +34,9 @@ export function exitCodeOf(error: unknown): number {
   return isUsage ? exitCodes.wrongUsage : exitCodes.failed;
 }
 
-/** The message for an error: one line that says what to do, or one for each problem. With `verbose` also the stack. */
+/**
+ * Formats an error for the user: one line, or one per configuration problem. `verbose` adds the stack trace.
+ */
 export function describe(error: unknown, verbose: boolean): string {
   const lines = linesOf(error);
   if (verbose && error instanceof Error) lines.push(stackOf(error));
@@ -48,12 +53,12 @@ function linesOf(error: unknown): string[] {
     return [`kvorum: ${oneLine(error.message)}`];
   }
   if (error instanceof KvClientError) {
-    const doubt = error.applied === "maybe" ? "; it may have been carried out" : "";
+    const doubt = error.applied === "maybe" ? "; it may have been executed" : "";
     return [`kvorum: ${oneLine(error.message)}${doubt}`];
   }
   if (error instanceof DiskError) return [`kvorum: ${diskFailure(error)}`];
   const message = error instanceof Error ? error.message : String(error);
-  return [`kvorum: this should not happen: ${oneLine(message)} (--verbose shows where)`];
+  return [`kvorum: internal error: ${oneLine(message)} (--verbose shows the stack trace)`];
 }
 
 function diskFailure({ code, path, message }: DiskError): string {
@@ -68,9 +73,9 @@ const diskReasons: Readonly<Record<string, string>> = {
   EACCES: "permission denied: run this as the owner of the file",
   EPERM: "permission denied: run this as the owner of the file",
   EROFS: "the file system is read-only",
-  ENOSPC: "the disk is full: make room, then try again",
-  EIO: "the disk cannot read or write it: see the system's log; replace the disk, or restore a backup to another one",
-  EDQUOT: "the quota is used up: make room, then try again",
+  ENOSPC: "the disk is full: free some space, then try again",
+  EIO: "I/O error: see the system log; replace the disk, or restore a backup to another one",
+  EDQUOT: "the quota is used up: free some space, then try again",
 };
 
 function oneLine(message: string): string {

@@ -1,8 +1,9 @@
 import { constants } from "node:os";
 
 /**
- * As the first process of a container, a command gets only those signals for which it has a handler. This adds one, so that
- * Ctrl-C and `docker stop` end every command, with the exit code that shells give.
+ * As PID 1 in a container, a process receives only the signals that it has a handler for. Install one, so
+ * that Ctrl-C and `docker stop` terminate every command, with the conventional exit code of 128 + signal
+ * number.
  */
 if (process.pid === 1) {
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const)

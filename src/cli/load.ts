@@ -7,9 +7,9 @@ import { KvClientError } from "../client/errors.ts";
 export const loadKinds = ["set", "get", "mixed"] as const;
 
 export interface LoadOptions {
-  /** "mixed": one set to four gets. */
+  /** The workload. "mixed" is one set per four gets. */
   readonly kind: (typeof loadKinds)[number];
-  /** Callers that work at the same time, each with one operation after the other. */
+  /** The number of concurrent callers, each with one operation in flight. */
   readonly callers: number;
   readonly seconds: number;
   readonly valueBytes: number;
@@ -31,15 +31,18 @@ export interface LoadResult {
   readonly errors: Readonly<Record<string, number>>;
 }
 
-/** Number of keys that are filled or deleted at a time. */
+/** The number of keys created or deleted per command. */
 const batchKeys = 500;
-/** Limit of the warm-up, which takes a tenth of the time and is not counted: both programs have still to be compiled. */
+/**
+ * The maximum warm-up time. The warm-up lasts a tenth of the duration, lets the JIT compile client and
+ * server, and is not measured.
+ */
 const warmUpMsMax = 1_000;
 /** Pause of a caller after an error, so that operations that are refused at once do not flood the server. */
 const afterErrorMs = 20;
 const longestMs = 600_000;
 
-/** Puts load on a cluster, for `kvorum bench`: some callers read or write keys as fast as they get answers. */
+/** The load generator of `kvorum bench`: concurrent callers read or write keys in a closed loop. */
 export class Load {
   readonly #keys: Keyspace;
   readonly #options: LoadOptions;
@@ -59,7 +62,10 @@ export class Load {
     this.#value = "v".repeat(options.valueBytes);
   }
 
-  /** Rejects with KvClientError if the keys cannot be filled. Operations that fail later are counted. */
+  /**
+   * Runs the benchmark. Rejects with `KvClientError` if the keys cannot be created; later failures are only
+   * counted.
+   */
   async run(progress: (done: number, total: number) => void): Promise<LoadResult> {
     await this.#fill();
     try {
@@ -88,7 +94,7 @@ export class Load {
     return result;
   }
 
-  /** Waits `ms`, or until `stop`. Resolves with the ms that have passed. */
+  /** Waits for `ms` milliseconds or until `stop` is called. Resolves with the elapsed time. */
   async #wait(ms: number, look: (passedMs: number) => void): Promise<number> {
     const startMs = performance.now();
     for (;;) {
@@ -133,7 +139,7 @@ export class Load {
   }
 
   async #forEachBatch(work: (names: readonly string[]) => Promise<unknown>): Promise<void> {
-    // A batch of large values is a large command.
+    // Use smaller batches for large values, to limit the size of each command.
     const size = Math.max(1, Math.min(batchKeys, Math.floor(batchBytes / (this.#options.valueBytes + 1))));
     for (let first = 0; first < this.#options.keys; first += size) {
       const count = Math.min(size, this.#options.keys - first);

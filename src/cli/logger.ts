@@ -27,14 +27,16 @@ export function createLogger(level: LogLevel, nodeId: string): Logger {
   };
 }
 
-/** The line that says how many others are missing, written once the log can be written again. */
+/**
+ * Returns the message that reports how many log lines were dropped. It is logged once the output works again.
+ */
 export function lossText(lines: number, code: string): string {
   return `${lines} ${lines === 1 ? "line is" : "lines are"} missing here: the log could not be written (${code})`;
 }
 
 /**
- * Translates a line of pino's JSON for people: "12:34:56.789 info  a client connected". Any other line stays as it is, such
- * as an incomplete one of a node that was killed.
+ * Converts a pino JSON line to readable text: "12:34:56.789 info  a client connected". Any other line, such
+ * as a partial one from a killed node, is returned unchanged.
  */
 export function textOfLine(line: string, stream: NodeJS.WriteStream): string {
   if (!line.startsWith('{"level":') || !line.trimEnd().endsWith("}")) return line;

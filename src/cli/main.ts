@@ -4,14 +4,15 @@ import { run } from "./program.ts";
 
 for (const stream of [process.stdout, process.stderr]) {
   stream.on("error", (error: NodeJS.ErrnoException) => {
-    // In `kvorum … | head`, head closes the pipe when it has read enough. That is no failure.
+    // In `kvorum … | head`, head closes the pipe when it has read enough. That is not a failure.
     if (error.code === "EPIPE") process.exit(exitCodes.done);
     if (stream === process.stdout) process.stderr.write(`kvorum: cannot write: ${error.message}\n`);
     process.exit(exitCodes.failed);
   });
 }
 
-// Compose files and shells set a variable to an empty text when they mean "not set". Commander would take that for a value.
+// Compose files and shells often use an empty string to mean "not set", but Commander would treat it as a
+// value.
 for (const [name, value] of Object.entries(process.env))
   if (value === "" && name.startsWith("KVORUM_")) delete process.env[name];
 

@@ -5,8 +5,9 @@ import { UsageError } from "./failure.ts";
 const runners: readonly string[] = ["lock", "lease"];
 
 /**
- * Rewrites a command line where commander would misread it. `-h HOST` names a server, as in redis-cli. And `--` is put in front of the
- * job of `kvorum lock` or `kvorum lease`, since commander would take the job's options for its own.
+ * Rewrites arguments that Commander would misread. `-h HOST` becomes `--connect HOST`, for compatibility with
+ * redis-cli. `--` is inserted before the command run by `kvorum lock` or `kvorum lease`, so that Commander
+ * does not parse its options.
  */
 export function preparedWords(program: Command, args: readonly string[]): string[] {
   const words = [...args];
@@ -29,7 +30,7 @@ function meaningOfH(command: Command, next: string | undefined): string {
   if (next === undefined || isOption(next) || childNamed(command, next) !== undefined) return "-h";
   if (takesValue(command, "--connect")) return "--connect";
   if (command.commands.length === 0) return "-h";
-  throw new UsageError(`-h ${next}: options go behind the command, as in kvorum get KEY -h HOST -p PORT`);
+  throw new UsageError(`-h ${next}: options go after the command, as in kvorum get KEY -h HOST -p PORT`);
 }
 
 function childNamed({ commands }: Command, name: string): Command | undefined {

@@ -5,7 +5,7 @@ import { preparedWords } from "./prepared-words.ts";
 import { write } from "./print/output.ts";
 import { wrongUsage } from "./wrong-usage.ts";
 
-/** Carries out a command line, without the program's name. Resolves with the exit code. */
+/** Executes a command line. `args` excludes the program name. Resolves with the exit code. */
 export async function run(args: readonly string[]): Promise<number> {
   const program = await buildProgram(args);
   try {
@@ -22,7 +22,7 @@ export async function run(args: readonly string[]): Promise<number> {
 async function buildProgram(args: readonly string[]): Promise<Command> {
   const topic = topicOf(args);
   const program = new Command("kvorum")
-    .description("A replicated key-value store that speaks Redis")
+    .description("A replicated key-value store compatible with Redis")
     .version(version)
     .option("--verbose", "show the stack trace of an error")
     .configureOutput({ outputError: (text, print) => print(`kvorum: ${wrongUsage(text, args, topic)}\n`) })
@@ -35,12 +35,12 @@ async function buildProgram(args: readonly string[]): Promise<Command> {
 }
 
 type AddOptions = (command: Command) => Command;
-/** Adds a command to the program, or several. */
+/** Registers one or more subcommands with the program. */
 type AddCommand = (program: Command, addOptions: AddOptions) => void;
 
 /**
- * The commands in the order of the help, each with what loads its file. A command line loads the file of its own command alone,
- * since all of them take longer to load than most commands take to run.
+ * The subcommands in help order, each with a lazy loader. Only the module of the requested command is loaded,
+ * because loading all of them takes longer than most commands take to run.
  */
 const commands: readonly (readonly [names: string, load: () => Promise<AddCommand>])[] = [
   ["start", async () => (await import("./commands/start.ts")).addStartCommand],
@@ -69,13 +69,13 @@ const commands: readonly (readonly [names: string, load: () => Promise<AddComman
   ["bench", async () => (await import("./commands/bench.ts")).addBenchCommand],
 ];
 
-/** What adds the command of this name; for the general help and for an unknown name, what adds all commands. */
+/** Loads the subcommand named `topic`. Loads all subcommands for the general help or an unknown name. */
 function commandsFor(topic: string): Promise<AddCommand[]> {
   const named = commands.filter(([names]) => names.split(" ").includes(topic));
   return Promise.all((named.length > 0 ? named : commands).map(([, load]) => load()));
 }
 
-/** The command that a command line names, also behind `help`. */
+/** Returns the subcommand named on the command line. For `help NAME`, that is NAME. */
 function topicOf(args: readonly string[]): string {
   const [first = "", second = ""] = args.filter((arg) => !arg.startsWith("-"));
   return first === "help" ? second : first;
@@ -91,4 +91,4 @@ const tour = `Example:
   kvorum set greeting "hello"      in another terminal
   kvorum cli                       a shell with history, completion and help
 
-Exit codes: 0 done, 1 failed, 2 wrong usage.`;
+Exit codes: 0 success, 1 failure, 2 usage error.`;

@@ -1,6 +1,6 @@
 import { ConnectionError } from "../client/errors.ts";
 
-/** Adds to a server's refusal what the user can do about it. */
+/** Rewrites a server's rejection of a connection into a message that says what the user can do. */
 export function inWords(error: ConnectionError, where: string, db: number): ConnectionError {
   if (error.code !== "REFUSED") return error;
   if (/^ERR (?:DB index|invalid DB)/.test(error.message)) {
@@ -9,7 +9,7 @@ export function inWords(error: ConnectionError, where: string, db: number): Conn
   if (wantsPassword(error)) {
     return new ConnectionError(
       "REFUSED",
-      `NOAUTH ${where} wants a password: set KVORUM_PASSWORD, or give --password`,
+      `NOAUTH ${where} requires a password: set KVORUM_PASSWORD, or pass --password`,
     );
   }
   return new ConnectionError("REFUSED", `${where} refused this client: ${error.message}`);
@@ -20,13 +20,13 @@ export function wantsPassword(error: unknown): boolean {
   return error instanceof ConnectionError && error.code === "REFUSED" && error.message.startsWith("NOAUTH");
 }
 
-/** The error when no server could be connected to: the reason of each, and what the user can do. */
+/** Builds the error for when no server is reachable: each server's failure, followed by advice. */
 export function noServer(failures: readonly ConnectionError[]): ConnectionError {
   const [first] = failures;
   const reasons = failures.map(({ message }) => message).join("; ");
   if (first?.code !== "UNREACHABLE")
     return failures.length === 1 ? first! : new ConnectionError("UNREACHABLE", reasons);
   const advice =
-    "if the node has stopped, start it again with the same data directory and settings; if it is elsewhere, say where with --connect HOST:PORT";
+    "if the node has stopped, start it again with the same data directory and settings; if it is elsewhere, specify its address with --connect HOST:PORT";
   return new ConnectionError("UNREACHABLE", `${reasons}; ${advice}`);
 }

@@ -1,7 +1,10 @@
 import { ConnectionError } from "../client/errors.ts";
 import { upper } from "./shell/words.ts";
 
-/** Throws for commands that answer never, or again and again, such as SUBSCRIBE: the shell prints one reply to each command. */
+/**
+ * Throws for commands that produce no reply or a stream of replies, such as SUBSCRIBE. The shell expects
+ * exactly one reply per command.
+ */
 export function refuseStreams(words: readonly Buffer[]): void {
   const [name, second, third] = words.slice(0, 3).map(upper);
   const isStream = /^(?:MONITOR|SYNC|PSYNC|[PS]?SUBSCRIBE|[PS]?UNSUBSCRIBE)$/.test(name ?? "");
@@ -9,6 +12,6 @@ export function refuseStreams(words: readonly Buffer[]): void {
   if (!isStream && !isMute) return;
   throw new ConnectionError(
     "REFUSED",
-    `${isMute ? "CLIENT REPLY" : name} is not for this shell: it shows one reply to each command`,
+    `${isMute ? "CLIENT REPLY" : name} is not supported in this shell, which expects one reply per command`,
   );
 }

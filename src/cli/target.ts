@@ -11,24 +11,26 @@ export interface Target {
   readonly username: string | undefined;
   readonly password: string | undefined;
   readonly db: number;
-  /** Undefined: without TLS. */
+  /** The TLS options, or undefined for a plain connection. */
   readonly tls?: TlsOptions | undefined;
 }
 
 const defaultHost = "127.0.0.1";
 const defaultPort = "6379";
 const defaultAddress = `${defaultHost}:${defaultPort}`;
-/** The highest number that is accepted here. The server refuses a database that it does not have. */
+/**
+ * The highest database number that the CLI accepts. The server rejects any database that it does not have.
+ */
 const databaseMax = 65_535;
 
-/** Adds the options of a command that talks to a server about one database. */
+/** Adds the server connection options and --db to a command. */
 export function addTargetOptions(command: Command): Command {
   return addServerOptions(command).addOption(
     new Option("-n, --db <NUMBER>", "database to select").env("KVORUM_DB").default("0", "0"),
   );
 }
 
-/** Adds the options of a command that talks to a server. */
+/** Adds the server connection options to a command. */
 export function addServerOptions(command: Command): Command {
   return command
     .addOption(
@@ -40,22 +42,20 @@ export function addServerOptions(command: Command): Command {
     .addOption(
       new Option(
         "-p, --port <PORT>",
-        `port of servers that --connect names without one (default: KVORUM_PORT, or ${defaultPort})`,
+        `port for servers in --connect that have none (default: KVORUM_PORT, or ${defaultPort})`,
       ),
     )
+    .addOption(new Option("--user <NAME>", "ACL user to log in as").env("KVORUM_USER"))
     .addOption(
-      new Option("--user <NAME>", "user to log in as, where the server has users").env("KVORUM_USER"),
-    )
-    .addOption(
-      new Option("--password <PASSWORD>", "password; better set it with the variable").env("KVORUM_PASSWORD"),
+      new Option("--password <PASSWORD>", "password; prefer the environment variable").env("KVORUM_PASSWORD"),
     )
     .addOption(new Option("--tls", "connect with TLS").env("KVORUM_TLS"))
     .addOption(
-      new Option("--tls-ca <FILE>", "who signs the servers' certificates, in PEM").env(
+      new Option("--tls-ca <FILE>", "CA certificate for verifying the servers, in PEM").env(
         "KVORUM_TLS_CA_CERT_FILE",
       ),
     )
-    .addOption(new Option("--tls-cert <FILE>", "certificate that names the user to log in as, in PEM"))
+    .addOption(new Option("--tls-cert <FILE>", "client certificate that names the user to log in as, in PEM"))
     .addOption(new Option("--tls-key <FILE>", "private key of that certificate, in PEM"));
 }
 
@@ -77,7 +77,10 @@ export function targetOf(options: Readonly<Record<string, unknown>>): Target {
   };
 }
 
-/** TLS is wanted if any of its options is given on the command line. The variable for the authority may be there for `start`. */
+/**
+ * Returns TLS options if --tls or --tls-cert is set. A CA file alone does not enable TLS, because its
+ * environment variable may be set for `kvorum start`.
+ */
 function tlsOf({ tls, tlsCa, tlsCert, tlsKey }: Readonly<Record<string, unknown>>): TlsOptions | undefined {
   if (tls === undefined && tlsCert === undefined) return undefined;
   const read = (path: unknown): string =>
@@ -98,13 +101,16 @@ function readAddresses(list: string, given: string | undefined): Address[] {
     names.every((name) => isPort(name) || parseAddress(name) !== undefined)
   ) {
     throw new UsageError(
-      `--port ${port}: --connect (or KVORUM_CONNECT) names a port already, ${list}; leave one of them out`,
+      `--port ${port}: --connect (or KVORUM_CONNECT) already includes a port, ${list}; omit one of them`,
     );
   }
   return names.map((name) => readAddress(name, port));
 }
 
-/** Kubernetes and Docker set KVORUM_PORT=tcp://… beside a service of that name, which is nobody's choice of a port. */
+/**
+ * Returns the port in KVORUM_PORT, or the default. Ignores values like tcp://…, which Kubernetes and Docker
+ * set automatically for a service named kvorum.
+ */
 function portOfVariable(): string {
   const port = process.env.KVORUM_PORT ?? "";
   if (port === "" || port.includes("://")) return defaultPort;
@@ -112,7 +118,7 @@ function portOfVariable(): string {
   throw new UsageError(`KVORUM_PORT: expected a port, such as ${defaultPort}, got "${port}"`);
 }
 
-/** Reads HOST:PORT, HOST or PORT. A port alone is one of this machine. */
+/** Parses HOST:PORT, HOST or PORT. A bare port refers to localhost. */
 function readAddress(name: string, port: string): Address {
   const address = isPort(name)
     ? parseAddress(`${defaultHost}:${name}`)

@@ -44,7 +44,7 @@ for (const kind of ["set", "get", "mixed"]) {
 test("kvorum bench prints four numbers of latency for people", async () => {
   const { code, stdout } = await bench();
   assert.equal(code, 0);
-  assert.match(stdout, /^set, 50 callers, values of 64 bytes, \d\.\d s\n {2}[\d,]+ operations a second \(/);
+  assert.match(stdout, /^set, 50 callers, values of 64 bytes, \d\.\d s\n {2}[\d,]+ operations per second \(/);
   assert.match(stdout, /\n {2}p50 \S+ ms {3}p99 \S+ ms {3}p99\.9 \S+ ms {3}max \S+ ms\n$/);
 });
 
@@ -55,7 +55,7 @@ test("kvorum bench that is interrupted shows what it has, and deletes its keys",
   running.process.kill("SIGINT");
   const { code, stdout } = await running.ended;
   assert.equal(code, 0);
-  assert.match(stdout, /operations a second/);
+  assert.match(stdout, /operations per second/);
   assert.equal(await cluster.call("n1", "DBSIZE"), 0);
 });
 

@@ -33,9 +33,9 @@ test("a first address that is dead is no matter, whatever is asked", async () =>
   assert.equal(await kvorum("ping"), "PONG\n");
   assert.equal(await kvorum("cli", "get", "a"), "2\n");
   assert.match(await kvorum("status"), /n1 .*n2 .*n3 /s);
-  assert.match(await kvorum("member", "list"), /leads/);
+  assert.match(await kvorum("member", "list"), /leader/);
   const to = (await cluster.leader("n1")) === "n3" ? "n2" : "n3";
-  assert.equal(await kvorum("transfer", to), `${to} leads\n`);
+  assert.equal(await kvorum("transfer", to), `${to} is the leader\n`);
 });
 
 test(
@@ -48,7 +48,7 @@ test(
     await shell.type("set greeting hello\r", /\nOK\r\n/);
     await shell.type("select 2\r", /\[2\]> $/);
     await cluster.kill(leader);
-    await shell.sees(/the next command connects again/);
+    await shell.sees(/the next command reconnects/);
     const shown = await shell.type("set greeting again\r", /\nOK\r\n.*\[2\]> $/s);
     assert.match(shown, /connected to 127\.\S+:6379 again/);
     await shell.type("get greeting\r", /\n"again"\r\n/);

@@ -64,7 +64,7 @@ class Local {
   }
 
   pidOf(id: string): number {
-    return Number(new RegExp(`^  ${id} .*?(\\d+)(?:  leads)?$`, "m").exec(this.running!.stdout)![1]);
+    return Number(new RegExp(`^  ${id} .*?(\\d+)(?:  leader)?$`, "m").exec(this.running!.stdout)![1]);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -75,14 +75,14 @@ class Local {
   }
 }
 
-const serving = /Ctrl-C stops all of them/;
+const serving = /Ctrl-C stops all nodes/;
 
 test("three nodes serve, their lines have prefixes, and Ctrl-C stops all in order", async () => {
   await using local = await Local.make();
   const running = local.start("--base-port", String(local.base));
   const banner = await running.sees(serving);
-  assert.match(banner, /3 nodes serve as one store/);
-  assert.equal(banner.match(/^ {2}n\d .*leads$/gm)?.length, 1, banner);
+  assert.match(banner, /a cluster of 3 nodes is ready/);
+  assert.equal(banner.match(/^ {2}n\d .*leader$/gm)?.length, 1, banner);
   assert.equal(banner.match(/^Try next:\n(?: {2}.+\n){3}\n/m)?.length, 1, banner);
   assert.equal(await local.call(1, "SET", "a", "1"), "OK");
   assert.equal(await local.call(3, "GET", "a"), "1");
@@ -98,7 +98,7 @@ test("three nodes serve, their lines have prefixes, and Ctrl-C stops all in orde
   assert.equal(stops.length, 3, stderr);
   assert.equal(
     stops[1],
-    /^ {2}(n\d) .*leads$/m.exec(banner)![1],
+    /^ {2}(n\d) .*leader$/m.exec(banner)![1],
     "the leader stops while there is a majority",
   );
 });
@@ -108,7 +108,7 @@ test("every node serves clients of etcd, if it is told a port", async () => {
   const running = local.start("--base-port", String(local.base), "--etcd-port", String(local.base + 3));
   const banner = await running.sees(serving);
   const ports = [3, 4, 5].map((place) => local.base + place);
-  assert.match(banner, new RegExp(`^Clients of etcd find it at ports ${ports[0]} to ${ports[2]}\\.$`, "m"));
+  assert.match(banner, new RegExp(`^The etcd API is at ports ${ports[0]} to ${ports[2]}\\.$`, "m"));
   for (const port of ports) {
     const members = await fetch(`http://127.0.0.1:${port}/v3/cluster/member/list`, { method: "POST" });
     const text = await members.text();
@@ -130,10 +130,10 @@ test("a directory goes on with its cluster, and refuses another number of nodes 
   await local.stop("SIGTERM");
   const five = await local.run("--nodes", "5");
   assert.equal(five.code, 1);
-  assert.match(five.stderr, /^kvorum: \S+ holds a cluster of 3 nodes \(n1, n2, n3\), not of 5: .*\n$/);
+  assert.match(five.stderr, /^kvorum: \S+ holds a cluster of 3 nodes \(n1, n2, n3\), not 5: .*\n$/);
   assert.match(
     (await local.run("--base-port", "7001")).stderr,
-    /^kvorum: \S+ holds .*at ports from \d+ on: .*\n$/,
+    /^kvorum: \S+ holds .*with base port \d+: .*\n$/,
   );
   await local.start().sees(serving);
   assert.equal(await local.call(2, "GET", "a"), "1");
@@ -145,7 +145,7 @@ test("a node that dies is said in one line, and the others go on", async () => {
   await running.sees(serving);
   process.kill(local.pidOf("n2"), "SIGKILL");
   await running.sees(
-    /^kvorum: n2 has ended \(SIGKILL\): the others go on; start it again with: .*start --id n2/m,
+    /^kvorum: n2 exited \(SIGKILL\): the others keep running; start it again with: .*start --id n2/m,
     "stderr",
   );
   assert.equal(await local.call(1, "SET", "a", "1"), "OK");
@@ -203,7 +203,7 @@ test("the directory of a single node, or of two clusters, is no cluster's", asyn
   assert.equal(refused.code, 1);
   assert.match(
     refused.stderr,
-    /^kvorum: \S+\/n1 holds a node that began alone: run it with `.* start`, or choose another --dir.*\n$/,
+    /^kvorum: \S+\/n1 holds a standalone node: run it with `.* start`, or choose another --dir.*\n$/,
   );
   const other = startKvorum([
     "start",

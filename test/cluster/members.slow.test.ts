@@ -104,8 +104,8 @@ test("status asks any node and shows all, and transfer hands over to whom is nam
     ],
   );
   const next = before.members.find(({ id }) => id !== before.leader)!.id;
-  assert.equal(await done(kvorum(cluster, "n3", "transfer", next)), `${next} leads\n`);
-  assert.equal(await done(kvorum(cluster, "n3", "transfer", next)), `${next} leads\n`);
+  assert.equal(await done(kvorum(cluster, "n3", "transfer", next)), `${next} is the leader\n`);
+  assert.equal(await done(kvorum(cluster, "n3", "transfer", next)), `${next} is the leader\n`);
   const after = await until(cluster, "n1", ({ leader }) => leader !== "");
   assert.equal(after.leader, next);
   assert.ok(after.term > before.term);
@@ -116,7 +116,7 @@ test("status asks any node and shows all, and transfer hands over to whom is nam
   while (text.includes("No leader is known"));
   assert.match(
     text,
-    /^MEMBER +ROLE +CLIENTS +TERM .*\nn1 .*\nn2 .*\nn3 .*\n\nn\d leads\.\nStrong: W 2 \+ R 2 > N 3/,
+    /^MEMBER +ROLE +CLIENTS +TERM .*\nn1 .*\nn2 .*\nn3 .*\n\nn\d is the leader\.\nStrong: W 2 \+ R 2 > N 3/,
   );
 });
 
@@ -199,7 +199,10 @@ test("a learner that cannot be reached is not promoted, and the line says how fa
   for (let i = 0; i < 3; i++) await cluster.call("n1", "SET", "a", "x");
   const { code, stderr } = await kvorum(cluster, "n1", "member", "promote", "n2", "--wait", "1");
   assert.equal(code, 1);
-  assert.match(stderr, /^kvorum: n2 is no voter yet: it lags by \d+ entries, .* B, \d+ ms; try again.*\n$/);
+  assert.match(
+    stderr,
+    /^kvorum: n2 is not a voter yet: it lags by \d+ entries, .* B, \d+ ms; try again.*\n$/,
+  );
 });
 
 test("a node in memory has no other members, and says so", async () => {

@@ -19,7 +19,7 @@ test("the majority is lost: the survivor goes on as a new cluster, and members o
   for (const id of ["n1", "n2", "n3"]) await cluster.kill(id);
   const unasked = await recover(cluster.directoryOf("n3"));
   assert.equal(unasked.code, 2);
-  assert.match(unasked.stderr, /^kvorum: recover makes a new cluster.*--force-new-cluster\n$/);
+  assert.match(unasked.stderr, /^kvorum: recover creates a new cluster.*--force-new-cluster\n$/);
   const asked = await recover(cluster.directoryOf("n3"), "--force-new-cluster");
   assert.equal(asked.code, 2);
   assert.match(
@@ -28,13 +28,13 @@ test("the majority is lost: the survivor goes on as a new cluster, and members o
   );
   assert.match(
     asked.stderr,
-    /^LOST is what a majority.*\nKEPT .*\n.*\nkvorum: nothing was changed: .*--yes.*\n$/m,
+    /^LOST: writes .* that a majority.*\nKEPT: .*\n.*\nkvorum: nothing was changed: .*--yes.*\n$/m,
   );
   const { code, stdout, stderr } = await recover(cluster.directoryOf("n3"), "--force-new-cluster", "--yes");
   assert.equal(code, 0, stderr);
   assert.match(
     stdout,
-    /^n3 is the only voter of the new cluster [0-9a-f]{32}; revisions go on behind \d+\nstart it: /,
+    /^n3 is the only voter of the new cluster [0-9a-f]{32}; revisions continue after \d+\nstart it: /,
   );
   const again = await recover(cluster.directoryOf("n3"), "--force-new-cluster", "--yes");
   assert.equal(again.stderr, "kvorum: n3 is the only voter already: start it, there is nothing to recover\n");

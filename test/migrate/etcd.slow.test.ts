@@ -36,7 +36,7 @@ test("an etcd with TLS, certificates for clients and a password", etcd, async ()
   match(copied.stdout, /^copied 1 keys/, copied.stderr);
   const refused = async (...args: readonly string[]): Promise<string> =>
     (await runKvorum(args)).stderr.replaceAll(/127\.0\.0\.1:\d+|localhost:\d+/g, "HOST");
-  match(await refused(...words, ...certificates), /^kvorum: HOST wants a user .*KVORUM_SOURCE_PASSWORD/);
+  match(await refused(...words, ...certificates), /^kvorum: HOST requires a user .*KVORUM_SOURCE_PASSWORD/);
   match(await refused(...words, "--cacert", cert), /^kvorum: etcd at HOST: .*certificate/);
   match(await refused(...words), /^kvorum: etcd at HOST: self-signed certificate/);
 });

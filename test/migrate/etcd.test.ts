@@ -82,7 +82,7 @@ test("what is no etcd is refused with the reason", async () => {
     [`etcd://127.0.0.1:${await freePort()}`, /^kvorum: etcd at [^ ]+: connect ECONNREFUSED/],
     [`etcd://127.0.0.1:${port}`, /^kvorum: etcd at [^ ]+: /],
     [`etcd://127.0.0.1:${target.port}`, /belongs to the cluster into which its keys would be copied/],
-    ["etcd://127.0.0.1:1/keys", /^kvorum: the source is no URL of an etcd: expected etcd:/],
+    ["etcd://127.0.0.1:1/keys", /^kvorum: the source is not a valid etcd URL: expected etcd:/],
   ];
   for (const [source, reason] of refusals) {
     const { code, stdout, stderr } = await importFrom(source, port);

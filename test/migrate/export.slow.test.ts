@@ -26,7 +26,7 @@ test("Redis loads what kvorum export writes", redis, async () => {
   const again = await exportTo(file, origin.port);
   assert.equal(again.stderr, `kvorum: ${file} exists: choose another name, or replace it with --force\n`);
   const refused = await exportTo(`${file}2`, loaded.port);
-  assert.match(refused.stderr, /^kvorum: the server is no kvorum: a Redis writes its own file/);
+  assert.match(refused.stderr, /^kvorum: the server is not kvorum: to export from Redis, use SAVE/);
   assert.deepEqual(readdirSync(folder.path), ["dump.rdb"]);
 });
 

@@ -69,7 +69,7 @@ test("an import that is interrupted says so in one line", redis, async () => {
   while ((await ours.dbsize()) < 1_000) await new Promise((resolve) => setTimeout(resolve, 5));
   running.process.kill("SIGTERM");
   const { code, stdout, stderr } = await running.ended;
-  const told = "kvorum: interrupted: what was copied stays, and the same command goes on\n";
+  const told = "kvorum: interrupted: the copied keys are kept; run the same command again to continue\n";
   assert.deepEqual([code, stdout, stderr], [1, "", told]);
 });
 
@@ -108,7 +108,7 @@ test("--verify names what differs, and what is there on one side only", redis, a
   ] as const) {
     await ours.set("new", 1);
     const mirrored = await importFrom(from, target.port, "--delete");
-    assert.match(mirrored.stdout, /; 1 removed, which the source has no more/, mirrored.stderr);
+    assert.match(mirrored.stdout, /; 1 removed because they are not in the source/, mirrored.stderr);
     assert.equal(await ours.dbsize(), count);
   }
   for (let i = 0; i < 50; i++) await ours.hset(`h${i}`, "name", "Bob");
@@ -182,7 +182,7 @@ test("a wrong file or server is refused with the cause", redis, async () => {
     [text, /text: Bad data format: this is no RDB file of Redis, at byte 0\n$/],
     [newer, /newer\.rdb: Bad data format: version 99 of the format is newer than 12, which kvorum reads/],
     [join(folder.path, "absent"), /absent: no such file or directory\n$/],
-    [`redis://${address}`, new RegExp(`^kvorum: ${address} wants a password: set KVORUM_SOURCE_PASSWORD`)],
+    [`redis://${address}`, new RegExp(`^kvorum: ${address} requires a password: set KVORUM_SOURCE_PASSWORD`)],
     [`redis://${silentAddress}`, new RegExp(`^kvorum: ${silentAddress} did not answer within 5000 ms\n$`)],
     [`redis://:wrong@${address}`, /refuses this client: WRONGPASS/],
   ];

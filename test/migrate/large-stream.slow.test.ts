@@ -173,7 +173,7 @@ test("a stream is read to an end while consumers work, and never half of one tha
       if (words.startsWith("XRANGE events 100-2"))
         await client.multi().del("events").xadd("events", "*", "a", 1).exec();
     });
-    await assert.rejects(replacing, /begun anew/);
+    await assert.rejects(replacing, /deleted and recreated/);
   } finally {
     await keys.close();
   }

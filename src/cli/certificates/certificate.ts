@@ -16,18 +16,18 @@ export interface Certified {
   readonly key: string;
 }
 
-/** An authority, which signs certificates. */
+/** A certificate authority (CA), with the keys needed to sign certificates. */
 export interface Authority extends Certified {
   readonly privateKey: KeyObject;
   readonly publicKey: KeyObject;
 }
 
 const day = 86_400_000;
-/** What a certificate may be used for. */
+/** Extended key usage OIDs for TLS server and client authentication. */
 const forServers = "1.3.6.1.5.5.7.3.1";
 const forClients = "1.3.6.1.5.5.7.3.2";
 
-/** Makes a new authority. */
+/** Creates a self-signed certificate authority that is valid for `days`. */
 export function makeAuthority(name: string, days: number): Authority {
   const { privateKey, publicKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
   const own = { name, privateKey, publicKey };
@@ -38,7 +38,10 @@ export function makeAuthority(name: string, days: number): Authority {
   return { ...own, certificate: certify(own, own, days, mayOnlySign), key: pemOf(privateKey) };
 }
 
-/** Reads an authority that `makeAuthority` has made under this name; undefined: the texts are something else. */
+/**
+ * Parses a CA that `makeAuthority` created with this name. Returns undefined for any other certificate or
+ * key.
+ */
 export function readAuthority(name: string, certificate: string, key: string): Authority | undefined {
   try {
     const [read, privateKey] = [new X509Certificate(certificate), createPrivateKey(key)];
@@ -52,7 +55,10 @@ export function readAuthority(name: string, certificate: string, key: string): A
   }
 }
 
-/** Makes a certificate for a server or a client. `hosts` are the names and addresses under which a server is reached. */
+/**
+ * Creates a server or client certificate. `hosts` lists the server's host names and IP addresses, and is
+ * empty for a client.
+ */
 export function makeCertificate(
   authority: Authority,
   name: string,
@@ -76,7 +82,7 @@ export function makeCertificate(
   };
 }
 
-/** Writes and signs a certificate of version 3 (RFC 5280). */
+/** Encodes and signs an X.509 v3 certificate (RFC 5280). */
 function certify(
   issuer: Pick<Authority, "name" | "privateKey" | "publicKey">,
   subject: Pick<Authority, "name" | "publicKey">,
@@ -94,7 +100,7 @@ function certify(
     integer(Buffer.concat([Buffer.from([1]), randomBytes(15)])),
     algorithm,
     distinguished(issuer.name),
-    // A machine whose clock is behind takes the certificate as well.
+    // Backdate by one day, so that a machine with a slow clock accepts the certificate.
     sequence(time(new Date(now - day)), time(new Date(now + days * day))),
     distinguished(subject.name),
     subject.publicKey.export({ type: "spki", format: "der" }),
@@ -115,7 +121,7 @@ function distinguished(name: string): Buffer {
   return sequence(set(sequence(objectId("2.5.4.3"), text(name))));
 }
 
-/** A host under which a server is reached: a name, or an IP address by its bytes. */
+/** Encodes a subject alternative name: a DNS name or an IP address. */
 function alternativeName(host: string): Buffer {
   if (host.includes(":")) return der(0x87, bytesOfIpv6(host));
   const isIpv4 = /^\d+(\.\d+){3}$/.test(host);

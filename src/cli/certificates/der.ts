@@ -1,6 +1,7 @@
 /**
- * Writes DER, in which certificates stand: each value has a tag, its length and its bytes. Only what `certificate.ts` needs. A package
- * for this would bring seventeen others to everybody who installs the client.
+ * Encodes one ASN.1 value in DER, the binary format of certificates: tag, length, content. This file covers
+ * only what `certificate.ts` needs, because a library would add seventeen more packages to every installation
+ * of the client.
  */
 export function der(tag: number, ...parts: readonly Uint8Array[]): Buffer {
   const content = Buffer.concat(parts);
@@ -15,17 +16,20 @@ export const octets = (bytes: Uint8Array): Buffer => der(0x04, bytes);
 export const text = (value: string): Buffer => der(0x0c, Buffer.from(value));
 export const yes: Buffer = der(0x01, Buffer.from([255]));
 
-/** A whole number above zero, highest byte first. A zero in front keeps it from being read as negative. */
+/** Encodes a positive big-endian INTEGER. A leading zero byte keeps it from being read as negative. */
 export function integer(bytes: Uint8Array): Buffer {
   return der(0x02, bytes[0]! < 128 ? bytes : Buffer.concat([Buffer.alloc(1), bytes]));
 }
 
-/** Bits, of which the last `unused` do not count. */
+/** Encodes a BIT STRING whose last `unused` bits are padding. */
 export function bits(bytes: Uint8Array, unused: number = 0): Buffer {
   return der(0x03, Buffer.from([unused]), bytes);
 }
 
-/** The name of a kind of value, such as "2.5.29.17": the first two numbers share a byte, the others have seven bits a byte. */
+/**
+ * Encodes an OBJECT IDENTIFIER such as "2.5.29.17". The first two numbers share a byte; the others use seven
+ * bits per byte.
+ */
 export function objectId(dotted: string): Buffer {
   const [first, second, ...rest] = dotted.split(".").map(Number) as [number, number, ...number[]];
   const bytes = rest.flatMap((number) => {
@@ -37,7 +41,7 @@ export function objectId(dotted: string): Buffer {
   return der(0x06, Buffer.from([first * 40 + second, ...bytes]));
 }
 
-/** A moment to the second. Years from 2050 on need another form than those before. */
+/** Encodes a time with second precision: UTCTime before 2050, GeneralizedTime from then on. */
 export function time(date: Date): Buffer {
   const digits = date.toISOString().replace(/[-:T]|\..*/g, "");
   const isShort = date.getUTCFullYear() < 2050;

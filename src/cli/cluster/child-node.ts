@@ -1,15 +1,15 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { textOfLine } from "../logger.ts";
 
-/** How the process of a node has ended. */
+/** How a node's process exited. */
 export interface ChildEnd {
-  /** Undefined if it stopped cleanly. */
+  /** The exit code, signal or spawn error as text. Undefined after a clean exit. */
   readonly problem: string | undefined;
 }
 
 export interface ChildOptions {
   readonly id: string;
-  /** Arguments of the command line, behind "kvorum". */
+  /** The command-line arguments after "kvorum". */
   readonly args: readonly string[];
   readonly environment: NodeJS.ProcessEnv;
   /** Called with each line of the node's output, without the line end. */
@@ -18,8 +18,8 @@ export interface ChildOptions {
 }
 
 /**
- * A node in a process of its own, which ends when this process does. Ctrl-C at the terminal does not reach it, so that the nodes
- * can be stopped one after the other.
+ * A node running in a child process, which exits when this process does. It is detached from the terminal's
+ * Ctrl-C, so that the nodes can be stopped one at a time.
  */
 export class ChildNode {
   readonly id: string;
@@ -52,7 +52,7 @@ export class ChildNode {
     return this.#process.pid ?? 0;
   }
 
-  /** Stops the node, and kills it if that takes longer than `patienceMs`. Resolves when it has ended. */
+  /** Sends SIGTERM, then SIGKILL after `timeoutMs`. Resolves when the process has exited. */
   async stop(patienceMs: number): Promise<ChildEnd> {
     this.#process.kill("SIGTERM");
     const timer = setTimeout(() => this.kill(), patienceMs);

@@ -4,7 +4,7 @@ import { version } from "../../base/version.ts";
 import type { PlannedNode } from "./cluster-plan.ts";
 import { columns } from "./status-text.ts";
 
-/** Ports of one service, one of each node; none if it is not served. */
+/** The ports of each optional service, one per node. A list is empty if the service is disabled. */
 export interface ServicePorts {
   readonly etcd: readonly number[];
   readonly sentinel: readonly number[];
@@ -13,48 +13,51 @@ export interface ServicePorts {
 
 export interface ClusterFacts {
   readonly nodes: readonly (PlannedNode & { readonly pid: number })[];
-  /** Id of the leader; "" if the nodes did not accept the password. */
+  /** The leader's ID, or "" if the nodes rejected the password. */
   readonly leader: string;
-  /** How the user calls this program: "kvorum", "node bin/kvorum.js". */
+  /** The command that invokes this program, such as "kvorum" or "node bin/kvorum.js". */
   readonly program: string;
   readonly hasPassword: boolean;
   readonly ports: ServicePorts;
 }
 
-/** The text that `kvorum cluster` prints once the cluster serves: its nodes, the leader, and commands to try. */
+/**
+ * Returns the text that `kvorum cluster` prints once the cluster is ready: its nodes, the leader, and
+ * commands to try.
+ */
 export function clusterBanner(facts: ClusterFacts, colors: Colors): string {
   const { nodes, leader, ports } = facts;
   const rows = nodes.map(({ id, client, data, pid }) => [
     ...["", id, formatAddress(client), data, String(pid)],
-    id === leader ? "leads" : "",
+    id === leader ? "leader" : "",
   ]);
   const [title, ...lines] = columns([["", "NODE", "CLIENTS", "DATA", "PID", ""], ...rows]);
   const majority = Math.floor(nodes.length / 2) + 1;
   return `
-${colors.bold(`kvorum ${version}`)}: ${nodes.length === 1 ? "a cluster of one node serves" : `${nodes.length} nodes serve as one store`}
+${colors.bold(`kvorum ${version}`)}: ${nodes.length === 1 ? "a single-node cluster is ready" : `a cluster of ${nodes.length} nodes is ready`}
 
 ${colors.dim(title!.trimEnd())}
 ${lines.map((line, i) => (nodes[i]!.id === leader ? colors.bold(line) : line.trimEnd())).join("\n")}
 
-Each node serves every client. A write is on ${disksText(majority)} before it is answered.${servicesText(ports)}
+Clients can connect to any node. A write is on ${disksText(majority)} before it is acknowledged.${servicesText(ports)}
 
 Try next:
 ${trialLines(facts).join("\n")}
 
-Ctrl-C stops all of them; the data stays.
+Ctrl-C stops all nodes and keeps the data.
 `;
 }
 
 function servicesText({ etcd, sentinel, http }: ServicePorts): string {
   const services = [
-    ["Clients of etcd find it", etcd],
-    ["Clients of Sentinel find it", sentinel],
-    ["Monitoring finds /metrics, /healthz and /readyz", http],
+    ["The etcd API is", etcd],
+    ["The Sentinel API is", sentinel],
+    ["/metrics, /healthz and /readyz are", http],
   ] as const;
   const lines = services.map(([who, ports]) =>
     ports.length === 0 ? "" : `\n${who} at ${portsText(ports)}.`,
   );
-  const page = http.length === 0 ? "" : `\nSee how it lives: http://127.0.0.1:${http[0]}`;
+  const page = http.length === 0 ? "" : `\nDashboard: http://127.0.0.1:${http[0]}`;
   return `${lines.join("")}${page}`;
 }
 
@@ -66,7 +69,9 @@ function disksText(majority: number): string {
   return majority === 1 ? "the disk" : `${majority} disks`;
 }
 
-/** Commands to try. The last one kills the leader, to show that the others go on. */
+/**
+ * Returns example commands. With three or more nodes, the last one kills the leader to demonstrate failover.
+ */
 function trialLines({ nodes, leader, program, hasPassword }: ClusterFacts): string[] {
   const password = hasPassword ? " --askpass" : "";
   const [first, last] = [nodes[0]!.client, nodes.at(-1)!.client];
@@ -77,7 +82,7 @@ function trialLines({ nodes, leader, program, hasPassword }: ClusterFacts): stri
     [own, ""],
     nodes.length < 3 || leading === undefined
       ? [`${program} status -c ${formatAddress(first)}`, ""]
-      : [`kill -9 ${leading.pid}`, `# ${leader}, which leads: the others go on`],
+      : [`kill -9 ${leading.pid}`, `# ${leader}, the leader: the others take over`],
   ];
   const width = Math.max(...lines.map(([command]) => command.length));
   return lines.map(([command, remark]) => `  ${command.padEnd(width)}  ${remark}`.trimEnd());

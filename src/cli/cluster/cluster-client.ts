@@ -8,19 +8,25 @@ import { inWords, noServer } from "../refusals.ts";
 import type { Target } from "../target.ts";
 
 export interface ClientOptions {
-  /** Limit for one operation with all its retries; 0: none. */
+  /** The timeout for one operation including its retries, or 0 for none. */
   readonly timeoutMs: number;
-  /** A server that owes an answer and is silent for longer is given up; two seconds by default. */
+  /**
+   * How long a server may stay silent while a reply is pending before the connection is dropped. Defaults to
+   * two seconds.
+   */
   readonly silenceMs?: number;
-  /** The client connects only when an operation needs it. */
+  /** Whether to defer connecting until the first operation. */
   readonly isLazy?: boolean;
-  /** Which member gets the reads. */
+  /** Which member serves reads. */
   readonly readFrom?: ReadPolicy;
 }
 
 const connectMs = 5_000;
 
-/** A client of the cluster to which the target's servers belong. It connects in the background, without reporting failures. */
+/**
+ * Creates a client for the cluster that the target's servers belong to. It connects in the background and
+ * does not report connection failures.
+ */
 export function clusterClient(target: Target, options: ClientOptions): KvClient {
   const { timeoutMs, silenceMs, isLazy = false, readFrom } = options;
   const { username, password, db, tls } = target;
@@ -47,32 +53,37 @@ export async function openClient(target: Target, options: ClientOptions): Promis
   client.on("connect", () => {
     isConnected = true;
   });
-  // The failures of the single servers say more than this error.
+  // Ignore this error: the per-server failures are more specific.
   await client.connect().catch(() => {});
   if (isConnected) return client;
   client.destroy();
   throw noServer([...failures.values()]);
 }
 
-/** Collects the reason for each address that could not be connected to. Errors of operations say less. */
+/**
+ * Returns a live map of connection errors by address. They are more specific than the errors of operations.
+ */
 export function failuresOf(client: KvClient, { db }: Target): ReadonlyMap<string, ConnectionError> {
   const failures = new Map<string, ConnectionError>();
   client.on("unreachable", ({ address, error }) => failures.set(address, inWords(error, address, db)));
   return failures;
 }
 
-/** Sends one command to the right member, again if necessary. Resolves with the server's reply, which may be an error. */
+/**
+ * Sends one command to the appropriate member, retrying if necessary. Resolves with the server's reply, which
+ * may be an error.
+ */
 export function callCluster(client: KvClient, words: readonly RequestArgument[]): Promise<Reply> {
   return client.send(words, { as: "bytes" }).catch(answered);
 }
 
-/** Turns an error that the server has answered back into a reply. Throws any other error again. */
+/** Converts an error that came from the server back into an error reply. Rethrows any other error. */
 export function answered(error: unknown): ReplyError {
   if (error instanceof KvClientError && isAnswer(error)) return new ReplyError(error.message);
   throw error;
 }
 
-/** Whether the server has answered this error. Its message begins with the code then; those of the client itself do not. */
+/** Whether the error is a server reply. Only those have a message that starts with the error code. */
 function isAnswer({ code, message }: KvClientError): boolean {
   return message === code || message.startsWith(`${code} `);
 }

@@ -8,7 +8,7 @@ import { decodeAbout, peerPortFor } from "../../peers/about.ts";
 import { systemDisk } from "../../platform/disk/disk-system.ts";
 import { ownCommand } from "../print/banner.ts";
 
-/** A node of `kvorum cluster`. */
+/** A node that `kvorum cluster` will start. */
 export interface PlannedNode {
   readonly id: string;
   readonly client: Address;
@@ -25,9 +25,9 @@ export interface ClusterPlan {
 
 export interface ClusterWishes {
   readonly directory: string;
-  /** Undefined: as many as the directory holds, three in an empty one. */
+  /** The number of nodes. Defaults to the number found in the directory, or 3 if it is empty. */
   readonly nodes: number | undefined;
-  /** Undefined: the ports of the directory, 6379 in an empty one. */
+  /** The first node's client port. Defaults to the port recorded in the directory, or 6379 if it is empty. */
   readonly basePort: number | undefined;
 }
 
@@ -35,8 +35,8 @@ const usualNodes = 3;
 export const usualPort = 6379;
 
 /**
- * The nodes to start for a directory: the founders of the cluster whose data it holds, or new ones if it is empty. Throws
- * KvorumError if the directory does not fit the options.
+ * Determines which nodes to start: the initial members of the cluster stored in the directory, or new nodes
+ * if it is empty. Throws `KvorumError` if the directory conflicts with the options.
  */
 export async function planCluster(wishes: ClusterWishes): Promise<ClusterPlan> {
   const found = await nodesIn(wishes.directory);
@@ -49,7 +49,7 @@ export async function planCluster(wishes: ClusterWishes): Promise<ClusterPlan> {
   return { nodes, others, isNew: false };
 }
 
-/** The value of --cluster for the nodes. */
+/** Returns the value of the --cluster flag for the planned nodes. */
 export function listOf({ nodes }: ClusterPlan): string {
   return nodes.map(({ id, peer }) => `${id}=${formatAddress(peer)}`).join(",");
 }
@@ -97,7 +97,7 @@ function foundersOf(
   const own = `${ownCommand(process.argv[1], process.cwd())} start`;
   throw new KvorumError(
     "ERR",
-    `${join(directory, name)} holds a node that began alone: run it with \`${own}${name === "n1" ? "" : ` --id ${name}`}\`, or choose another --dir for the cluster`,
+    `${join(directory, name)} holds a standalone node: run it with \`${own}${name === "n1" ? "" : ` --id ${name}`}\`, or choose another --dir for the cluster`,
   );
 }
 
@@ -114,12 +114,12 @@ function refuseOthers({ directory, nodes, basePort }: ClusterWishes, found: read
   if (nodes !== undefined && nodes !== found.length)
     throw new KvorumError(
       "ERR",
-      `${holds}, not of ${nodes}: leave --nodes away, or choose another --dir; kvorum start --join adds a node`,
+      `${holds}, not ${nodes}: omit --nodes, or choose another --dir; kvorum start --join adds a node`,
     );
   const port = found[0]!.client.port;
   if (basePort !== undefined && basePort !== port)
     throw new KvorumError(
       "ERR",
-      `${holds}, at ports from ${port} on: leave --base-port away, or choose another --dir`,
+      `${holds}, with base port ${port}: omit --base-port, or choose another --dir`,
     );
 }

@@ -6,7 +6,7 @@ import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import { dial, type Line } from "../shell/line.ts";
 import type { Target } from "../target.ts";
 
-/** How far a member is behind its leader's log. */
+/** A member's replication lag relative to the leader's log. */
 export interface MemberLag {
   readonly entries: number;
   readonly bytes: number;
@@ -36,9 +36,12 @@ export interface MemberStatus {
   readonly address: string;
   /** The member was announced with `kvorum member add` and has never joined. */
   readonly isAwaited: boolean;
-  /** How far the member is behind, as the leader sees it. Absent for the leader itself, and while there is none. */
+  /**
+   * The replication lag as reported by the leader. Absent for the leader itself, and while there is no
+   * leader.
+   */
   readonly lag?: MemberLag;
-  /** Ms since the leader last heard from the member. */
+  /** Milliseconds since the leader last heard from the member. */
   readonly heardMs?: number;
   /** Whether the leader, or failing that the first node that answered, has a connection to the member. Absent for older releases. */
   readonly isConnected?: boolean;
@@ -50,10 +53,10 @@ export interface MemberStatus {
 }
 
 export interface ClusterStatus {
-  /** Empty while no leader is known. */
+  /** The leader's ID. Empty while no leader is known. */
   readonly leader: string;
   readonly term: number;
-  /** W: voters that must hold a write before it is answered. */
+  /** The write quorum W: the number of voters that must store a write before it is acknowledged. */
   readonly writeQuorum: number;
   readonly members: readonly MemberStatus[];
 }
@@ -69,7 +72,7 @@ interface Answer extends NodeReport {
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** Limit for the answer of each member. A reachable one answers at once. */
+/** The timeout for each member's status reply. It is short because a reachable member replies immediately. */
 const memberMs = 1_500;
 const firstMs = 5_000;
 
@@ -82,7 +85,7 @@ export async function clusterStatus(target: Target): Promise<ClusterStatus> {
   try {
     const first = answerTo(await line.call(status), line.address);
     const survey = new Survey(line, first);
-    // Behind NAT only the addresses that were given may lead to a member.
+    // With NAT, a member may be reachable only at an address that the user supplied.
     await Promise.all(target.addresses.map((address) => survey.askAt(formatAddress(address))));
     return await survey.result();
   } finally {
@@ -92,16 +95,16 @@ export async function clusterStatus(target: Target): Promise<ClusterStatus> {
 
 const status = ["KVORUM", "STATUS"];
 
-/** Asks each member once, and collects the answers. */
+/** Queries each member once and collects the status replies. */
 class Survey {
   readonly #client: KvClient;
   readonly #failures: ReadonlyMap<string, Error>;
   readonly #first: Answer;
-  /** Answers by the id of the member. */
+  /** Status replies by member ID. */
   readonly #known: Map<string, Answer>;
   /** The address at which each member answered, by its id. */
   readonly #addresses: Map<string, string>;
-  /** Questions by address, so that no address is asked twice. */
+  /** Queries by address, so that no address is queried twice. */
   readonly #asked = new Map<string, Promise<Answer | string>>();
 
   constructor({ client, failures, address }: Line, first: Answer) {
@@ -127,7 +130,8 @@ class Survey {
     }
     const { term, writeQuorum } = answer;
     return {
-      // A node without a member list is either in memory, and leads itself, or has not found its cluster yet.
+      // A node without a member list is either an in-memory node, which is its own leader, or has not joined
+      // its cluster yet.
       leader: answer.leader || (answer.members.length === 0 && answer.state === "ok" ? answer.id : ""),
       term,
       writeQuorum,
@@ -161,7 +165,7 @@ class Survey {
     };
   }
 
-  /** The answer of the node at an address, or why there is none. */
+  /** Resolves with the status of the node at an address, or with an error message. */
   askAt(node: string): Promise<Answer | string> {
     const asked = this.#asked.get(node) ?? this.#ask(node);
     this.#asked.set(node, asked);

@@ -32,7 +32,7 @@ function said(leader: string, others: Partial<MemberStatus>): string {
 
 test("voters that only this command cannot reach are no reason to say that no write is possible", () => {
   const heard = said("n1", { lag, heardMs: 40 });
-  assert.match(heard, /no answer; the leader hears it/);
+  assert.match(heard, /no answer; still connected to the leader/);
   assert.doesNotMatch(heard, /no write/);
   const behindNat = said("n2", {});
   assert.match(behindNat, /WARNING The state of n2 and n3 is unknown\. .* may still have a connection\.\n$/);
@@ -48,7 +48,7 @@ test("voters that the leader does not hear either, or that leave nobody to lead,
 test("a voter whose connection has just closed is down, although the leader heard it a moment ago", () => {
   const text = said("n1", { lag, heardMs: 40, isConnected: false });
   assert.match(text, /1 of 3 voters is available/);
-  assert.doesNotMatch(text, /without any|the leader hears it/);
+  assert.doesNotMatch(text, /tolerates the loss of any|still connected to the leader/);
 });
 
 test("a leader that its follower has lost is no leader", () => {

@@ -2,7 +2,7 @@ import type { Colors } from "picocolors/types.js";
 import { assessHealth, countVoters, type Health, type MemberHealth } from "../../base/health.ts";
 import type { ClusterStatus, MemberStatus } from "./cluster-status.ts";
 
-/** The status of a cluster for people: a line for each member, then sentences about N, W and R, then its problems. */
+/** Formats the cluster status for humans: one row per member, a summary of the quorums, and any problems. */
 export function statusText(cluster: ClusterStatus, colors: Colors): string {
   const rows = cluster.members.map((member) => rowOf(member, cluster));
   const table = columns([titles, ...rows]);
@@ -79,20 +79,23 @@ function rowOf(member: MemberStatus, { leader }: ClusterStatus): string[] {
   ];
 }
 
-/** Why there is no report of a member. This command may fail to reach a member that the leader hears. */
+/**
+ * Explains why a member sent no report. The member may be unreachable from here but still connected to the
+ * leader.
+ */
 function problemOf(member: MemberStatus): string {
   const { problem = "" } = member;
-  return isHeard(member) ? `${problem}; the leader hears it` : problem;
+  return isHeard(member) ? `${problem}; still connected to the leader` : problem;
 }
 
 function isHeard({ heardMs, isConnected, report }: MemberStatus): boolean {
   return heardMs !== undefined && heardMs <= silentMsMax && (report !== undefined || isConnected !== false);
 }
 
-/** A member is taken for lost after this silence. Members send something every half second. */
+/** A member counts as down after this much silence. Members send a message every half second. */
 const silentMsMax = 1_000;
 
-/** "0", "12 entries, 3.4 KiB, 120 ms" */
+/** Formats a replication lag, such as "0" or "12 entries, 3.4 KiB, 120 ms". */
 export function lagText({ entries, bytes, ms }: NonNullable<MemberStatus["lag"]>): string {
   if (entries === 0) return "0";
   const time = ms < 10_000 ? `${ms} ms` : `${Math.round(ms / 1000)} s`;
@@ -120,12 +123,13 @@ export function columns(rows: readonly (readonly string[])[]): string[] {
 function sentences(cluster: ClusterStatus, health: Health): string[] {
   const { leader, members, writeQuorum } = cluster;
   const { voters, majority, spare } = countVoters(memberHealthOf(cluster), writeQuorum);
-  const tolerance = spare === 0 ? "; no voter may be lost" : `; goes on without any ${spare} of them`;
+  const tolerance =
+    spare === 0 ? "; tolerates no voter failure" : `; tolerates the loss of any ${spare} of them`;
   const learners = members.length - voters;
   return [
-    leader === "" ? "No leader is known: writes wait, stale reads are answered." : `${leader} leads.`,
+    leader === "" ? "No leader is known: writes wait, stale reads are served." : `${leader} is the leader.`,
     voters === 1
-      ? `One voter${learners > 0 ? `, ${learners} ${learners === 1 ? "replica" : "replicas"} that it never waits for` : ""}: what it acknowledged is ${whereFor(members)}.`
+      ? `One voter${learners > 0 ? `, ${learners} ${learners === 1 ? "replica" : "replicas"} (asynchronous)` : ""}: acknowledged writes are ${whereFor(members)}.`
       : `Strong: W ${writeQuorum} + R ${majority} > N ${voters}, so a read sees every acknowledged write${health.severity === "ok" ? tolerance : ""}.`,
   ];
 }
@@ -133,6 +137,6 @@ function sentences(cluster: ClusterStatus, health: Health): string[] {
 /** Where the acknowledged writes of a single voter are stored. */
 function whereFor(members: readonly MemberStatus[]): string {
   const { report } = members.find(({ kind }) => kind === "voter")!;
-  if (report?.fsync === "never") return "in its memory alone, and goes with it";
-  return report?.fsync === "interval" ? "on its disk alone, within a second" : "on its disk alone for sure";
+  if (report?.fsync === "never") return "only in its memory, and are lost when it stops";
+  return report?.fsync === "interval" ? "on its disk within a second" : "guaranteed to be on its disk only";
 }

@@ -13,10 +13,10 @@ import { addServerOptions, targetOf } from "../target.ts";
 
 export function addBackupCommand(program: Command): void {
   addServerOptions(program.command("backup <file>"))
-    .description("Write the state of a running node into a file, and check it from end to end")
-    .option("--force", "replace the file where there is one")
+    .description("Back up a running node to a file, and verify the file")
+    .option("--force", "overwrite the file if it exists")
     .option("--stale", "also back up a node that cannot confirm that its data is current")
-    .option("--json", "print what the backup holds as JSON")
+    .option("--json", "print a summary of the backup as JSON")
     .addHelpText("after", "\nExample:\n  kvorum backup monday.kvorum -c 127.0.0.1:6379")
     .action((file: string, options: Record<string, unknown>) => backup(file, options));
 }
@@ -29,7 +29,7 @@ async function backup(file: string, options: Readonly<Record<string, unknown>>):
   const interruption = new Interruption(() => line.destroy("interrupted: nothing was left behind"));
   try {
     const fill = async (out: DiskFile): Promise<void> => {
-      const note = progressNote(`${line.address} takes a snapshot`);
+      const note = progressNote(`${line.address} is taking a snapshot`);
       const bar = await progressBar("reading");
       const events = { begun: note.stop, progress: bar.update };
       await download(line, out, options.stale === true, events).finally(() => {

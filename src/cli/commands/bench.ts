@@ -13,17 +13,22 @@ type Options = Readonly<Record<string, unknown>>;
 
 export function addBenchCommand(program: Command): void {
   addTargetOptions(program.command("bench"))
-    .description("Put load on a cluster, and show throughput and latency")
+    .description("Benchmark a cluster's throughput and latency")
     .addOption(
-      new Option("--command <KIND>", "what callers do; mixed: one set to four gets")
+      new Option("--command <KIND>", "workload; mixed is one set per four gets")
         .choices(loadKinds)
         .default("set"),
     )
-    .addOption(new Option("--callers <NUMBER>", "callers that wait for an answer each").default("50", "50"))
-    .addOption(new Option("--seconds <NUMBER>", "how long, after a short warm-up").default("5", "5"))
+    .addOption(
+      new Option("--callers <NUMBER>", "concurrent callers, each with one request in flight").default(
+        "50",
+        "50",
+      ),
+    )
+    .addOption(new Option("--seconds <NUMBER>", "duration, after a short warm-up").default("5", "5"))
     .addOption(new Option("--value-bytes <NUMBER>", "size of the values").default("64", "64"))
     .addOption(
-      new Option("--keys <NUMBER>", "how many keys; they are deleted at the end").default("1000", "1000"),
+      new Option("--keys <NUMBER>", "number of keys; they are deleted afterwards").default("1000", "1000"),
     )
     .option("--json", "print as JSON")
     .addHelpText("after", help)
@@ -31,14 +36,13 @@ export function addBenchCommand(program: Command): void {
 }
 
 const help = `
-All callers share this process and its client, which numbers writes and sends them again if necessary. To find out
-how fast a server can be, run several processes.
+All callers share this process and its client, which numbers writes so that it can retry them safely. To measure a server's peak throughput, run several processes.
 
 Examples:
   kvorum bench
   kvorum bench -c 127.0.0.1:6379,127.0.0.1:6380 --command mixed --callers 200 --seconds 30`;
 
-/** An operation that takes longer counts as an error. */
+/** The timeout per operation. A slower operation counts as an error. */
 const operationMs = 30_000;
 
 async function bench(options: Options): Promise<void> {
@@ -81,7 +85,7 @@ function textOf(load: LoadOptions, { seconds, operations, perSecond, latencyMs }
   const { p50, p99, p999, max } = latencyMs;
   return [
     `${kind}, ${callers} callers, values of ${valueBytes} bytes, ${seconds.toFixed(1)} s`,
-    `  ${count(perSecond)} operations a second (${count(operations)} in all)`,
+    `  ${count(perSecond)} operations per second (${count(operations)} in total)`,
     `  p50 ${ms(p50)}   p99 ${ms(p99)}   p99.9 ${ms(p999)}   max ${ms(max)}`,
     "",
   ].join("\n");

@@ -21,32 +21,32 @@ interface CertOptions {
   readonly renew?: true;
 }
 
-/** Members know each other by this name in their certificate. */
+/** The common name by which members recognize each other's certificates. */
 const memberName = "kvorum node";
 const authorityName = "kvorum authority";
 const usualHosts = "localhost,127.0.0.1,::1";
-/** Far more than a certificate with all its hosts has. */
+/** The size limit for a PEM file, far above that of a certificate with many hosts. */
 const pemBytesMax = 1_048_576;
 
 export function addCertCommand(program: Command): void {
   program
     .command("cert <directory>")
-    .description("Make certificates for TLS: an authority, one for all nodes, and one for a user")
+    .description("Create TLS certificates: a CA, one shared by all nodes, and one for a user")
     .option(
       "--host <HOSTS>",
       `names and addresses of the nodes, separated by commas (default: ${usualHosts})`,
     )
-    .option("--user <NAME>", 'the user whom the client\'s certificate names (default: "default")')
-    .option("--days <NUMBER>", "how long they are good; the authority is for ten years", "365")
-    .option("--renew", "replace the certificate of the nodes, or with --user that of a user")
+    .option("--user <NAME>", 'the user named in the client certificate (default: "default")')
+    .option("--days <NUMBER>", "validity period; the CA is valid for ten years", "365")
+    .option("--renew", "replace the node certificate or, with --user, a user's certificate")
     .addHelpText(
       "after",
       `
-For tests and small clusters: keep ca.key in a safe place, or have your own authority sign.
+For tests and small clusters: keep ca.key in a safe place, or use your own CA.
 
 Examples:
   kvorum cert ./certificates --host db1.example,db2.example,10.0.0.7
-  kvorum cert ./certificates --user shop    one more user, by the same authority
+  kvorum cert ./certificates --user shop    another user, signed by the same CA
   kvorum cert ./certificates --renew        a new node.crt for the same hosts`,
     )
     .action(makeCertificates);
@@ -60,7 +60,7 @@ async function makeCertificates(directory: string, options: CertOptions): Promis
       `--days: expected a number from 1 to ${limits.certificateDaysMax}, got "${written}"`,
     );
   if (user === memberName)
-    throw new UsageError(`--user: "${user}" is the name of members; choose another one`);
+    throw new UsageError(`--user: "${user}" is reserved for cluster members; choose another one`);
   if (!renew) await systemDisk.makeDirectory(directory);
   if (renew || (await hasAny(directory, "ca", "node", "client"))) {
     await write(process.stdout, await makeOneMore(directory, options, days));
@@ -73,7 +73,10 @@ async function makeCertificates(directory: string, options: CertOptions): Promis
   await write(process.stdout, explanation(directory));
 }
 
-/** Has the authority of a directory sign the certificate of a user, or a new one for the nodes. Returns what to print. */
+/**
+ * Issues a user certificate, or renews the node certificate, with the directory's existing CA. Returns the
+ * text to print.
+ */
 async function makeOneMore(
   directory: string,
   { host, user, renew }: CertOptions,
@@ -86,14 +89,14 @@ async function makeOneMore(
     );
   if (user !== undefined && host !== undefined)
     throw new UsageError(
-      "--host is for the certificate of the nodes, --user for a user's: make one at a time",
+      "--host is for the node certificate and --user for a user certificate: create one at a time",
     );
   const read = (file: string): string => systemFiles.readText(join(directory, file), pemBytesMax);
   const authority = readAuthority(authorityName, read("ca.crt"), read("ca.key"));
   if (authority === undefined)
     throw new KvorumError(
       "ERR",
-      `ca.crt and ca.key in ${directory} are no authority that this command has made: have your own authority sign`,
+      `ca.crt and ca.key in ${directory} were not created by this command: issue the certificate with your own CA`,
     );
   const name = user === undefined ? "node" : `client-${encodeURIComponent(user)}`;
   const base = join(directory, name);
@@ -103,11 +106,11 @@ async function makeOneMore(
   save(base, makeCertificate(authority, user ?? memberName, hosts, days));
   const { validTo } = new X509Certificate(authority.certificate);
   const isOutlived = Date.parse(validTo) < Date.now() + days * 86_400_000;
-  const warning = isOutlived ? `It is good only as long as its authority, until ${validTo}.\n` : "";
-  return `Made ${base}.crt and ${base}.key, for ${user ?? hosts.join(", ")}.\n${warning}`;
+  const warning = isOutlived ? `It is valid only until its CA expires on ${validTo}.\n` : "";
+  return `Created ${base}.crt and ${base}.key, for ${user ?? hosts.join(", ")}.\n${warning}`;
 }
 
-/** The hosts of a certificate, as --host takes them. */
+/** Returns a certificate's subject alternative names in the format of --host. */
 function hostsOf(certificate: string): string {
   return (new X509Certificate(certificate).subjectAltName ?? usualHosts).replace(/DNS:|IP Address:/g, "");
 }
@@ -122,7 +125,7 @@ async function hasAny(directory: string, ...names: readonly string[]): Promise<b
   return names.some((name) => files.includes(`${name}.crt`) || files.includes(`${name}.key`));
 }
 
-/** `base` is the path without the ending. */
+/** Writes `base`.crt and `base`.key, readable only by the owner. */
 function save(base: string, { certificate, key }: Certified): void {
   systemFiles.writePrivate(`${base}.crt`, certificate);
   systemFiles.writePrivate(`${base}.key`, key);
@@ -130,7 +133,7 @@ function save(base: string, { certificate, key }: Certified): void {
 
 function explanation(directory: string): string {
   const at = (name: string): string => join(directory, name);
-  return `Made in ${directory}: ca, node and client, each with .crt and .key.
+  return `Created in ${directory}: ca, node and client, each with .crt and .key.
 
 Start each node with
   --tls-cert-file ${at("node.crt")} --tls-key-file ${at("node.key")} --tls-ca-cert-file ${at("ca.crt")}

@@ -16,8 +16,8 @@ import { progressBar } from "../print/progress.ts";
 export function addCheckCommand(program: Command): void {
   program
     .command("check <directory>")
-    .description("Read a data directory and say what is whole, torn or corrupt; changes nothing")
-    .option("--repair", "cut an unfinished write at the end of the log, as a start does, and nothing else")
+    .description("Check a data directory for torn writes and corruption, without changing it")
+    .option("--repair", "only truncate a torn write at the end of the log, as startup does")
     .option("--json", "print as JSON")
     .addHelpText("after", "\nExample:\n  kvorum check ./kvorum-data/n1")
     .action(check);
@@ -28,7 +28,10 @@ interface CheckCommandOptions {
   readonly json?: true;
 }
 
-/** Checks a data directory. Refuses one that a node uses, since files that are being written cannot be judged. */
+/**
+ * Checks a data directory. Rejects one that a running node uses, because files that are being written cannot
+ * be checked reliably.
+ */
 async function check(directory: string, options: CheckCommandOptions): Promise<void> {
   const isRepair = options.repair === true;
   const report = await withDirectory(directory, isRepair, async () => {
@@ -68,7 +71,7 @@ function asJson(directory: string, { files, state }: DirectoryReport): unknown {
   return { directory, state, files };
 }
 
-/** One line for each file, then one for the directory. */
+/** Formats the report: one line per file, then a summary of the directory. */
 function tableOf(directory: string, report: DirectoryReport): string {
   const { files } = report;
   const width = Math.max(...files.map(({ file }) => file.length));
@@ -100,11 +103,11 @@ function summaryOf({ files, state }: DirectoryReport): string {
     case "whole":
       return "whole";
     case "torn":
-      return "whole up to an unfinished write, which was never acknowledged; the next start cuts it";
+      return "whole up to an unfinished write, which was never acknowledged; the next start truncates it";
     case "foreign":
-      return "files of another cluster are in it: take them out, or restore a backup";
+      return "contains files of another cluster: remove them, or restore a backup";
     case "newer":
-      return "a newer kvorum wrote it: use that one";
+      return "a newer kvorum wrote it: use that version";
     case "corrupt":
       if (count === 1 && files.some(isOutvotedMark))
         return "its data differs from the majority's: start the member, and it repairs itself from the leader";

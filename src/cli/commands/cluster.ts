@@ -29,10 +29,10 @@ export function addClusterCommand(program: Command): void {
     .command("cluster")
     .description("Run a cluster of several nodes on this machine, until Ctrl-C")
     .addOption(
-      new Option("--nodes <COUNT>", "how many nodes (default: 3, or as many as the directory holds)"),
+      new Option("--nodes <COUNT>", "number of nodes (default: 3, or the number found in the directory)"),
     )
     .addOption(
-      new Option("--dir <DIR>", "where their data goes, a folder each").default(
+      new Option("--dir <DIR>", "data directory, with one subdirectory per node").default(
         "./kvorum-data",
         "./kvorum-data",
       ),
@@ -40,38 +40,37 @@ export function addClusterCommand(program: Command): void {
     .addOption(
       new Option(
         "--base-port <PORT>",
-        "clients' port of the first node; the others are behind it (default: 6379)",
+        "client port of the first node; the others use the next ports (default: 6379)",
       ),
     )
     .addOption(
       new Option(
         "--etcd-port <PORT>",
-        "port for clients of etcd at the first node, the others are behind it; 0: none (default: 2379 where clients have 6379)",
+        "etcd port of the first node; the others use the next ports; 0 disables it (default: 2379 if the base port is 6379)",
       ),
     )
     .addOption(
       new Option(
         "--sentinel-port <PORT>",
-        "port for clients of Sentinel at the first node, the others are behind it; 0: none (default: 26379 where clients have 6379)",
+        "Sentinel port of the first node; the others use the next ports; 0 disables it (default: 26379 if the base port is 6379)",
       ),
     )
     .addOption(
       new Option(
         "--http-port <PORT>",
-        "port for monitoring at the first node, the others are behind it; 0: none (default: 8379 where clients have 6379)",
+        "dashboard and metrics port of the first node; the others use the next ports; 0 disables it (default: 8379 if the base port is 6379)",
       ),
     )
     .option(
       "--reset-default-user",
-      "give the user default all permissions and the password of KVORUM_REQUIREPASS again",
+      "reset the default user to all permissions and the password in KVORUM_REQUIREPASS",
     )
     .addHelpText("after", help)
     .action(runCluster);
 }
 
 const help = `
-KVORUM_… variables, such as KVORUM_REQUIREPASS and KVORUM_MAXMEMORY, apply to all nodes. A node that ends is
-reported and not started again.
+KVORUM_… variables, such as KVORUM_REQUIREPASS and KVORUM_MAXMEMORY, apply to all nodes. A node that exits is reported but not restarted.
 
 Examples:
   kvorum cluster
@@ -87,15 +86,15 @@ interface ClusterOptions {
   readonly resetDefaultUser?: true;
 }
 
-/** A node that takes longer to stop is killed. No acknowledged write is lost by that. */
+/** A node that takes longer than this to stop is killed. That loses no acknowledged write. */
 const stopMsMax = 20_000;
 const lookEveryMs = 200;
-/** How long to wait for the name of the leader before the nodes are stopped. */
+/** How long shutdown waits to learn which node is the leader. */
 const leaderMsMax = 1_000;
 const nodesMax = 9;
 /** Earlier releases expect the peer port 10000 above the client port. With this limit that holds for the last of nine nodes. */
 const basePortMax = 55_527;
-/** What the nodes serve beside clients of Redis, at one port each, from the usual one on. */
+/** The optional services. Each node gets one port per service, counting up from the default port. */
 const services = {
   etcd: { flag: "--etcd-port", setting: "--etcd-listen", usual: 2379 },
   sentinel: { flag: "--sentinel-port", setting: "--sentinel-listen", usual: 26379 },
@@ -148,8 +147,8 @@ async function refuseIfInUse(address: Address, flag: string): Promise<void> {
 }
 
 /**
- * The ports at which the nodes serve clients of etcd or Sentinel, or monitoring; none if they do not. If nobody asked for them and another
- * program has them, such as a real etcd, the cluster does without.
+ * Returns one port per node for an optional service, or none if it is disabled. If the default ports are
+ * taken, for example by a real etcd, the service is disabled instead of failing the start.
  */
 async function portsFor(
   service: keyof typeof services,
@@ -209,7 +208,7 @@ class RunningCluster {
   async untilEnd(): Promise<void> {
     await Promise.all(this.#children.map(({ ended }) => ended));
     if (!this.#isStopping)
-      throw new KvorumError("ERR", "all nodes have ended by themselves: see their messages above");
+      throw new KvorumError("ERR", "all nodes exited unexpectedly: see their messages above");
     if (this.#hasFailed) throw new ReportedError("a node did not stop cleanly");
     this.#say("all nodes have stopped");
   }
@@ -235,7 +234,10 @@ class RunningCluster {
     });
   }
 
-  /** The environment of the nodes: this process' own, without the settings that must differ between nodes. */
+  /**
+   * Returns the nodes' environment: that of this process, without the settings that must differ between
+   * nodes.
+   */
   #environment(): NodeJS.ProcessEnv {
     const own = [
       "KVORUM_ETCD_LISTEN",
@@ -256,7 +258,10 @@ class RunningCluster {
     return secret === undefined ? environment : { ...environment, KVORUM_CLUSTER_SECRET: secret };
   }
 
-  /** The secret of the members, kept in the directory. A new cluster gets one if its clients need a password. */
+  /**
+   * Returns the cluster secret stored in the directory. Generates one for a new cluster that requires a
+   * client password.
+   */
   #secret(): string | undefined {
     const path = join(this.#directory, "cluster-secret");
     try {
@@ -302,13 +307,13 @@ class RunningCluster {
     }
     const command = `${ownCommand()} start --id ${id} --listen ${formatAddress(client)} --data ${data}`;
     this.#say(
-      `${id} has ended (${problem ?? "exit code 0"}): the others go on; start it again with: ${command}`,
+      `${id} exited (${problem ?? "exit code 0"}): the others keep running; start it again with: ${command}`,
     );
   }
 
   /**
-   * Stops one node after the other, the leader as the last but one: as long as there is a majority, accepted commands are
-   * answered.
+   * Stops the nodes one at a time, with the leader second to last, so that accepted commands get a reply for
+   * as long as there is a majority.
    */
   async #stop(signal: string): Promise<void> {
     if (this.#isStopping) {
@@ -316,7 +321,7 @@ class RunningCluster {
       process.exit(exitCodes.failed);
     }
     this.#isStopping = true;
-    this.#say(`${signal}: stopping one node after the other; a second signal ends all at once`);
+    this.#say(`${signal}: stopping the nodes one at a time; a second signal kills them all`);
     const leader = await this.#leader();
     const alive = this.#children.filter(({ hasEnded }) => !hasEnded);
     const followers = alive.filter(({ id }) => id !== leader);

@@ -5,15 +5,18 @@ import type { ConfigReading } from "../../node/config.ts";
 import { ConfigError } from "../../node/config-error.ts";
 import { colorsFor, write } from "../print/output.ts";
 
-/** `addOptions` adds a flag for each setting, if the command line names this command. */
+/**
+ * Registers `kvorum config`. `addOptions` adds a flag for each setting, but only when this command is being
+ * run.
+ */
 export function addConfigCommand(program: Command, addOptions: (command: Command) => Command): void {
   const config = addOptions(program.command("config"))
-    .description("Print every setting of a node, with its value and where that comes from")
+    .description("Print every setting of a node, with its value and source")
     .option("--json", "print as JSON")
     .addHelpText("after", "\nExample:\n  KVORUM_TIMEOUT=60 kvorum config --config kvorum.yaml")
     .action((options: { json?: true }, command: Command) => print(command, options.json === true));
   addOptions(config.command("check"))
-    .description("Say everything that is wrong with a configuration, without starting a node")
+    .description("Validate a configuration and list all problems, without starting a node")
     .addHelpText("after", "\nExample:\n  kvorum config check --memory --config kvorum.yaml")
     .action((_options: unknown, command: Command) => check(command));
 }
@@ -62,7 +65,7 @@ async function tableOf(settings: ConfigReading["settings"]): Promise<string> {
   return `${table.toString().replace(/ +$/gm, "")}\n`;
 }
 
-/** A table without lines, for people and for programs such as cut. */
+/** Table characters for a borderless table, which tools such as `cut` can also parse. */
 const noLines = Object.fromEntries(
   ["top", "top-mid", "top-left", "top-right", "bottom", "bottom-mid", "bottom-left", "bottom-right"]
     .concat(["left", "left-mid", "mid", "mid-mid", "right", "right-mid", "middle"])
@@ -74,5 +77,5 @@ async function check(command: Command): Promise<void> {
   await warn(warnings);
   if (refusals.length > 0) throw new ConfigError(refusals);
   const address = formatAddress(config);
-  await write(process.stdout, `the configuration is right: node ${config.id} would listen on ${address}\n`);
+  await write(process.stdout, `the configuration is valid: node ${config.id} would listen on ${address}\n`);
 }

@@ -14,16 +14,16 @@ import { write } from "../print/output.ts";
 export function addDumpLogCommand(program: Command): void {
   program
     .command("dump-log <directory>")
-    .description("Print the log of a data directory: a line for each entry, or for each command in it")
+    .description("Print the log of a data directory: one line per entry or command")
     .option("--from <INDEX>", "the first entry to print", "1")
     .option("--to <INDEX>", "the last entry to print")
-    .option("--json", "print a JSON object a line, with the commands in full")
+    .option("--json", "print one JSON object per line, with the commands in full")
     .addHelpText("after", help)
     .action(dumpLog);
 }
 
 const help = `
-A line: index, term, kind, cluster time, [database], command. Long arguments are shortened, but with --json.
+Columns: index, term, kind, cluster time, [database], command. Long arguments are shortened, except with --json.
 
 Example:
   kvorum dump-log ./kvorum-data/n1 --from 1000 | head`;
@@ -34,7 +34,7 @@ interface DumpOptions {
   readonly json?: true;
 }
 
-/** Lines are written in pieces of about this many characters. */
+/** Output is flushed in chunks of about this many characters. */
 const pieceLength = 65_536;
 
 async function dumpLog(directory: string, options: DumpOptions): Promise<void> {
@@ -49,10 +49,13 @@ async function dumpLog(directory: string, options: DumpOptions): Promise<void> {
       `${directory} holds no log: there is no segment in ${walDirectory(directory)}`,
     );
   if (log.torn !== undefined)
-    await write(process.stderr, `kvorum: ${describeTail(log.torn)}; the next start cuts it\n`);
+    await write(process.stderr, `kvorum: ${describeTail(log.torn)}; the next start truncates it\n`);
 }
 
-/** Prints record by record, as fast as the output is read. Ends at damage. */
+/**
+ * Prints the log record by record, respecting backpressure from standard output. Stops at the first damaged
+ * record.
+ */
 async function dump(directory: string, from: number, to: number, lines: LogLines): Promise<ScannedLog> {
   const out = new Pieces();
   let last = 0;
@@ -76,7 +79,7 @@ async function dump(directory: string, from: number, to: number, lines: LogLines
   }
 }
 
-/** Writes to standard output in pieces of many lines. */
+/** Buffers lines and writes them to standard output in large chunks. */
 class Pieces {
   #piece = "";
 

@@ -7,29 +7,29 @@ import { addServerOptions, targetOf } from "../target.ts";
 export function addImportCommand(program: Command): void {
   addServerOptions(program.command("import <source>"))
     .description("Copy a running Redis or etcd, an RDB file or an AOF into a cluster")
-    .option("--verify", "copy nothing, but compare key by key, and name what differs")
-    .option("--delete", "also remove the keys that only the cluster has")
+    .option("--verify", "compare key by key and report differences, without copying")
+    .option("--delete", "also delete keys that are not in the source")
     .option("--no-users", "do not copy or compare users and roles")
     .option("--no-functions", "do not copy or compare function libraries")
-    .option("--json", "print what was done as JSON")
-    .addOption(new Option("--source-user <NAME>", "user of the source").env("KVORUM_SOURCE_USER"))
+    .option("--json", "print a summary as JSON")
+    .addOption(new Option("--source-user <NAME>", "user name for the source").env("KVORUM_SOURCE_USER"))
     .addOption(
       new Option(
         "--source-password <PASSWORD>",
-        "password of the source; better set it with the variable",
+        "password for the source; prefer the environment variable",
       ).env("KVORUM_SOURCE_PASSWORD"),
     )
-    .option("--cacert <FILE>", "who signs the certificate of a source with TLS, in PEM")
-    .option("--cert <FILE>", "certificate that a source with TLS wants from its clients")
-    .option("--key <FILE>", "key of that certificate")
+    .option("--cacert <FILE>", "CA certificate for verifying a TLS source, in PEM")
+    .option("--cert <FILE>", "client certificate for a TLS source")
+    .option("--key <FILE>", "private key of that certificate")
     .addHelpText("after", examples)
     .action(importKeys);
 }
 
 const examples = `
 The source is an RDB file, an AOF or its directory, or redis://[USER:PASSWORD@]HOST:PORT[/DATABASE]; rediss:// for TLS.
-An etcd is etcd://[USER:PASSWORD@]HOST[:PORT]; etcds:// for TLS.
-Where it is a cluster, name any of its nodes.
+An etcd source is etcd://[USER:PASSWORD@]HOST[:PORT]; etcds:// for TLS.
+If the source is a cluster, specify any of its nodes.
 
 Examples:
   kvorum import redis://10.0.0.5:6379 -c 127.0.0.1:6379
@@ -52,7 +52,7 @@ interface ImportCommandOptions extends Readonly<Record<string, unknown>> {
 }
 
 async function importKeys(source: string, options: ImportCommandOptions): Promise<void> {
-  if (options.verify && options.delete) throw new UsageError("--verify changes nothing: leave --delete out");
+  if (options.verify && options.delete) throw new UsageError("--verify changes nothing: omit --delete");
   const { runImport } = await import("../migrate/run.ts");
   const { sourceUser: username, sourcePassword: password, cacert, cert, key } = options;
   const files = Object.entries({ ca: cacert, cert, key }).filter(([, path]) => path !== undefined);

@@ -3,12 +3,15 @@ import { KvClientError } from "../../client/errors.ts";
 import { openClient } from "../cluster/cluster-client.ts";
 import type { Target } from "../target.ts";
 
-/** Long enough for an election, for another change of members, and for a member that catches up before it takes over. */
+/**
+ * The default timeout. It allows for an election, another membership change, or a member catching up before
+ * it takes over.
+ */
 const patienceMs = 15_000;
 
 /**
- * Sends a command that only the leader carries out, starting at any node. Waits while there is no leader or it is busy. Rejects
- * with KvorumError if the command is refused.
+ * Sends a command that only the leader can execute, following redirects from any node. Retries while there is
+ * no leader or it is busy. Rejects with `KvorumError` if the command is refused.
  */
 export async function callLeader(
   target: Target,
@@ -26,13 +29,13 @@ export async function callLeader(
 }
 
 function refusal(error: KvClientError): KvorumError {
-  // After a timeout, the last answer says why.
+  // After a timeout, the cause holds the last error reply, which is more informative.
   const { message } = error.code === "TIMEOUT" && error.cause instanceof KvClientError ? error.cause : error;
   const leader = /^NOT_LEADER leader=(\S+)$/.exec(message)?.[1];
   if (leader !== undefined) return new KvorumError("ERR", `the leader, ${leader}, cannot be reached`);
   if (/^ERR unknown command/i.test(message))
     return new KvorumError("ERR", "that server is not kvorum, or an older release");
-  // ERR and BUSY tell people nothing.
-  const doubt = error.applied === "maybe" ? "; it may have been carried out" : "";
+  // Strip the ERR and BUSY codes, which mean nothing to the user.
+  const doubt = error.applied === "maybe" ? "; it may have been executed" : "";
   return new KvorumError("ERR", `${message.replace(/^(?:ERR|BUSY) /, "")}${doubt}`);
 }

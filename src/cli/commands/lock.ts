@@ -8,7 +8,7 @@ import { addTargetOptions, targetOf } from "../target.ts";
 
 export function addLockCommand(program: Command): void {
   addTargetOptions(program.command("lock <name> <command...>"))
-    .description("Run a command while no other holder of the lock does, on any machine")
+    .description("Run a command while holding a distributed lock")
     .addOption(new Option("--wait <SECONDS>", "give up after this long, with exit code 1; by default never"))
     .addOption(ttlOption())
     .addOption(graceOption())
@@ -18,7 +18,7 @@ export function addLockCommand(program: Command): void {
       const graceMs = secondsIn("--grace", options.grace);
       await using client = await openClient(targetOf(options), { timeoutMs: 0 });
       const lock = await client.lock(name, { ttl: secondsIn("--ttl", options.ttl), ...wait });
-      if (lock === null) throw new KvorumError("ERR", `another one holds the lock ${name}`);
+      if (lock === null) throw new KvorumError("ERR", `the lock ${name} is held by another client`);
       await runWhile(lock, command, { graceMs, environment: { KVORUM_LOCK_TOKEN: String(lock.token) } });
     });
 }
@@ -47,41 +47,45 @@ async function leased(
   return lease;
 }
 
-/** What a command needs to go on: a lock or a lease. */
+/** A lock or lease that must be held while the command runs. */
 interface Held {
   readonly signal: AbortSignal;
   release(): Promise<void>;
 }
 
-/** Runs a command, and ends it when what it needs is lost. Its exit code becomes that of this program. */
+/**
+ * Runs a command and terminates it if `held` is lost. The command's exit code becomes this program's exit
+ * code.
+ */
 async function runWhile(held: Held, command: readonly string[], options: JobOptions): Promise<void> {
   if (held.signal.aborted) throw held.signal.reason;
   const exitCode = await runJob(command, held.signal, options).catch(async (error: Error) => {
-    // Without the release, others would wait until the lock ends by itself.
+    // Release now, or others would have to wait until the lock expires.
     await release(held);
     throw new UsageError(`${command[0]}: ${error.message}`);
   });
   if (held.signal.aborted)
-    throw new KvorumError("ERR", `${command[0]} was ended: ${(held.signal.reason as Error).message}`);
+    throw new KvorumError("ERR", `${command[0]} was terminated: ${(held.signal.reason as Error).message}`);
   await release(held);
   if (exitCode !== 0) throw new CommandEnded(exitCode);
 }
 
-/** Releases what was held. If that fails, it ends by itself soon. */
+/** Releases the lock or lease. Errors are ignored because it expires soon anyway. */
 function release(held: Held): Promise<void> {
   return held.release().catch(() => {});
 }
 
 function ttlOption(): Option {
-  return new Option("--ttl <SECONDS>", "others may go on this long after this machine has died").default(
+  return new Option("--ttl <SECONDS>", "how long the lock or key outlives a crash of this machine").default(
     "10",
   );
 }
 
 function graceOption(): Option {
-  return new Option("--grace <SECONDS>", "time from SIGTERM to SIGKILL when the command has to end").default(
-    "2",
-  );
+  return new Option(
+    "--grace <SECONDS>",
+    "time from SIGTERM to SIGKILL when the command must be stopped",
+  ).default("2");
 }
 
 function secondsIn(name: string, text: unknown): number {
@@ -92,5 +96,5 @@ function secondsIn(name: string, text: unknown): number {
 }
 
 const about = `
-The command finds the lock's fencing token in KVORUM_LOCK_TOKEN.
-If the lock is lost, the command and the processes that it has started are ended.`;
+The command receives the lock's fencing token in KVORUM_LOCK_TOKEN.
+If the lock is lost, the command and its child processes are terminated.`;

@@ -16,42 +16,38 @@ type Options = Readonly<Record<string, unknown>>;
 export function addMemberCommand(program: Command): void {
   const member = program
     .command("member")
-    .description("Members of a cluster: list, add, remove, promote")
+    .description("List, add, remove or promote cluster members")
     .addHelpText("after", "\nExample:\n  kvorum member list -c 127.0.0.1:6379");
   addServerOptions(member.command("list"))
-    .description("List the members as any node knows them")
+    .description("List the members of the cluster")
     .option("--json", "print as JSON")
     .addHelpText("after", "\nExample:\n  kvorum member list")
     .action(list);
   addServerOptions(member.command("add <id> <host:port>"))
-    .description(
-      "Announce a member, with the address where its clients will connect; then start it with --join",
-    )
-    .option("--learner", "it never votes: an asynchronous read replica")
+    .description("Announce a new member and its client address; then start it with --join")
+    .option("--learner", "add a non-voting, asynchronous read replica")
     .addHelpText("after", addHelp)
     .action(add);
   addServerOptions(member.command("remove <id>"))
-    .description("Remove a member for good; a leader transfers leadership first")
+    .description("Remove a member permanently; a leader transfers leadership first")
     .addHelpText("after", removeHelp)
     .action(remove);
   addServerOptions(member.command("promote <id>"))
     .description("Make a learner a voter, once it has caught up")
-    .addOption(new Option("--wait <SECONDS>", "how long to wait until it has").default("60", "60"))
+    .addOption(new Option("--wait <SECONDS>", "how long to wait for it to catch up").default("60", "60"))
     .addHelpText("after", "\nExample:\n  kvorum member promote n4")
     .action(promote);
 }
 
 const addHelp = `
-A node may also join without this: any node that knows the cluster's secret may. An announced member is shown in
-the list of members at once, and the first node that joins with its id takes the place.
+This step is optional: any node that knows the cluster secret can join. An announced member is shown in the member list immediately, and the first node that joins with its ID becomes that member.
 
 Example:
   kvorum member add n4 127.0.0.1:6382
   kvorum start --id n4 --listen 127.0.0.1:6382 --join 127.0.0.1:6379`;
 
 const removeHelp = `
-Remove one member after the other. A removed node stops by itself when it notices, with a message; you can also stop
-it at once. No cluster can use its data directory any more.
+Remove one member at a time. A removed node shuts down when it learns of its removal; you can also stop it at once. Its data directory cannot be reused in any cluster.
 
 Example:
   kvorum member remove n3`;
@@ -61,7 +57,7 @@ export function addTransferCommand(program: Command): void {
     .description("Transfer leadership to another voter, before the leader is stopped")
     .addHelpText(
       "after",
-      "\nWithout an id: to the voter that has most of the log.\n\nExample:\n  kvorum transfer n2",
+      "\nWithout an ID, the most up-to-date voter is chosen.\n\nExample:\n  kvorum transfer n2",
     )
     .action(transfer);
 }
@@ -85,7 +81,7 @@ async function list(options: Options): Promise<void> {
 }
 
 function remark({ id, isAwaited, problem }: MemberStatus, leader: string): string {
-  if (id === leader) return "leads";
+  if (id === leader) return "leader";
   if (isAwaited) return "announced, has not joined yet";
   return problem === undefined ? "" : "cannot be reached from here";
 }
@@ -94,9 +90,7 @@ async function add(id: string, address: string, options: Options): Promise<void>
   const target = targetOf(options);
   checkId(id);
   if (parseAddress(address) === undefined)
-    throw new UsageError(
-      `expected where its clients will connect, as HOST:PORT, got ${JSON.stringify(address)}`,
-    );
+    throw new UsageError(`expected the member's client address as HOST:PORT, got ${JSON.stringify(address)}`);
   const isLearner = options.learner === true;
   await callLeader(target, ["KVORUM", "ADD", id, address, ...(isLearner ? ["LEARNER"] : [])]);
   const flag = isLearner ? "--replica-of" : "--join";
@@ -110,7 +104,7 @@ async function add(id: string, address: string, options: Options): Promise<void>
 async function remove(id: string, options: Options): Promise<void> {
   checkId(id);
   await callLeader(targetOf(options), ["KVORUM", "REMOVE", id]);
-  await say(`${id} was removed; it stops by itself when it notices`);
+  await say(`${id} was removed; it shuts down when it learns of its removal`);
 }
 
 async function promote(id: string, options: Options): Promise<void> {
@@ -119,7 +113,7 @@ async function promote(id: string, options: Options): Promise<void> {
   const seconds = Number(options.wait);
   if (!/^\d+$/.test(String(options.wait)))
     throw new UsageError(`--wait: expected seconds, got ${JSON.stringify(options.wait)}`);
-  const bar = await progressBar(`${id} catches up`);
+  const bar = await progressBar(`${id} is catching up`);
   const isOver = new AbortController();
   const shown = showLag(target, id, bar, isOver.signal);
   try {
@@ -129,7 +123,7 @@ async function promote(id: string, options: Options): Promise<void> {
     if (lag === undefined || lag.entries === 0) throw error;
     throw new KvorumError(
       "ERR",
-      `${id} is no voter yet: it lags by ${lagText(lag)}; try again, or with a longer --wait`,
+      `${id} is not a voter yet: it lags by ${lagText(lag)}; try again, or with a longer --wait`,
     );
   } finally {
     isOver.abort();
@@ -139,7 +133,7 @@ async function promote(id: string, options: Options): Promise<void> {
   await say(`${id} is a voter now`);
 }
 
-/** Moves the progress bar while a member catches up, until `isOver`. */
+/** Updates the progress bar while a member catches up, until `isOver` aborts. */
 async function showLag(target: Target, id: string, bar: Progress, isOver: AbortSignal): Promise<void> {
   if (process.stderr.isTTY !== true) return;
   let behindMax = 0;
@@ -163,7 +157,7 @@ async function transfer(id: string | undefined, options: Options): Promise<void>
   if (id !== undefined) checkId(id);
   await callLeader(target, ["KVORUM", "TRANSFER", ...(id === undefined ? [] : [id])]);
   const { leader } = await clusterStatus(target);
-  await say(leader === "" ? "leadership was transferred" : `${leader} leads`);
+  await say(leader === "" ? "leadership was transferred" : `${leader} is the leader`);
 }
 
 function checkId(id: string): void {

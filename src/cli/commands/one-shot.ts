@@ -17,7 +17,10 @@ interface OneShot {
   readonly example: string;
 }
 
-/** Server commands that can be typed behind "kvorum", as in `kvorum get KEY`. All others go through `kvorum call`. */
+/**
+ * Server commands that are available as subcommands, as in `kvorum get KEY`. All others go through `kvorum
+ * call`.
+ */
 const oneShots: readonly OneShot[] = [
   { name: "get", args: "<key>", example: "get greeting" },
   { name: "set", args: "<key> <value> [options...]", example: "set greeting 'hello world' EX 60" },
@@ -55,7 +58,7 @@ export function addOneShotCommands(program: Command): void {
 export function addOneShotOptions(command: Command): Command {
   return addTargetOptions(command)
     .addOption(
-      new Option("-t, --timeout <SECONDS>", "give up waiting for the reply after so long; 0: never").default(
+      new Option("-t, --timeout <SECONDS>", "how long to wait for the reply; 0 waits forever").default(
         "30",
         "30",
       ),
@@ -64,8 +67,8 @@ export function addOneShotOptions(command: Command): Command {
 }
 
 /**
- * Sends one command and prints its reply. An error reply goes to standard error. A command about keys may be sent to any member
- * of the cluster, any other, and one that blocks, goes to the first server that can be reached.
+ * Sends one command and prints its reply; an error reply goes to standard error. A non-blocking key command
+ * may be routed to any cluster member. Every other command goes to the first reachable server.
  */
 export async function callOnce(
   words: readonly string[],
@@ -82,7 +85,8 @@ export async function callOnce(
 }
 
 async function askCluster(target: Target, words: readonly string[], timeoutMs: number): Promise<Reply> {
-  // The leader has just answered. Another node may hang, which takes seconds to notice.
+  // Read from the leader, which has just responded. Another node might hang, and that takes seconds to
+  // detect.
   const client = await openClient(target, { timeoutMs, readFrom: "leader" });
   try {
     return await callCluster(client, words);

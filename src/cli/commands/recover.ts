@@ -16,25 +16,22 @@ import { progressBar } from "../print/progress.ts";
 export function addRecoverCommand(program: Command): void {
   program
     .command("recover")
-    .description(
-      "Disaster only: make the sole survivor of a cluster, or a learner, the one voter of a new cluster",
-    )
+    .description("Disaster recovery: make a surviving voter or learner the only voter of a new cluster")
     .addOption(
-      new Option("--data <DIR>", "the data directory of the survivor, which must not run")
+      new Option("--data <DIR>", "the data directory of the survivor, which must be stopped")
         .env("KVORUM_DATA")
         .argParser((path) => pathMeant(path))
         .makeOptionMandatory(),
     )
-    .option("--force-new-cluster", "yes, a new cluster: the members of the old one have no part in it")
-    .option("--yes", "do not ask")
+    .option("--force-new-cluster", "confirm that the new cluster excludes all other old members")
+    .option("--yes", "do not ask for confirmation")
     .option("--json", "print what was recovered as JSON")
     .addHelpText("after", help)
     .action(recover);
 }
 
 const help = `
-As long as a majority of the voters can come back, let them come back: then nothing is lost. Of several
-survivors take the one with the highest term, then the highest entry: recover tells both before it asks.
+If a majority of the voters can be restarted, do that instead: it loses nothing. Of several survivors, choose the one with the highest term, then the highest log index: recover prints both before asking for confirmation.
 
 Example:
   kvorum recover --data ./kvorum-data/n2 --force-new-cluster`;
@@ -49,7 +46,7 @@ interface RecoverOptions {
 async function recover({ data, forceNewCluster, yes, json }: RecoverOptions): Promise<void> {
   if (!forceNewCluster)
     throw new UsageError(
-      "recover makes a new cluster, in which the members of the old one have no part: say so with --force-new-cluster",
+      "recover creates a new cluster that excludes all other old members: confirm with --force-new-cluster",
     );
   await mustBeThere(data);
   const survivor = await open(data);
@@ -81,10 +78,12 @@ async function open(directory: string): Promise<Survivor> {
 async function ask(facts: SurvivorFacts): Promise<void> {
   await write(process.stderr, lossText(facts));
   if (!process.stdin.isTTY)
-    throw new UsageError("nothing was changed: recover asks at a terminal; --yes goes on without");
+    throw new UsageError(
+      "nothing was changed: recover needs a terminal to ask for confirmation; pass --yes to skip it",
+    );
   const readline = createInterface({ input: process.stdin, output: process.stderr });
-  // Ctrl-C and Ctrl-D reject.
-  const answer = await readline.question(`Type ${facts.nodeId} to go on: `).catch(() => "");
+  // The promise rejects on Ctrl-C and Ctrl-D; treat that as no confirmation.
+  const answer = await readline.question(`Type ${facts.nodeId} to continue: `).catch(() => "");
   readline.close();
   if (answer.trim() !== facts.nodeId) throw new KvorumError("ERR", "nothing was changed");
 }
@@ -97,7 +96,7 @@ function warningText({ nodeId, knownLoss }: SurvivorFacts): string {
   return `WARNING: ${cause}, so acknowledged writes may be missing. Recover from another member if one is left.\n`;
 }
 
-/** Tells the user what the survivor has, and what may be lost. */
+/** Describes the survivor's data and what may be lost. */
 function lossText({ nodeId, clusterId, members, index, term, timeMs, keys }: SurvivorFacts): string {
   const voters = members.filter(({ isVoter }) => isVoter).map(({ id }) => id);
   const isVoter = voters.includes(nodeId);
@@ -108,22 +107,22 @@ function lossText({ nodeId, clusterId, members, index, term, timeMs, keys }: Sur
     `  voters ${voters.join(", ")}${learners.length > 0 ? `; learners ${learners.join(", ")}` : ""}`,
     `  it has ${keys} ${keys === 1 ? "key" : "keys"}, up to entry ${index} of term ${term}${written}`,
     isVoter
-      ? "LOST is what a majority without it has acknowledged behind that entry."
-      : "LOST is whatever the voters have acknowledged behind that entry: they never waited for it.",
-    "KEPT is all it has, also what was written last and never acknowledged.",
+      ? "LOST: writes after that entry that a majority acknowledged without this node."
+      : "LOST: all writes acknowledged after that entry, since voters never wait for a learner.",
+    "KEPT: everything on this node, including recent writes that were never acknowledged.",
     `It becomes the only voter of a new cluster.${othersText(members.length)}`,
   ].join("\n")}\n`;
 }
 
 function othersText(members: number): string {
   if (members < 2) return "";
-  return ` ${members > 2 ? `The ${members - 1} others` : "The other one"} can never speak with it again.`;
+  return ` ${members > 2 ? `The ${members - 1} others` : "The other one"} can never connect to it again.`;
 }
 
 function textOf(directory: string, { nodeId }: SurvivorFacts, { clusterId, revision }: SnapshotMeta): string {
   const own = `${ownCommand()} start`;
   return `${[
-    `${nodeId} is the only voter of the new cluster ${clusterId}; revisions go on behind ${revision}`,
+    `${nodeId} is the only voter of the new cluster ${clusterId}; revisions continue after ${revision}`,
     `start it: ${own} --data ${directory}${nodeId === "n1" ? "" : ` --id ${nodeId}`} --listen HOST:PORT, as before`,
     "then add nodes to it, with --join and empty directories",
   ].join("\n")}\n`;

@@ -16,11 +16,9 @@ import { progressBar } from "../print/progress.ts";
 export function addRestoreCommand(program: Command): void {
   program
     .command("restore <file>")
-    .description(
-      "Make the data directory of a new cluster's first node out of a backup: a file, or s3://BUCKET/KEY",
-    )
+    .description("Restore a backup (a file or s3://BUCKET/KEY) as the first node of a new cluster")
     .addOption(
-      new Option("--data <DIR>", "where to put it: an empty directory, or one that is not there yet")
+      new Option("--data <DIR>", "the data directory, which must be empty or not exist")
         .env("KVORUM_DATA")
         .argParser((path) => pathMeant(path))
         .makeOptionMandatory(),
@@ -59,12 +57,15 @@ async function restore(file: string, { data, id, json }: RestoreCommandOptions):
   const keys = meta.keys.reduce((sum, number) => sum + number, 0);
   await write(
     process.stdout,
-    `restored ${keys} keys into ${data}, as a new cluster; revisions go on behind ${meta.revision}\n` +
+    `restored ${keys} keys into ${data}, as a new cluster; revisions continue after ${meta.revision}\n` +
       `start it: ${ownCommand()} start --data ${data}${id === "n1" ? "" : ` --id ${id}`}\n`,
   );
 }
 
-/** Reads a backup out of its bucket, twice and piece by piece: so there need be no room for a copy. */
+/**
+ * Returns a source that streams a backup from S3. The backup is read twice, in chunks, so no disk space is
+ * needed for a local copy.
+ */
 function sourceOf(written: string): FileSource {
   const place = s3PlaceOf(written);
   if (place === undefined || place.key === "")

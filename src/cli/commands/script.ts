@@ -9,11 +9,13 @@ import { refuseStreams } from "../streams.ts";
 import type { Target } from "../target.ts";
 
 /**
- * Sends the commands of standard input, one a line, and prints their replies in order. Lines are sent without waiting for earlier
- * replies, and each reply is printed as soon as it comes. Error replies are printed among the others, and make the exit code 1.
+ * Sends the commands on standard input, one per line, and prints their replies in order. Commands are
+ * pipelined, and each reply is printed as soon as it arrives. Error replies are printed like any other reply
+ * and set the exit code to 1.
  */
 export async function runScript(target: Target, print: Printer): Promise<void> {
-  // The loop below throws this error. Until it begins, the event needs a listener.
+  // The loop below rethrows stdin errors. This listener prevents an unhandled "error" event before the loop
+  // starts.
   process.stdin.on("error", () => {});
   const line = await dial(target, {
     callMs: 0,
@@ -45,13 +47,13 @@ class ScriptRun {
     this.#print = print;
   }
 
-  /** False: the script ends here. */
+  /** Sends one input line. Resolves with false if the line ends the script (QUIT or EXIT). */
   async line(bytes: Buffer): Promise<boolean> {
     this.#lineNumber++;
     const words = splitLine(bytes);
     if (words === undefined) {
       this.#errors++;
-      await write(process.stderr, `kvorum: line ${this.#lineNumber}: a quote is left open\n`);
+      await write(process.stderr, `kvorum: line ${this.#lineNumber}: unbalanced quotes\n`);
       return true;
     }
     if (words.length === 0) return true;

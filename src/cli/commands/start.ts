@@ -10,13 +10,18 @@ import { exitCodeOf, exitCodes } from "../failure.ts";
 import { banner, ownCommand } from "../print/banner.ts";
 import { colorsFor, outlivePrinting } from "../print/output.ts";
 
-/** `addOptions` adds a flag for each setting, if the command line names this command. */
+/**
+ * Registers `kvorum start`. `addOptions` adds a flag for each setting, but only when this command is being
+ * run.
+ */
 export function addStartCommand(program: Command, addOptions: (command: Command) => Command): void {
   addOptions(program.command("start"))
-    .addOption(new Option("--supervised", "says by IPC when it serves, and stops with its parent").hideHelp())
+    .addOption(
+      new Option("--supervised", "report readiness over IPC, and stop when the parent exits").hideHelp(),
+    )
     .option(
       "--reset-default-user",
-      "give the user default all permissions and the password of requirepass again, on all members",
+      "reset the default user on all members to all permissions and the requirepass password",
     )
     .description("Run one node")
     .addHelpText(
@@ -44,7 +49,7 @@ async function start(command: Command): Promise<void> {
   const { startNode } = await import("../../node/node.ts");
   outlivePrinting();
   const logger = createLogger(config.loglevel, config.id);
-  // Log this as an error: the operator believes that the setting is in force.
+  // Log warnings at error level, because the operator believes that the setting is in effect.
   for (const warning of warnings) logger.error(warning);
   const isSupervised = command.opts().supervised === true && process.send !== undefined;
   const resetsDefaultUser = command.opts().resetDefaultUser === true;
@@ -66,7 +71,7 @@ async function start(command: Command): Promise<void> {
   logger.info("stopped");
 }
 
-/** The node that this process runs. It is replaced by a new one if it has to start again (Ending.startsAgain). */
+/** Holds the node that this process runs, which is replaced when it has to restart (`Ending.startsAgain`). */
 class Current {
   node: Node;
   /** The process was asked to stop, so no new node is started. */
@@ -97,15 +102,15 @@ function stopWithParent(current: Current): void {
 /** The first signal stops the node cleanly, the second one ends the process at once. */
 function stopOnSignals(current: Current, logger: Logger): void {
   let isStopping = false;
-  // Node.js ends on SIGHUP even under `nohup`. Without a terminal, the node ignores SIGHUP as daemons do.
+  // Node.js exits on SIGHUP even under `nohup`. Without a terminal, ignore SIGHUP as daemons do.
   const hasTerminal = [0, 1, 2].some(isatty);
   if (!hasTerminal)
-    process.on("SIGHUP", () => logger.info("SIGHUP ignored: settings are read at the start only"));
+    process.on("SIGHUP", () => logger.info("SIGHUP ignored: settings are only read at startup"));
   for (const signal of ["SIGINT", "SIGTERM", ...(hasTerminal ? ["SIGHUP" as const] : [])] as const) {
     process.on(signal, () => {
       if (isStopping) process.exit(exitCodes.failed);
       isStopping = true;
-      logger.info(`${signal}: answering accepted commands, then stopping; a second signal ends at once`);
+      logger.info(`${signal}: answering accepted commands, then stopping; a second signal exits immediately`);
       current.stop().catch((error: unknown) => {
         logger.error(`the stop failed: ${String(error)}`);
         process.exit(exitCodes.failed);

@@ -8,7 +8,7 @@ export function addStatusCommand(program: Command): void {
   addServerOptions(program.command("status"))
     .description("Show the members of a cluster: roles, term, indexes, lag, disk, versions and problems")
     .option("--json", "print as JSON")
-    .option("--watch", "show it again every second, until Ctrl-C")
+    .option("--watch", "refresh every second, until Ctrl-C")
     .addHelpText("after", "\nExamples:\n  kvorum status\n  kvorum status -c 127.0.0.1:6380 --watch")
     .action((options: Record<string, unknown>) => status(options));
 }
@@ -27,7 +27,10 @@ function shown(cluster: ClusterStatus, isJson: boolean): string {
   return statusText(cluster, colorsFor(process.stdout));
 }
 
-/** Prints the status every second. At a terminal it overwrites the last one line by line, so that nothing flickers. */
+/**
+ * Prints the status every second. On a terminal, it overwrites the previous output line by line to avoid
+ * flicker.
+ */
 async function watch(target: Target, isJson: boolean): Promise<void> {
   const isTerminal = process.stdout.isTTY === true && !isJson;
   let isOver = false;
@@ -61,7 +64,7 @@ function inPlace(text: string): string {
 }
 
 function stamp(): string {
-  return colorsFor(process.stdout).dim(`${new Date().toLocaleTimeString("en-GB")}  Ctrl-C ends this`);
+  return colorsFor(process.stdout).dim(`${new Date().toLocaleTimeString("en-GB")}  Press Ctrl-C to exit`);
 }
 
 const hideCursor = "\x1b[?25l";

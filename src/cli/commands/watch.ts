@@ -7,8 +7,8 @@ import { addTargetOptions, targetOf } from "../target.ts";
 
 export function addWatchCommand(program: Command): void {
   addTargetOptions(program.command("watch <prefix>"))
-    .description("Print each change of the keys that begin with a prefix, until Ctrl-C")
-    .option("--initial", "first print the keys that are there")
+    .description("Print every change to the keys with a prefix, until Ctrl-C")
+    .option("--initial", "print the existing keys first")
     .option("--json", "print each change as a line of JSON")
     .addHelpText("after", "\nExample:\n  kvorum watch flags/ --initial")
     .action((prefix: string, options: Record<string, unknown>) => watch(prefix, options));
@@ -24,7 +24,7 @@ async function watch(prefix: string, options: Readonly<Record<string, unknown>>)
 function onInterrupted({ message }: Error): void {
   void write(
     process.stderr,
-    `kvorum: the watch is interrupted, and goes on when a member answers: ${visible(message)}\n`,
+    `kvorum: the watch is interrupted, and resumes when a member is reachable: ${visible(message)}\n`,
   );
 }
 

@@ -2,23 +2,29 @@ import type { ChildProcess } from "node:child_process";
 import { setTimeout } from "node:timers/promises";
 import { type ProcessRow, readProcessTable } from "../../platform/process-table.ts";
 
-/** A command with all processes that it has started. */
+/** A child command together with all its descendant processes. */
 export class JobProcesses {
   readonly #child: ChildProcess;
-  /** The processes that were found last. They stay a part of the job when their parents end. */
+  /** The PIDs found by the last scan. They remain part of the job even if their parents exit. */
   #known = new Set<number>();
 
   constructor(child: ChildProcess) {
     this.#child = child;
   }
 
-  /** Sends a signal to all processes; 0 only looks for them. Returns whether it has reached any. */
+  /**
+   * Sends a signal to all processes of the job; signal 0 only checks that they exist. Returns whether any
+   * process was reached.
+   */
   signal(signal: NodeJS.Signals | 0): boolean {
     this.#known = this.#find();
     return [...this.#known].filter((id) => send(id, signal)).length > 0;
   }
 
-  /** Asks all processes to end, kills those that are left after `graceMs`, and resolves when none runs. */
+  /**
+   * Sends SIGTERM to all processes, then SIGKILL to those left after `graceMs`. Resolves when all have
+   * exited.
+   */
   async end(graceMs: number): Promise<void> {
     const killAtMs = performance.now() + graceMs;
     this.signal("SIGTERM");
@@ -31,13 +37,16 @@ export class JobProcesses {
     const roots = table.filter((row) => this.#known.has(row.id) || row.group === pid || isOrphan(row, table));
     const found = new Set(roots.map(({ id }) => id));
     if (pid !== undefined && exitCode === null && signalCode === null) found.add(pid);
-    // A loop over a set also visits what is added meanwhile.
+    // Iterating over a Set also visits elements added during the loop, so this finds all descendants.
     for (const id of found) for (const row of table) if (row.parent === id) found.add(row.id);
     return found;
   }
 }
 
-/** Whether a process in the group that this program leads has lost its parent. The other commands of a pipeline have not. */
+/**
+ * Whether a process in this program's process group has been orphaned. Other commands in the same shell
+ * pipeline share the group but are not orphans.
+ */
 function isOrphan({ group, parent }: ProcessRow, table: readonly ProcessRow[]): boolean {
   if (group !== process.pid || parent === process.ppid) return false;
   return !table.some((row) => row.id === parent && row.group === group);

@@ -5,15 +5,15 @@ import { hasTerminal } from "../../platform/terminal.ts";
 import { JobProcesses } from "./job-processes.ts";
 
 export interface JobOptions {
-  /** Variables beside those of this program. */
+  /** Environment variables to set in addition to the inherited ones. */
   readonly environment: Readonly<Record<string, string>>;
   /** Time from SIGTERM to SIGKILL. */
   readonly graceMs: number;
 }
 
 /**
- * Runs a command and resolves with its exit code. If `stop` is aborted or this program gets a signal, no process of the command is left
- * by then. Rejects if the command cannot be started.
+ * Runs a command and resolves with its exit code. If `stop` aborts or this program receives a signal, it
+ * resolves only after all of the command's processes have exited. Rejects if the command cannot be started.
  */
 export async function runJob(
   [file, ...args]: readonly string[],
@@ -27,12 +27,13 @@ export async function runJob(
   };
   const forward = (signal: NodeJS.Signals): void => {
     isInterrupted = true;
-    // A terminal sends Ctrl-C to the other processes by itself.
+    // The terminal already delivers Ctrl-C to the other processes in the foreground group.
     if (signal === "SIGINT" && !detached) child.kill(signal);
     else processes.signal(signal);
   };
   for (const signal of signals) process.on(signal, forward);
-  // Node.js makes a process group only with a new session, in which the command would lose its terminal: Ctrl-Z, prompts of ssh and sudo.
+  // Node.js can create a process group only with a new session. That would detach the command from its
+  // terminal and break Ctrl-Z and the prompts of ssh and sudo.
   const detached = process.platform !== "win32" && !hasTerminal();
   const guard = process.platform === "win32" ? undefined : startGuard(detached);
   let child: ReturnType<typeof spawn>;
@@ -54,8 +55,9 @@ export async function runJob(
 }
 
 /**
- * Starts a shell that reads the id of the command, and kills the command if this program dies before it writes a second line. Without a
- * process group of its own, pgrep finds the command's children; each process is stopped first, so that it starts no more.
+ * Starts a watchdog shell that reads the command's PID, and kills the command if this program dies before
+ * writing a second line. If the command has no process group of its own, pgrep finds its children, and each
+ * process is stopped first so that it cannot fork.
  */
 function startGuard(hasGroup: boolean): NodeJS.WritableStream {
   const end = hasGroup
@@ -63,7 +65,7 @@ function startGuard(hasGroup: boolean): NodeJS.WritableStream {
     : 'kill -s STOP "$1"; for child in $(pgrep -P "$1"); do end "$child"; done; kill -s KILL "$1"';
   const script = `end() { ${end}; }; read job && [ -n "$job" ] && { read over || end "$job"; }`;
   const guard = spawn("/bin/sh", ["-c", script], { stdio: ["pipe", "ignore", "ignore"], detached: true });
-  // In a container without a shell, the command runs unguarded.
+  // In a container without a shell, the command runs without the watchdog.
   guard.on("error", () => {});
   return guard.stdin.on("error", () => {});
 }

@@ -10,7 +10,7 @@ import type { Target } from "../target.ts";
 /** Sends one command. Resolves with the reply, which may be an error. */
 export type Ask = (words: readonly RequestArgument[]) => Promise<Reply>;
 
-/** Sends one command about a database. Resolves with the reply, which may be an error. */
+/** Sends one command to database `db`. Resolves with the reply, which may be an error. */
 export type Call = (db: number, words: readonly RequestArgument[]) => Promise<Reply>;
 
 /** Whether an error says that the server, or a member of its cluster, does not have the command. */
@@ -18,14 +18,17 @@ export function isUnsupported({ message }: ReplyError): boolean {
   return /^ERR (?:unknown (?:sub)?command|'[^']+' needs a newer release)/i.test(message);
 }
 
-/** Numbers of keys by database. */
+/** Key counts by database number. */
 export type Databases = ReadonlyMap<number, number>;
 
-/** The databases of a cluster. Calls wait for a new leader, and writes are applied once. */
+/**
+ * Access to all databases of a cluster, with one client per database. Commands are retried across leader
+ * changes, and writes are applied exactly once.
+ */
 export class ClusterKeys {
   readonly #target: Target;
   readonly #clients = new Map<number, Promise<KvClient>>();
-  /** What errors call it. */
+  /** The name of the cluster in error messages. */
   readonly #name: string;
 
   constructor(target: Target, name: string = "the cluster") {
@@ -34,8 +37,8 @@ export class ClusterKeys {
   }
 
   /**
-   * Sends a command about a database. Resolves with the reply, which is an error if the cluster refuses this key. Rejects if it
-   * would refuse all others as well.
+   * Sends a command to database `db`. Resolves with the reply, which may be an error specific to this key.
+   * Rejects on errors that would affect every key, such as OOM.
    */
   async ask(db: number, words: readonly RequestArgument[]): Promise<Reply> {
     const reply = await this.call(db, words);
@@ -44,7 +47,7 @@ export class ClusterKeys {
     return reply;
   }
 
-  /** Sends a command about a database. Resolves with the reply, which may be any error. */
+  /** Sends a command to database `db`. Resolves with the reply, which may be any error. */
   async call(db: number, words: readonly RequestArgument[]): Promise<Reply> {
     return callCluster(await this.#clientOf(db), words);
   }
@@ -69,7 +72,7 @@ export class ClusterKeys {
     for (const client of this.#clients.values()) await client.then((open) => open.close()).catch(() => {});
   }
 
-  /** Gives all calls up that have no reply yet. */
+  /** Closes all clients and rejects their pending commands with `reason`. */
   destroy(reason: string): void {
     for (const client of this.#clients.values()) client.then((open) => open.destroy(reason)).catch(() => {});
   }
@@ -83,9 +86,11 @@ export class ClusterKeys {
   }
 }
 
-/** Errors that have nothing to do with the key. */
+/** Matches errors that affect all keys, not just the one in the command. */
 const refusesAll =
   /^(?:OOM|MISCONF|NO(?!GROUP)[A-Z]+|LOADING|BUSY|READONLY|CLUSTERDOWN|ERR unknown command|ERR '[^']+' needs a newer release)/;
-/** Long enough for an election, and for a cluster that is busy with what came before. */
+/**
+ * The command timeout. It allows for an election, or for a cluster that is still busy with earlier writes.
+ */
 const callMs = 60_000;
 const silenceMs = 15_000;

@@ -6,14 +6,17 @@ import { Fingerprint } from "./fingerprint.ts";
 import type { Group } from "./key-pages.ts";
 import { readValue, tooLarge } from "./read-value.ts";
 
-/** Older servers tell only how long a key will live, and the answer takes its time. */
+/**
+ * The tolerance when comparing expiry times. Older servers report only a relative TTL, so network latency
+ * adds an error.
+ */
 const deadlineOffMsMax = 2_000;
 
-/** A key as a server has it. */
+/** A key's serialized value and expiry time, as read from a server. */
 export interface Found {
   /** The payload of DUMP, or an error. */
   readonly dump: Reply;
-  /** In ms since 1970; -1: none, -2: the key is absent. */
+  /** The expiry time in Unix milliseconds, -1 if the key has no TTL, or -2 if it does not exist. */
   readonly deadline: number;
 }
 
@@ -31,7 +34,7 @@ export function isAbsent({ dump, deadline }: Found): boolean {
   return dump === null || deadline === -2;
 }
 
-/** A key of the source, and what is there in the cluster. */
+/** A key as found in the source (`here`) and in the cluster (`there`). */
 export interface Pair {
   readonly key: Buffer;
   readonly here: Found;
@@ -40,7 +43,10 @@ export interface Pair {
   readonly askCluster: Ask;
 }
 
-/** What differs between a key of the source and that of the cluster, or "". Rejects with KvorumError for a value that kvorum does not hold. */
+/**
+ * Describes how a key differs between source and cluster, or returns "" if it is equal. Rejects with
+ * `KvorumError` for a value that kvorum does not support.
+ */
 export async function differenceOf({ key, here, there, askSource, askCluster }: Pair): Promise<string> {
   if (isAbsent(there)) return missing;
   if (!haveSameBytes(here.dump, there.dump)) {
@@ -53,7 +59,10 @@ export async function differenceOf({ key, here, there, askSource, askCluster }: 
   return deadlineDifference(here.deadline, there.deadline);
 }
 
-/** What differs between a value with this fingerprint and the key of the cluster, or "". */
+/**
+ * Describes how a key in the cluster differs from the expected fingerprint and expiry time, or returns "" if
+ * it matches.
+ */
 export async function differenceFrom(
   wanted: { readonly value: string; readonly deadline: number },
   there: Found,
@@ -75,7 +84,10 @@ function deadlineDifference(wanted: number, found: number): string {
   return isSame ? "" : "another time to live in the cluster";
 }
 
-/** Most small values have the same bytes in the payloads of all versions. */
+/**
+ * Compares two DUMP payloads without their version and checksum footer. Most small values are encoded
+ * identically in all RDB versions.
+ */
 function haveSameBytes(a: Reply, b: Reply): boolean {
   if (!Buffer.isBuffer(a) || !Buffer.isBuffer(b)) return false;
   return (
@@ -94,7 +106,7 @@ export function cannotHold(what: string): string {
   return `kvorum cannot hold ${what}`;
 }
 
-/** The message of an error that concerns one value. Throws others again. */
+/** Returns the message of a `KvorumError`, which affects only one value. Rethrows any other error. */
 export function problemOf(error: unknown): string {
   if (error instanceof KvorumError) return error.message;
   throw error;

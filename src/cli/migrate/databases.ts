@@ -1,12 +1,18 @@
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 
-/** With --delete, a source without keys would empty the cluster. It has more likely lost them. */
+/**
+ * Returns the error for --delete with an empty source. That would empty the cluster, and more likely means
+ * that the source has lost its data.
+ */
 export function refusalToEmpty(): KvorumError {
-  return new KvorumError("ERR", "the source has no keys: with --delete, all keys of the cluster would go");
+  return new KvorumError(
+    "ERR",
+    "the source has no keys: with --delete, all keys of the cluster would be deleted",
+  );
 }
 
-/** Throws KvorumError for a database that only the source has. */
+/** Throws `KvorumError` if `db` is beyond the databases that kvorum supports. */
 export function checkDatabase(db: number): void {
   if (db < limits.databases) return;
   throw new KvorumError(

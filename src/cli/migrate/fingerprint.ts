@@ -5,13 +5,13 @@ import { systemRandom } from "../../platform/random.ts";
 import type { StreamSink, ValueKind, ValueSink } from "../../rdb/value.ts";
 
 /**
- * Takes a value, and tells in a few characters what it is: two values have the same text if they are equal. Sets, hashes and sorted
- * sets may come in any order. Values that differ have the same text once in 2^62 cases.
+ * Computes a short digest of a value: equal values have the same `text`. The element order of sets, hashes
+ * and sorted sets does not matter. The collision probability is 2^-62.
  */
 export class Fingerprint implements ValueSink {
-  /** What kvorum does not hold, or "". */
+  /** A description of the value if kvorum does not support its type, otherwise "". */
   unknownKind = "";
-  /** Bytes of all elements. */
+  /** The total size of all elements. */
   bytes = 0;
   #kind: ValueKind = "string";
   #count = 0;
@@ -60,13 +60,16 @@ export class Fingerprint implements ValueSink {
 
   member(bytes: Buffer, from: number, to: number, score: number): void {
     this.bytes += to - from;
-    // Redis' small sorted sets forget the sign of zero.
+    // Adding 0 turns -0 into 0, because Redis drops the sign of zero in small sorted sets.
     this.#add((i) => hashOf(i, 0, viewOf(bytes), from, to), score + 0);
   }
 
   end(): void {}
 
-  /** Times of deliveries do not count: they are off by the difference of two clocks. */
+  /**
+   * Hashes a stream. Delivery times are excluded, because they differ by the clock offset between the two
+   * servers.
+   */
   stream(): StreamSink {
     this.begin("list");
     return {
@@ -99,7 +102,7 @@ export class Fingerprint implements ValueSink {
     this.unknownKind = what;
   }
 
-  /** Adds an element that has a number beside its bytes. */
+  /** Adds an element that consists of bytes and a number (a score or an expiry time). */
   #add(hashOfBytes: (i: number) => number, number: number): void {
     this.#count++;
     numbers.setFloat64(0, number);
@@ -107,7 +110,7 @@ export class Fingerprint implements ValueSink {
   }
 }
 
-/** A number that tells names apart, once in 2^53 cases not. */
+/** Returns a 53-bit hash of a database number and key name. */
 export function hashOfName(db: number, key: Buffer, from: number, to: number): number {
   const view = viewOf(key);
   return hashOf(0, db, view, from, to) * 2 ** 22 + (hashOf(1, db, view, from, to) >>> 9);
@@ -121,7 +124,9 @@ const both = [0, 1] as const;
 const numbers = new DataView(new ArrayBuffer(8));
 const keys: readonly number[] = Array.from({ length: 4 }, () => systemRandom.uint32() | 0);
 
-/** One of two independent hashes of some bytes, and of a hash that belongs to them. */
+/**
+ * Computes one of two independent hashes (`which` is 0 or 1) of a byte range, seeded with the hash `before`.
+ */
 function hashOf(which: number, before: number, view: DataView, from: number, to: number): number {
   return halfSipHash(keys[which * 2]! ^ before, keys[which * 2 + 1]!, view, from, to);
 }

@@ -3,14 +3,17 @@ import { ReplyError } from "../../protocol/reply.ts";
 import { visible } from "../print/print-pretty.ts";
 import type { Ask } from "./cluster-keys.ts";
 
-/** Keys that one SCAN looks at. */
+/** The COUNT argument of each SCAN. */
 const scanCount = 1_000;
-/** Keys that are read at a time, and about how many bytes their values may take together. */
+/** The limits on the number of keys in a group and on the approximate total size of their values. */
 const groupKeysMax = 128;
 const groupBytesMax = 2_097_152; // 2 MiB
-/** A larger value is read in parts: others wait for a server that dumps it, and it would have to fit into memory here. */
+/**
+ * Larger values are read in pages, because DUMP would block the server's other clients and the whole value
+ * would have to fit in memory here.
+ */
 export const valueBytesMax = 1_048_576; // 1 MiB
-/** Taken for the size of a value where a server does not tell it. */
+/** The assumed size of a value if the server does not support MEMORY USAGE. */
 const unknownBytes = 16_384; // 16 KiB
 
 /** The keys of a database, page by page. */
@@ -26,10 +29,10 @@ export async function* pagesOf(ask: Ask): AsyncGenerator<readonly Buffer[], void
   } while (cursor !== "0");
 }
 
-/** Keys whose values may be read together. */
+/** A batch of keys whose values are small enough to be read together. */
 export interface Group {
   readonly keys: readonly Buffer[];
-  /** A single key with a value that has to be read in parts. */
+  /** Whether the group is a single key whose value must be read in pages. */
   readonly isLarge: boolean;
 }
 

@@ -10,40 +10,43 @@ import type { Underway } from "./underway.ts";
 export interface Destination {
   readonly ask: Ask;
   readonly key: Buffer;
-  /** In ms since 1970; 0 for a key that stays. */
+  /** The expiry time in Unix milliseconds, or 0 for no TTL. */
   readonly deadline: number;
-  /** Called once: with "" when the value is written, or with the reason why it is not. */
+  /** Called once: with "" after the value has been written, or with the error message if that failed. */
   readonly done: (problem: string) => void;
 }
 
-/** A larger collection is written in parts. */
+/** A collection that exceeds either of these limits is written in several parts. */
 const partElementsMax = 5_000;
 const partBytesMax = 262_144; // 256 KiB
-/** Memory that a Buffer takes beside its bytes, with its place in a command. */
+/** The memory overhead of one Buffer, including its slot in a command. */
 const bytesPerText = 200;
 
 /**
- * Writes values that come element by element. A small one takes the place of the key's old value at once. A large collection is
- * written in parts, one after the other, so that none has to fit into memory.
+ * Writes values that arrive element by element. A small value replaces the key's old value atomically. A
+ * large collection is written in sequential parts, so that it never has to fit in memory.
  */
 export class KeyWriter implements ValueSink {
   readonly #underway: Underway;
   #to!: Destination;
   #kind: ValueKind = "string";
-  /** Bytes of elements that are not sent yet. Those of a hash are fields and values in turn. */
+  /** The elements that have not been sent yet. For a hash, fields and values alternate. */
   #texts: Buffer[] = [];
-  /** Scores of a sorted set, or deadlines of a hash. */
+  /** The scores of a sorted set, or the field expiry times of a hash. */
   #numbers: number[] = [];
   #bytes = 0;
-  /** The parts of a large collection: settles with the reason why one was refused, or with "". */
+  /** The chain of writes for a large collection. Resolves with the first error message, or with "". */
   #parts: Promise<string> | undefined;
 
-  /** The caller waits for room in `underway` before it hands over much more. */
+  /**
+   * Writes are tracked in `inFlight`. The caller must wait for capacity there before passing in much more
+   * data.
+   */
   constructor(underway: Underway) {
     this.#underway = underway;
   }
 
-  /** The next value is for this key. */
+  /** Sets the key that the next value is written to. */
   begins(to: Destination): void {
     this.#to = to;
     this.#parts = undefined;
@@ -79,7 +82,7 @@ export class KeyWriter implements ValueSink {
     const { done } = this.#to;
     if (this.#parts === undefined) {
       const words = this.#kind === "string" ? this.#set() : this.#restore();
-      // A collection that is read in parts may have been emptied before the first of them.
+      // A collection that is read in pages may have been emptied before the first page was read.
       const isEmpty = this.#texts.length === 0;
       this.#underway.add(this.#memory, this.#send(isEmpty ? [] : [words]).then(done));
       return;
@@ -94,7 +97,8 @@ export class KeyWriter implements ValueSink {
     const { key, deadline, done } = this.#to;
     return new StreamParts((payload, isLast) => {
       const isFirst = this.#parts === undefined;
-      // A key that expired between two parts would be reported as a failure, so its deadline comes with the last one.
+      // Set the TTL only with the last part. A key that expired between two parts would be reported as a
+      // failure.
       const life = isLast && deadline !== 0 ? [deadline, payload, "ABSTTL"] : [0, payload];
       this.#bytes = payload.length;
       this.#then([isFirst ? ["RESTORE", key, ...life, "REPLACE"] : ["XRESTORE", key, payload]]);
@@ -109,7 +113,7 @@ export class KeyWriter implements ValueSink {
     this.#to.done(cannotHold(what));
   }
 
-  /** Bytes of memory that the elements take here. */
+  /** The estimated memory used by the buffered elements, in bytes. */
   get #memory(): number {
     return this.#bytes + this.#texts.length * bytesPerText;
   }
@@ -136,7 +140,7 @@ export class KeyWriter implements ValueSink {
     this.#clear();
   }
 
-  /** Sends commands when all parts before them are written. */
+  /** Queues commands to be sent after all previous parts have been written. */
   #then(commands: readonly Words[]): void {
     const send = this.#send;
     const to = this.#to;
@@ -148,7 +152,7 @@ export class KeyWriter implements ValueSink {
     );
   }
 
-  /** Sends commands one after the other. Resolves with the reason why one was refused, or with "". */
+  /** Sends commands sequentially. Resolves with the first error message, or with "". */
   #send = async (commands: readonly Words[], { ask }: Destination = this.#to): Promise<string> => {
     for (const words of commands) {
       const reply = await ask(words);
@@ -162,7 +166,7 @@ export class KeyWriter implements ValueSink {
     return ["SET", key, this.#texts[0]!, ...(deadline === 0 ? [] : ["PXAT", deadline])];
   }
 
-  /** The commands that add the elements to a collection. */
+  /** Returns the commands that add the buffered elements to the collection. */
   #additions(): Words[] {
     const { key } = this.#to;
     const [texts, numbers] = [this.#texts, this.#numbers];
@@ -196,7 +200,7 @@ export class KeyWriter implements ValueSink {
         value.value(texts[i * 2 + 1]!, 0, texts[i * 2 + 1]!.length, deadline);
       }
     } else if (this.#kind === "zset") {
-      // Files have the highest score first, or any order.
+      // Sort in ascending order. RDB files list members in descending or arbitrary order.
       const order = [...numbers.keys()].sort(
         (a, b) => compare(numbers[a]!, numbers[b]!) || Buffer.compare(texts[a]!, texts[b]!),
       );

@@ -5,10 +5,13 @@ import { factsOf } from "./pages.ts";
 import type { RedisSource } from "./redis/redis-source.ts";
 import type { SourceParts } from "./source.ts";
 
-/** FUNCTION DUMP would reply in the server's own RDB version, which may be newer than kvorum reads. */
+/**
+ * The command for reading libraries. FUNCTION DUMP is avoided because it uses the server's RDB version, which
+ * may be newer than kvorum can read.
+ */
 const listCommand = ["FUNCTION", "LIST", "WITHCODE"];
 
-/** The code of all function libraries of a kvorum. Members of an older release have none. */
+/** Returns the code of all function libraries in a kvorum cluster. Older releases have none. */
 export async function librariesOf(cluster: Pick<ClusterKeys, "call">): Promise<readonly Buffer[]> {
   const reply = await cluster.call(0, listCommand);
   if (!(reply instanceof ReplyError)) return codesIn(reply);
@@ -50,7 +53,7 @@ export class LibraryTransfer {
     this.#parts = parts;
   }
 
-  /** Replaces libraries of the same name. */
+  /** Loads the libraries, replacing any with the same name. */
   async copy(codes: readonly Buffer[]): Promise<void> {
     const { cluster, report } = this.#parts;
     const load = (code: Buffer): Promise<Reply> => cluster.call(0, ["FUNCTION", "LOAD", "REPLACE", code]);

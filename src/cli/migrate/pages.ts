@@ -1,15 +1,18 @@
 import { KvorumError } from "../../base/errors.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 
-/** A large value is read in pages of about so many bytes, and at most so many elements. */
+/** The target size of a page in bytes, and the maximum number of elements per page. */
 const pageBytes = 262_144; // 256 KiB
 const pageElementsMax = 10_000;
 
-/** Chooses how many elements of one value are asked for at a time. */
+/** Adapts the number of elements requested per page of a large value. */
 export class PageSize {
   #elements = 100;
 
-  /** Asks for a page, and for a smaller one if kvorum refuses that for its size. Throws KvorumError for another error. */
+  /**
+   * Requests a page, retrying with fewer elements if kvorum rejects it as too large. Throws `KvorumError` on
+   * any other error.
+   */
   async read(ask: (elements: number) => Promise<Reply>): Promise<Reply> {
     for (;;) {
       const reply = await ask(this.#elements);
@@ -18,7 +21,7 @@ export class PageSize {
     }
   }
 
-  /** The last page had so many elements, with these texts. */
+  /** Adjusts the page size, given that the last page had `elements` elements made up of `texts`. */
   learn(elements: number, texts: readonly Buffer[]): void {
     const bytes = texts.reduce((sum, { length }) => sum + length, 0);
     const fitting = Math.floor((pageBytes * elements) / (bytes + 1));
@@ -26,12 +29,15 @@ export class PageSize {
   }
 }
 
-/** Whether kvorum refuses a command, since its value or its reply is too large. */
+/** Whether kvorum rejected a command because its value or reply is too large. */
 export function isTooLarge(reply: Reply): boolean {
   return reply instanceof ReplyError && reply.code === "TOO_LARGE";
 }
 
-/** Throws KvorumError for an error, which must not be taken for the end of a value. */
+/**
+ * Returns `reply`, or throws `KvorumError` if it is an error, which must not be mistaken for the end of a
+ * value.
+ */
 export function valid(reply: Reply): Reply {
   if (reply instanceof ReplyError) throw new KvorumError("ERR", reply.message);
   return reply;
@@ -39,7 +45,10 @@ export function valid(reply: Reply): Reply {
 
 export type Facts = Readonly<Record<string, Reply | undefined>>;
 
-/** The fields of a reply by name. RESP3 has them in a map, RESP2 in a list of names and values. Throws KvorumError for an error. */
+/**
+ * Converts a RESP3 map or a RESP2 array of names and values to an object. Throws `KvorumError` for an error
+ * reply.
+ */
 export function factsOf(reply: Reply): Facts {
   const words = reply instanceof Map ? [...reply].flat() : (valid(reply) as readonly Reply[]);
   return Object.fromEntries(words.flatMap((word, i) => (i % 2 === 0 ? [[String(word), words[i + 1]]] : [])));

@@ -7,11 +7,13 @@ import { type Ask, isUnsupported } from "./cluster-keys.ts";
 import { isTooLarge, PageSize, valid } from "./pages.ts";
 import { readStreamInPages } from "./stream-pages.ts";
 
-/** What takes the place of a payload where a value has to be read in parts. */
+/** The placeholder used instead of a DUMP payload for a value that must be read in pages. */
 export const tooLarge: ReplyError = new ReplyError("TOO_LARGE");
 
-/** Gives the value in a payload of DUMP to the sink. A value that is too large for one, or whose payload is of an unknown version, is read
- * in parts. */
+/**
+ * Decodes a DUMP payload into `sink`. If the value is too large for DUMP or the payload has an unknown
+ * version, reads the value in pages instead.
+ */
 export async function readValue(
   dump: Reply,
   ask: Ask,
@@ -24,7 +26,10 @@ export async function readValue(
   else if (dump instanceof ReplyError) throw new KvorumError("ERR", dump.message);
 }
 
-/** Whether kvorum can read a payload. Later releases of Redis, and others of its kind, write newer versions. */
+/**
+ * Whether kvorum can decode a DUMP payload. Newer Redis releases and compatible servers may use later RDB
+ * versions.
+ */
 export function isKnown(dump: Buffer): boolean {
   return dump.readUInt16LE(dump.length - dumpFootBytes) <= newestVersion;
 }
@@ -56,7 +61,10 @@ async function readString(ask: Ask, key: Buffer, sink: ValueSink): Promise<void>
   sink.end();
 }
 
-/** Reads a list by indexes. Elements are skipped or come twice if a client shifts them between two pages. */
+/**
+ * Reads a list in pages by index. Elements may be skipped or repeated if a client shifts them between two
+ * pages.
+ */
 export async function readList(
   ask: Ask,
   key: Buffer,
@@ -105,7 +113,10 @@ async function readByCursor(
 
 const scans = { set: "SSCAN", hash: "HSCAN", zset: "ZSCAN" } as const;
 
-/** Gives fields and their values to the sink, with the deadlines that Redis 7.4 and later know. */
+/**
+ * Passes hash fields and values to the sink, with their expiry times if the server supports them (Redis 7.4
+ * and later).
+ */
 async function giveFields(ask: Ask, key: Buffer, texts: readonly Buffer[], sink: ValueSink): Promise<void> {
   const fields = texts.filter((_, i) => i % 2 === 0);
   const deadlines = await ask(["HPEXPIRETIME", key, "FIELDS", fields.length, ...fields]);
@@ -119,7 +130,7 @@ async function giveFields(ask: Ask, key: Buffer, texts: readonly Buffer[], sink:
   }
 }
 
-/** The bulks of a reply, which RESP3 may nest. Scores are numbers there. */
+/** Flattens an array reply into Buffers. RESP3 may nest pairs and return scores as numbers. */
 export function textsOf(reply: Reply): Buffer[] {
   if (!Array.isArray(valid(reply))) return [];
   return (reply as readonly Reply[])

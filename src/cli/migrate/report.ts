@@ -1,6 +1,9 @@
 import { quoted, visible } from "../print/print-pretty.ts";
 
-/** Names that are kept for one reason, and those of them that are shown to people. The others are counted. */
+/**
+ * The maximum number of names stored per problem, and the number shown in text output. The rest are only
+ * counted.
+ */
 const namesMax = 10_000;
 const shownMax = 24;
 
@@ -13,16 +16,16 @@ interface Trouble {
   readonly names: Set<string>;
 }
 
-/** What an import has done, and the keys with which something is wrong. */
+/** The results of an import: counts, and the keys and other items that have problems. */
 export class ImportReport {
   copied = 0;
-  /** Keys that the cluster had already as they are in the source. */
+  /** The number of keys that were already identical in the cluster. */
   same = 0;
-  /** Keys that had changed in the source after they were copied. */
+  /** The number of keys copied a second time because they changed in the source. */
   again = 0;
-  /** Keys that were copied, and then deleted in the source. */
+  /** The number of keys deleted from the cluster because the source does not have them. */
   removed = 0;
-  /** Keys that have expired since their file was written. */
+  /** The number of keys that have expired since the source file was written. */
   expired = 0;
   /** Number of function libraries that were loaded. */
   libraries = 0;
@@ -35,7 +38,7 @@ export class ImportReport {
   readonly skipped: string[] = [];
   readonly #troubles = new Map<string, Trouble>();
 
-  /** Notes a key that was not copied, or that differs, and why. */
+  /** Records a key that was not copied or that differs, with the reason. */
   add(message: string, db: number, key: Buffer): void {
     const reason = message.replace(/^ERR /, "");
     this.#add("key", reason, `${quoted(key)}${db === 0 ? "" : ` in database ${db}`}`);
@@ -57,7 +60,7 @@ export class ImportReport {
     if (!trouble.names.has(name) && trouble.count++ < namesMax) trouble.names.add(name);
   }
 
-  /** Forgets the troubles of a pass, since the next one meets them again. */
+  /** Clears the recorded problems before another pass, which will find them again if they persist. */
   forgetTroubles(): void {
     this.#troubles.clear();
   }

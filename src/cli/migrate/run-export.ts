@@ -16,7 +16,9 @@ export interface ExportOptions {
   readonly asJson: boolean;
 }
 
-/** Writes the keys of a cluster into an RDB file, reads it back, and prints what is in it. */
+/**
+ * Exports the keys of a cluster to an RDB file, verifies the file by reading it back, and prints a summary.
+ */
 export async function runExport(file: string, { target, isForced, asJson }: ExportOptions): Promise<void> {
   if (!isForced) await refuseExisting(systemDisk, file);
   const cluster = new ClusterKeys(target);

@@ -14,7 +14,7 @@ import { openSource } from "./source.ts";
 export interface ImportOptions extends SourceOptions {
   readonly target: Target;
   readonly isVerifying: boolean;
-  /** Removes the keys that only the cluster has. */
+  /** Whether to delete the keys that exist only in the cluster (--delete). */
   readonly isMirror: boolean;
   readonly skipsUsers: boolean;
   readonly skipsFunctions: boolean;
@@ -30,7 +30,9 @@ export async function runImport(name: string, options: ImportOptions): Promise<v
   const source = openSource({ name, options, isMirror, skipsUsers, skipsFunctions, cluster, report, bars });
   let reason: string | undefined;
   const interruption = new Interruption(() => {
-    reason = isVerifying ? "interrupted" : "interrupted: what was copied stays, and the same command goes on";
+    reason = isVerifying
+      ? "interrupted"
+      : "interrupted: the copied keys are kept; run the same command again to continue";
     source.close(reason);
     cluster.destroy(reason);
   });
@@ -91,8 +93,8 @@ function summary(report: ImportReport, seconds: number): string {
   const { copied, again, same, removed, expired, troubled, skipped } = report;
   const parts = [`copied ${copied} keys in ${seconds.toFixed(1)} s`];
   if (same > 0) parts.push(`${same} were there already`);
-  if (again > 0) parts.push(`${again} again, which had changed meanwhile`);
-  if (removed > 0) parts.push(`${removed} removed, which the source has no more`);
+  if (again > 0) parts.push(`${again} copied again after they changed`);
+  if (removed > 0) parts.push(`${removed} removed because they are not in the source`);
   if (expired > 0) parts.push(`${expired} have expired`);
   if (troubled + skipped.length > 0) parts.push(`${troubled + skipped.length} not copied`);
   return parts.join("; ");

@@ -7,7 +7,10 @@ import { ImportReport } from "./report.ts";
 import { openSource } from "./source.ts";
 
 const wrong: readonly (readonly [name: string, message: RegExp])[] = [
-  ["mysql://localhost", /^mysql:\/\/ is no source: expected redis:\/\/, .* or the path of an RDB file$/],
+  [
+    "mysql://localhost",
+    /^mysql:\/\/ is not a supported source: expected redis:\/\/, .* or the path of an RDB file$/,
+  ],
   ["redis://localhost/x", /expected redis:\/\/\[USER:PASSWORD@\]HOST:PORT\[\/DATABASE\]$/],
   ["localhost:1", /^there is no file localhost:1; a server is named redis:\/\/localhost:1$/],
 ];

@@ -7,21 +7,21 @@ import { RedisImport } from "./redis/redis-import.ts";
 import type { SourceOptions } from "./redis/redis-source.ts";
 import type { ImportReport } from "./report.ts";
 
-/** Keys that can be copied into a cluster: those of a running server, or of a file. */
+/** A source of data to import into a cluster: a running server or a file. */
 export interface Source {
   /** Copies all keys. */
   copy(): Promise<void>;
   /** Changes nothing, but reports each key that differs in the cluster. */
   compare(): Promise<void>;
-  /** Gives up what is under way. */
+  /** Aborts the operations in progress with `reason`. */
   close(reason: string): void;
 }
 
 export interface SourceParts {
-  /** The source as the user has written it. */
+  /** The source URL or path as given on the command line. */
   readonly name: string;
   readonly options: SourceOptions;
-  /** Whether `copy` removes the keys that only the cluster has. */
+  /** Whether `copy` deletes the keys that exist only in the cluster. */
   readonly isMirror: boolean;
   /** Set by --no-users and --no-functions. */
   readonly skipsUsers?: boolean;
@@ -46,7 +46,7 @@ const servers: Readonly<Record<string, OpenSource>> = {
   etcds: openEtcd,
 };
 
-/** Throws UsageError if the name can mean no source. */
+/** Opens the source that `parts.name` refers to. Throws `UsageError` for an unsupported URL scheme. */
 export function openSource(parts: SourceParts): Source {
   const scheme = /^([a-z][a-z0-9+.-]*):\/\//i.exec(parts.name)?.[1]?.toLowerCase();
   if (scheme === undefined) return new FileImport(parts);
@@ -54,6 +54,6 @@ export function openSource(parts: SourceParts): Source {
   if (open !== undefined) return open(parts);
   const known = Object.keys(servers).map((name) => `${name}://`);
   throw new UsageError(
-    `${scheme}:// is no source: expected ${known.join(", ")}, the path of an AOF, or the path of an RDB file`,
+    `${scheme}:// is not a supported source: expected ${known.join(", ")}, the path of an AOF, or the path of an RDB file`,
   );
 }

@@ -5,15 +5,15 @@ import type { DiskFile } from "../../platform/disk/disk.ts";
 import { systemDisk } from "../../platform/disk/disk-system.ts";
 import { systemRandom } from "../../platform/random.ts";
 
-/** Bytes that are read at a time. */
+/** The number of bytes per file read. */
 const readBytes = 1_048_576; // 1 MiB
-/** Before each text: f64 number, u32 length. */
+/** The size of each entry's header: the number as f64, then the byte length as u32. */
 const headBytes = 12;
 
-/** A text with a number that belongs to it, such as the name of a key and its database. */
+/** A number and a byte string, such as a database number and a key name. */
 export type Entry = readonly [number: number, text: Buffer];
 
-/** A temporary file for texts that may be more than memory holds. */
+/** A temporary file for a sequence of entries that may not fit in memory. */
 export class Spool {
   readonly #file: DiskFile;
   #end = 0;
@@ -27,7 +27,7 @@ export class Spool {
     return new Spool(await systemDisk.open(join(tmpdir(), name), { mode: "create" }));
   }
 
-  /** Adds some entries. One call at a time. */
+  /** Appends entries. Calls must not overlap. */
   async add(entries: readonly Entry[]): Promise<void> {
     const parts = entries.flatMap(([number, text]) => {
       const head = Buffer.allocUnsafe(headBytes);
@@ -40,7 +40,7 @@ export class Spool {
     this.#end += page.length;
   }
 
-  /** Gives the entries back, some at a time. */
+  /** Reads the entries back in order, one page at a time. */
   async *pages(): AsyncGenerator<readonly Entry[], void, undefined> {
     for (let at = 0; at < this.#end; ) {
       let page = await this.#read(at, readBytes);

@@ -7,8 +7,8 @@ import type { Ask } from "./cluster-keys.ts";
 import { type Facts, factsOf, PageSize, valid } from "./pages.ts";
 
 /**
- * Reads a stream in pages. The groups come first, and then the entries up to the one that is the last by then. So where consumers work
- * meanwhile, the copy delivers some entries again, and leaves none out.
+ * Reads a stream in pages: first the consumer groups, then the entries up to the last ID at that time. With
+ * this order, active consumers may see some entries redelivered in the copy, but never miss one.
  */
 export async function readStreamInPages(
   ask: Ask,
@@ -37,12 +37,13 @@ export async function readStreamInPages(
     length += page.length;
     await onPage();
   }
-  // The pages of a stream just end if it is deleted. XINFO answers an error then, or tells of a new stream.
+  // If the stream is deleted, paging simply ends. Detect that with XINFO, which then returns an error or
+  // describes a new stream.
   const after = factsOf(await ask(["XINFO", "STREAM", key]));
   if (Number(after["entries-added"]) < Number(facts["entries-added"]))
     throw new KvorumError(
       "ERR",
-      "the stream was deleted and begun anew while it was read: run the command again",
+      "the stream was deleted and recreated while it was read: run the command again",
     );
   // Redis before 7.0 counts neither added nor deleted entries.
   const added = (facts["entries-added"] ?? length) as number | bigint;
@@ -68,7 +69,7 @@ async function readGroup(ask: Ask, key: Buffer, facts: Facts): Promise<GroupValu
     const { name: consumer, idle, inactive = idle } = factsOf(each);
     add(consumer as Buffer, Number(idle), Number(inactive));
   }
-  // Consumers that go on meanwhile would make pages without end.
+  // Fix the upper bound first, or active consumers could keep adding pages forever.
   const greatest = idOf(listOf(await ask(["XPENDING", key, name]))[2]);
   for await (const page of pagesUpTo(greatest, (from, count) =>
     ask(["XPENDING", key, name, from, String(greatest), count]),
@@ -87,7 +88,7 @@ async function readGroup(ask: Ask, key: Buffer, facts: Facts): Promise<GroupValu
   };
 }
 
-/** Goes through rows that begin with an id, in the order of these ids. */
+/** Pages through rows that start with a stream ID, in ID order up to `lastId`. */
 async function* pagesUpTo(
   lastId: StreamId,
   read: (from: string, count: number) => Promise<Reply>,
@@ -107,7 +108,7 @@ function listOf(reply: Reply): readonly Reply[] {
   return valid(reply) as readonly Reply[];
 }
 
-/** An absent id is 0-0. */
+/** Parses a stream ID. A missing ID is treated as 0-0. */
 function idOf(text: Reply | undefined): StreamId {
   const id = new StreamId();
   if (Buffer.isBuffer(text)) id.parse(text, 0, text.length, 0);

@@ -2,11 +2,14 @@ import { StreamId } from "../../base/stream-id.ts";
 import { encodeDump } from "../../rdb/dump.ts";
 import type { GroupValue, StreamEntry, StreamSink, StreamState } from "../../rdb/value.ts";
 
-/** Most entries, consumers and pending entries in one part, and about the most bytes. */
+/** The limits per part: the number of entries, consumers and pending entries, and the approximate size. */
 const partElementsMax = 2_000;
 const partBytesMax = 262_144; // 256 KiB
 
-/** Cuts a stream into payloads: RESTORE takes the first one, and XRESTORE adds each of the others. */
+/**
+ * Splits a stream into DUMP payloads. The first one is for RESTORE, and the others are appended with
+ * XRESTORE.
+ */
 export class StreamParts implements StreamSink {
   readonly #send: (payload: Buffer, isLast: boolean) => void;
   #entries: StreamEntry[] = [];

@@ -1,13 +1,19 @@
-/** Bytes that may be under way when more writes are begun: less than a client of a cluster accepts, and enough to keep it busy. */
+/**
+ * The limits on in-flight writes and bytes. They are below the cluster client's own limits, and high enough
+ * to keep the cluster busy.
+ */
 const writesMax = 8_192;
 const bytesMax = 16_777_216; // 16 MiB
 
-/** Writes that have no reply yet. Whoever makes more of them than the cluster takes waits for room. */
+/**
+ * Tracks writes that are awaiting a reply, so that a producer that is faster than the cluster can wait for
+ * capacity.
+ */
 export class Underway {
   #writes = 0;
   #bytes = 0;
   #failure: { readonly error: unknown } | undefined;
-  /** Wakes those that wait. */
+  /** The callbacks of callers waiting for a write to finish. */
   readonly #waiting: (() => void)[] = [];
 
   add(bytes: number, write: Promise<void>): void {
@@ -24,7 +30,7 @@ export class Underway {
     });
   }
 
-  /** Resolves when more may be added. Rejects if a write has failed. */
+  /** Resolves when there is capacity for more writes. Rejects if a write has failed. */
   room(): Promise<void> {
     return this.#until(() => this.#writes < writesMax && this.#bytes < bytesMax);
   }

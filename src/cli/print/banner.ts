@@ -9,11 +9,11 @@ export interface BannerFacts {
   /** HOST:PORT where clients reach the node. */
   readonly address: string;
   readonly pid: number;
-  /** How the user calls this program: "kvorum", "node bin/kvorum.js". */
+  /** The command that invokes this program, such as "kvorum" or "node bin/kvorum.js". */
   readonly program: string;
 }
 
-/** The text that `kvorum start` prints once the node serves: its address, and commands to try. */
+/** Returns the text that `kvorum start` prints once the node is ready: its address, and commands to try. */
 export function banner({ config, address, pid, program }: BannerFacts, colors: Colors): string {
   const { host, port } = parseAddress(address) ?? config;
   const reachable = host === "0.0.0.0" ? "127.0.0.1" : host === "::" ? "::1" : host;
@@ -39,11 +39,11 @@ Ctrl-C stops it.
 
 function whereKept({ memory, data, fsync }: NodeConfig): string {
   if (memory) return "Everything is kept in memory: it is gone when the node stops.";
-  const when = fsync === "always" ? "before it is answered" : "within a second";
+  const when = fsync === "always" ? "before it is acknowledged" : "within a second";
   return `Data is kept in ${data}: every write is on the disk ${when}.`;
 }
 
-/** How the user can call this program again from the current directory. */
+/** Returns the command with which the user can invoke this program from the current directory. */
 export function ownCommand(
   script: string | undefined = process.argv[1],
   directory: string = process.cwd(),

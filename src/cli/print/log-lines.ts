@@ -8,14 +8,14 @@ import { quoted } from "./print-pretty.ts";
 export interface LogLines {
   /** One line for each command of the entry, or a single line if it has none. */
   entry(entry: Entry): Iterable<string>;
-  /** The line before an entry that replaces older ones from this index on. */
+  /** Returns the marker line printed before an entry that overwrites the log from `index` onward. */
   truncated(index: number): string;
 }
 
-/** Lines for people show at most this many bytes of an argument. */
+/** The text format shows at most this many bytes of an argument. */
 const shownBytesMax = 64;
 
-/** Lines for people: `42 3 commands 2030-01-02T03:04:05.678Z [0] "SET" "greeting" "hello"`. */
+/** The text format: `42 3 commands 2030-01-02T03:04:05.678Z [0] "SET" "greeting" "hello"`. */
 export const textLines: LogLines = {
   entry: entryText,
   truncated: (index) => `# the log was truncated from ${index} on`,

@@ -6,8 +6,8 @@ import { pretty } from "./print-pretty.ts";
 import { raw } from "./print-raw.ts";
 
 /**
- * Writes to a stream. Resolves when it can take more, so that output for a slow reader does not fill the memory. Resolves at once
- * if the stream has failed.
+ * Writes to a stream and resolves when it can accept more data, so that a slow reader does not cause
+ * unbounded buffering. Resolves immediately if the stream has failed.
  */
 export function write(stream: NodeJS.WriteStream, bytes: string | Buffer): Promise<void> {
   return new Promise((resolve) => {
@@ -16,8 +16,8 @@ export function write(stream: NodeJS.WriteStream, bytes: string | Buffer): Promi
 }
 
 /**
- * For commands that run a node: from now on they go on even if their output cannot be written. Other commands end then, see
- * main.ts.
+ * Ignores write errors on standard output and standard error from now on, so that they do not stop a running
+ * node. By default, main.ts exits on such errors.
  */
 export function outlivePrinting(): void {
   for (const stream of [process.stdout, process.stderr])
@@ -26,7 +26,10 @@ export function outlivePrinting(): void {
 
 export type Printer = (reply: Reply) => Promise<void>;
 
-/** Prints replies as JSON if asked to, otherwise for people at a terminal and for programs elsewhere. */
+/**
+ * Returns a function that prints replies: as JSON if `asJson` is set, otherwise formatted on a terminal and
+ * raw in a pipe.
+ */
 export function printer(asJson: boolean): Printer {
   const { stdout } = process;
   if (asJson) return (reply) => write(stdout, `${json(reply)}\n`);
@@ -36,7 +39,7 @@ export function printer(asJson: boolean): Printer {
 
 const newline = Buffer.from("\n");
 
-/** Colours if the stream is a terminal and NO_COLOR is not set. */
+/** Returns colour functions, which are enabled only if the stream is a terminal and NO_COLOR is not set. */
 export function colorsFor(stream: NodeJS.WriteStream): Colors {
   return pc.createColors(stream.isTTY === true && pc.isColorSupported);
 }

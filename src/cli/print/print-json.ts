@@ -1,8 +1,9 @@
 import { type Reply, ReplyError, Verbatim } from "../../protocol/reply.ts";
 
 /**
- * A reply as one line of JSON. A map becomes an object if all its keys are text, otherwise a list of pairs. Bytes that are not
- * UTF-8 become { "base64": … }, errors { "error": … }, and numbers that JSON does not have become text.
+ * Formats a reply as one line of JSON. A map becomes an object if all its keys are text, otherwise a list of
+ * pairs. Bytes that are not UTF-8 become { "base64": … }, errors become { "error": … }, and infinity and NaN
+ * become strings.
  */
 export function json(reply: Reply): string {
   if (Buffer.isBuffer(reply)) return bulk(reply);

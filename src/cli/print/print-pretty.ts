@@ -1,7 +1,7 @@
 import type { Colors } from "picocolors/types.js";
 import { type Reply, ReplyError, Verbatim } from "../../protocol/reply.ts";
 
-/** A reply for people, in the layout of redis-cli. Bulk strings must be Buffers. */
+/** Formats a reply for a terminal, in the layout of redis-cli. Bulk strings must be Buffers. */
 export function pretty(reply: Reply, colors: Colors): string {
   return layOut(reply, "", colors);
 }
@@ -26,6 +26,7 @@ function scalar(reply: Reply, colors: Colors): string {
 }
 
 /**
+ * Formats an array or set:
  *     1) "a"
  *     2) 1) "nested"
  *        2) "b"
@@ -39,6 +40,7 @@ function list(items: readonly Reply[], sign: string, empty: string, indent: stri
 }
 
 /**
+ * Formats a map:
  *     1# "key" => "value"
  *     2# "list" =>
  *        1) "a"
@@ -63,7 +65,7 @@ function hasElements(reply: Reply): boolean {
   return (reply instanceof Map || reply instanceof Set) && reply.size > 0;
 }
 
-/** A number in Redis' form: inf, nan. */
+/** Formats a number as Redis does, with "inf" and "nan" for non-finite values. */
 export function numberText(value: number | bigint): string {
   return String(value).replace("Infinity", "inf").replace("NaN", "nan");
 }
@@ -78,7 +80,10 @@ const escapes: Readonly<Record<string, string>> = {
   "\b": "\\b",
 };
 
-/** A bulk string in quotes, as it can be typed again. Printable UTF-8 stays as it is, other bytes become \xHH. */
+/**
+ * Quotes a bulk string so that it can be typed back into the shell. Printable UTF-8 is kept; other bytes
+ * become \xHH.
+ */
 export function quoted(bytes: Buffer): string {
   const text = bytes.toString("utf8");
   const isText = Buffer.from(text).equals(bytes);
@@ -87,7 +92,7 @@ export function quoted(bytes: Buffer): string {
   return `"${shown.replace(odd, (sign) => escapes[sign] ?? hex(sign, isText ? "utf8" : "latin1"))}"`;
 }
 
-/** Text from a server, without control characters that would change the terminal. */
+/** Escapes control characters in text from a server, so that they cannot affect the terminal. */
 export function visible(text: string): string {
   return text.replace(/(?![\n\t])\p{Cc}/gu, (sign) => (sign === "\r" ? "" : hex(sign, "utf8")));
 }

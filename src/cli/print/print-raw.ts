@@ -4,7 +4,7 @@ import { numberText } from "./print-pretty.ts";
 const newline = Buffer.from("\n");
 const space = Buffer.from(" ");
 
-/** A reply for another program, as redis-cli writes it into a pipe: only the bytes, with one element a line. */
+/** Formats a reply as redis-cli does for a pipe: raw bytes, one element per line. */
 export function raw(reply: Reply): Buffer {
   if (Buffer.isBuffer(reply)) return reply;
   if (Array.isArray(reply) || reply instanceof Set) return joined([...(reply as Iterable<Reply>)].map(raw));

@@ -38,7 +38,7 @@ export async function progressBar(what: string): Promise<Progress> {
 
 const momentMs = 300;
 
-/** Progress bars of work that has several phases, one after the other. */
+/** Shows one progress bar per phase of a multi-phase task. */
 export class PhaseBars {
   #bar: Progress | undefined;
 
@@ -57,7 +57,7 @@ export class PhaseBars {
   }
 }
 
-/** A line on standard error about work of unknown length. It appears only at a terminal. */
+/** Shows a status line on standard error for a task of unknown length. It appears only on a terminal. */
 export function progressNote(what: string): Pick<Progress, "stop"> {
   if (process.stderr.isTTY !== true) return { stop() {} };
   let isShown = true;

@@ -7,7 +7,10 @@ export interface NamedCommand {
   readonly nameWords: number;
 }
 
-/** Finds "config|get" for ["CONFIG", "GET", …], or "config" if the second word is no subcommand. */
+/**
+ * Looks up the command that `words` start with: "config|get" for ["CONFIG", "GET", …], or "config" if the
+ * second word is not a subcommand.
+ */
 export function findNamed(words: readonly string[]): NamedCommand | undefined {
   const name = words[0]?.toLowerCase() ?? "";
   const command = commandNamed(name);
@@ -25,7 +28,7 @@ export function titleOf(command: Command): string {
 
 export const topNames: readonly string[] = topCommands.map((command) => command.name.toUpperCase());
 
-/** Splits a syntax into its parts: words, and whole groups in brackets. */
+/** Splits a command's syntax string into single words and whole bracketed groups. */
 export function syntaxParts(syntax: string): string[] {
   const parts: string[] = [];
   let depth = 0;
@@ -38,7 +41,10 @@ export function syntaxParts(syntax: string): string[] {
   return parts;
 }
 
-/** A word inside brackets, with the space before it that "[NX | XX]" has. */
+/**
+ * Returns `word` with a leading space, unless it directly follows an opening bracket or is a closing one, as
+ * in "[NX | XX]".
+ */
 function glued(before: string, word: string): string {
   const touches = /[[<]$/.test(before) || word === "]" || word === ">";
   return touches ? word : ` ${word}`;

@@ -25,6 +25,6 @@ function candidates(before: readonly string[], fragment: string): readonly strin
   if (command.children.length > 0 && before.length === 1) {
     return command.children.map((child) => child.name.toUpperCase());
   }
-  // A key or a value may stand here, so options are offered only once the user has begun to type one.
+  // This argument may be a key or a value, so offer options only once the user has started typing one.
   return fragment === "" || before.length === nameWords ? [] : tokensOf(command.syntax);
 }

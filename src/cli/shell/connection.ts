@@ -7,7 +7,7 @@ import type { Target } from "../target.ts";
 import { dial, type Line } from "./line.ts";
 import { upper } from "./words.ts";
 
-/** Called for events that no command has caused, such as a lost connection. */
+/** Receives notices that are not command replies, such as a lost connection. */
 export interface ShellEvents {
   notice(text: string): void;
 }
@@ -77,7 +77,7 @@ export class ShellConnection {
     return this.#send(words);
   }
 
-  /** Gives up the command that waits for its reply, if there is one. That closes the connection. */
+  /** Abandons the command that is waiting for a reply, if any, by closing the connection. */
   interrupt(): void {
     this.#isInterrupted = true;
     this.#connecting.abort();
@@ -112,7 +112,7 @@ export class ShellConnection {
 
   #lost({ message }: Error): void {
     this.#leave(message);
-    if (!this.#isWaiting) this.#events.notice(`${message}; the next command connects again`);
+    if (!this.#isWaiting) this.#events.notice(`${message}; the next command reconnects`);
   }
 
   #leave(reason: string): void {
@@ -123,7 +123,9 @@ export class ShellConnection {
     this.#inTransaction = false;
   }
 
-  /** Notes the database, the user and an open transaction, for the prompt and for a new connection. */
+  /**
+   * Tracks the selected database, the user and the transaction state, for the prompt and for reconnecting.
+   */
   #follow(words: readonly Buffer[], reply: Reply): void {
     const name = upper(words[0]);
     if (name === "EXEC" || name === "DISCARD") this.#inTransaction = false;

@@ -24,15 +24,15 @@ function about(command: Command, colors: Colors): string {
 }
 
 function overview(columns: number, colors: Colors): string {
-  const lines = ["Commands of the server (`help SET` explains one):"];
+  const lines = ["Server commands (`help SET` explains one):"];
   for (const [group, names] of groupsOf()) {
     lines.push(`  ${colors.bold(group)}`, ...wrap(names, columns).map((line) => `    ${line}`));
   }
   return [
     ...lines,
-    "Words of this shell:",
+    "Shell commands:",
     "  help [COMMAND]   clear   exit",
-    "Tab completes, the arrow keys walk through the history, Ctrl-C interrupts, Ctrl-D leaves.",
+    "Tab completes, the arrow keys browse the history, Ctrl-C interrupts, Ctrl-D exits.",
   ].join("\n");
 }
 
@@ -44,7 +44,7 @@ function groupsOf(): Map<string, string[]> {
   return groups;
 }
 
-/** Joins words to lines that fit into a terminal. */
+/** Joins words into lines that fit the terminal width. */
 function wrap(words: readonly string[], columns: number): string[] {
   const lines = [""];
   for (const word of words) {

@@ -4,7 +4,7 @@ import { hintFor } from "./hint.ts";
 
 const eraseToLineEnd = "\x1b[K";
 
-/** While a line is typed, shows the rest of the command's syntax behind the cursor. */
+/** Shows the rest of the command's syntax after the cursor while the user types. */
 export function showHints(readline: Interface, colors: Colors): void {
   const { stdin, stdout } = process;
   let isDue = false;
@@ -13,8 +13,8 @@ export function showHints(readline: Interface, colors: Colors): void {
     const hint = fitting(hintFor(readline.line), columnsOf(stdout) - readline.getCursorPos().cols - 1);
     if (hint !== "" && isAtLineEnd(readline)) stdout.write(`${colors.dim(hint)}\x1b[${hint.length}D`);
   };
-  // Erase the hint before readline handles the key, since readline writes over that place. Draw the new one after readline
-  // and its completion are done.
+  // Erase the hint before readline handles the key, because readline writes over it. Draw the new hint after
+  // readline and its completion have finished.
   const erase = (): void => {
     if (isAtLineEnd(readline)) stdout.write(eraseToLineEnd);
     if (!isDue) setImmediate(draw);

@@ -15,7 +15,7 @@ export function hintFor(line: string): string {
   return rest === "" || /\s$/.test(line) ? rest : ` ${rest}`;
 }
 
-/** The argument that belongs to the keyword typed last: "seconds" for EX. */
+/** Returns the placeholder for the argument of the last typed keyword, such as "seconds" after EX. */
 function awaited(syntax: string, lastWord: string | undefined): string[] {
   const token = lastWord?.toUpperCase();
   if (token === undefined || !tokensOf(syntax).includes(token)) return [];
@@ -29,7 +29,10 @@ function partsLeft(parts: readonly string[], typed: readonly string[]): string[]
   return parts.slice(taken).filter((part) => !tokensOf(part).some((token) => used.has(token)));
 }
 
-/** Whether one typed word fills this part. Options stay in the hint until their keyword is typed, repetitions stay always. */
+/**
+ * Whether one typed word consumes this part of the syntax. Options stay in the hint until their keyword is
+ * typed, and repeatable parts always stay.
+ */
 function isOneWord(part: string): boolean {
   return !part.startsWith("[") || (tokensOf(part).length === 0 && !part.includes("..."));
 }

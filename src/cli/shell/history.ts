@@ -6,7 +6,7 @@ import { holdsSecret } from "../secrets.ts";
 export class ShellHistory {
   readonly #path: string;
   readonly #files: Files;
-  /** False once the file could not be written. The shell goes on without it. */
+  /** Set to false after a write to the file fails. The shell then continues without saving history. */
   #isKept = true;
 
   constructor(path: string, files: Files) {
@@ -45,7 +45,7 @@ export class ShellHistory {
     try {
       return this.#files.readText(this.#path, limits.historyBytesMax);
     } catch {
-      // No file is there yet, or it cannot be read: begin a new one.
+      // The file is missing or unreadable, so start with an empty history.
       return "";
     }
   }

@@ -13,13 +13,13 @@ export class Interruption {
   };
   readonly #onCome: () => void;
 
-  /** `onCome` is called at the first signal. It has to stop work that does not call `check` by itself. */
+  /** `onSignal` is called on the first signal. It must stop any work that does not poll `check`. */
   constructor(onCome: () => void = () => {}) {
     this.#onCome = onCome;
     for (const signal of signals) process.on(signal, this.#onSignal);
   }
 
-  /** Throws if a signal has come. Long work calls this now and then. */
+  /** Throws if a signal has been received. Long-running work calls this periodically. */
   check(): void {
     if (this.#hasCome) throw new KvorumError("ERR", "interrupted");
   }

@@ -9,18 +9,18 @@ import { noServer } from "../refusals.ts";
 import type { Target } from "../target.ts";
 
 export interface LineOptions {
-  /** Time limit for a call; 0: none. */
+  /** The timeout per command, or 0 for none. */
   readonly callMs: number;
   /** Called when the connection is lost. */
   readonly onLost?: ((error: Error) => void) | undefined;
-  /** Gives connecting up. */
+  /** Aborts the connection attempt. */
   readonly signal?: AbortSignal | undefined;
 }
 
-/** A connection to one server that the caller does not share, with the KvClient from which it was acquired. */
+/** A dedicated connection to one server, together with the `KvClient` that it was acquired from. */
 export class Line {
   readonly client: KvClient;
-  /** Why other servers could not be connected to, by address. */
+  /** The connection errors of other servers, by address. */
   readonly failures: ReadonlyMap<string, ConnectionError>;
   readonly #lease: Lease;
   #isOver = false;
@@ -42,7 +42,7 @@ export class Line {
     });
   }
 
-  /** "127.0.0.1:6379" */
+  /** The server's address, such as "127.0.0.1:6379". */
   get address(): string {
     return this.#lease.address;
   }

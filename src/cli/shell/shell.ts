@@ -36,7 +36,7 @@ class Shell {
   readonly #options: ShellOptions;
   readonly #connection: ShellConnection;
   readonly #colors: Colors = colorsFor(process.stdout);
-  /** Lines that were typed and have not been carried out yet. */
+  /** Lines that have been entered but not yet executed. */
   readonly #lines: string[] = [];
   #readline!: Interface;
   #isWorking = false;
@@ -51,7 +51,9 @@ class Shell {
     const address = await this.#connection
       .connect()
       .catch((error: unknown) => this.#connectWithPassword(error));
-    this.#say(`kvorum ${version}, connected to ${address}. Type help to see what there is, Ctrl-D to leave.`);
+    this.#say(
+      `kvorum ${version}, connected to ${address}. Type help for a list of commands, Ctrl-D to exit.`,
+    );
   }
 
   async run(): Promise<void> {
@@ -72,7 +74,7 @@ class Shell {
       .on("SIGINT", () => this.#interrupt());
     this.#prompt();
     await new Promise<void>((resolve) => this.#readline.once("close", resolve));
-    // After Ctrl-D the cursor stands behind the prompt: begin a new line.
+    // After Ctrl-D the cursor is still on the prompt line, so start a new line.
     if (!this.#isLeaving) this.#say("");
     this.#isLeaving = true;
     this.#connection.interrupt();
@@ -99,7 +101,7 @@ class Shell {
   #typed(line: string): void {
     this.#options.history.add(line);
     this.#lines.push(line);
-    // A long text was pasted: leave the rest in the terminal until these lines are carried out.
+    // Apply backpressure to a long paste: stop reading until the queued lines have been executed.
     if (this.#lines.length >= limits.historyLines) this.#readline.pause();
     void this.#work();
   }
@@ -117,7 +119,7 @@ class Shell {
   async #carryOut(line: string): Promise<void> {
     const words = splitLine(line);
     if (words === undefined) {
-      this.#say(this.#colors.red("a quote is left open"));
+      this.#say(this.#colors.red("unbalanced quotes"));
       return;
     }
     switch (upper(words[0])) {
@@ -148,7 +150,10 @@ class Shell {
     if (tookMs > slowMs) this.#notice(`(${(tookMs / 1000).toFixed(2)} s)`);
   }
 
-  /** Ctrl-C: gives up the running command. If there is none, clears the typed line; if that is empty, leaves. */
+  /**
+   * Handles Ctrl-C: abandons the running command if there is one, otherwise clears the input line, or exits
+   * if that is empty.
+   */
   #interrupt(): void {
     if (this.#isWorking) {
       this.#lines.length = 0;
@@ -167,7 +172,7 @@ class Shell {
     this.#readline.prompt();
   }
 
-  /** Prints a message that no command has caused. At the prompt, it replaces the prompt's line and draws that again below. */
+  /** Prints a notice. If the prompt is showing, the notice replaces it and the prompt is redrawn below. */
   #notice(text: string): void {
     const isAtPrompt = this.#readline !== undefined && !this.#isWorking && !this.#isLeaving;
     this.#say(`${isAtPrompt ? "\r\x1b[K" : ""}${this.#colors.dim(text)}`);
@@ -185,14 +190,14 @@ class Shell {
   }
 }
 
-/** Asks for a line that is not shown while it is typed. Undefined if the user gives none. */
+/** Prompts for a line without echoing it. Resolves with undefined if the user cancels. */
 function askSecretly(question: string): Promise<string | undefined> {
   const nowhere = new Writable({ write: (_chunk, _encoding, done) => done() });
   const readline = createInterface({ input: process.stdin, output: nowhere, terminal: true, historySize: 0 });
   process.stdout.write(question);
   return new Promise((resolve) => {
     readline.once("line", resolve);
-    // "close" also comes after a line, and then changes nothing.
+    // "close" also fires after a line has been read, when this `resolve` has no effect.
     readline.once("close", () => resolve(undefined));
     readline.once("SIGINT", () => readline.close());
     readline.once("line", () => readline.close());

@@ -36,7 +36,7 @@ export async function importAof(
     if (i < files.length - 1) throw new KvorumError("ERR", `${what}, but is not the last file of the AOF`);
     report.skip(`the end of the AOF: ${what}; copy the file again, or run redis-check-aof --fix`);
   }
-  // Loading an RDB preamble has counted its keys.
+  // Reset the count, which includes the keys loaded from an RDB preamble into the local store.
   report.copied = 0;
   report.expired = store.finishLoading();
   await new KeyTransfer(parts, store)[mode]();

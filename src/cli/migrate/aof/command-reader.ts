@@ -4,7 +4,7 @@ import type { ReadableFile } from "../../../platform/disk/disk.ts";
 const readBytes = 1_048_576; // 1 MiB
 /** Redis accepts no larger command by default (client-query-buffer-limit). */
 const commandBytesMax = 1_073_741_824; // 1 GiB
-/** "*" or "$", a number, and CRLF. */
+/** The maximum length of a RESP header: "*" or "$", a number, and CRLF. */
 const headerBytesMax = 24;
 
 /**
@@ -15,7 +15,7 @@ export class CommandReader {
   readonly #file: ReadableFile;
   readonly #size: number;
   #bytes: Buffer = Buffer.alloc(0);
-  /** The file offset of `#bytes`, and the number of its bytes that were consumed. */
+  /** The file offset of `#bytes`. `#at` is the number of its bytes that have been consumed. */
   #offset: number;
   #at = 0;
 
@@ -48,7 +48,10 @@ export class CommandReader {
     return count > 0;
   }
 
-  /** The arguments of the next command; undefined: call `fill`. Throws KvorumError if the file is corrupt. */
+  /**
+   * Returns the arguments of the next command, or undefined if `fill` must be called first. Throws
+   * `KvorumError` if the file is corrupt.
+   */
   next(): Buffer[] | undefined {
     const bytes = this.#bytes;
     while (bytes[this.#at] === 0x23) {

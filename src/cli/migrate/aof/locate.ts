@@ -81,7 +81,10 @@ function filesOf(manifest: string): string[] {
   return files;
 }
 
-/** Tells from its first and last bytes whether a file is the base of a multi-part AOF, or a single AOF. */
+/**
+ * Detects from its first and last bytes whether a file is the base of a multi-part AOF, a single-file AOF, or
+ * neither.
+ */
 function kindOf(path: string): Promise<"base" | "single" | "other"> {
   return withFile(systemDisk, path, { mode: "read" }, async (file) => {
     const textAt = async (position: number, length: number): Promise<string> => {

@@ -74,7 +74,7 @@ export class ReplayStore implements KeySource {
       return reply instanceof ReplyError ? reply : this.execute(db, ["PEXPIREAT", words[1]!, words[2]!]);
     }
     engine.usesRealTime = isStreamRestore || command.group === "stream" || command.name === "xrestore";
-    // As for each log entry: frees the memory of deleted keys.
+    // Advance the engine as a log entry would, which frees the memory of deleted keys.
     engine.advance(engine.now, 0);
     const slice = engine.executor.execute(command, args, db, this.#out);
     while (slice?.() === false);

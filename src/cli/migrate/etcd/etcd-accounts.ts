@@ -3,7 +3,7 @@ import type { ImportReport } from "../report.ts";
 import { type Accounts, noAccounts } from "../users/accounts.ts";
 import { type GrpcClient, GrpcError } from "./grpc-client.ts";
 
-/** Reads the users and roles of an etcd as ACL rules. Reports it if etcd refuses that. */
+/** Reads etcd's users and roles as ACL rules. If etcd denies access, records that in the report. */
 export async function accountsOfEtcd(client: GrpcClient, report: ImportReport): Promise<Accounts> {
   try {
     return { users: await usersOf(client), roles: await rolesOf(client), hasPasswords: false };

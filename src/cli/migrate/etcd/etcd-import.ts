@@ -10,16 +10,22 @@ import { EtcdSource, type LeaseLife, type ListedKey, type Listing } from "./etcd
 import { EtcdTarget } from "./etcd-target.ts";
 import { type Copy, isLast, isSame, OrderedWriter, type Step, stepsOf } from "./ordered-writer.ts";
 
-/** Keys that are read from etcd at a time; fewer where the values before them were large. A value has 1.5 MiB at most. */
+/**
+ * The number of keys read from etcd per batch. `largeAtOnce` applies if the previous batch had large values,
+ * which can be up to 1.5 MiB each.
+ */
 const readAtOnce = 256;
 const largeAtOnce = 32;
 const largeBytes = 16_384;
-/** What is written to the cluster in one go. */
+/** The limits on keys and bytes per batch written to the cluster. */
 const writtenAtOnce = 1_024;
 const bytesAtOnce = 4_194_304; // 4 MiB
-/** Leases that are written at a time. */
+/** The number of leases written concurrently. */
 const leasesAtOnce = 1_000;
-/** Life of a lease while the copy is under way, in seconds: none ends before its owner could renew it in the cluster. */
+/**
+ * The minimum TTL of a lease during the copy, in seconds, so that none expires before its owner can renew it
+ * in the cluster.
+ */
 const heldSeconds = 3_600n;
 
 /** Copies the keys, leases, users and roles of a running etcd, or compares them. */
@@ -27,7 +33,7 @@ export class EtcdImport implements Source {
   readonly #parts: SourceParts;
   readonly #source: EtcdSource;
   readonly #target: EtcdTarget;
-  /** Leases that the cluster has because of this import. */
+  /** The IDs of the leases that this import has created in the cluster. */
   readonly #leases = new Set<bigint>();
 
   constructor(parts: SourceParts) {
@@ -36,7 +42,10 @@ export class EtcdImport implements Source {
     this.#target = new EtcdTarget(parts.cluster);
   }
 
-  /** Copies all keys in the order of their revisions, and then what has changed meanwhile. Leases follow with the life that is left. */
+  /**
+   * Copies all keys in revision order, then the changes made in the meantime. Finally sets each lease to its
+   * remaining TTL in etcd.
+   */
   async copy(): Promise<void> {
     const { cluster, report, isMirror } = this.#parts;
     await this.#connect();
@@ -68,7 +77,7 @@ export class EtcdImport implements Source {
     let done = 0;
     for await (const copies of this.#read(steps)) {
       const different = await this.#differences(copies.map(({ value }) => value));
-      // Keys may have changed between the answers of the two sides.
+      // Check differences again, because a key may have changed between the two reads.
       const again = await this.#source.read([...different.keys()]);
       const problems = await this.#differences(again.filter((value) => value !== undefined));
       report.same += copies.length - problems.size;
@@ -116,7 +125,7 @@ export class EtcdImport implements Source {
     let done = 0;
     for await (const copies of oneAhead(this.#read(steps))) {
       await this.#holdLeases(copies);
-      // A key whose lease has just ended is gone in etcd.
+      // Skip keys whose lease has just expired, since etcd has deleted them.
       const living = copies.filter(({ value }) => value.lease === 0n || this.#leases.has(value.lease));
       await writer.write(living, isNew);
       done += copies.length;
@@ -124,7 +133,7 @@ export class EtcdImport implements Source {
     }
   }
 
-  /** Reads the keys of steps from etcd, some MiB at a time. Those that are gone are left out. */
+  /** Reads the current values for `steps` from etcd, in batches of a few MiB. Deleted keys are omitted. */
   async *#read(steps: readonly Step[]): AsyncGenerator<readonly Copy[], void, undefined> {
     let copies: Copy[] = [];
     let bytes = 0;
@@ -146,7 +155,7 @@ export class EtcdImport implements Source {
     if (copies.length > 0) yield copies;
   }
 
-  /** Begins the leases of keys that are about to be written. */
+  /** Creates the leases of keys that are about to be written, with a TTL of at least `heldSeconds`. */
   async #holdLeases(copies: readonly Copy[]): Promise<void> {
     const ids = new Set(copies.map(({ value }) => value.lease));
     const unknown = [...ids].filter((id) => id !== 0n && !this.#leases.has(id));
@@ -156,7 +165,10 @@ export class EtcdImport implements Source {
     );
   }
 
-  /** Gives all leases the life that they have left in etcd, also those without keys. */
+  /**
+   * Sets all leases, including those without keys, to their remaining TTL in etcd. Revokes those that have
+   * expired there.
+   */
   async #finishLeases(): Promise<void> {
     const lives = await this.#source.leases();
     const living = new Set(lives.map(({ id }) => id));
@@ -179,18 +191,18 @@ export class EtcdImport implements Source {
     }
   }
 
-  /** The keys that only the cluster has, page by page. */
+  /** Yields the keys that exist only in the cluster, page by page. */
   async *#foreign(keys: readonly ListedKey[]): AsyncGenerator<readonly string[], void, undefined> {
     const known = new Set(keys.map(({ name }) => name));
     for await (const names of this.#target.names()) {
       const strange = names.filter((name) => !known.has(name));
-      // Some may have come to etcd since its keys were listed.
+      // Check again, because some keys may have been created in etcd since it was listed.
       const found = await this.#source.read(strange);
       yield strange.filter((_, i) => found[i] === undefined);
     }
   }
 
-  /** What differs between keys of etcd and those of the cluster, by their names. */
+  /** Compares etcd's keys with the cluster's. Returns a description of each difference, by key name. */
   async #differences(values: readonly Message<"KeyValue">[]): Promise<ReadonlyMap<string, string>> {
     const different = new Map<string, string>();
     const names = values.map(({ key }) => key.toString("latin1"));
@@ -209,19 +221,19 @@ export class EtcdImport implements Source {
 
 const otherLease = "another lease in the cluster";
 
-/** The names of keys that one list has, and the other one lacks. */
+/** Returns the names of the keys that are in `one` but not in `other`. */
 function namesOnlyIn(one: readonly ListedKey[], other: readonly ListedKey[]): string[] {
   const names = new Set(other.map(({ name }) => name));
   return one.filter(({ name }) => !names.has(name)).map(({ name }) => name);
 }
 
-/** Makes the next item while the caller is busy with the one before. */
+/** Prefetches the next item while the caller processes the current one. */
 async function* oneAhead<T>(items: AsyncGenerator<T, void, undefined>): AsyncGenerator<T, void, undefined> {
   for (let next = items.next(); ; ) {
     const item = await next;
     if (item.done === true) return;
     next = items.next();
-    // An error of the next item is thrown when the caller comes to that item.
+    // Avoid an unhandled rejection. The error is thrown when the caller reaches this item.
     next.catch(() => {});
     yield item.value;
   }

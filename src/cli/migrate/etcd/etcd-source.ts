@@ -10,7 +10,7 @@ import { GrpcClient, GrpcError } from "./grpc-client.ts";
 
 /** A key of etcd without its value. */
 export interface ListedKey {
-  /** The bytes of the key as latin1, which take the least memory. */
+  /** The key's bytes as a latin1 string, which is the most compact representation. */
   readonly name: string;
   /** The revisions at which the key was created, and last changed. */
   readonly created: number;
@@ -18,13 +18,13 @@ export interface ListedKey {
 }
 
 export interface Listing {
-  /** The revision at which these were all keys. */
+  /** The revision at which the listing was taken. */
   readonly revision: number;
-  /** In the order of their bytes. */
+  /** The keys, sorted bytewise. */
   readonly keys: readonly ListedKey[];
 }
 
-/** What a lease has in etcd, in seconds. */
+/** A lease in etcd, with its granted and remaining TTL in seconds. */
 export interface LeaseLife {
   readonly id: bigint;
   readonly granted: bigint;
@@ -32,21 +32,22 @@ export interface LeaseLife {
 }
 
 /**
- * For each page etcd counts all keys behind it, and reads the values of those in it. So a page has a hundredth of the keys: neither
- * does etcd count for long, nor has it to hold much at once.
+ * The target number of pages per listing. For each page, etcd counts all remaining keys and loads the values
+ * of the page. With 1% of the keys per page, neither the total counting time nor the memory per page gets
+ * large.
  */
 const pagesMax = 100;
 const pageKeysMin = 1_000;
-/** A list that a compaction has overtaken begins anew, so many times at most. */
+/** The maximum number of attempts at a listing, which restarts if its revision is compacted. */
 const triesMax = 5;
-/** Keys of one request. etcd allows 128. */
+/** The number of keys read per transaction. etcd allows 128 operations. */
 const requestKeys = 64;
 const leasesAtOnce = 100;
 const defaultPort = 2379;
 
-/** The etcd whose keys are copied. */
+/** Reads keys, leases and users from the etcd being imported. */
 export class EtcdSource {
-  /** "HOST:PORT" */
+  /** The server's address as HOST:PORT. */
   readonly address: string;
   readonly #to: Address;
   readonly #tls: TlsOptions | undefined;
@@ -55,7 +56,9 @@ export class EtcdSource {
   #client: GrpcClient | undefined;
   #closed: string | undefined;
 
-  /** Takes etcd://[USER:PASSWORD@]HOST[:PORT], or etcds://… for TLS. Throws UsageError if it is wrong. */
+  /**
+   * `url` is etcd://[USER:PASSWORD@]HOST[:PORT], or etcds://… for TLS. Throws `UsageError` if it is invalid.
+   */
   constructor(url: string, { username, password, tls }: SourceOptions) {
     const { protocol, to, user, secret } = readUrl(url);
     this.#to = to;
@@ -65,7 +68,7 @@ export class EtcdSource {
     this.#user = username ?? (user !== "" || this.#password === "" ? user : "root");
   }
 
-  /** Connects and logs in. Resolves with the number of the cluster. */
+  /** Connects and authenticates. Resolves with the etcd cluster ID. */
   async connect(): Promise<bigint> {
     this.#client = await GrpcClient.connect(this.#to, this.#tls);
     if (this.#closed !== undefined) this.#client.close(this.#closed);
@@ -74,7 +77,7 @@ export class EtcdSource {
       const { token } = await this.#client
         .call("Auth/Authenticate", ["AuthenticateRequest", login], "AuthenticateResponse")
         .catch((error: unknown) => {
-          // An etcd that asks for no password needs none.
+          // If authentication is disabled, continue without a token.
           if (error instanceof GrpcError && error.message.includes("authentication is not enabled"))
             return { token: "" };
           throw error;
@@ -125,7 +128,10 @@ export class EtcdSource {
     }
   }
 
-  /** Reads keys as they are now, by several requests at once. Undefined: the key is gone. */
+  /**
+   * Reads the current values of keys with concurrent requests. A result is undefined if the key has been
+   * deleted.
+   */
   async read(names: readonly string[]): Promise<(Message<"KeyValue"> | undefined)[]> {
     const requests = Array.from({ length: Math.ceil(names.length / requestKeys) }, (_, i) => {
       const some = names.slice(i * requestKeys, (i + 1) * requestKeys);
@@ -136,7 +142,7 @@ export class EtcdSource {
     return answers.flatMap(({ responses }) => responses.map(({ response_range }) => response_range?.kvs[0]));
   }
 
-  /** All leases that have not ended. */
+  /** Returns all unexpired leases. */
   async leases(): Promise<LeaseLife[]> {
     const { leases } = await this.#connected.call(
       "Lease/LeaseLeases",
@@ -146,7 +152,7 @@ export class EtcdSource {
     return this.livesOf(leases.map(({ ID }) => ID));
   }
 
-  /** What these leases have left. Those that have ended are left out. */
+  /** Returns the TTLs of the given leases, omitting those that have expired. */
   async livesOf(ids: readonly bigint[]): Promise<LeaseLife[]> {
     const lives: LeaseLife[] = [];
     for (let at = 0; at < ids.length; at += leasesAtOnce) {
@@ -159,7 +165,7 @@ export class EtcdSource {
             "LeaseTimeToLiveResponse",
           ),
         );
-      // etcd cuts off the part of a second. A lease must not end early.
+      // etcd rounds the TTL down to whole seconds. Round up, so that no lease expires early.
       for (const { ID, TTL, grantedTTL } of await Promise.all(some))
         if (TTL >= 0n) lives.push({ id: ID, granted: grantedTTL, left: TTL < grantedTTL ? TTL + 1n : TTL });
     }
@@ -225,6 +231,6 @@ function readUrl(text: string): SourceUrl {
   }
 }
 
-const example = "the source is no URL of an etcd: expected etcd://[USER:PASSWORD@]HOST[:PORT]";
+const example = "the source is not a valid etcd URL: expected etcd://[USER:PASSWORD@]HOST[:PORT]";
 const advice =
-  "wants a user who may read all keys: set KVORUM_SOURCE_USER and KVORUM_SOURCE_PASSWORD, or give --source-user and --source-password";
+  "requires a user who can read all keys: set KVORUM_SOURCE_USER and KVORUM_SOURCE_PASSWORD, or pass --source-user and --source-password";

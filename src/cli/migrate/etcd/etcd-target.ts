@@ -9,14 +9,16 @@ import type { RequestArgument } from "../../../protocol/request-encoder.ts";
 import type { ClusterKeys } from "../cluster-keys.ts";
 import type { LeaseLife } from "./etcd-source.ts";
 
-/** Keys that are listed at a time. */
+/** The number of keys listed per page. */
 const pageKeys = 1_000;
-/** A reply to ETCD begins with the revision of the store. */
+/** The length of the store revision that starts every reply to the ETCD command. */
 export const revisionBytes = 6;
-/** How often a request is sent: the cluster may lose so many leaders while the request is under way. */
+/** The maximum number of attempts per request. An attempt can be lost in a leader change. */
 const triesMax = 5;
 
-/** The cluster into which an etcd is copied, by the requests that etcd's clients make. */
+/**
+ * The cluster that etcd data is imported into, accessed with etcd API requests wrapped in the ETCD command.
+ */
 export class EtcdTarget {
   readonly #cluster: ClusterKeys;
 
@@ -36,12 +38,12 @@ export class EtcdTarget {
     return new Set(response.leases.map(({ ID }) => ID));
   }
 
-  /** Resolves with the revision of the put, which is that of the key. */
+  /** Writes a key. Resolves with the revision of the put, which is the key's new mod revision. */
   put({ key, value, lease }: Message<"KeyValue">): Promise<{ readonly revision: number }> {
     return this.#ask("PUT", ["PutRequest", { key, value, lease }], "PutResponse");
   }
 
-  /** Resolves with the revision of the store behind the delete. */
+  /** Deletes a key. Resolves with the store revision after the delete, and whether the key existed. */
   async remove(name: string): Promise<{ readonly revision: number; readonly isRemoved: boolean }> {
     const request = { key: Buffer.from(name, "latin1") };
     const { revision, response } = await this.#ask(
@@ -52,7 +54,7 @@ export class EtcdTarget {
     return { revision, isRemoved: response.deleted > 0n };
   }
 
-  /** The names of all keys, in the order of their bytes, page by page. */
+  /** Yields all key names in bytewise order, page by page. */
   async *names(): AsyncGenerator<readonly string[], void, undefined> {
     for (let from = Buffer.from([0]); ; ) {
       const request = { key: from, range_end: Buffer.from([0]), limit: BigInt(pageKeys), keys_only: true };
@@ -67,7 +69,7 @@ export class EtcdTarget {
     await this.#ask("LEASECOPY", ["LeaseCopyRequest", { TTL: granted, ID: id, left }], "HeaderOnly");
   }
 
-  /** Ends a lease with its keys, if it is there. */
+  /** Revokes a lease and deletes its keys. Does nothing if the lease does not exist. */
   async endLease(id: bigint): Promise<void> {
     await this.#ask("LEASEREVOKE", ["LeaseRevokeRequest", { ID: id }], "HeaderOnly").catch((error) => {
       if (!String(error).includes("lease not found")) throw error;
@@ -88,7 +90,10 @@ export class EtcdTarget {
     return { revision: readU48(bytes, 0), response: decode(response, bytes, revisionBytes) };
   }
 
-  /** Sends a request, again if it may have been lost with its leader: these requests can be repeated. */
+  /**
+   * Sends a request, and retries if its outcome is unknown after a leader change. All requests sent here are
+   * safe to repeat.
+   */
   async #send(words: readonly RequestArgument[]): Promise<Reply> {
     for (let tries = 1; ; tries++) {
       try {

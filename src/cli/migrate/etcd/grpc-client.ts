@@ -8,7 +8,7 @@ import { systemClock } from "../../../platform/clock.ts";
 import { plainest, type TlsOptions } from "../../../platform/net/net-connect.ts";
 import { visible } from "../../print/print-pretty.ts";
 
-/** An error that a server of gRPC has answered. */
+/** An error status returned by a gRPC server. */
 export class GrpcError extends KvorumError {
   readonly status: number;
 
@@ -19,19 +19,19 @@ export class GrpcError extends KvorumError {
 }
 
 const connectMs = 5_000;
-/** etcd may have to go through all its keys for an answer. */
+/** The inactivity timeout of a call. It is long because etcd may have to scan all its keys. */
 const silenceMs = 120_000;
-/** What the server may send before this program has read it. */
+/** The HTTP/2 flow-control window. */
 const windowBytes = 4_194_304; // 4 MiB
 const framePrefixBytes = 5;
 
-/** Calls methods of a server that speaks gRPC: one request, one response. */
+/** A minimal gRPC client for unary calls. */
 export class GrpcClient {
-  /** Proves who calls, where the server wants to know. */
+  /** The etcd auth token sent with each call, or "" for none. */
   token = "";
   readonly #address: string;
   readonly #session: http2.ClientHttp2Session;
-  /** Rejects the calls that have no answer yet. */
+  /** The reject callbacks of all pending calls. */
   readonly #waiting = new Set<(error: KvorumError) => void>();
   #failure: KvorumError | undefined;
 
@@ -41,12 +41,12 @@ export class GrpcClient {
     session.on("error", (error) => this.close(plainest(error).message));
     session.on("close", () => this.close("the connection was closed"));
     session.on("connect", (_, socket) => {
-      // Node.js does not tell the session that a server has refused the client's certificate.
+      // Node.js reports a rejected client certificate only on the socket, not on the session.
       socket.on("error", (error) => this.close(reasonOf(error)));
     });
   }
 
-  /** Rejects with KvorumError if there is no such server. */
+  /** Connects to a server. Rejects with `KvorumError` if the connection fails. */
   static async connect(address: Address, tls: TlsOptions | undefined): Promise<GrpcClient> {
     const name = formatAddress(address);
     const session = http2.connect(`${tls === undefined ? "http" : "https"}://${name}`, {
@@ -58,7 +58,7 @@ export class GrpcClient {
     try {
       await new Promise<void>((resolve, reject) => {
         client.#waiting.add(reject);
-        // Only the settings of the server show that it speaks HTTP/2.
+        // Wait for the server's SETTINGS frame, which proves that it speaks HTTP/2.
         session.once("remoteSettings", () => resolve());
       });
     } finally {
@@ -78,7 +78,7 @@ export class GrpcClient {
     return decode(response, frame, framePrefixBytes);
   }
 
-  /** Gives up what is under way, which fails for this reason. */
+  /** Closes the connection and rejects all pending calls with `reason`. */
   close(reason: string): void {
     if (this.#failure !== undefined) return;
     this.#failure = new KvorumError("ERR", `etcd at ${this.#address}: ${reason}`);
@@ -86,7 +86,7 @@ export class GrpcClient {
     this.#session.destroy();
   }
 
-  /** Sends a frame, and resolves with that of the response. */
+  /** Sends a request frame and resolves with the response frame. */
   #exchange(path: string, frame: Buffer): Promise<Buffer> {
     return new Promise((resolve, reject) => {
       if (this.#failure !== undefined) throw this.#failure;
@@ -114,19 +114,19 @@ export class GrpcClient {
         this.#waiting.delete(reject);
         if (status === "0") resolve(Buffer.concat(parts));
         else if (status !== undefined) reject(new GrpcError(Number(status), visible(text)));
-        else this.close("it broke off an answer");
+        else this.close("a response was interrupted");
       });
       stream.end(frame);
     });
   }
 }
 
-/** The reason that OpenSSL gives in the middle of its message. */
+/** Extracts the reason from an OpenSSL error message. */
 function reasonOf({ message }: Error): string {
   return /:SSL routines:[^:]*:([^:]+):/.exec(message)?.[1] ?? message;
 }
 
-/** A message as gRPC sends it: not compressed, with its length in front. */
+/** Encodes a message as an uncompressed, length-prefixed gRPC frame. */
 function frameOf<Name extends MessageName>(name: Name, draft: Draft<Name>): Buffer {
   const writer = new ProtobufWriter();
   writer.raw(Buffer.alloc(framePrefixBytes));

@@ -4,21 +4,24 @@ import type { ImportReport } from "../report.ts";
 import type { ListedKey } from "./etcd-source.ts";
 import type { EtcdTarget } from "./etcd-target.ts";
 
-/** One of the writes that made a key what it is: the one that created it, the last one, or the only one. */
+/**
+ * One write to replay for a key: its creation, its last modification, or both if they have the same revision.
+ */
 export interface Step {
   readonly key: ListedKey;
   readonly revision: number;
 }
 
-/** A step, and the key as it is in etcd now. */
+/** A write to replay, with the key's current value in etcd. */
 export interface Copy {
   readonly step: Step;
   readonly value: Message<"KeyValue">;
 }
 
 /**
- * The writes behind a revision that gave keys their places, in their order. A key that was changed later takes part twice, so that
- * both the order of creation, by which locks and elections go, and that of the last changes stay.
+ * Returns the writes to replay after revision `afterRevision`, in revision order. A key that was modified
+ * after its creation appears twice. That preserves both the order of create revisions, which locks and
+ * elections depend on, and the order of mod revisions.
  */
 export function stepsOf(keys: readonly ListedKey[], behind: number): Step[] {
   const steps = keys.flatMap((key) =>
@@ -29,22 +32,26 @@ export function stepsOf(keys: readonly ListedKey[], behind: number): Step[] {
   return steps.sort((a, b) => a.revision - b.revision);
 }
 
-/** Whether a step is the last write of its key, which gave it its value. */
+/** Whether a step is the key's last modification. */
 export function isLast({ key, revision }: Step): boolean {
   return revision === key.modified;
 }
 
-/** Keys with a lease come and go while the others stay. So each kind keeps its order by itself, and a lost lease costs little. */
+/**
+ * Order is preserved separately for keys with and without a lease. Leased keys are short-lived, and this way
+ * an expired lease does not force the other keys to be rewritten.
+ */
 type Kind = "leased" | "lasting";
 
 /**
- * Writes keys to the cluster so that their revisions there have the same order as in etcd. What the cluster has in its place already
- * stays; where something is missing, or differs, everything behind it is written again.
+ * Writes keys to the cluster so that their revisions have the same relative order as in etcd. Keys that are
+ * already correct and in order are kept. From the first missing or different key onward, everything is
+ * rewritten.
  */
 export class OrderedWriter {
   readonly #target: EtcdTarget;
   readonly #report: ImportReport;
-  /** The revision in the cluster of the last key that is in its place. */
+  /** For each kind of key, the cluster revision of the last key that is in the correct order. */
   readonly #places: Record<Kind, number>;
 
   /** Keys whose revision in the cluster is not above `floor` are written again. The cluster's revision must be at least `floor`. */
@@ -54,7 +61,10 @@ export class OrderedWriter {
     this.#report = report;
   }
 
-  /** Writes the next steps. `isNew`: the cluster has had none of their keys. */
+  /**
+   * Writes the next batch of steps. `isNew` means that the cluster has none of these keys, so they need not
+   * be read first.
+   */
   async write(copies: readonly Copy[], isNew: boolean): Promise<void> {
     const written = new Set<Copy>();
     const refused = new Map<Copy, string>();
@@ -94,14 +104,14 @@ export class OrderedWriter {
     return true;
   }
 
-  /** Sends writes one behind the other. Resolves with false if the cluster has carried them out in another order. */
+  /** Pipelines the writes. Resolves with false if the cluster executed them in a different order. */
   async #send(
     wrong: readonly { readonly copy: Copy; readonly isThere: boolean }[],
     refused: Map<Copy, string>,
   ): Promise<boolean> {
     const writes = wrong.map(({ copy, isThere }) => {
       const { step, value } = copy;
-      // A key that is created anew must not keep the place that it has.
+      // Delete an existing key first, so that it gets a new create revision.
       const removal = isThere && isFirst(step) ? [this.#target.remove(step.key.name)] : [];
       const put = this.#target.put(value).catch((error) => {
         refused.set(copy, problemOf(error));
@@ -113,7 +123,7 @@ export class OrderedWriter {
     for (const [i, answers] of (await Promise.all(writes)).entries()) {
       for (const answer of answers) {
         if (answer === undefined) continue;
-        // When the leader changes, writes may overtake each other.
+        // A leader change can reorder pipelined writes.
         if (answer.revision <= last) isInOrder = false;
         last = answer.revision;
       }

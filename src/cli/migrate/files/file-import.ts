@@ -13,7 +13,7 @@ import { Underway } from "../underway.ts";
 import { FileCheck, FileComparison, FileCopy, FileNames } from "./file-sinks.ts";
 import { readRdb } from "./read-rdb.ts";
 
-/** Names of keys that are held in memory at a time: about 200 MiB. */
+/** The maximum number of key names tracked in memory at once (about 200 MiB). */
 const namesMax = 4_000_000;
 
 /** Copies an RDB file or an AOF, or compares it with the cluster. */
@@ -25,7 +25,10 @@ export class FileImport implements Source {
     this.#parts = parts;
   }
 
-  /** Reads the file to its end before the first key is written, since its checksum stands there. */
+  /**
+   * Copies the file. An RDB file is read in full before the first key is written, because its checksum is at
+   * the end.
+   */
   async copy(): Promise<void> {
     if (await this.#importAof("copy")) return;
     const { cluster, report, isMirror, skipsFunctions } = this.#parts;
@@ -54,7 +57,7 @@ export class FileImport implements Source {
     if (!this.#parts.skipsFunctions) await new LibraryTransfer(this.#parts).compare(comparison.libraries);
   }
 
-  /** Resolves with false if the source is not an AOF. */
+  /** Imports or compares the source if it is an AOF. Resolves with false if it is not. */
   async #importAof(mode: "copy" | "compare"): Promise<boolean> {
     const { name } = this.#parts;
     const aof = await locateAof(name).catch((error: unknown) => {
@@ -76,7 +79,10 @@ export class FileImport implements Source {
     this.#reason = reason;
   }
 
-  /** Visits the keys that only the cluster has. Goes through the file once for every few million names. */
+  /**
+   * Visits the keys that exist only in the cluster. Reads the file once per `namesMax` keys, to limit memory
+   * use.
+   */
   async #forEachForeign(keys: number, visit: (db: number, key: Buffer) => Promise<void>): Promise<void> {
     const { cluster } = this.#parts;
     const passes = Math.ceil(keys / namesMax) || 1;

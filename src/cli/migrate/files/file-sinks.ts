@@ -12,7 +12,9 @@ import type { ImportReport } from "../report.ts";
 import type { SourceParts } from "../source.ts";
 import type { Underway } from "../underway.ts";
 
-/** Finds out whether a file can be read, and has no other databases than kvorum. */
+/**
+ * A sink that validates an RDB file: it counts the keys and rejects databases that kvorum does not support.
+ */
 export class FileCheck implements FileSink {
   keys = 0;
 
@@ -78,10 +80,10 @@ export class FileCopy extends KeyWriter implements FileSink {
 
 /** Compares the keys of a file with those of the cluster. */
 export class FileComparison extends Fingerprint implements FileSink {
-  /** Number of keys, and of those among them that the cluster has, by database. */
+  /** The number of keys in the file. `there` counts those that also exist in the cluster, by database. */
   keys = 0;
   readonly there: number[] = Array<number>(limits.databases).fill(0);
-  /** The code of the libraries of functions. */
+  /** The source code of the file's function libraries. */
   readonly libraries: Buffer[] = [];
   readonly #parts: SourceParts;
   readonly #underway: Underway;
@@ -135,7 +137,9 @@ export class FileComparison extends Fingerprint implements FileSink {
   }
 }
 
-/** Remembers the names in a file, or one part of them where all are too many for the memory. */
+/**
+ * Collects hashes of the key names in a file. To limit memory use, it keeps only partition `part` of `parts`.
+ */
 export class FileNames extends FileCheck {
   readonly #names = new Set<number>();
   readonly #part: number;
@@ -152,7 +156,7 @@ export class FileNames extends FileCheck {
     if (hash % this.#parts === this.#part && !hasPassed(deadline)) this.#names.add(hash);
   }
 
-  /** Whether a key belongs to this part of the names, and is none of them. */
+  /** Whether a key falls in this partition and is absent from the file. */
   lacks(db: number, key: Buffer): boolean {
     const hash = hashOfName(db, key, 0, key.length);
     return hash % this.#parts === this.#part && !this.#names.has(hash);

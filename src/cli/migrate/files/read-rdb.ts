@@ -5,12 +5,13 @@ import { systemDisk } from "../../../platform/disk/disk-system.ts";
 import type { FileSink } from "../../../rdb/file.ts";
 import { RdbReader } from "../../../rdb/read-file.ts";
 
-/** Bytes that are read from a file at a time. */
+/** The number of bytes per file read. */
 const readBytes = 65_536; // 64 KiB
 
 /**
- * Gives an RDB file to a sink. Calls `onPiece` after each piece, and waits for it: what the piece held is taken care of by then.
- * Rejects with KvorumError where the file is damaged. Resolves with the length of the RDB data; other data may follow only if `isPreamble`.
+ * Streams an RDB file into `sink`. Awaits `onPiece` after each chunk, which lets the caller apply
+ * backpressure. Resolves with the length of the RDB data; other data may follow only if `isPreamble` is set.
+ * Rejects with `KvorumError` if the file is corrupt.
  */
 export function readRdb(
   path: string,

@@ -4,11 +4,11 @@ import type { ValueWriter } from "../../../rdb/write-value.ts";
 import type { Entry, Spool } from "../spool.ts";
 
 /**
- * Keeps a value in a temporary file until it is whole: an RDB file names the number of elements before them, and a collection that is
- * read in parts may change meanwhile.
+ * Buffers a value in a temporary file until it is complete. An RDB file stores the element count before the
+ * elements, and that count is not known in advance because a collection can change while it is read in pages.
  */
 export class SpooledValue implements ValueSink {
-  /** What cannot be written to an RDB file, or "". */
+  /** A description of the value if its type cannot be written to an RDB file, otherwise "". */
   unknownKind = "";
   readonly #spool: Spool;
   #waiting: Entry[] = [];
@@ -64,14 +64,17 @@ export class SpooledValue implements ValueSink {
     return this.#count === 0 && !this.isStream;
   }
 
-  /** Writes to the file what has come since the last call. */
+  /** Writes the elements received since the last call to the temporary file. */
   async settle(): Promise<void> {
     if (this.#stream !== undefined) this.#waiting.push([0, this.#stream.out.take()]);
     await this.#spool.add(this.#waiting);
     this.#waiting = [];
   }
 
-  /** Gives the whole value to another sink, which settles what it has got before it gets more. */
+  /**
+   * Replays the whole value into `writer`. Awaits `flush` after each page, so that the caller can drain the
+   * writer.
+   */
   give(writer: ValueWriter, settle: () => Promise<void>): Promise<void> {
     const stream = this.#stream;
     return stream === undefined
@@ -87,7 +90,7 @@ export class SpooledValue implements ValueSink {
     }
   }
 
-  /** Does the same for a value that is no stream, to any sink. */
+  /** Replays a non-stream value into any sink, awaiting `flush` after each page. */
   async giveElements(sink: ValueSink, settle: () => Promise<void>): Promise<void> {
     sink.begin(this.#kind, this.#count, this.#hasDeadlines);
     let field: Buffer | undefined;

@@ -5,14 +5,18 @@ import { isTooLarge } from "../pages.ts";
 import { readList, textsOf, tooLarge } from "../read-value.ts";
 import type { SpooledValue } from "./spooled-value.ts";
 
-/** Elements of one reply, each of which takes some 200 bytes of memory here beside its own. */
+/**
+ * The maximum number of elements read with one LRANGE. Each one takes about 200 bytes of memory in addition
+ * to its data.
+ */
 const replyElementsMax = 2_000_000;
-/** Elements that go into the temporary file at a time. */
+/** The number of elements written to the temporary file at a time. */
 const pageElements = 10_000;
 
 /**
- * Reads a large list of a cluster as it was at one moment, while clients push and pop. One LRANGE shows such a moment. A list that is
- * too long for one reply is read in pages, twice. Rejects with KvorumError if the two readings differ.
+ * Reads a consistent snapshot of a large list while clients may be pushing and popping. A single LRANGE is
+ * atomic. A list that is too long for one reply is read twice in pages instead; rejects with `KvorumError` if
+ * the two reads differ.
  */
 export async function readSteadyList(ask: Ask, key: Buffer, value: SpooledValue): Promise<void> {
   const isHuge = Number(await ask(["LLEN", key])) > replyElementsMax;

@@ -14,20 +14,20 @@ import { Spool } from "../spool.ts";
 import { SpooledValue } from "./spooled-value.ts";
 import { readSteadyList } from "./steady-list.ts";
 
-/** Bytes that are written to the file at a time. */
+/** The number of bytes buffered before a file write. */
 const pieceBytes = 1_048_576; // 1 MiB
-/** Groups of keys that are asked for ahead, while one is written. */
+/** The number of key groups prefetched while one is being written. */
 const groupsAhead = 4;
 
 export interface Exported {
   readonly keys: number;
-  /** The first release of Redis that can load the file. */
+  /** The oldest Redis version that can load the file. */
   readonly since: string;
-  /** What the cluster has and an RDB file cannot hold. */
+  /** Descriptions of the cluster data that an RDB file cannot hold. */
   readonly omitted: readonly string[];
 }
 
-/** Writes all keys of a cluster into an empty file, as an RDB file of Redis. */
+/** Exports all keys of a cluster to the empty file `out` in RDB format. */
 export async function writeRdb(
   cluster: ClusterKeys,
   out: DiskFile,
@@ -37,11 +37,11 @@ export async function writeRdb(
   if (!info.includes("kvorum_version:"))
     throw new KvorumError(
       "ERR",
-      "the server is no kvorum: a Redis writes its own file, by SAVE or redis-cli --rdb",
+      "the server is not kvorum: to export from Redis, use SAVE or redis-cli --rdb",
     );
   const databases = await cluster.databases();
   const total = [...databases.values()].reduce((sum, keys) => sum + keys, 0);
-  // Only version 12 has fields of hashes that expire.
+  // Hash field TTLs require RDB version 12.
   const isMortal = info.includes(",subexpiry=");
   const libraries = await librariesOf(cluster);
   const version = isMortal ? 12 : libraries.length > 0 ? 10 : 9;
@@ -61,7 +61,7 @@ export async function writeRdb(
   return { keys: file.keys, since, omitted: await omissionsOf(cluster, leased) };
 }
 
-/** Describes the leases and users of a cluster, which have no place in an RDB file. */
+/** Describes the cluster's leases and users, which an RDB file cannot store. */
 async function omissionsOf(cluster: ClusterKeys, { keys, problem }: SourceLeases): Promise<string[]> {
   const omitted = problem === "" ? [] : [problem];
   if (keys.length > 0)
@@ -76,10 +76,10 @@ async function omissionsOf(cluster: ClusterKeys, { keys, problem }: SourceLeases
   return omitted;
 }
 
-/** The first release of Redis that reads each version. */
+/** The oldest Redis version that can read each RDB version. */
 const releases = { 9: "5.0", 10: "7.0", 12: "7.4" } as const;
 
-/** Finds the keys of a database group by group, some groups ahead of the caller. */
+/** Yields the dumped keys of a database in groups, prefetching `groupsAhead` groups. */
 async function* foundAhead(
   ask: Ask,
 ): AsyncGenerator<readonly [keys: readonly Buffer[], found: readonly Found[]], void, undefined> {
@@ -97,7 +97,10 @@ async function* foundAhead(
   for (const { keys, found } of ahead) yield [keys, await found];
 }
 
-/** Reads a value that DUMP has refused. Resolves with false if the key is gone. Rejects with a KvorumError that names the key. */
+/**
+ * Reads a value that is too large for DUMP. Resolves with false if the key has been deleted. Rejects with a
+ * `KvorumError` that names the key.
+ */
 async function readLarge({ dump }: Found, ask: Ask, key: Buffer, value: SpooledValue): Promise<boolean> {
   try {
     if (String(await ask(["TYPE", key])) === "list") await readSteadyList(ask, key, value);
@@ -113,7 +116,7 @@ async function readLarge({ dump }: Found, ask: Ask, key: Buffer, value: SpooledV
 
 class FileOfKeys {
   keys = 0;
-  /** Only Redis 7.0 and later read them as they are written. */
+  /** Whether the file contains a stream. Streams are written in a format that requires Redis 7.0 or later. */
   hasStreams = false;
   readonly #out: DiskFile;
   readonly #writer: RdbWriter;

@@ -12,16 +12,18 @@ import { Spool } from "../spool.ts";
 import { Underway } from "../underway.ts";
 import type { SourceLeases } from "./leased-keys.ts";
 
-/** Readers of the source, each with connections of its own and some keys under way. */
+/**
+ * The number of concurrent readers. Each has its own connections to the source and several keys in flight.
+ */
 const readers = 4;
-/** Keys that are asked for at a time where only their names matter. */
+/** The number of keys checked for existence at a time. */
 const namesAtOnce = 1_000;
-/** Handles some keys of a database. */
+/** Processes one group of keys from database `db`. */
 type Work = (db: number, group: Group, source: Ask) => Promise<void>;
 
 /** A store whose keys are read with Redis commands. */
 export interface KeySource {
-  /** Whether all databases are copied, and not only one. */
+  /** Whether all databases are copied rather than a single one. */
   readonly isWhole: boolean;
   /** The databases that have keys now. */
   databases(): Promise<Databases>;
@@ -29,7 +31,7 @@ export interface KeySource {
   open(db: number): Ask;
   /** Lists the keys of a database, page by page. */
   keys(db: number): AsyncGenerator<readonly Buffer[], void, undefined>;
-  /** A value that changes with each write; undefined if the store has none. */
+  /** Returns a token that changes with every write, or undefined if the store cannot provide one. */
   writes(): Promise<string | undefined>;
 }
 
@@ -47,8 +49,8 @@ export class KeyTransfer {
   }
 
   /**
-   * Copies all keys. If somebody has written to the source meanwhile, goes through them once more, copies what differs, and removes
-   * what is gone.
+   * Copies all keys. If the source was written to in the meantime, makes a second pass that copies changed
+   * keys and removes deleted ones.
    */
   async copy(): Promise<void> {
     const { cluster, report, isMirror } = this.#parts;
@@ -74,7 +76,7 @@ export class KeyTransfer {
       if (writes !== undefined && writes === (await source.writes())) return;
       const { copied, same } = report;
       report.forgetTroubles();
-      // Databases may have got their first keys meanwhile.
+      // List the databases again, since empty ones may have received keys in the meantime.
       const today = await this.#databases();
       await this.#forEachKey("looking for changes", today, (db, group, ask) =>
         this.#copy(db, group, ask, true),
@@ -93,7 +95,7 @@ export class KeyTransfer {
     const { report } = this.#parts;
     await this.#forEachKey("comparing", databases, async (db, group, source) => {
       let different = await this.#differences(db, group, source);
-      // Keys may have changed between the answers of the two sides.
+      // Check differences again, because a key may have changed between the two reads.
       if (different.size > 0)
         different = await this.#differences(db, { ...group, keys: [...different.keys()] }, source);
       report.same += group.keys.length - different.size;
@@ -108,7 +110,10 @@ export class KeyTransfer {
     return databases;
   }
 
-  /** Goes through all keys of the source with several readers, and notes their names. */
+  /**
+   * Runs `work` on all keys of the source with several concurrent readers, and records the key names in
+   * `names`.
+   */
   async #forEachKey(what: string, databases: Databases, work: Work, names?: Spool): Promise<void> {
     const { bars } = this.#parts;
     await bars.begin(what);
@@ -138,7 +143,7 @@ export class KeyTransfer {
       : [await findKeys(source, group), undefined];
     for (const [i, key] of group.keys.entries()) {
       const from = found[i]!;
-      // The key was deleted, or has expired, since SCAN named it.
+      // The key has been deleted or has expired since SCAN returned it.
       if (isAbsent(from)) continue;
       if (there !== undefined && (await this.#difference(db, key, from, there[i]!, source)) === "") {
         report.same++;
@@ -149,13 +154,13 @@ export class KeyTransfer {
         else report.add(problem, db, key);
       });
       this.#underway.add(bytesOf(from), write);
-      // A value that is read in parts has writes of its own.
+      // A large value is written in parts with a separate in-flight limit, so wait until it is done.
       if (group.isLarge) await write;
     }
     await this.#underway.room();
   }
 
-  /** Writes a key to the cluster. Resolves with the reason why it is refused, or with "". */
+  /** Writes a key to the cluster. Resolves with an error message, or with "" on success. */
   async #write(db: number, key: Buffer, { dump, deadline }: Found, source: Ask): Promise<string> {
     const ask = this.#askCluster(db);
     if (dump instanceof ReplyError && !isTooLarge(dump)) return dump.message;
@@ -177,7 +182,7 @@ export class KeyTransfer {
     return problem;
   }
 
-  /** What differs between a key of the source and that of the cluster, or "". */
+  /** Describes how a key differs between source and cluster, or returns "" if it is equal. */
   async #difference(db: number, key: Buffer, here: Found, there: Found, askSource: Ask): Promise<string> {
     if (isAbsent(here)) return "";
     try {
@@ -187,7 +192,7 @@ export class KeyTransfer {
     }
   }
 
-  /** The keys of a group that differ, and in what. */
+  /** Returns the keys of a group that differ, each with a description of the difference. */
   async #differences(db: number, group: Group, source: Ask): Promise<ReadonlyMap<Buffer, string>> {
     const [here, there] = await this.#findBoth(db, group, source);
     const different = new Map<Buffer, string>();
@@ -198,7 +203,7 @@ export class KeyTransfer {
     return different;
   }
 
-  /** Deletes the keys that were copied, and are gone in the source since. */
+  /** Deletes the keys that were copied but have since been deleted from the source. */
   async #removeGone(names: Spool): Promise<void> {
     const { cluster, report } = this.#parts;
     const asks = new Map<number, Ask>();
@@ -216,10 +221,10 @@ export class KeyTransfer {
     }
   }
 
-  /** Visits the keys that only the cluster has. */
+  /** Visits the keys that exist only in the cluster. */
   async #forEachForeign(visit: (db: number, key: Buffer) => Promise<void>): Promise<void> {
     const { cluster } = this.#parts;
-    // Asked anew: a database that has got its first keys meanwhile is not foreign.
+    // List the databases again, so that one that has just received its first keys is not treated as empty.
     const databases = await this.#databases();
     for (const db of this.#source.isWhole ? Array(limits.databases).keys() : databases.keys()) {
       if ((await cluster.size(db)) === 0) continue;
@@ -251,7 +256,7 @@ async function* noted(
   }
 }
 
-/** Lets several readers take items of one generator, which does not end when one of them leaves. */
+/** Lets several readers consume one generator without closing it when one of them stops. */
 function shared<T>(items: AsyncGenerator<T, void, undefined>): AsyncIterable<T> {
   return { [Symbol.asyncIterator]: () => ({ next: () => items.next() }) };
 }

@@ -6,7 +6,7 @@ import { type Ask, type Call, isUnsupported } from "../cluster-keys.ts";
 import { revisionBytes } from "../etcd/etcd-target.ts";
 import { valid } from "../pages.ts";
 
-/** Leases that are read concurrently. */
+/** The number of leases read concurrently. */
 const leasesAtOnce = 500;
 
 /**
@@ -38,7 +38,10 @@ export class SourceLeases {
     return leased;
   }
 
-  /** Returns an `ask` whose PEXPIRETIME also counts the lease of a key. */
+  /**
+   * Wraps `ask` so that PEXPIRETIME returns the lease's expiry time for a leased key without a TTL of its
+   * own.
+   */
   withDeadlines(db: number, ask: Ask): Ask {
     if (this.keys.length === 0) return ask;
     return async (words) => {

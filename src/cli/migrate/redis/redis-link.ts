@@ -3,7 +3,7 @@ import { type Reply, ReplyError } from "../../../protocol/reply.ts";
 import type { RequestArgument } from "../../../protocol/request-encoder.ts";
 import type { SlotOwners } from "./slot-owners.ts";
 
-/** A key on its way to another node is asked for there; more than a few hops mean that nobody has it. */
+/** The maximum number of MOVED or ASK redirects to follow. More than a few mean that no node has the key. */
 const hopsMax = 5;
 
 /** Connections to one database of a Redis: to the server itself, or to each node of its cluster. */
@@ -17,7 +17,7 @@ export class RedisLink {
     this.#dial = dial;
   }
 
-  /** Sends a command to the node that has its key. The key is the first Buffer among the words. */
+  /** Sends a command to the node that owns its key, which is the first Buffer argument. */
   async ask(words: readonly RequestArgument[]): Promise<Reply> {
     const key = words.find((word) => Buffer.isBuffer(word));
     let to = key === undefined ? this.#owners.home : this.#owners.of(key as Buffer);

@@ -15,36 +15,45 @@ import type { KeySource } from "./key-transfer.ts";
 import { RedisLink } from "./redis-link.ts";
 import { SlotOwners } from "./slot-owners.ts";
 
-/** Redis may be busy with a large value, or with a command of somebody else. */
+/**
+ * The inactivity timeout. It is long because Redis may be busy with a large value or another client's
+ * command.
+ */
 const silenceMs = 120_000;
 const connectMs = 5_000;
 
-/** How to log in to the source, where its URL does not say it. */
+/** Credentials and TLS options for the source, in addition to those in its URL. */
 export interface SourceOptions {
   readonly username?: string | undefined;
   readonly password?: string | undefined;
   readonly tls?: TlsOptions | undefined;
 }
 
-/** The server whose keys are copied: a Redis, a Redis cluster, or a kvorum. */
+/** The server being imported: standalone Redis, Redis Cluster, or kvorum. */
 export class RedisSource implements KeySource {
-  /** "HOST:PORT" */
+  /** The server's address as HOST:PORT. */
   readonly address: string;
   /** The reply to INFO, as of the last call of `databases`. */
   info = "";
   readonly #settings: Settings;
-  /** The database that the URL names. */
+  /** The database given in the URL, if any. */
   readonly #db: number | undefined;
   readonly #owners: SlotOwners;
-  /** For questions about a whole database. */
+  /** Connections by database number, for commands that do not address a single key. */
   readonly #links = new Map<number, RedisLink>();
   readonly #connections = new Set<Connection>();
-  /** Redis before 7.0, which tells only how long a key will live. */
+  /** Whether the server is older than Redis 7.0 and therefore has PTTL but not PEXPIRETIME. */
   #isOld = false;
-  /** Takes the place of the connections if the source is a kvorum: then the death of a member ends nothing. */
+  /**
+   * Used instead of direct connections if the source is kvorum, so that the import survives the failure of a
+   * member.
+   */
   #kvorum: ClusterKeys | undefined;
 
-  /** Takes redis://[USER:PASSWORD@]HOST:PORT[/DATABASE], or rediss://… for TLS. Throws UsageError if it is wrong. */
+  /**
+   * `url` is redis://[USER:PASSWORD@]HOST:PORT[/DATABASE], or rediss://… for TLS. Throws `UsageError` if it
+   * is invalid.
+   */
   constructor(url: string, options: SourceOptions) {
     this.#settings = readSettings(url, options);
     this.address = formatAddress(this.#settings.seeds[0]!);
@@ -52,7 +61,7 @@ export class RedisSource implements KeySource {
     this.#owners = new SlotOwners(this.address);
   }
 
-  /** Whether all databases are copied, and not only one. */
+  /** Whether all databases are copied rather than a single one. */
   get isWhole(): boolean {
     return this.#db === undefined;
   }
@@ -61,7 +70,10 @@ export class RedisSource implements KeySource {
     return this.info.includes("kvorum_version:");
   }
 
-  /** Finds out what kind of server it is, and which databases have keys now; if the URL names one, only that counts. */
+  /**
+   * Detects the server type and returns the databases that currently have keys. If the URL names a database,
+   * only that one is considered.
+   */
   async databases(): Promise<Databases> {
     const first = this.#db ?? 0;
     const info = String(await this.#valid(first, ["INFO"]));
@@ -75,9 +87,9 @@ export class RedisSource implements KeySource {
         await this.#valid(first, ["CLUSTER", "SLOTS"]),
         await this.call(first, ["CLUSTER", "NODES"]),
       );
-    // The member that was asked may lag behind the others, which its INFO does not show.
+    // Do not rely on INFO here: the member that answered it may lag behind the others.
     if (this.#db === undefined && this.#kvorum !== undefined) return this.#kvorum.databases();
-    // A proxy or a Sentinel has no keyspace in INFO. That must not pass for a server without keys.
+    // The INFO of a proxy or Sentinel has no keyspace section. Do not mistake that for an empty server.
     const hasKeyspace = /^(?:# Keyspace|db\d+:)/m.test(info);
     const words = this.#db === undefined && hasKeyspace ? ["INFO", "keyspace"] : ["DBSIZE"];
     const databases = new Map<number, number>();
@@ -99,7 +111,10 @@ export class RedisSource implements KeySource {
     return this.#kvorum === undefined ? this.#askAll(this.#db ?? 0, words) : [await this.call(0, words)];
   }
 
-  /** A way to ask about the keys of a database. Each one has its own connections. */
+  /**
+   * Returns a function that sends key commands to database `db`. Each call to `open` gets its own
+   * connections.
+   */
   open(db: number): Ask {
     const kvorum = this.#kvorum;
     if (kvorum !== undefined) return (words) => kvorum.ask(db, words);
@@ -113,7 +128,10 @@ export class RedisSource implements KeySource {
     };
   }
 
-  /** Lists the keys of a database, page by page. A key that is there all the time comes once at least. */
+  /**
+   * Lists the keys of a database, page by page. A key that exists throughout the scan is returned at least
+   * once.
+   */
   async *keys(db: number): AsyncGenerator<readonly Buffer[], void, undefined> {
     const kvorum = this.#kvorum;
     if (kvorum !== undefined) {
@@ -124,7 +142,10 @@ export class RedisSource implements KeySource {
     for (const node of this.#owners.nodes) yield* pagesOf((words) => link.askNode(node, words));
   }
 
-  /** Changes whenever somebody writes to Redis. Undefined where the server does not tell. */
+  /**
+   * Returns a token that changes with every write to Redis, or undefined if the server does not provide
+   * enough information.
+   */
   async writes(): Promise<string | undefined> {
     if (this.#kvorum !== undefined) return undefined;
     const answers = await this.#askAll(this.#db ?? 0, ["INFO", "persistence"]);
@@ -198,12 +219,12 @@ function readSettings(url: string, { username, password, tls }: SourceOptions): 
 function inWords(error: unknown, address: string): unknown {
   if (!(error instanceof ConnectionError) || error.code !== "REFUSED") return error;
   const advice = error.message.startsWith("NOAUTH")
-    ? "wants a password: set KVORUM_SOURCE_PASSWORD, or give --source-password"
+    ? "requires a password: set KVORUM_SOURCE_PASSWORD, or pass --source-password"
     : `refuses this client: ${visible(error.message)}`;
   return new ConnectionError("REFUSED", `${address} ${advice}`);
 }
 
-/** The databases that have keys, out of INFO. */
+/** Parses the key count of each non-empty database from INFO. */
 function databasesIn(info: string): Databases {
   return new Map(
     [...info.matchAll(/^db(\d+):keys=(\d+)/gm)].map(([, db, keys]) => [Number(db), Number(keys)]),
@@ -215,14 +236,17 @@ export function replicationIdIn(info: string): string | undefined {
   return /^master_replid:(\w+)/m.exec(info)?.[1];
 }
 
-/** The deadline of a key that has so many ms to live. */
+/** Converts a PTTL reply to an absolute expiry time. Negative values and errors pass through. */
 function deadlineFrom(life: Reply): Reply {
   return typeof life === "number" && life >= 0 ? systemClock.wallMs() + life : life;
 }
 
-const example = "the source is no URL of a Redis: expected redis://[USER:PASSWORD@]HOST:PORT[/DATABASE]";
-/** Errors that have nothing to do with the key. */
+const example = "the source is not a valid Redis URL: expected redis://[USER:PASSWORD@]HOST:PORT[/DATABASE]";
+/** Matches errors that affect all keys, not just the one in the command. */
 const refusesAll = /^(?:NO(?!GROUP)[A-Z]+|LOADING|BUSY|MASTERDOWN|CLUSTERDOWN|ERR unknown command)/;
-/** Commands without which sizes are guessed, and fields of hashes have no deadlines. */
+/**
+ * Commands that are allowed to fail. Without MEMORY, sizes are guessed; without HPEXPIRETIME, hash fields get
+ * no TTL.
+ */
 const dispensable: ReadonlySet<string> = new Set(["MEMORY", "HPEXPIRETIME"]);
 const writeFacts = /^rdb_(?:changes_since_last_save|last_save_time|bgsave_in_progress):.*$/gm;

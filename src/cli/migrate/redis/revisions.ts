@@ -26,9 +26,13 @@ export async function raiseRevision(
   return "";
 }
 
-/** Resolves with "" if the cluster's revision is at least that of the source, or else with the difference. */
+/**
+ * Resolves with "" if the cluster's revision is at least the source's, otherwise with a message that
+ * describes the gap.
+ */
 export async function checkRevision(cluster: ClusterKeys, sourceRevision: number): Promise<string> {
-  // Each reply to a request of etcd's API begins with the revision. Unlike a range, this one builds no index of the keys.
+  // Every etcd API reply starts with the revision. Unlike a range request, this one does not build a key
+  // index.
   const reply = await cluster.call(0, ["ETCD", "LEASETIMETOLIVE", ""]);
   if (reply instanceof ReplyError) return `the revision ${sourceRevision}: ${reply.message}`;
   const revision = readU48(reply as Buffer, 0);

@@ -1,12 +1,16 @@
 import { keySlot, slotCount } from "../../../protocol/key-slot.ts";
 import type { Reply } from "../../../protocol/reply.ts";
 
-/** Says which node of a Redis cluster has a key. Without a cluster, one server has them all. */
+/**
+ * Maps keys to the Redis Cluster nodes that own them. For a standalone server, all keys map to that server.
+ */
 export class SlotOwners {
-  /** "HOST:PORT" of the server that was named. */
+  /** The HOST:PORT of the server given in the source URL. */
   readonly home: string;
   #owners: string[] | undefined;
-  /** Primaries without a slot. One has keys while its first slot is being migrated to it. */
+  /**
+   * Primaries that own no slot. Such a node can still hold keys while its first slot is being migrated to it.
+   */
   #importing: string[] = [];
 
   constructor(home: string) {
@@ -22,7 +26,10 @@ export class SlotOwners {
     return this.#owners === undefined ? this.home : this.#owners[keySlot(key)]!;
   }
 
-  /** Takes the replies to CLUSTER SLOTS (first and last slot, then their nodes, the primary first) and to CLUSTER NODES. */
+  /**
+   * Updates the slot map from the replies to CLUSTER SLOTS (first slot, last slot, then the nodes with the
+   * primary first) and CLUSTER NODES.
+   */
   learn(slots: Reply, nodes: Reply): void {
     const withoutSlots = /^\w+ (\S*):(\d+)@\S+ (?:myself,)?master (?:\S+ ){4}connected(?: \[\S+)*$/gm;
     this.#importing = [...String(nodes).matchAll(withoutSlots)].map(([, host, port]) =>
@@ -34,7 +41,10 @@ export class SlotOwners {
     this.#owners = owners;
   }
 
-  /** Reads "MOVED 3999 127.0.0.1:6381", and remembers it. An ASK is good for one command. Returns where to ask; undefined: here. */
+  /**
+   * Parses a redirect such as "MOVED 3999 127.0.0.1:6381" and returns its target, or undefined for any other
+   * error. MOVED updates the slot map; ASK applies to one command only.
+   */
   redirect(message: string): { readonly to: string; readonly isAsking: boolean } | undefined {
     const [, word, slot, host, port] = /^(MOVED|ASK) (\d+) (\S*):(\d+)$/.exec(message) ?? [];
     if (word === undefined) return undefined;
@@ -46,7 +56,7 @@ export class SlotOwners {
     return { to, isAsking: word === "ASK" };
   }
 
-  /** A node that does not know its own name means the host by which it was reached. */
+  /** Formats a node's address. An empty or unknown ("?") host means the host that was used to connect. */
   #addressOf(host: string, port: string): string {
     if (host === "" || host === "?") return `${this.home.slice(0, this.home.lastIndexOf(":"))}:${port}`;
     return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;

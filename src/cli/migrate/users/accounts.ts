@@ -34,15 +34,21 @@ export function rolesIn(list: Reply): RulesByName {
   );
 }
 
-/** Asks a kvorum for the password of its default user, which ACL LIST shows as "nopass". */
+/**
+ * The command that reads kvorum's default user password. ACL LIST shows that user as "nopass" even if
+ * requirepass is set.
+ */
 export const requirepass: readonly string[] = ["CONFIG", "GET", "requirepass"];
 
-/** Interprets the reply to `requirepass`. An error counts as a password. */
+/**
+ * Whether the reply to the `requirepass` command shows a password. An error reply is treated as if one were
+ * set.
+ */
 export function hasRequirepass(reply: Reply): boolean {
   return reply instanceof ReplyError || String(factsOf(reply).requirepass ?? "") !== "";
 }
 
-/** The text that a latin1 name stands for. */
+/** Decodes a name held as latin1 bytes to UTF-8 text for display. */
 export function shown(name: string): string {
   return Buffer.from(name, "latin1").toString();
 }

@@ -128,7 +128,10 @@ class UserTransfer {
     return this.#hasPasswords ? "" : needsPassword;
   }
 
-  /** Why a new user would weaken the cluster or lock its operator out, or "". */
+  /**
+   * Returns the reason why creating this user would weaken the cluster's security or lock out its operator,
+   * or "" if it is safe.
+   */
   #refusalOf(name: string, user: UserRules): string {
     if (this.#isProtected && user.isOn && user.needsNoPassword)
       return "users without a password, which would open the cluster to everybody (create them with ACL SETUSER)";
