@@ -31,6 +31,9 @@ const { values: options, positionals: words } = parseArgs({
   },
 });
 
+// Tests trust only the certificates that they create, and loading others adds 0.2 s to the start of each process.
+delete process.env.NODE_EXTRA_CA_CERTS;
+
 const folder = resolve(options.in);
 const files = testFiles(folder).filter(isWanted);
 const shared = new SharedFiles(nameOf);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, afterEach, before, test } from "node:test";
-import { Cluster } from "./cluster/cluster.ts";
+import { Cluster } from "./support/cluster.ts";
 import { Running } from "./support/command-line.ts";
 
 const root = join(import.meta.dirname, "../..");

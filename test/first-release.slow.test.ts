@@ -4,9 +4,9 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSyn
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
-import { SpawnedNode } from "./server/spawned-node.ts";
 import { Running, runKvorum } from "./support/command-line.ts";
 import { firstRelease, oldRelease, requireRelease } from "./support/old-release.ts";
+import { SpawnedNode } from "./support/server/spawned-node.ts";
 import { TemporaryFolder } from "./support/temporary-folder.ts";
 
 /** Programs that were written for the first release go on working. */

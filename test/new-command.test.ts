@@ -3,8 +3,8 @@ import { test } from "node:test";
 import type { Change } from "../src/engine/state/changes.ts";
 import { row } from "./support/new-command.ts";
 
-const { LiveServer } = await import("./server/live-server.ts");
-const { RawClient } = await import("./server/raw-client.ts");
+const { LiveServer } = await import("./support/server/live-server.ts");
+const { RawClient } = await import("./support/server/raw-client.ts");
 const { EngineClient } = await import("./support/engine/harness.ts");
 const { commandsPage } = await import("../scripts/docs.ts");
 const { help } = await import("../src/cli/shell/help.ts");

@@ -12,7 +12,7 @@ export interface Patch {
 /**
  * Tests that have to find a planted bug:
  * - `simulator`: runs of whole clusters, `npm run sim -- --mutants`;
- * - `storm`: random runs of bare Raft cores, test/raft/storm.ts;
+ * - `storm`: random runs of bare Raft cores, test/support/raft/storm.ts;
  * - `paper`: the tests of single claims of the papers, test/paper. Some bugs break no guarantee, but disturb a cluster, let it
  *   stand still or fill its memory: these tests alone see them.
  */

@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SimDisk } from "../../sim/disk/disk.ts";
-import { DurableRun } from "../../test/durable/durable-run.ts";
-import { ClusterRun, flipBit, until } from "../../test/replica/cluster-run.ts";
+import { ClusterRun, flipBit } from "../../test/support/replica/cluster-run.ts";
+import { DurableRun } from "../../test/support/replica/durable-run.ts";
+import { until } from "../../test/support/until.ts";
 import { type Clock, systemClock } from "../platform/clock.ts";
 import type { Disk } from "../platform/disk/disk.ts";
 import { silentLogger } from "../platform/logger.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { entry } from "../../test/raft/cluster.ts";
-import { say } from "../../test/raft/say.ts";
+import { entry } from "../../test/support/raft/cluster.ts";
+import { say } from "../../test/support/raft/messages.ts";
 import type { Message } from "../raft/message.ts";
 import { channelOf } from "./channel.ts";
 

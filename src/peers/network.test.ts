@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import net from "node:net";
 import { test } from "node:test";
+import { until } from "../../test/support/until.ts";
 import type { Address } from "../base/address.ts";
 import { limits } from "../base/limits.ts";
 import { systemClock } from "../platform/clock.ts";
@@ -370,8 +371,4 @@ function progress(from: string, to: string, received: number): PeerMessage {
 
 function forward(from: string, to: string, sequence: number, payload: Buffer): PeerMessage {
   return { type: "forward", from, to, session: 1, sequence, kind: 1, voters: 0, payload };
-}
-
-async function until(holds: () => boolean): Promise<void> {
-  while (!holds()) await new Promise((resolve) => setTimeout(resolve, 5));
 }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { RawClient } from "../../test/server/raw-client.ts";
 import { redis, startRedis } from "../../test/support/redis-server.ts";
+import { RawClient } from "../../test/support/server/raw-client.ts";
 import { TemporaryFolder } from "../../test/support/temporary-folder.ts";
 import { keySlot } from "./key-slot.ts";
 

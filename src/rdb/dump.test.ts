@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { Collector, give, type Value } from "../../test/rdb/collector.ts";
-import { examples, plainExamples } from "../../test/rdb/examples.ts";
-import { payload } from "../../test/rdb/old-forms.ts";
-import { otherForms } from "../../test/rdb/old-values.ts";
+import { Collector, give, type Value } from "../../test/support/rdb/collector.ts";
+import { examples, plainExamples } from "../../test/support/rdb/examples.ts";
+import { payload } from "../../test/support/rdb/old-forms.ts";
+import { otherForms } from "../../test/support/rdb/old-values.ts";
 import { decodeDump, encodeDump } from "./dump.ts";
 import type { RdbVersion } from "./value.ts";
 

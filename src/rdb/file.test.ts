@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Collector, give, type Value } from "../../test/rdb/collector.ts";
-import { length, text } from "../../test/rdb/old-forms.ts";
+import { Collector, give, type Value } from "../../test/support/rdb/collector.ts";
+import { length, text } from "../../test/support/rdb/old-forms.ts";
 import { RdbReader } from "./read-file.ts";
 import { RdbWriter } from "./write-file.ts";
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { LiveServer } from "../../test/server/live-server.ts";
-import { RawClient } from "../../test/server/raw-client.ts";
 import { type RedisServer, redis, startRedis } from "../../test/support/redis-server.ts";
+import { LiveServer } from "../../test/support/server/live-server.ts";
+import { RawClient } from "../../test/support/server/raw-client.ts";
 import { converse } from "../../test/support/server-harness.ts";
 
 /** What a client that has sent MONITOR is shown of a conversation, without times and ports. */

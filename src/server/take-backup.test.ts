@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SimDisk } from "../../sim/disk/disk.ts";
-import { DurableRun } from "../../test/durable/durable-run.ts";
+import { DurableRun } from "../../test/support/replica/durable-run.ts";
 import type { HeldSnapshot } from "../replica/contract.ts";
 import { takeBackup, verifyBackup } from "./take-backup.ts";
 

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Chance } from "../../test/differential/chance.ts";
-import { TurnClock } from "../../test/server/turn-clock.ts";
+import { Chance } from "../../test/support/chance.ts";
 import { EngineClient } from "../../test/support/engine/harness.ts";
 import { anyWrite } from "../../test/support/engine/random-writes.ts";
+import { TurnClock } from "../../test/support/server/turn-clock.ts";
 import { prefixEnd } from "../base/prefix-end.ts";
 import { ChangeReader } from "../engine/state/history/change-reader.ts";
 import { forEachKey } from "../engine/state/history/key-range.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Chance } from "../../test/differential/chance.ts";
+import { Chance } from "../../test/support/chance.ts";
 import { prefixEnd } from "../base/prefix-end.ts";
 import type { KeyRange } from "./contract.ts";
 import { isWithin, RangeIndex } from "./range-index.ts";

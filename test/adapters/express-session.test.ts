@@ -7,7 +7,7 @@ import express from "express";
 import session, { type SessionData } from "express-session";
 import { KvorumStore, type StoredSession } from "../../src/adapters/express-session.ts";
 import { KvClient } from "../../src/client/api/client.ts";
-import { SpawnedNode } from "../server/spawned-node.ts";
+import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { gather } from "./gather.ts";
 
 declare module "express-session" {

@@ -6,7 +6,7 @@ import { KvorumStore } from "../../src/adapters/express-session.ts";
 import { KvorumKeyv } from "../../src/adapters/keyv.ts";
 import { kvorumDriver } from "../../src/adapters/unstorage.ts";
 import { KvClient } from "../../src/client/api/client.ts";
-import { SpawnedNode } from "../server/spawned-node.ts";
+import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { gather } from "./gather.ts";
 
 /** What the adapters of the first release (07cc468) wrote, key by key and byte by byte (latin1). */

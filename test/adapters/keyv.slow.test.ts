@@ -5,7 +5,7 @@ import suite, { keyvIteratorTests } from "@keyv/test-suite";
 import Keyv, { type KeyvOptions } from "keyv";
 import { KvorumKeyv } from "../../src/adapters/keyv.ts";
 import { KvClient } from "../../src/client/api/client.ts";
-import { SpawnedNode } from "../server/spawned-node.ts";
+import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { expect } from "./expect.ts";
 import { gather } from "./gather.ts";
 

@@ -4,7 +4,7 @@ import { runInNewContext } from "node:vm";
 import { createStorage, prefixStorage, restoreSnapshot, type Storage, snapshot } from "unstorage";
 import { kvorumDriver } from "../../src/adapters/unstorage.ts";
 import { KvClient } from "../../src/client/api/client.ts";
-import { SpawnedNode } from "../server/spawned-node.ts";
+import { SpawnedNode } from "../support/server/spawned-node.ts";
 
 /** What unstorage's own suite of drivers checks, which is not published, and what it does not. */
 let node: SpawnedNode;

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { after, before, test } from "node:test";
 import { FlowProducer, Queue, Worker } from "bullmq";
-import { LiveServer } from "../server/live-server.ts";
-import { RawClient } from "../server/raw-client.ts";
+import { LiveServer } from "../support/server/live-server.ts";
+import { RawClient } from "../support/server/raw-client.ts";
 
 let node: LiveServer;
 let queue: Queue;

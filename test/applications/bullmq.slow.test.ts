@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Queue, QueueEvents, Worker } from "bullmq";
+import { until } from "../support/until.ts";
 import { type Application, stores } from "./stores.ts";
 
 const jobs = 300;
@@ -77,7 +78,3 @@ const program: Application = async ({ addresses, loseLeader }) => {
 
 for (const { where, options, lend } of stores)
   test(`bullmq does each job once ${where}`, options, () => lend(program));
-
-async function until(isSo: () => boolean | Promise<boolean>): Promise<void> {
-  while (!(await isSo())) await new Promise((resolve) => setTimeout(resolve, 20));
-}

@@ -19,8 +19,9 @@ import Redlock from "redlock";
 import { Server } from "socket.io";
 import { io } from "socket.io-client";
 import type { Address } from "../../src/base/address.ts";
-import { killAsLeader, patientCluster } from "../clients/leader.ts";
-import { ids, sentinelOf, startSentinels } from "../sentinel/sentinels.ts";
+import { killAsLeader, patientCluster } from "../support/clients/leader.ts";
+import { ids, sentinelOf, startSentinels } from "../support/clients/sentinels.ts";
+import { until } from "../support/until.ts";
 
 /** How a program reaches the leader in one mode. */
 interface Way {
@@ -231,7 +232,3 @@ test("applications lose their own connections with the leader", {
   );
   await Promise.all([...runs, lost]);
 });
-
-async function until(isSo: () => boolean | Promise<boolean>, everyMs = 20): Promise<void> {
-  while (!(await isSo())) await pause(everyMs);
-}

@@ -1,7 +1,7 @@
 import type { TestOptions } from "node:test";
 import type { Address } from "../../src/base/address.ts";
-import { killAsLeader } from "../clients/leader.ts";
-import { Cluster } from "../cluster/cluster.ts";
+import { killAsLeader } from "../support/clients/leader.ts";
+import { Cluster } from "../support/cluster.ts";
 import { redis, startRedis } from "../support/redis-server.ts";
 
 /** Where an application finds its store. */

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
 import { test } from "node:test";
 import { KvClient } from "../../src/client/api/client.ts";
-import { type Answer, BadServer } from "./bad-server.ts";
-import { type Said, status } from "./say.ts";
+import { type Answer, BadServer } from "../support/clients/bad-server.ts";
+import { type Said, status } from "../support/clients/replies.ts";
 
 /** Members that leave, clients that are closed while they find out, and servers that do not let them in. */
 

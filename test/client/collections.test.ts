@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
 import { KvClient } from "../../src/client/api/client.ts";
-import { SpawnedNode } from "../server/spawned-node.ts";
-import { BadServer } from "./bad-server.ts";
+import { BadServer } from "../support/clients/bad-server.ts";
+import type { Said } from "../support/clients/replies.ts";
+import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { Meddler } from "./meddler.ts";
-import type { Said } from "./say.ts";
 
 /** Hashes, lists, sets and sorted sets of the client, at a real node. */
 let node: SpawnedNode;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { KvClient } from "../../src/client/api/client.ts";
-import { SpawnedNode } from "../server/spawned-node.ts";
+import { SpawnedNode } from "../support/server/spawned-node.ts";
 
 /** Transactions with conditions, at a real node. */
 let node: SpawnedNode;

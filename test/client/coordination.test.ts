@@ -4,7 +4,7 @@ import { after, before, test } from "node:test";
 import { z } from "zod";
 import { KvClient } from "../../src/client/api/client.ts";
 import type { KeyChange } from "../../src/client/coordination/watch.ts";
-import { SpawnedNode } from "../server/spawned-node.ts";
+import { SpawnedNode } from "../support/server/spawned-node.ts";
 
 /** Watches, leases, locks, elections, services and configuration of the client, at a real node. */
 let node: SpawnedNode;

@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { promisify } from "node:util";
 import { ownNames } from "../../src/client/options/options.ts";
 import { sameAs } from "../../src/client/options/other-clients.ts";
-import { SpawnedNode } from "../server/spawned-node.ts";
+import { SpawnedNode } from "../support/server/spawned-node.ts";
 
 const root = join(import.meta.dirname, "../../..");
 const door = join(import.meta.dirname, "../../src/client/index.js");

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { KvClient } from "../../src/client/api/client.ts";
-import { Cluster } from "../cluster/cluster.ts";
+import { Cluster } from "../support/cluster.ts";
 import { Load } from "./load.ts";
 
 const ids = ["n1", "n2", "n3"];

@@ -3,8 +3,8 @@ import type net from "node:net";
 import { test } from "node:test";
 import { KvClient } from "../../src/client/api/client.ts";
 import type { Lease } from "../../src/client/api/lease.ts";
-import { BadServer } from "./bad-server.ts";
-import { status } from "./say.ts";
+import { BadServer } from "../support/clients/bad-server.ts";
+import { status } from "../support/clients/replies.ts";
 
 /** A connection for one caller, to a server that says nothing any more: no heartbeat and no silence ends that wait. */
 const endings: readonly [

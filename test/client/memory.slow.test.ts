@@ -5,8 +5,8 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { KvClient } from "../../src/client/api/client.ts";
 import { KvClientError } from "../../src/client/errors.ts";
-import { type Answer, BadServer } from "./bad-server.ts";
-import { status } from "./say.ts";
+import { type Answer, BadServer } from "../support/clients/bad-server.ts";
+import { status } from "../support/clients/replies.ts";
 
 setFlagsFromString("--expose-gc");
 const collect = runInNewContext("gc") as () => void;

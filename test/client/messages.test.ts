@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { KvClient, type KvClientError } from "../../src/client/index.ts";
 import { commandNamed } from "../../src/protocol/commands/table.ts";
-import { LiveServer } from "../server/live-server.ts";
+import { LiveServer } from "../support/server/live-server.ts";
 
 test("a subscription gives messages as text or bytes, of channels or patterns, until it is left", async () => {
   await using node = await LiveServer.start();

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { after, before, test } from "node:test";
 import { KvClient } from "../../src/client/api/client.ts";
-import { SpawnedNode } from "../server/spawned-node.ts";
+import { SpawnedNode } from "../support/server/spawned-node.ts";
 
 /** Programs that were written for ioredis or node-redis, and whose arguments no compiler has seen. */
 let node: SpawnedNode;

@@ -5,8 +5,8 @@ import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
 import { KvClient } from "../../src/client/api/client.ts";
 import type { KvClientOptions } from "../../src/client/options/options.ts";
-import { type Answer, BadServer } from "./bad-server.ts";
-import { type Said, status } from "./say.ts";
+import { type Answer, BadServer } from "../support/clients/bad-server.ts";
+import { type Said, status } from "../support/clients/replies.ts";
 
 /** What becomes of a write that is refused, lost or sent again: a server that says what the test wants, for each copy. */
 

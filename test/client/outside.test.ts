@@ -12,8 +12,8 @@ import { Worker } from "node:worker_threads";
 import { KvClient } from "../../src/client/api/client.ts";
 import type { OperationMessage } from "../../src/client/operations/telemetry.ts";
 import { importsOf } from "../layers.ts";
-import { SpawnedNode } from "../server/spawned-node.ts";
-import { certificate, privateKey } from "./certificate.ts";
+import { certificate, privateKey } from "../support/certificate.ts";
+import { SpawnedNode } from "../support/server/spawned-node.ts";
 
 /** The client among what is around it: the package, the process, threads, TLS, and those who listen. */
 let node: SpawnedNode;

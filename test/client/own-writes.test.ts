@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import type net from "node:net";
 import { test } from "node:test";
 import { KvClient } from "../../src/client/api/client.ts";
-import { type Answer, BadServer } from "./bad-server.ts";
-import { type Said, status } from "./say.ts";
+import { type Answer, BadServer } from "../support/clients/bad-server.ts";
+import { type Said, status } from "../support/clients/replies.ts";
 
 /** A stale read sees what its own client has written: servers that say how far they have applied. */
 

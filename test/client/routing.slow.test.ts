@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { KvClient } from "../../src/client/api/client.ts";
 import type { KvClientOptions, ReadPolicy } from "../../src/client/options/options.ts";
-import { Cluster } from "../cluster/cluster.ts";
-import { type Answer, BadServer } from "./bad-server.ts";
-import { status } from "./say.ts";
+import { type Answer, BadServer } from "../support/clients/bad-server.ts";
+import { status } from "../support/clients/replies.ts";
+import { Cluster } from "../support/cluster.ts";
 
 /** Where operations go, in a cluster in which all is well. */
 const ids = ["n1", "n2", "n3"];

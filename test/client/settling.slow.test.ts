@@ -5,8 +5,8 @@ import fc from "fast-check";
 import { Prng } from "../../sim/prng.ts";
 import { KvClient } from "../../src/client/api/client.ts";
 import { KvClientError } from "../../src/client/errors.ts";
-import { Cluster } from "../cluster/cluster.ts";
-import { SpawnedNode } from "../server/spawned-node.ts";
+import { Cluster } from "../support/cluster.ts";
+import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { Everything } from "./everything.ts";
 import { Meddler, type Trouble } from "./meddler.ts";
 

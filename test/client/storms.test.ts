@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { KvClient } from "../../src/client/api/client.ts";
-import { type Answer, BadServer } from "./bad-server.ts";
-import { status } from "./say.ts";
+import { type Answer, BadServer } from "../support/clients/bad-server.ts";
+import { status } from "../support/clients/replies.ts";
 
 /**
  * What brings clusters down that were only shaken: clients that all connect, ask or repeat at once. The counts are bounds for

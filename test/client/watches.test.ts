@@ -3,7 +3,7 @@ import { after, before, test } from "node:test";
 import { z } from "zod";
 import { KvClient } from "../../src/client/api/client.ts";
 import type { KvClientError } from "../../src/client/errors.ts";
-import { SpawnedNode } from "../server/spawned-node.ts";
+import { SpawnedNode } from "../support/server/spawned-node.ts";
 
 /** Watches and listings of the client, and what is built on them. Each test has a database that nobody has watched before. */
 let node: SpawnedNode;

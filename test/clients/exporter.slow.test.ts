@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Cluster } from "../cluster/cluster.ts";
+import { Cluster } from "../support/cluster.ts";
 import { Running } from "../support/command-line.ts";
 import { requireProgram } from "../support/programs.ts";
 

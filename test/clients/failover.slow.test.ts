@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Redis } from "ioredis";
 import { createClient, createCluster } from "redis";
-import { Cluster } from "../cluster/cluster.ts";
-import { patientCluster, transferLead } from "./leader.ts";
-import { Writing, type WritingClient } from "./writing.ts";
+import { patientCluster, transferLead } from "../support/clients/leader.ts";
+import { Writing, type WritingClient } from "../support/clients/writing.ts";
+import { Cluster } from "../support/cluster.ts";
 
 const ids = ["n1", "n2", "n3"];
 /** It did not hang. How long clients wait is judged by the benchmark `failover-kill`. */

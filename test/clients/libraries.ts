@@ -2,8 +2,8 @@ import { createRequire } from "node:module";
 import type * as Ioredis from "ioredis";
 import type * as NodeRedis from "redis";
 import type { Address } from "../../src/base/address.ts";
-import { patientCluster } from "./leader.ts";
-import type { Connection, Mode } from "./writing.ts";
+import { patientCluster } from "../support/clients/leader.ts";
+import type { Connection, Mode } from "../support/clients/writing.ts";
 
 /** A client library. `connect` makes the settings that docs/guides/applications.md names, and no others. */
 export interface Library {

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import type { Cluster } from "../cluster/cluster.ts";
-import { ids, sentinelOf, startMember, startSentinels } from "../sentinel/sentinels.ts";
+import { killAsLeader } from "../support/clients/leader.ts";
+import { redisPy } from "../support/clients/redis-py.ts";
+import { ids, sentinelOf, startMember, startSentinels } from "../support/clients/sentinels.ts";
+import { Writing, type WritingClient } from "../support/clients/writing.ts";
+import type { Cluster } from "../support/cluster.ts";
 import { requireProgram, requirePythonModule } from "../support/programs.ts";
-import { killAsLeader } from "./leader.ts";
 import { allModes, type Library, libraries } from "./libraries.ts";
 import { redisCli } from "./redis-cli.ts";
-import { redisPy } from "./redis-py.ts";
-import { Writing, type WritingClient } from "./writing.ts";
 
 const python = requirePythonModule("redis");
 const cli = requireProgram("redis-cli");

@@ -3,9 +3,9 @@ import { spawn } from "node:child_process";
 import { test } from "node:test";
 import { Redis } from "ioredis";
 import { createClient, createCluster } from "redis";
-import { Cluster } from "../cluster/cluster.ts";
+import { patientCluster } from "../support/clients/leader.ts";
+import { Cluster } from "../support/cluster.ts";
 import { requireProgram } from "../support/programs.ts";
-import { patientCluster } from "./leader.ts";
 
 const ids = ["n1", "n2", "n3"];
 const redisCli = requireProgram("redis-cli");

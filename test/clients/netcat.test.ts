@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SpawnedNode } from "../server/spawned-node.ts";
 import { Running } from "../support/command-line.ts";
 import { requireProgram } from "../support/programs.ts";
+import { SpawnedNode } from "../support/server/spawned-node.ts";
 
 const nc = requireProgram("nc");
 

@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { createClient, createClientPool, ErrorReply, RESP_TYPES, WatchError } from "redis";
 import { topCommands } from "../../src/protocol/commands/table.ts";
-import { local } from "../server/conversation.ts";
-import { LiveServer } from "../server/live-server.ts";
-import { SpawnedNode } from "../server/spawned-node.ts";
+import { local } from "../support/server/conversation.ts";
+import { LiveServer } from "../support/server/live-server.ts";
+import { SpawnedNode } from "../support/server/spawned-node.ts";
 
 let node: SpawnedNode;
 

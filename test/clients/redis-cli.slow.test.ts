@@ -3,11 +3,11 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
-import { fill } from "../server/fill.ts";
-import { RawClient } from "../server/raw-client.ts";
-import { SpawnedNode } from "../server/spawned-node.ts";
 import { Running } from "../support/command-line.ts";
 import { requireProgram } from "../support/programs.ts";
+import { fill } from "../support/server/fill.ts";
+import { RawClient } from "../support/server/raw-client.ts";
+import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 
 const redisCli = requireProgram("redis-cli");

@@ -1,7 +1,7 @@
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import type { Address } from "../../src/base/address.ts";
-import type { Connection, Mode } from "./writing.ts";
+import type { Connection, Mode } from "../support/clients/writing.ts";
 
 /** redis-cli as a shell script uses it: one process for each command, and the next address after a failure. */
 export function redisCli(path: string, mode: Mode, addresses: readonly Address[]): Connection {

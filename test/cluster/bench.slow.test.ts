@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
+import { Cluster } from "../support/cluster.ts";
 import { type Ending, runKvorum, startKvorum } from "../support/command-line.ts";
 import { freePort } from "../support/redis-server.ts";
-import { Cluster } from "./cluster.ts";
 
 /** `kvorum bench`: that its numbers are numbers, and what it leaves behind. How large they are is nobody's concern here. */
 

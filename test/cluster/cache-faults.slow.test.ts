@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
-import { flood } from "../server/cache-load.ts";
-import { Cluster } from "./cluster.ts";
+import { Cluster } from "../support/cluster.ts";
+import { flood } from "../support/server/cache-load.ts";
 
 const ids = ["n1", "n2", "n3"];
 const policy = ["--maxmemory-policy", "volatile-lru", "--write-quorum", "3"];

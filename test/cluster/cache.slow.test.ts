@@ -1,10 +1,11 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
-import { flood, info, shareOfLimit } from "../server/cache-load.ts";
-import { RawClient } from "../server/raw-client.ts";
-import { SpawnedNode } from "../server/spawned-node.ts";
-import { Cluster } from "./cluster.ts";
+import { Cluster } from "../support/cluster.ts";
+import { flood, info, shareOfLimit } from "../support/server/cache-load.ts";
+import { RawClient } from "../support/server/raw-client.ts";
+import { SpawnedNode } from "../support/server/spawned-node.ts";
+import { until } from "../support/until.ts";
 
 const ids = ["n1", "n2", "n3"];
 /** With this length, the records of all keys here take places of one size. */
@@ -28,10 +29,6 @@ before(async () => {
 });
 
 after(() => cluster[Symbol.asyncDispose]());
-
-async function until(condition: () => Promise<boolean>): Promise<void> {
-  while (!(await condition())) await pause(10);
-}
 
 async function setting(client: RawClient, name: string): Promise<string> {
   return ((await client.call("CONFIG", "GET", name)) as string[])[1]!;

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import net, { type AddressInfo } from "node:net";
 import { after, before, test } from "node:test";
-import { SpawnedNode } from "../server/spawned-node.ts";
+import { Cluster } from "../support/cluster.ts";
 import { type Ending, runKvorum, startAtTerminal } from "../support/command-line.ts";
 import { type ProgramName, requireProgram } from "../support/programs.ts";
 import { freePort } from "../support/redis-server.ts";
-import { Cluster } from "./cluster.ts";
+import { SpawnedNode } from "../support/server/spawned-node.ts";
 
 /** What the command line does where members of its cluster are dead, or die. */
 

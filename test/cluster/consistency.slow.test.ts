@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
-import { LiveServer } from "../server/live-server.ts";
-import { RawClient } from "../server/raw-client.ts";
+import { Cluster } from "../support/cluster.ts";
+import { LiveServer } from "../support/server/live-server.ts";
+import { RawClient } from "../support/server/raw-client.ts";
 import { testBesideRedis } from "../support/server-harness.ts";
-import { Cluster } from "./cluster.ts";
 
 const ids = ["n1", "n2", "n3"];
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Reply } from "../../src/protocol/reply.ts";
+import { Cluster } from "../support/cluster.ts";
 import { testBesideRedis } from "../support/server-harness.ts";
-import { Cluster } from "./cluster.ts";
 
 /** A node in memory is no cluster, as Redis without cluster-enabled. */
 testBesideRedis({

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
+import { Cluster } from "../support/cluster.ts";
 import { type Ending, runKvorum } from "../support/command-line.ts";
-import { Cluster } from "./cluster.ts";
 
 const program = join(import.meta.dirname, "faulty-kvorum.js");
 

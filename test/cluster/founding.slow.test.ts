@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { Cluster } from "./cluster.ts";
+import { Cluster } from "../support/cluster.ts";
 
 test("members may be started in any order, and say for whom they wait", async () => {
   await using cluster = new Cluster(["n1", "n2", "n3"]);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Cluster } from "./cluster.ts";
+import { Cluster } from "../support/cluster.ts";
 
 test("a cluster whose leader is killed keeps what it has acknowledged, and takes writes again", async () => {
   await using cluster = await Cluster.start("n1", "n2", "n3");

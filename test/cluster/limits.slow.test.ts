@@ -7,11 +7,11 @@ import { Redis } from "ioredis";
 import { limits } from "../../src/base/limits.ts";
 import type { Reply } from "../../src/protocol/reply.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
-import { GrpcClient } from "../etcd/grpc.ts";
-import { RawClient } from "../server/raw-client.ts";
+import { Cluster } from "../support/cluster.ts";
 import { runKvorum } from "../support/command-line.ts";
+import { GrpcClient } from "../support/etcd/grpc.ts";
+import { RawClient } from "../support/server/raw-client.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
-import { Cluster } from "./cluster.ts";
 
 /** Each limit of a cluster's leader, exceeded once: it goes on leading, and another client goes on being served. */
 const password = "sesame";

@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { RawClient } from "../server/raw-client.ts";
 import {
   type Ending,
   type Running,
@@ -11,6 +10,7 @@ import {
   startKvorum,
 } from "../support/command-line.ts";
 import { freePort } from "../support/redis-server.ts";
+import { RawClient } from "../support/server/raw-client.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 
 /** `kvorum cluster`: nodes of one machine as child processes. */

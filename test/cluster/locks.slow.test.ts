@@ -3,9 +3,9 @@ import { after, before, test } from "node:test";
 import { setTimeout } from "node:timers/promises";
 import { KvClient } from "../../src/client/api/client.ts";
 import type { Reply } from "../../src/protocol/reply.ts";
-import { GrpcClient } from "../etcd/grpc.ts";
-import { etcdPort, ids, startMembers } from "../etcd/members.ts";
-import type { Cluster } from "./cluster.ts";
+import type { Cluster } from "../support/cluster.ts";
+import { GrpcClient } from "../support/etcd/grpc.ts";
+import { etcdPort, ids, startMembers } from "../support/etcd/members.ts";
 
 /** LOCK on three members. */
 let cluster: Cluster;

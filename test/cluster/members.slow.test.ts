@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { RawClient } from "../server/raw-client.ts";
-import { SpawnedNode } from "../server/spawned-node.ts";
+import { Cluster } from "../support/cluster.ts";
 import { type Ending, runKvorum } from "../support/command-line.ts";
-import { Cluster } from "./cluster.ts";
+import { RawClient } from "../support/server/raw-client.ts";
+import { SpawnedNode } from "../support/server/spawned-node.ts";
 
 /** Members and leader in the hands of people: `kvorum status`, `member`, `transfer`, at real processes. */
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import net from "node:net";
 import { test } from "node:test";
-import { Cluster } from "./cluster.ts";
+import { Cluster } from "../support/cluster.ts";
 
 test("probes of the port for members are logged twice, then their number", async () => {
   await using cluster = await Cluster.start("n1");

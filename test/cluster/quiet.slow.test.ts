@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate, setTimeout } from "node:timers/promises";
-import type { RawClient } from "../server/raw-client.ts";
-import { Cluster } from "./cluster.ts";
+import { Cluster } from "../support/cluster.ts";
+import type { RawClient } from "../support/server/raw-client.ts";
 
 const ids = ["n1", "n2", "n3"];
 

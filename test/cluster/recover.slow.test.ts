@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Cluster } from "../support/cluster.ts";
 import { type Ending, runKvorum } from "../support/command-line.ts";
-import { Cluster } from "./cluster.ts";
 
 /** `kvorum recover` at real directories. */
 

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { keySlot } from "../../src/protocol/key-slot.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
-import type { RawClient } from "../server/raw-client.ts";
-import { Cluster } from "./cluster.ts";
+import { Cluster } from "../support/cluster.ts";
+import type { RawClient } from "../support/server/raw-client.ts";
 
 const ids = ["n1", "n2", "n3"];
 

@@ -4,8 +4,8 @@ import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
 import { KvClient } from "../../src/client/api/client.ts";
 import { engineVersionMax } from "../../src/engine/version.ts";
+import { Cluster } from "../support/cluster.ts";
 import { firstRelease, oldRelease, requireRelease, secondRelease } from "../support/old-release.ts";
-import { Cluster } from "./cluster.ts";
 
 /** This release with one more command: SHOUT. */
 const laterProgram = join(import.meta.dirname, "new-command-program.js");

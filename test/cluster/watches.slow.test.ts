@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Reply } from "../../src/protocol/reply.ts";
-import { Cluster } from "./cluster.ts";
+import { Cluster } from "../support/cluster.ts";
 
 test("a watch goes on at a member that has not yet applied its revision", async () => {
   await using cluster = await Cluster.start("n1", "n2", "n3");

@@ -1,4 +1,4 @@
-import { Chance } from "./chance.ts";
+import { Chance } from "../support/chance.ts";
 
 /** One command. */
 export interface Step {

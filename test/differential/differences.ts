@@ -400,7 +400,7 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
   },
   {
     title: `A read of a key over ${count(limits.keyBytesMax)} bytes`,
-    file: "test/bad-commands.test.ts",
+    file: "test/server/bad-commands.test.ts",
     test: "a key over the limit is absent for a read, and of the longest length it is like any other",
   },
   {
@@ -415,7 +415,7 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
   },
   {
     title: "A transaction of more than 12 MiB",
-    file: "test/bad-commands.test.ts",
+    file: "test/server/bad-commands.test.ts",
     test: "a transaction over its limits is refused when it is queued",
   },
   {

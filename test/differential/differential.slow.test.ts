@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { Cluster } from "../cluster/cluster.ts";
+import { Cluster } from "../support/cluster.ts";
 import { redis, startRedis } from "../support/redis-server.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { type OpenPair, openPair } from "./pair.ts";

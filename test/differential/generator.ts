@@ -1,7 +1,7 @@
 import { limits } from "../../src/base/limits.ts";
+import { Chance } from "../support/chance.ts";
 import { bitCommands } from "./bit-commands.ts";
 import { Censor } from "./censor.ts";
-import { Chance } from "./chance.ts";
 import { connectionCommands } from "./connection-commands.ts";
 import {
   type Conversation,

@@ -1,4 +1,4 @@
-import { Chance } from "./chance.ts";
+import { Chance } from "../support/chance.ts";
 import { type Conversation, pipeline, step, type Word } from "./conversation.ts";
 import { type Maker, Words } from "./words.ts";
 

@@ -1,6 +1,6 @@
 import { encodeDump } from "../../src/rdb/dump.ts";
-import { give } from "../rdb/collector.ts";
-import { examples } from "../rdb/examples.ts";
+import { give } from "../support/rdb/collector.ts";
+import { examples } from "../support/rdb/examples.ts";
 import type { Word } from "./conversation.ts";
 import type { Maker, Words } from "./words.ts";
 

@@ -5,10 +5,10 @@ import { keySpecsOf } from "../../src/protocol/commands/keys.ts";
 import { parseSyntax, type SyntaxArgument } from "../../src/protocol/commands/syntax.ts";
 import { arityFits, commands } from "../../src/protocol/commands/table.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
-import { LiveServer } from "../server/live-server.ts";
-import { RawClient } from "../server/raw-client.ts";
 import { requireRight } from "../support/programs.ts";
 import { redis, startRedisFrom } from "../support/redis-server.ts";
+import { LiveServer } from "../support/server/live-server.ts";
+import { RawClient } from "../support/server/raw-client.ts";
 
 const program8 = process.env.KVORUM_TESTS_REDIS_8 ?? "";
 const redis8 = requireRight(

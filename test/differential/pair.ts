@@ -1,5 +1,5 @@
-import { SpawnedNode } from "../server/spawned-node.ts";
 import { startRedis } from "../support/redis-server.ts";
+import { SpawnedNode } from "../support/server/spawned-node.ts";
 import type { Pair } from "./compare.ts";
 import type { Address } from "./link.ts";
 import { System } from "./system.ts";

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { after, before, describe, test } from "node:test";
-import { LiveServer } from "../server/live-server.ts";
 import { requireRight } from "../support/programs.ts";
 import { type RedisServer, startRedisFrom } from "../support/redis-server.ts";
+import { LiveServer } from "../support/server/live-server.ts";
 import { compareWithRedis8 } from "./redis-8.ts";
 import {
   deletionCommands,

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
-import { RawClient } from "../server/raw-client.ts";
-import { Chance } from "./chance.ts";
+import { Chance } from "../support/chance.ts";
+import { RawClient } from "../support/server/raw-client.ts";
 import { nameOf, quoted, type Step, step, type Word } from "./conversation.ts";
 import type { ReplyTree } from "./reply-tree.ts";
 import { near, nearBefore, type Same } from "./sameness.ts";

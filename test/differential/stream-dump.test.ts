@@ -6,9 +6,9 @@ import { REPLY, ReplyDecoder } from "../../src/protocol/reply-decoder.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { Crc64 } from "../../src/rdb/crc64.ts";
 import { dumpFootBytes } from "../../src/rdb/dump.ts";
-import { LiveServer } from "../server/live-server.ts";
-import { RawClient } from "../server/raw-client.ts";
 import { redis, startRedis } from "../support/redis-server.ts";
+import { LiveServer } from "../support/server/live-server.ts";
+import { RawClient } from "../support/server/raw-client.ts";
 
 test("streams with groups go from kvorum to Redis and back", redis, async () => {
   await using reference = await startRedis();

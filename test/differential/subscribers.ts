@@ -1,5 +1,5 @@
 import type { Reply } from "../../src/protocol/reply.ts";
-import { RawClient } from "../server/raw-client.ts";
+import { RawClient } from "../support/server/raw-client.ts";
 import type { Address } from "./link.ts";
 
 /** One for each member of a cluster. */

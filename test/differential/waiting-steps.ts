@@ -1,4 +1,4 @@
-import { Chance } from "./chance.ts";
+import { Chance } from "../support/chance.ts";
 
 /** Commands that a client sends at once, or the end of another client's waiting. */
 export type Step =

@@ -1,7 +1,7 @@
 import { after, before, describe, test } from "node:test";
-import { Cluster } from "../cluster/cluster.ts";
-import { LiveServer } from "../server/live-server.ts";
+import { Cluster } from "../support/cluster.ts";
 import { type RedisServer, redis, startRedis } from "../support/redis-server.ts";
+import { LiveServer } from "../support/server/live-server.ts";
 import { freshSeed } from "./run.ts";
 import { compareSeeds } from "./waiting.ts";
 

@@ -1,6 +1,6 @@
 import { after, before, describe, test } from "node:test";
-import { LiveServer } from "../server/live-server.ts";
 import { type RedisServer, redis, startRedis } from "../support/redis-server.ts";
+import { LiveServer } from "../support/server/live-server.ts";
 import { compareSeeds } from "./waiting.ts";
 
 describe("clients that wait get the same as from Redis", redis, () => {

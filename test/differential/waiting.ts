@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
-import { RawClient } from "../server/raw-client.ts";
+import { RawClient } from "../support/server/raw-client.ts";
 import type { Address } from "./link.ts";
 import { Subscribers } from "./subscribers.ts";
 import { clients, generate, groups, lists, type Step, sets, streams } from "./waiting-steps.ts";

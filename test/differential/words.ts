@@ -1,4 +1,4 @@
-import type { Chance } from "./chance.ts";
+import type { Chance } from "../support/chance.ts";
 import type { Word } from "./conversation.ts";
 
 /** A command that the generator can make. */

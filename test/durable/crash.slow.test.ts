@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { crashKinds } from "../../sim/disk/crash.ts";
 import { SimDisk } from "../../sim/disk/disk.ts";
 import { dump } from "../support/engine/dump.ts";
-import { DurableRun } from "./durable-run.ts";
+import { DurableRun } from "../support/replica/durable-run.ts";
 
 /**
  * A run is recorded, and the machine crashes after each of its disk calls, in every way it can. What a start

@@ -5,7 +5,7 @@ import { SimDisk } from "../../sim/disk/disk.ts";
 import { KvorumError } from "../../src/base/errors.ts";
 import { stayAwake } from "../../src/platform/awake.ts";
 import { DiskError } from "../../src/platform/disk/disk.ts";
-import { DurableRun, type TestClient } from "./durable-run.ts";
+import { DurableRun, type TestClient } from "../support/replica/durable-run.ts";
 
 /**
  * One disk call fails, each in its turn, and the disk works again behind it. Whatever the node makes of that, what it

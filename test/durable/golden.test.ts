@@ -10,7 +10,7 @@ import { Rows, tables as tableNumbers } from "../../src/engine/state/tables/tabl
 import { engineVersionMax } from "../../src/engine/version.ts";
 import { readSnapshotFile } from "../../src/log/snapshots/snapshot-file.ts";
 import { dump } from "../support/engine/dump.ts";
-import { DurableRun, MortalClock } from "./durable-run.ts";
+import { DurableRun, MortalClock } from "../support/replica/durable-run.ts";
 
 /**
  * Whole data directories as nodes left them, and the state that they held: what the commands of a log mean, and how records

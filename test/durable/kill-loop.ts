@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
-import { Chance } from "../differential/chance.ts";
-import { RawClient } from "../server/raw-client.ts";
-import { SpawnedNode } from "../server/spawned-node.ts";
+import { Chance } from "../support/chance.ts";
 import { startKvorum } from "../support/command-line.ts";
+import { RawClient } from "../support/server/raw-client.ts";
+import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 
 /** Rounds in which the node is started with the same options. */

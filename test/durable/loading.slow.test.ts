@@ -3,12 +3,12 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { SimDisk } from "../../sim/disk/disk.ts";
 import type { Logger } from "../../src/platform/logger.ts";
-import { RawClient } from "../server/raw-client.ts";
-import { SpawnedNode } from "../server/spawned-node.ts";
 import { startKvorum } from "../support/command-line.ts";
 import { freePort } from "../support/redis-server.ts";
+import { DurableRun, MortalClock } from "../support/replica/durable-run.ts";
+import { RawClient } from "../support/server/raw-client.ts";
+import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
-import { DurableRun, MortalClock } from "./durable-run.ts";
 import { batchOf, batchOfMany, manyCommands, writeLog } from "./write-log.ts";
 
 /** What is seen of a start that takes its time. */

@@ -8,7 +8,7 @@ import { DataDirectory } from "../../src/log/directory/data-directory.ts";
 import { entryKinds } from "../../src/log/entry.ts";
 import type { Timer } from "../../src/platform/clock.ts";
 import { silentLogger } from "../../src/platform/logger.ts";
-import { DurableRun, MortalClock } from "./durable-run.ts";
+import { DurableRun, MortalClock } from "../support/replica/durable-run.ts";
 
 /** A clock whose monotonic time can be moved, and whose repeated tasks can be done at once. */
 class JumpClock extends MortalClock {

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { crashKinds } from "../../sim/disk/crash.ts";
 import { SimDisk } from "../../sim/disk/disk.ts";
 import { limits } from "../../src/base/limits.ts";
-import { DurableRun } from "./durable-run.ts";
+import { DurableRun } from "../support/replica/durable-run.ts";
 
 /** What a volume refuses when it is full. */
 const volumes = {

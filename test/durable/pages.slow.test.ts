@@ -4,11 +4,11 @@ import { SimDisk } from "../../sim/disk/disk.ts";
 import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
 import { PagePool } from "../../src/engine/storage/memory/pages.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
-import { Chance } from "../differential/chance.ts";
-import { RawClient } from "../server/raw-client.ts";
-import { SpawnedNode } from "../server/spawned-node.ts";
+import { Chance } from "../support/chance.ts";
+import { DurableRun, type TestClient } from "../support/replica/durable-run.ts";
+import { RawClient } from "../support/server/raw-client.ts";
+import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
-import { DurableRun, type TestClient } from "./durable-run.ts";
 
 /** A durable node that takes all the pages there are, and one that grows and shrinks: neither loses count. */
 const mib = 1024 * 1024;

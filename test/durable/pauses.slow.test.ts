@@ -3,9 +3,9 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
 import { systemDisk } from "../../src/platform/disk/disk-system.ts";
+import { longestTurnMs } from "../support/longest-turn.ts";
+import { DurableRun } from "../support/replica/durable-run.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
-import { DurableRun } from "./durable-run.ts";
-import { longestTurnMs } from "./longest-turn.ts";
 import { batchOf, batchOfMany, manyCommands, writeLog } from "./write-log.ts";
 
 /**

@@ -10,7 +10,7 @@ import { verifySnapshot } from "../../src/log/snapshots/verify-snapshot.ts";
 import { type Clock, systemClock } from "../../src/platform/clock.ts";
 import { dump } from "../support/engine/dump.ts";
 import { fixedRandom } from "../support/log/harness.ts";
-import { DurableRun, MortalClock } from "./durable-run.ts";
+import { DurableRun, MortalClock } from "../support/replica/durable-run.ts";
 
 const file = "/backup";
 const directory = "/data";

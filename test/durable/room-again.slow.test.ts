@@ -3,14 +3,11 @@ import { after, test } from "node:test";
 import { SimDisk } from "../../sim/disk/disk.ts";
 import { limits } from "../../src/base/limits.ts";
 import { stayAwake } from "../../src/platform/awake.ts";
-import { DurableRun, type RunOptions } from "./durable-run.ts";
+import { DurableRun, type RunOptions } from "../support/replica/durable-run.ts";
+import { until } from "../support/until.ts";
 
 const awake = stayAwake();
 after(() => awake.cancel());
-
-async function until(holds: () => boolean): Promise<void> {
-  while (!holds()) await new Promise((resolve) => setTimeout(resolve, 5));
-}
 
 /** A node on a full disk, on which all its files have their full length. */
 async function full(options: RunOptions): Promise<readonly [SimDisk, DurableRun]> {

@@ -17,11 +17,11 @@ import type { EntryKind } from "../../src/raft/types.ts";
 import { Applier } from "../../src/replica/apply/applier.ts";
 import { ApplyLoop } from "../../src/replica/apply/apply-loop.ts";
 import { WriteQueue } from "../../src/replica/write/write-queue.ts";
-import { RawClient } from "../server/raw-client.ts";
-import { SpawnedNode } from "../server/spawned-node.ts";
 import { entry, TestLog } from "../support/log/harness.ts";
+import { DurableRun } from "../support/replica/durable-run.ts";
+import { RawClient } from "../support/server/raw-client.ts";
+import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
-import { DurableRun } from "./durable-run.ts";
 
 /** Sessions and the engine version in the log and in snapshots. */
 

@@ -7,9 +7,9 @@ import { checkDirectory } from "../../src/log/check/check.ts";
 import { readIdentity } from "../../src/log/directory/identity.ts";
 import type { SnapshotMeta } from "../../src/log/snapshots/snapshot-file.ts";
 import { Survivor, type SurvivorFacts } from "../../src/replica/snapshots/survivor.ts";
-import { ClusterRun } from "../replica/cluster-run.ts";
 import { dump } from "../support/engine/dump.ts";
-import { DurableRun, MortalClock } from "./durable-run.ts";
+import { ClusterRun } from "../support/replica/cluster-run.ts";
+import { DurableRun, MortalClock } from "../support/replica/durable-run.ts";
 
 const oldCluster = "0123456789abcdef0123456789abcdef";
 

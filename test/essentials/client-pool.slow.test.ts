@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { KvClient } from "../../src/client/api/client.ts";
 import type { Lease } from "../../src/client/api/lease.ts";
-import { Cluster } from "../cluster/cluster.ts";
-import { SpawnedNode } from "../server/spawned-node.ts";
+import { Cluster } from "../support/cluster.ts";
+import { SpawnedNode } from "../support/server/spawned-node.ts";
 
 /** KvClient: connections that are lent and kept, and requests that find the leader, or any member, by themselves. */
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Role } from "../../src/raft/index.ts";
-import { Cluster } from "../raft/cluster.ts";
-import { say } from "../raft/say.ts";
+import { Cluster } from "../support/raft/cluster.ts";
+import { say } from "../support/raft/messages.ts";
 
 /**
  * Elections of the bare Raft core, without a network. A pre-candidate counts as a candidate here: it asks for votes too,

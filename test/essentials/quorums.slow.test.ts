@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Cluster } from "../cluster/cluster.ts";
+import { Cluster } from "../support/cluster.ts";
 import { say } from "./text.ts";
 
 /** N, W and R of a cluster of real processes (docs/concepts/consistency.md). */

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { COMMAND } from "../../src/protocol/request-decoder.ts";
 import { TextDecoder } from "../../src/protocol/text.ts";
-import { RawClient } from "../server/raw-client.ts";
-import { SpawnedNode } from "../server/spawned-node.ts";
+import { RawClient } from "../support/server/raw-client.ts";
+import { SpawnedNode } from "../support/server/spawned-node.ts";
 
 /** What a client of a single node relies on, over the text protocol. */
 let node: SpawnedNode;

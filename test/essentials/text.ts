@@ -1,4 +1,4 @@
-import type { Cluster } from "../cluster/cluster.ts";
+import type { Cluster } from "../support/cluster.ts";
 
 /** Says a line of the text protocol to a node that serves, and resolves with the reply. */
 export async function say(cluster: Cluster, id: string, line: string): Promise<string> {

@@ -7,8 +7,8 @@ import { systemClock } from "../../src/platform/clock.ts";
 import { systemDisk } from "../../src/platform/disk/disk-system.ts";
 import { silentLogger } from "../../src/platform/logger.ts";
 import { systemRandom } from "../../src/platform/random.ts";
-import { RawClient } from "../server/raw-client.ts";
-import { SpawnedNode } from "../server/spawned-node.ts";
+import { RawClient } from "../support/server/raw-client.ts";
+import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 
 /** The write-ahead log on a real disk, and nodes that start again from it. */

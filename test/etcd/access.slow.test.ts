@@ -4,10 +4,10 @@ import { after, test } from "node:test";
 import { promisify } from "node:util";
 import { limits } from "../../src/base/limits.ts";
 import { hmac } from "../../src/platform/hmac.ts";
-import { RawClient } from "../server/raw-client.ts";
+import { Front } from "../support/etcd/front.ts";
+import { GrpcClient } from "../support/etcd/grpc.ts";
 import { requireProgram } from "../support/programs.ts";
-import { Front } from "./front.ts";
-import { GrpcClient } from "./grpc.ts";
+import { RawClient } from "../support/server/raw-client.ts";
 
 /** What strangers and users with few rights get at etcd's port. */
 const password = "secret";

@@ -1,8 +1,8 @@
 import { deepEqual, ok } from "node:assert/strict";
 import { test } from "node:test";
+import { endpoints, startMembers } from "../support/etcd/members.ts";
+import { etcd, startEtcd } from "../support/etcd/real-etcd.ts";
 import { type Answer, ApiServer, apiServer, type WatchEvent } from "./api-server.ts";
-import { endpoints, startMembers } from "./members.ts";
-import { etcd, startEtcd } from "./real-etcd.ts";
 
 /** Kubernetes' API server on three members, beside one on a real etcd. */
 

@@ -7,12 +7,13 @@ import { Span } from "../../src/engine/storage/trees/item.ts";
 import { decode, encode } from "../../src/etcd/messages/codec.ts";
 import type { Draft, Message } from "../../src/etcd/messages/schema.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
-import { longestTurnMs } from "../durable/longest-turn.ts";
-import { ClusterRun, patientRaft, until } from "../replica/cluster-run.ts";
-import { RawClient } from "../server/raw-client.ts";
-import { SpawnedNode } from "../server/spawned-node.ts";
 import { type EngineClient, newestClient } from "../support/engine/harness.ts";
 import { slowness } from "../support/engine/work.ts";
+import { longestTurnMs } from "../support/longest-turn.ts";
+import { ClusterRun, patientRaft } from "../support/replica/cluster-run.ts";
+import { RawClient } from "../support/server/raw-client.ts";
+import { SpawnedNode } from "../support/server/spawned-node.ts";
+import { until } from "../support/until.ts";
 
 /** While a node does something for one client, all others wait. */
 const pauseMsMax = 10;

@@ -1,6 +1,6 @@
 import { test } from "node:test";
+import { etcd } from "../support/etcd/real-etcd.ts";
 import { compareAnswers, compareGateways, compareWatches } from "./differential.ts";
-import { etcd } from "./real-etcd.ts";
 
 test("answers random requests as etcd does, field by field", etcd, () => compareAnswers(1, 250));
 

@@ -2,11 +2,11 @@ import { fail, ok } from "node:assert/strict";
 import { methodPaths } from "../../src/etcd/gateway/paths.ts";
 import { toJson } from "../../src/etcd/messages/json.ts";
 import type { Draft, Message } from "../../src/etcd/messages/schema.ts";
-import { Chance } from "../differential/chance.ts";
-import { Front } from "./front.ts";
-import { GrpcClient, GrpcError } from "./grpc.ts";
+import { Chance } from "../support/chance.ts";
+import { Front } from "../support/etcd/front.ts";
+import { GrpcClient, GrpcError } from "../support/etcd/grpc.ts";
+import { startEtcd } from "../support/etcd/real-etcd.ts";
 import { type AnyRequest, allKeys, RandomRequests } from "./random-requests.ts";
-import { startEtcd } from "./real-etcd.ts";
 
 /** Sends a request, and resolves with what is to be the same at both servers. */
 type Ask = (request: AnyRequest) => Promise<Readonly<Record<string, unknown>>>;

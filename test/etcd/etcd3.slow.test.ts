@@ -2,7 +2,7 @@ import { deepEqual, equal, rejects } from "node:assert/strict";
 import { once } from "node:events";
 import { test } from "node:test";
 import { Etcd3, EtcdLockFailedError } from "etcd3";
-import { endpoints, startMembers } from "./members.ts";
+import { endpoints, startMembers } from "../support/etcd/members.ts";
 
 /** The npm package etcd3 with three members, of which the leader is killed. */
 

@@ -2,7 +2,7 @@ import { deepEqual, equal, rejects } from "node:assert/strict";
 import { once } from "node:events";
 import { after, test } from "node:test";
 import { Etcd3, EtcdLockFailedError } from "etcd3";
-import { Front } from "./front.ts";
+import { Front } from "../support/etcd/front.ts";
 
 /** The npm package etcd3, as programs use it. */
 

@@ -4,10 +4,10 @@ import { once } from "node:events";
 import { join } from "node:path";
 import { test } from "node:test";
 import { runKvorum } from "../support/command-line.ts";
+import { GrpcClient } from "../support/etcd/grpc.ts";
+import { endpoint, endpoints, etcdPort, ids, startMembers } from "../support/etcd/members.ts";
 import { requireProgram } from "../support/programs.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
-import { GrpcClient } from "./grpc.ts";
-import { endpoint, endpoints, etcdPort, ids, startMembers } from "./members.ts";
 
 /** Three members, used with etcdctl. */
 

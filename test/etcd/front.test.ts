@@ -3,10 +3,10 @@ import { once } from "node:events";
 import net from "node:net";
 import { after, test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
-import { RawClient } from "../server/raw-client.ts";
+import { Front } from "../support/etcd/front.ts";
+import { GrpcClient } from "../support/etcd/grpc.ts";
+import { RawClient } from "../support/server/raw-client.ts";
 import { converse } from "../support/server-harness.ts";
-import { Front } from "./front.ts";
-import { GrpcClient } from "./grpc.ts";
 
 /** What the port itself does: passwords, bounds, the gateway, and how it stops. */
 

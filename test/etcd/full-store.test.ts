@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
-import { flood, info } from "../server/cache-load.ts";
-import { RawClient } from "../server/raw-client.ts";
-import { Front } from "./front.ts";
-import { GrpcClient } from "./grpc.ts";
+import { Front } from "../support/etcd/front.ts";
+import { GrpcClient } from "../support/etcd/grpc.ts";
+import { flood, info } from "../support/server/cache-load.ts";
+import { RawClient } from "../support/server/raw-client.ts";
 
 /** A store with a history, at its limit of memory. */
 const maxmemoryBytes = 8_000_000;

@@ -1,8 +1,8 @@
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
+import { Front } from "../support/etcd/front.ts";
+import { etcd, startEtcd } from "../support/etcd/real-etcd.ts";
 import { converse } from "../support/server-harness.ts";
-import { Front } from "./front.ts";
-import { etcd, startEtcd } from "./real-etcd.ts";
 
 /** Patroni's way to follow keys: it reads them through the gateway, and watches from the revision of that answer. */
 

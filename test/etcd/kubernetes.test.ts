@@ -1,8 +1,8 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { after, test } from "node:test";
 import type { Draft, Message } from "../../src/etcd/messages/schema.ts";
-import { Front } from "./front.ts";
-import { GrpcClient } from "./grpc.ts";
+import { Front } from "../support/etcd/front.ts";
+import { GrpcClient } from "../support/etcd/grpc.ts";
 
 /**
  * The requests that Kubernetes' API server sends: objects are created, changed and deleted by their revision, listed in pages, and

@@ -1,8 +1,8 @@
 import { equal, match, ok, rejects } from "node:assert/strict";
 import { after, test } from "node:test";
 import type { Draft } from "../../src/etcd/messages/schema.ts";
-import { Front } from "./front.ts";
-import { GrpcClient } from "./grpc.ts";
+import { Front } from "../support/etcd/front.ts";
+import { GrpcClient } from "../support/etcd/grpc.ts";
 
 const front = await Front.start();
 const client = await GrpcClient.connect(front.port);

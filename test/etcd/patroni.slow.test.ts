@@ -1,6 +1,6 @@
 import { equal } from "node:assert/strict";
 import { test } from "node:test";
-import { startMembers } from "./members.ts";
+import { startMembers } from "../support/etcd/members.ts";
 import { PostgresServers, patroniAndPostgres } from "./patroni.ts";
 
 test(

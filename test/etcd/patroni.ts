@@ -1,11 +1,11 @@
 import { spawnSync } from "node:child_process";
 import { chownSync, existsSync, mkdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import type { Cluster } from "../cluster/cluster.ts";
+import type { Cluster } from "../support/cluster.ts";
 import { Running } from "../support/command-line.ts";
+import { endpoints } from "../support/etcd/members.ts";
 import { requireProgram } from "../support/programs.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
-import { endpoints } from "./members.ts";
 
 const [patroni, pgCtl] = [requireProgram("patroni"), requireProgram("pg_ctl")];
 /** Options for the tests that start Patroni. */

@@ -1,8 +1,8 @@
 import { equal } from "node:assert/strict";
 import { test } from "node:test";
 import { Running } from "../support/command-line.ts";
+import { etcdPort, ids, startMembers } from "../support/etcd/members.ts";
 import { requirePythonModule } from "../support/programs.ts";
-import { etcdPort, ids, startMembers } from "./members.ts";
 
 /** Debian's python3-etcd3 at one of three members, while another one that leads is killed. */
 

@@ -1,5 +1,5 @@
 import type { Draft, MessageName } from "../../src/etcd/messages/schema.ts";
-import type { Chance } from "../differential/chance.ts";
+import type { Chance } from "../support/chance.ts";
 
 /** A request of any method. */
 export interface AnyRequest {

@@ -2,8 +2,8 @@ import { equal, match } from "node:assert/strict";
 import { once } from "node:events";
 import http2 from "node:http2";
 import { test } from "node:test";
-import { Front } from "./front.ts";
-import { GrpcClient } from "./grpc.ts";
+import { Front } from "../support/etcd/front.ts";
+import { GrpcClient } from "../support/etcd/grpc.ts";
 
 test("a client that does not read its answers is told so, and cut off", async () => {
   await using front = await Front.start();

@@ -11,9 +11,9 @@ import { encodeArguments } from "../../src/engine/executor/transaction.ts";
 import { broughtBy } from "../../src/engine/version.ts";
 import type { Draft } from "../../src/etcd/messages/schema.ts";
 import { ReplyWriter } from "../../src/protocol/reply-writer.ts";
-import { Chance } from "../differential/chance.ts";
+import { Chance } from "../support/chance.ts";
 import { commandOf, type EngineClient } from "../support/engine/harness.ts";
-import { encoded, etcdEngine, etcdPut, etcdTxn } from "./engine-calls.ts";
+import { encoded, etcdEngine, etcdPut, etcdTxn } from "../support/etcd/engine-calls.ts";
 
 type Txn = Draft<"TxnRequest">;
 type Op = Draft<"RequestOp">;

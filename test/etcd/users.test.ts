@@ -1,10 +1,10 @@
 import { deepEqual, match, rejects } from "node:assert/strict";
 import { test } from "node:test";
 import type { Draft, MessageName } from "../../src/etcd/messages/schema.ts";
+import { Front } from "../support/etcd/front.ts";
+import { GrpcClient, GrpcError } from "../support/etcd/grpc.ts";
+import { etcd, startEtcd } from "../support/etcd/real-etcd.ts";
 import { converse } from "../support/server-harness.ts";
-import { Front } from "./front.ts";
-import { GrpcClient, GrpcError } from "./grpc.ts";
-import { etcd, startEtcd } from "./real-etcd.ts";
 
 const bytes = (text: string): Buffer => Buffer.from(text);
 

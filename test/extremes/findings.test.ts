@@ -6,9 +6,9 @@ import { reloadFault } from "../../src/engine/snapshot/reload.ts";
 import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
 import { ReplyWriter } from "../../src/protocol/reply-writer.ts";
 import { encodeFunctions } from "../../src/rdb/functions.ts";
-import { payload } from "../rdb/old-forms.ts";
 import { commandOf, EngineClient, newestClient } from "../support/engine/harness.ts";
 import { workedMs } from "../support/engine/work.ts";
+import { payload } from "../support/rdb/old-forms.ts";
 import { restored } from "./member.ts";
 import { times } from "./values.ts";
 

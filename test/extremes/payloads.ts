@@ -1,9 +1,9 @@
 import type { Prng } from "../../sim/prng.ts";
 import { denseBytes, headerBytes } from "../../src/engine/structures/hyperloglog/registers.ts";
 import { dumpFootBytes } from "../../src/rdb/dump.ts";
-import { payload } from "../rdb/old-forms.ts";
-import { otherForms } from "../rdb/old-values.ts";
 import { newestClient } from "../support/engine/harness.ts";
+import { payload } from "../support/rdb/old-forms.ts";
+import { otherForms } from "../support/rdb/old-values.ts";
 import { filled, size, times } from "./values.ts";
 
 /** Returns a RESTORE payload with a correct checksum: highly compressed, with an extreme count, or a mutated valid one. */

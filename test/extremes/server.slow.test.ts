@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
 import { Subscriptions } from "../../src/pubsub/subscriptions.ts";
-import { LiveServer } from "../server/live-server.ts";
-import { RawClient } from "../server/raw-client.ts";
 import { slowness, workedMs } from "../support/engine/work.ts";
+import { LiveServer } from "../support/server/live-server.ts";
+import { RawClient } from "../support/server/raw-client.ts";
 import { times } from "./values.ts";
 
 /** Fails if `work` takes more than 2 s of CPU. The quadratic algorithms that these tests guard against take ten times as long. */

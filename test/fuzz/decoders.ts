@@ -20,12 +20,12 @@ import * as requests from "../../src/protocol/request-decoder.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { decodeDump, encodeDump } from "../../src/rdb/dump.ts";
 import { RdbReader } from "../../src/rdb/read-file.ts";
-import { Collector, give } from "../rdb/collector.ts";
-import { examples } from "../rdb/examples.ts";
-import { payload } from "../rdb/old-forms.ts";
-import { otherForms } from "../rdb/old-values.ts";
 import { allEntries, assertEntries, entry, scanned, TestLog } from "../support/log/harness.ts";
 import { anyMessage, ends, sent } from "../support/peer-messages.ts";
+import { Collector, give } from "../support/rdb/collector.ts";
+import { examples } from "../support/rdb/examples.ts";
+import { payload } from "../support/rdb/old-forms.ts";
+import { otherForms } from "../support/rdb/old-values.ts";
 
 /** Something that reads bytes from outside. */
 export interface Decoder {

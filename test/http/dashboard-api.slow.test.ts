@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { request } from "node:http";
 import { test } from "node:test";
 import type { CommandsResponse, Overview, Refusal } from "../../src/http/api.ts";
-import { RawClient } from "../server/raw-client.ts";
-import { SpawnedNode } from "../server/spawned-node.ts";
 import { freePort } from "../support/redis-server.ts";
+import { RawClient } from "../support/server/raw-client.ts";
+import { SpawnedNode } from "../support/server/spawned-node.ts";
 
 class Served {
   readonly node: SpawnedNode;

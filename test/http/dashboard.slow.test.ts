@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { rmSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
 import { type Browser, chromium, type Page } from "playwright-core";
-import { Cluster } from "../cluster/cluster.ts";
-import { RawClient } from "../server/raw-client.ts";
-import { SpawnedNode } from "../server/spawned-node.ts";
+import { Cluster } from "../support/cluster.ts";
 import { runKvorum } from "../support/command-line.ts";
 import { requireProgram } from "../support/programs.ts";
 import { freePort } from "../support/redis-server.ts";
+import { RawClient } from "../support/server/raw-client.ts";
+import { SpawnedNode } from "../support/server/spawned-node.ts";
 
 const program = requireProgram("chromium");
 const httpPort = 8379;

@@ -3,9 +3,9 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { settings } from "../../src/node/config-schema.ts";
-import { RawClient } from "../server/raw-client.ts";
-import { SpawnedNode } from "../server/spawned-node.ts";
 import { freePort } from "../support/redis-server.ts";
+import { RawClient } from "../support/server/raw-client.ts";
+import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 
 /** The files of deploy/, by their names. */
@@ -70,7 +70,7 @@ test("dashboard and alerts read figures that a leader gives", async () => {
   const given = new Set([...text.matchAll(/^# TYPE (\S+)/gm)].map(([, name]) => name));
   // A node on its own has no other members.
   given.add("kvorum_member_lag_entries");
-  // This one has no certificate: test/tls.slow.test.ts reads the figure.
+  // This one has no certificate: test/security/tls.slow.test.ts reads the figure.
   given.add("kvorum_certificate_expiry_time_seconds");
   const read = files
     .filter(([name]) => name === "grafana.json" || name === "alerts.yaml")

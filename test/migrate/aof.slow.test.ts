@@ -5,8 +5,8 @@ import { test } from "node:test";
 import type { Redis } from "ioredis";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { encodeDump } from "../../src/rdb/dump.ts";
-import { LiveServer } from "../server/live-server.ts";
 import { redis, startRedis } from "../support/redis-server.ts";
+import { LiveServer } from "../support/server/live-server.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { connect, fill, importFrom } from "./source-keys.ts";
 

@@ -1,5 +1,5 @@
 import type { Draft, Message } from "../../src/etcd/messages/schema.ts";
-import { GrpcClient } from "../etcd/grpc.ts";
+import { GrpcClient } from "../support/etcd/grpc.ts";
 
 /** What etcd's clients do with keys, at an etcd or a kvorum. */
 export class EtcdKeys implements AsyncDisposable {

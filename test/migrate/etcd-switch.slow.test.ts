@@ -1,7 +1,7 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { Front } from "../etcd/front.ts";
-import { etcd, startEtcd } from "../etcd/real-etcd.ts";
+import { Front } from "../support/etcd/front.ts";
+import { etcd, startEtcd } from "../support/etcd/real-etcd.ts";
 import { EtcdKeys } from "./etcd-source.ts";
 import { connect, importFrom } from "./source-keys.ts";
 

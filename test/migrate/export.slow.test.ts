@@ -3,9 +3,9 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
-import { LiveServer } from "../server/live-server.ts";
 import { type Ending, runKvorum } from "../support/command-line.ts";
 import { redis, startRedis } from "../support/redis-server.ts";
+import { LiveServer } from "../support/server/live-server.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { connect, fill, importFrom } from "./source-keys.ts";
 

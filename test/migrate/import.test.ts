@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { certificate, privateKey } from "../client/certificate.ts";
-import { LiveServer } from "../server/live-server.ts";
+import { certificate, privateKey } from "../support/certificate.ts";
 import { runKvorum } from "../support/command-line.ts";
 import { freePort, redis, startRedis } from "../support/redis-server.ts";
+import { LiveServer } from "../support/server/live-server.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { connect, fill, importFrom } from "./source-keys.ts";
 

@@ -8,9 +8,9 @@ import type { Ask } from "../../src/cli/migrate/cluster-keys.ts";
 import { ClusterKeys } from "../../src/cli/migrate/cluster-keys.ts";
 import { readStreamInPages } from "../../src/cli/migrate/stream-pages.ts";
 import type { StreamState } from "../../src/rdb/value.ts";
-import { LiveServer } from "../server/live-server.ts";
 import { runKvorum } from "../support/command-line.ts";
 import { redis, startRedis } from "../support/redis-server.ts";
+import { LiveServer } from "../support/server/live-server.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { connect, importFrom } from "./source-keys.ts";
 

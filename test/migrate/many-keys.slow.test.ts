@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { LiveServer } from "../server/live-server.ts";
 import { runKvorum } from "../support/command-line.ts";
 import { redis, startRedis } from "../support/redis-server.ts";
+import { LiveServer } from "../support/server/live-server.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { connect } from "./source-keys.ts";
 

@@ -1,8 +1,8 @@
 import { Redis } from "ioredis";
 import { encodeDump } from "../../src/rdb/dump.ts";
-import { give } from "../rdb/collector.ts";
-import { examples } from "../rdb/examples.ts";
 import { runKvorum } from "../support/command-line.ts";
+import { give } from "../support/rdb/collector.ts";
+import { examples } from "../support/rdb/examples.ts";
 
 /** A connection that ends with its test. */
 export function connect(port: number, db = 0, password = ""): Redis & AsyncDisposable {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { TestClient } from "../durable/durable-run.ts";
-import { ClusterRun } from "../replica/cluster-run.ts";
+import { ClusterRun } from "../support/replica/cluster-run.ts";
+import type { TestClient } from "../support/replica/durable-run.ts";
 
 /**
  * Behind a batch whose W was not met yet, one of the only voter waited for its turn to be answered. It was applied, and the

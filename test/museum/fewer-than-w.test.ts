@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ClusterRun } from "../replica/cluster-run.ts";
+import { ClusterRun } from "../support/replica/cluster-run.ts";
 
 /**
  * Whether W is more than the commit takes was decided when the write was offered. Of four voters three are a majority; one

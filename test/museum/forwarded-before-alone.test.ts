@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ClusterRun, until } from "../replica/cluster-run.ts";
+import { ClusterRun } from "../support/replica/cluster-run.ts";
+import { until } from "../support/until.ts";
 
 /**
  * A node that became the only voter proposed what came then without numbers, past a batch that it had sent to the leader

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { diskTrouble, unknownOutcome } from "../../src/replica/trouble.ts";
-import { ClusterRun, until } from "../replica/cluster-run.ts";
+import { ClusterRun } from "../support/replica/cluster-run.ts";
+import { until } from "../support/until.ts";
 
 /**
  * The disk of a member failed while the leader's snapshot took the place of its state. Until that was loaded it answered stale

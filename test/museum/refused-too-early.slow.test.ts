@@ -5,7 +5,7 @@ import { commandOf } from "../../src/protocol/commands/table.ts";
 import { ReplyWriter } from "../../src/protocol/reply-writer.ts";
 import { DONE, FULL, type Origin, type Verdict } from "../../src/replica/contract.ts";
 import type { DurableMember } from "../../src/replica/durable-member.ts";
-import { ClusterRun } from "../replica/cluster-run.ts";
+import { ClusterRun } from "../support/replica/cluster-run.ts";
 
 /**
  * A write that wants more voters than can be reached was refused at once, also where replies of the same connection

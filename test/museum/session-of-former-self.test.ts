@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ClusterRun } from "../replica/cluster-run.ts";
+import { ClusterRun } from "../support/replica/cluster-run.ts";
 
 /**
  * Nodes forward under sessions that are named by node and boot number. A node that lost its disk counts its starts from 1

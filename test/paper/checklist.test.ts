@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { CONFIGURATION, decodeConfiguration, emptyConfiguration } from "../../src/raft/index.ts";
-import { Cluster, configurationEntry, entry, membersNamed, type Scene } from "../raft/cluster.ts";
-import { say, texts } from "../raft/say.ts";
+import { Cluster, configurationEntry, entry, membersNamed, type Scene } from "../support/raft/cluster.ts";
+import { say, texts } from "../support/raft/messages.ts";
 import { testedElsewhere } from "./elsewhere.ts";
 
 /**

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Cluster, entry } from "../raft/cluster.ts";
-import { say, texts } from "../raft/say.ts";
+import { Cluster, entry } from "../support/raft/cluster.ts";
+import { say, texts } from "../support/raft/messages.ts";
 
 /** The leader's disk works beside the network: thesis 10.2.1; and disks that hang. */
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Cluster } from "../raft/cluster.ts";
-import { say, texts } from "../raft/say.ts";
+import { Cluster } from "../support/raft/cluster.ts";
+import { say, texts } from "../support/raft/messages.ts";
 
 /** Leader election: paper 5.2 (pre-votes, which come first, are in pre-vote.test.ts). */
 

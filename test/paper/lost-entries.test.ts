@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { defaultConfig } from "../../src/raft/config.ts";
 import { Progress } from "../../src/raft/progress.ts";
-import { Cluster } from "../raft/cluster.ts";
-import { say } from "../raft/say.ts";
+import { Cluster } from "../support/raft/cluster.ts";
+import { say } from "../support/raft/messages.ts";
 
 /** A disk that loses acknowledged entries. The papers exclude that; src/raft/README.md has the rules. */
 

@@ -7,8 +7,8 @@ import {
   encodeConfiguration,
   type Refusal,
 } from "../../src/raft/index.ts";
-import { Cluster, configurationEntry, entry, membersNamed } from "../raft/cluster.ts";
-import { say, texts } from "../raft/say.ts";
+import { Cluster, configurationEntry, entry, membersNamed } from "../support/raft/cluster.ts";
+import { say, texts } from "../support/raft/messages.ts";
 
 /** Cluster membership: thesis 4, with the correction of 2015 ("bug in single-server membership changes"). */
 

@@ -1,37 +1,45 @@
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
+import { createInterface } from "node:readline";
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { mutantsFoundBy } from "../../sim/mutants/index.ts";
-import { withMutant } from "../raft/core.ts";
+import { withMutant } from "../support/raft/core.ts";
 
 /** Each of these planted bugs breaks a claim of the papers, so a test of this folder fails with it, and names the rule. */
 const names = readdirSync(import.meta.dirname).filter((name) => /^(?!mutants).*\.test\.js$/.test(name));
 const papers = names.map((name) => pathToFileURL(join(import.meta.dirname, name)).href);
 
-/** All paper tests in one process, on the core at this path, or on the real one: the names of those that failed. */
-function failuresWith(path: string | undefined): string[] {
+/** Runs all paper tests in one process, on the core at `path` or on the real one. Returns the name of the first that fails. */
+async function firstFailure(path: string | undefined): Promise<string | undefined> {
   const imports = papers.map((paper) => `import ${JSON.stringify(paper)};`).join("");
   const { NODE_TEST_CONTEXT: _, ...environment } = process.env;
-  const { stdout, status } = spawnSync(process.execPath, ["--input-type=module", "--eval", imports], {
-    encoding: "utf8",
+  const child = spawn(process.execPath, ["--test-reporter=tap", "--input-type=module", "--eval", imports], {
     env: path === undefined ? environment : { ...environment, KVORUM_CORE: path },
+    stdio: ["ignore", "pipe", "inherit"],
   });
-  const failures = [...stdout.matchAll(/^not ok \d+ - (.*)$/gm)].map((match) => match[1]!);
-  assert.equal(status === 0, failures.length === 0, stdout.slice(0, 2_000));
-  return failures;
+  const closed = once(child, "close");
+  for await (const line of createInterface(child.stdout)) {
+    const name = /^not ok \d+ - (.*)$/.exec(line)?.[1];
+    if (name === undefined) continue;
+    child.kill("SIGKILL");
+    return name;
+  }
+  assert.deepEqual(await closed, [0, null]);
+  return undefined;
 }
 
-test("the paper tests pass without a planted bug", () => {
-  assert.deepEqual(failuresWith(undefined), []);
+test("the paper tests pass without a planted bug", async () => {
+  assert.equal(await firstFailure(undefined), undefined);
 });
 
 for (const mutant of mutantsFoundBy("paper")) {
   test(`the paper tests find ${mutant.name}`, async (context) => {
-    const failures = await withMutant(mutant, failuresWith);
-    assert.ok(failures.length > 0, "no claim of the paper is broken by it");
-    context.diagnostic(`${failures.length}: ${failures[0]}`);
+    const failure = await withMutant(mutant, firstFailure);
+    assert.ok(failure !== undefined, "no claim of the paper is broken by it");
+    context.diagnostic(failure);
   });
 }

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { emptyConfiguration } from "../../src/raft/index.ts";
-import { Cluster } from "../raft/cluster.ts";
-import { say, texts } from "../raft/say.ts";
+import { Cluster } from "../support/raft/cluster.ts";
+import { say, texts } from "../support/raft/messages.ts";
 
 /** Pre-votes and stickiness: thesis 9.6 and 4.2.3; and the shortcut of src/raft/README.md, "Elections". */
 

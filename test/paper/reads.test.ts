@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Cluster } from "../raft/cluster.ts";
-import { say, texts } from "../raft/say.ts";
+import { Cluster } from "../support/raft/cluster.ts";
+import { say, texts } from "../support/raft/messages.ts";
 
 /** Reads and check quorum: paper 8, thesis 6.2 to 6.4. */
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Message, Term } from "../../src/raft/index.ts";
-import { Cluster, entry } from "../raft/cluster.ts";
-import { say, texts } from "../raft/say.ts";
+import { Cluster, entry } from "../support/raft/cluster.ts";
+import { say, texts } from "../support/raft/messages.ts";
 
 /** Log replication: paper 5.3, and 5.5 on crashes. */
 

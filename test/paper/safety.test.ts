@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Term } from "../../src/raft/index.ts";
-import { Cluster } from "../raft/cluster.ts";
-import { say, texts } from "../raft/say.ts";
+import { Cluster } from "../support/raft/cluster.ts";
+import { say, texts } from "../support/raft/messages.ts";
 
 /** Safety: paper 5.4. */
 

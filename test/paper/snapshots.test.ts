@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Cluster, configurationEntry, entry, membersNamed } from "../raft/cluster.ts";
-import { say, texts } from "../raft/say.ts";
+import { Cluster, configurationEntry, entry, membersNamed } from "../support/raft/cluster.ts";
+import { say, texts } from "../support/raft/messages.ts";
 
 /** Log compaction and InstallSnapshot: paper 7, thesis 5. */
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Message } from "../../src/raft/index.ts";
-import { Cluster, membersNamed } from "../raft/cluster.ts";
-import { say, texts } from "../raft/say.ts";
+import { Cluster, membersNamed } from "../support/raft/cluster.ts";
+import { say, texts } from "../support/raft/messages.ts";
 
 /** Terms: paper 5.1, figure 2 "rules for servers". */
 

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import net from "node:net";
 import { test } from "node:test";
-import { Cluster } from "../cluster/cluster.ts";
-import type { RawClient } from "../server/raw-client.ts";
+import { Cluster } from "../support/cluster.ts";
+import type { RawClient } from "../support/server/raw-client.ts";
 
 const ids = ["n1", "n2", "n3"];
 

@@ -4,11 +4,11 @@ import { limits } from "../../src/base/limits.ts";
 import type { Reply } from "../../src/protocol/reply.ts";
 import { PARTIAL, ReplyDecoder } from "../../src/protocol/reply-decoder.ts";
 import { encodeRequest, type RequestArgument } from "../../src/protocol/request-encoder.ts";
-import { Chance } from "../differential/chance.ts";
-import { Conversation, late, local, type MakeReplica } from "../server/conversation.ts";
-import { LiveServer } from "../server/live-server.ts";
-import { RawClient } from "../server/raw-client.ts";
+import { Chance } from "../support/chance.ts";
 import { LateReplica } from "../support/late-replica.ts";
+import { Conversation, late, local, type MakeReplica } from "../support/server/conversation.ts";
+import { LiveServer } from "../support/server/live-server.ts";
+import { RawClient } from "../support/server/raw-client.ts";
 
 const speaker = 0;
 const listener = 1;

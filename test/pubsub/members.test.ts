@@ -6,8 +6,8 @@ import type { PushMessage } from "../../src/protocol/push-message.ts";
 import type { TopicKind } from "../../src/pubsub/contract.ts";
 import { MessageHub } from "../../src/pubsub/hub.ts";
 import { Subscriptions } from "../../src/pubsub/subscriptions.ts";
-import { Chance } from "../differential/chance.ts";
-import { TurnClock } from "../server/turn-clock.ts";
+import { Chance } from "../support/chance.ts";
+import { TurnClock } from "../support/server/turn-clock.ts";
 
 /** Connects hubs in one process. Messages arrive in later turns, in order, and are lost with their connection. */
 class RelayTwin implements Relay {

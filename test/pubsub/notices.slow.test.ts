@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { changeNamesById } from "../../src/engine/commands/index.ts";
 import { classOf } from "../../src/pubsub/notice-classes.ts";
-import { Chance } from "../differential/chance.ts";
-import { LiveServer } from "../server/live-server.ts";
-import { RawClient } from "../server/raw-client.ts";
+import { Chance } from "../support/chance.ts";
 import type { Word } from "../support/engine/harness.ts";
 import { writeOfKeys } from "../support/engine/random-writes.ts";
 import { redis, startRedis } from "../support/redis-server.ts";
+import { LiveServer } from "../support/server/live-server.ts";
+import { RawClient } from "../support/server/raw-client.ts";
 import { Scene } from "./scene.ts";
 
 test("every event that a command can cause has a class", () => {

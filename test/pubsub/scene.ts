@@ -1,6 +1,6 @@
 import { type Reply, ReplyError } from "../../src/protocol/reply.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
-import { RawClient } from "../server/raw-client.ts";
+import { RawClient } from "../support/server/raw-client.ts";
 
 /** Words of one command, as latin1 text. */
 export type Words = readonly string[];

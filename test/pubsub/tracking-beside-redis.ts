@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { Chance } from "../differential/chance.ts";
-import { LiveServer } from "../server/live-server.ts";
+import { Chance } from "../support/chance.ts";
 import { writeOfKeys } from "../support/engine/random-writes.ts";
 import { startRedis } from "../support/redis-server.ts";
+import { LiveServer } from "../support/server/live-server.ts";
 import { Scene, type Words } from "./scene.ts";
 
 /** Commands that read, some of them behind CLIENT CACHING or in a transaction. */

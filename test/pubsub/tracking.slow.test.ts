@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Cluster } from "../cluster/cluster.ts";
+import { Cluster } from "../support/cluster.ts";
 import { redis } from "../support/redis-server.ts";
 import { tellsAsRedis } from "./tracking-beside-redis.ts";
 

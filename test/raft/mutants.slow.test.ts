@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { mutantsFoundBy } from "../../sim/mutants/index.ts";
 import type { Mutant } from "../../sim/mutants/mutant.ts";
-import { coreAt, withMutant } from "./core.ts";
-import { RaftStorm } from "./storm.ts";
+import { coreAt, withMutant } from "../support/raft/core.ts";
+import { RaftStorm } from "../support/raft/storm.ts";
 
 /** A test that finds nothing proves nothing: each of these bugs, put into the core, is found by the random runs. */
 const seedsMax = Number(process.env.KVORUM_SEEDS ?? 1_200);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RawNode } from "../../src/raft/index.ts";
-import { RaftStorm } from "./storm.ts";
+import { RaftStorm } from "../support/raft/storm.ts";
 
 /**
  * Seeded runs of whole clusters (storm.ts), judged by checker.ts. KVORUM_SEED and KVORUM_SEEDS choose others, and a

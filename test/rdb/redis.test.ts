@@ -7,11 +7,11 @@ import { decodeDump, encodeDump } from "../../src/rdb/dump.ts";
 import { RdbReader } from "../../src/rdb/read-file.ts";
 import type { RdbVersion } from "../../src/rdb/value.ts";
 import { RdbWriter } from "../../src/rdb/write-file.ts";
+import { Collector, give, type Value } from "../support/rdb/collector.ts";
+import { examples, plainExamples } from "../support/rdb/examples.ts";
+import { otherForms } from "../support/rdb/old-values.ts";
 import { redis, startRedis } from "../support/redis-server.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
-import { Collector, give, type Value } from "./collector.ts";
-import { examples, plainExamples } from "./examples.ts";
-import { otherForms } from "./old-values.ts";
 
 /** What kvorum and a real Redis write, each read by the other. */
 

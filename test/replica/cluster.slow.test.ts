@@ -5,7 +5,8 @@ import type { KvorumError } from "../../src/base/errors.ts";
 import { limits } from "../../src/base/limits.ts";
 import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
 import type { Member } from "../../src/replica/member.ts";
-import { ClusterRun, patientRaft, until } from "./cluster-run.ts";
+import { ClusterRun, patientRaft } from "../support/replica/cluster-run.ts";
+import { until } from "../support/until.ts";
 
 /** More than the ticks after which a leader counts a member for lost (cluster-run.ts). */
 const unheardTicks = 26;

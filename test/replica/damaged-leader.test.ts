@@ -2,8 +2,9 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type { SimDisk } from "../../sim/disk/disk.ts";
 import { silentLogger } from "../../src/platform/logger.ts";
-import type { DurableRun } from "../durable/durable-run.ts";
-import { ClusterRun, patientRaft, until } from "./cluster-run.ts";
+import { ClusterRun, patientRaft } from "../support/replica/cluster-run.ts";
+import type { DurableRun } from "../support/replica/durable-run.ts";
+import { until } from "../support/until.ts";
 
 type Damage = (disk: SimDisk, path: string, bytes: Buffer) => unknown;
 

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
-import { ClusterRun, until } from "./cluster-run.ts";
+import { ClusterRun } from "../support/replica/cluster-run.ts";
+import { until } from "../support/until.ts";
 
 test("a leader whose disk is full hands over, and the cluster goes on without its disk", async () => {
   const cluster = await ClusterRun.start(["n1", "n2", "n3"]);

@@ -5,7 +5,7 @@ import { limits } from "../../src/base/limits.ts";
 import { Engine } from "../../src/engine/engine.ts";
 import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
 import { MemoryReplica } from "../../src/replica/memory.ts";
-import { DurableRun, MortalClock, TestClient } from "../durable/durable-run.ts";
+import { DurableRun, MortalClock, TestClient } from "../support/replica/durable-run.ts";
 
 /** Resolves in the first turn in which an entry is partly applied. */
 async function halfway({ durable }: DurableRun): Promise<void> {

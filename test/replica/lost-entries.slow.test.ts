@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { SimDisk } from "../../sim/disk/disk.ts";
-import { ClusterRun, patientRaft, until } from "./cluster-run.ts";
+import { ClusterRun, patientRaft } from "../support/replica/cluster-run.ts";
+import { until } from "../support/until.ts";
 
 const ids = ["n1", "n2", "n3"];
 

@@ -3,8 +3,9 @@ import { type TestContext, test } from "node:test";
 import { Prng } from "../../sim/prng.ts";
 import { entryKinds } from "../../src/log/entry.ts";
 import { Survivor } from "../../src/replica/snapshots/survivor.ts";
-import { DurableRun, MortalClock } from "../durable/durable-run.ts";
-import { ClusterRun, until } from "./cluster-run.ts";
+import { ClusterRun } from "../support/replica/cluster-run.ts";
+import { DurableRun, MortalClock } from "../support/replica/durable-run.ts";
+import { until } from "../support/until.ts";
 
 const ids = ["n1", "n2", "n3"];
 

@@ -1,7 +1,8 @@
 import { strict as assert } from "node:assert";
 import { test } from "node:test";
 import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
-import { ClusterRun, until } from "./cluster-run.ts";
+import { ClusterRun } from "../support/replica/cluster-run.ts";
+import { until } from "../support/until.ts";
 
 const first = {
   members: [

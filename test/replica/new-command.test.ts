@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { broughtBy } from "../../src/engine/version.ts";
 import "../support/new-command.ts";
 
-const { ClusterRun, until } = await import("./cluster-run.ts");
+const { ClusterRun, until } = await import("../support/replica/cluster-run.ts");
 
 const ids = ["n1", "n2", "n3"];
 const inTransaction = ["EXEC", "0", "0", "*2\r\n$5\r\nSHOUT\r\n$1\r\nk\r\n"];

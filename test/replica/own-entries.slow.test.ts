@@ -3,8 +3,9 @@ import { test } from "node:test";
 import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
 import { broughtBy, engineVersionMax } from "../../src/engine/version.ts";
 import { snapshotFormat } from "../../src/log/snapshots/snapshot-file.ts";
-import type { MortalClock } from "../durable/durable-run.ts";
-import { ClusterRun, until } from "./cluster-run.ts";
+import { ClusterRun } from "../support/replica/cluster-run.ts";
+import type { MortalClock } from "../support/replica/durable-run.ts";
+import { until } from "../support/until.ts";
 
 test("the engine version is raised once all members know a higher one, learners too", async () => {
   const cluster = await ClusterRun.start(["n1", "n2", "n3"]);

@@ -2,7 +2,8 @@ import { strict as assert } from "node:assert";
 import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
 import type { Change } from "../../src/engine/state/changes.ts";
-import { ClusterRun, until } from "./cluster-run.ts";
+import { ClusterRun } from "../support/replica/cluster-run.ts";
+import { until } from "../support/until.ts";
 
 test("listeners are told once when a snapshot of the leader replaces the data, and then of what changes next", async () => {
   const cluster = await ClusterRun.start(["n1", "n2", "n3"], { segmentBytes: 64 * 1024 });

@@ -1,7 +1,7 @@
 import { strict as assert } from "node:assert";
 import { test } from "node:test";
-import type { MortalClock } from "../durable/durable-run.ts";
-import { ClusterRun } from "./cluster-run.ts";
+import { ClusterRun } from "../support/replica/cluster-run.ts";
+import type { MortalClock } from "../support/replica/durable-run.ts";
 
 test("after the wall clock has moved, no stale read with a bound is answered before others have been asked", async () => {
   const cluster = await ClusterRun.start(["n1", "n2", "n3"]);

@@ -3,8 +3,9 @@ import { type TestContext, test } from "node:test";
 import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
 import { broughtBy } from "../../src/engine/version.ts";
 import { ImageHash } from "../../src/replica/state-check/image-hash.ts";
-import type { DurableRun } from "../durable/durable-run.ts";
-import { ClusterRun, flipBit, patientRaft, until } from "./cluster-run.ts";
+import { ClusterRun, flipBit, patientRaft } from "../support/replica/cluster-run.ts";
+import type { DurableRun } from "../support/replica/durable-run.ts";
+import { until } from "../support/until.ts";
 
 const options = { stateCheckIntervalMs: 1 };
 

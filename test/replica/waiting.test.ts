@@ -2,8 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
 import { engineVersionMax } from "../../src/engine/version.ts";
-import type { DurableRun, TestClient } from "../durable/durable-run.ts";
-import { ClusterRun, until } from "./cluster-run.ts";
+import { ClusterRun } from "../support/replica/cluster-run.ts";
+import type { DurableRun, TestClient } from "../support/replica/durable-run.ts";
+import { until } from "../support/until.ts";
 
 const ids = ["n1", "n2", "n3"];
 

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
-import { SpawnedNode } from "../server/spawned-node.ts";
 import { show } from "../support/engine/harness.ts";
 import { redis, startRedis } from "../support/redis-server.ts";
+import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { type Extreme, extremes } from "./extremes.ts";
 import { ReplyClient } from "./reply-client.ts";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
-import { Cluster } from "../cluster/cluster.ts";
+import { Cluster } from "../support/cluster.ts";
 
 const ids = ["n1", "n2", "n3"];
 const counting = `#!lua name=shelf

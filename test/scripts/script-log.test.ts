@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { readConfig } from "../../src/node/config.ts";
 import { startNode } from "../../src/node/node.ts";
-import { RawClient } from "../server/raw-client.ts";
+import { RawClient } from "../support/server/raw-client.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 
 const script =

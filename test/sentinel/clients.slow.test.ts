@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Redis } from "ioredis";
 import { createSentinel } from "redis";
-import { transferLead } from "../clients/leader.ts";
-import { redisPy } from "../clients/redis-py.ts";
-import { Writing, type WritingClient } from "../clients/writing.ts";
-import type { Cluster } from "../cluster/cluster.ts";
+import { transferLead } from "../support/clients/leader.ts";
+import { redisPy } from "../support/clients/redis-py.ts";
+import { ids, sentinelOf, startMember, startSentinels } from "../support/clients/sentinels.ts";
+import { Writing, type WritingClient } from "../support/clients/writing.ts";
+import type { Cluster } from "../support/cluster.ts";
 import { requirePythonModule } from "../support/programs.ts";
-import { ids, sentinelOf, startMember, startSentinels } from "./sentinels.ts";
 
 /** Programs that were written for Redis with Sentinel, and of which only the addresses were changed. */
 const python = requirePythonModule("redis");

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
-import { RawClient } from "../server/raw-client.ts";
-import { ids, sentinelOf, startSentinels } from "./sentinels.ts";
+import { ids, sentinelOf, startSentinels } from "../support/clients/sentinels.ts";
+import { RawClient } from "../support/server/raw-client.ts";
 
 const question = ["SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster"];
 

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
 import { commandNamed } from "../../src/protocol/commands/table.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
-import { Conversation, late, local, type MakeReplica } from "./conversation.ts";
+import { Conversation, late, local, type MakeReplica } from "../support/server/conversation.ts";
 
 /** What SLOWLOG, LATENCY and INFO are told of commands, and what that costs. */
 type Words = readonly (string | Buffer)[];

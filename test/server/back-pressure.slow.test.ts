@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
-import { Conversation, late, local } from "./conversation.ts";
-import { Neighbour } from "./neighbour.ts";
-import { RawClient } from "./raw-client.ts";
-import { SpawnedNode } from "./spawned-node.ts";
+import { Conversation, late, local } from "../support/server/conversation.ts";
+import { Neighbour } from "../support/server/neighbour.ts";
+import { RawClient } from "../support/server/raw-client.ts";
+import { SpawnedNode } from "../support/server/spawned-node.ts";
 
 /** A client that does not read is not read from, and gets everything once it does. */
 const mib = 1024 * 1024;

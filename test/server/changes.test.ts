@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import type { Reply } from "../../src/protocol/reply.ts";
-import { RawClient } from "./raw-client.ts";
-import { SpawnedNode } from "./spawned-node.ts";
+import { RawClient } from "../support/server/raw-client.ts";
+import { SpawnedNode } from "../support/server/spawned-node.ts";
 
 /** CHANGES, as a program asks for it again and again. */
 let node: SpawnedNode;

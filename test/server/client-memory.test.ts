@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
-import { Chance } from "../differential/chance.ts";
-import { Conversation, late, local } from "./conversation.ts";
+import { Chance } from "../support/chance.ts";
+import { Conversation, late, local } from "../support/server/conversation.ts";
 
 /** What all clients hold together: that the account is right, and what happens when it is too much. */
 const kib = 1024;

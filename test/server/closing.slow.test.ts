@@ -6,13 +6,13 @@ import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { LATER } from "../../src/replica/contract.ts";
-import { Chance } from "../differential/chance.ts";
+import { Chance } from "../support/chance.ts";
 import { LateReplica } from "../support/late-replica.ts";
-import { Conversation, late, local, type MakeReplica } from "./conversation.ts";
-import { fill } from "./fill.ts";
-import { LiveServer } from "./live-server.ts";
-import { RawClient } from "./raw-client.ts";
-import { SpawnedNode } from "./spawned-node.ts";
+import { Conversation, late, local, type MakeReplica } from "../support/server/conversation.ts";
+import { fill } from "../support/server/fill.ts";
+import { LiveServer } from "../support/server/live-server.ts";
+import { RawClient } from "../support/server/raw-client.ts";
+import { SpawnedNode } from "../support/server/spawned-node.ts";
 
 /** How connections, and the node itself, come to an end. */
 test("a client over the limit is told so and closed, and may come when another has left", async () => {

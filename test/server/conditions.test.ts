@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, beforeEach, test } from "node:test";
-import { LiveServer } from "./live-server.ts";
-import { RawClient } from "./raw-client.ts";
+import { LiveServer } from "../support/server/live-server.ts";
+import { RawClient } from "../support/server/raw-client.ts";
 
 /** IF and ELSE between MULTI and EXEC. */
 let live: LiveServer;

@@ -3,14 +3,14 @@ import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { slowness } from "../support/engine/work.ts";
+import { Conversation, local } from "../support/server/conversation.ts";
+import { fill } from "../support/server/fill.ts";
+import { LiveServer } from "../support/server/live-server.ts";
+import { Neighbour } from "../support/server/neighbour.ts";
+import { RawClient } from "../support/server/raw-client.ts";
+import { SpawnedNode } from "../support/server/spawned-node.ts";
+import { WorkClock } from "../support/server/turn-clock.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
-import { Conversation, local } from "./conversation.ts";
-import { fill } from "./fill.ts";
-import { LiveServer } from "./live-server.ts";
-import { Neighbour } from "./neighbour.ts";
-import { RawClient } from "./raw-client.ts";
-import { SpawnedNode } from "./spawned-node.ts";
-import { WorkClock } from "./turn-clock.ts";
 
 /** Whatever one client asks for, the others are served in between. */
 const keys = 200_000;

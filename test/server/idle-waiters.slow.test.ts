@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
-import { TestClient } from "../durable/durable-run.ts";
-import { openDurably } from "./conversation.ts";
+import { TestClient } from "../support/replica/durable-run.ts";
+import { openDurably } from "../support/server/conversation.ts";
 
 const count = 10_000;
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LiveServer } from "./live-server.ts";
-import { RawClient } from "./raw-client.ts";
+import { LiveServer } from "../support/server/live-server.ts";
+import { RawClient } from "../support/server/raw-client.ts";
 
 test("inline-protocol text takes all lines for the text protocol, and RESP still for Redis", async () => {
   await using live = await LiveServer.start({ inlineProtocol: "text" });

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { RawClient } from "./raw-client.ts";
-import { SpawnedNode } from "./spawned-node.ts";
+import { RawClient } from "../support/server/raw-client.ts";
+import { SpawnedNode } from "../support/server/spawned-node.ts";
 
 /** The timer of the node's end of a connection, and in how many seconds it runs out (Linux, as /proc is read). */
 function timerOf(port: number): { readonly kind: string; readonly seconds: number } {

@@ -5,8 +5,8 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { limits } from "../../src/base/limits.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
-import { hold, holdDurably, late, local, type Step } from "./conversation.ts";
-import { LiveServer } from "./live-server.ts";
+import { hold, holdDurably, late, local, type Step } from "../support/server/conversation.ts";
+import { LiveServer } from "../support/server/live-server.ts";
 
 /**
  * The same conversations over the local replica, which answers at once, and over one that answers turns

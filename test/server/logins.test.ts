@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
-import { LiveServer } from "./live-server.ts";
-import { RawClient } from "./raw-client.ts";
+import { LiveServer } from "../support/server/live-server.ts";
+import { RawClient } from "../support/server/raw-client.ts";
 
 const caller = { remoteAddress: "127.0.0.1:1", localAddress: "127.0.0.1:2" };
 const secret = Buffer.from("secret");

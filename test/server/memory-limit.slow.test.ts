@@ -3,9 +3,9 @@ import { test } from "node:test";
 import { commands } from "../../src/protocol/commands/table.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { redis, startRedis } from "../support/redis-server.ts";
-import { Conversation, late, local, type MakeReplica } from "./conversation.ts";
-import { LiveServer } from "./live-server.ts";
-import { RawClient } from "./raw-client.ts";
+import { Conversation, late, local, type MakeReplica } from "../support/server/conversation.ts";
+import { LiveServer } from "../support/server/live-server.ts";
+import { RawClient } from "../support/server/raw-client.ts";
 
 /** What is refused while memory is over `maxmemory`, and what is not. */
 const oom = "-OOM command not allowed when used memory > 'maxmemory'.";

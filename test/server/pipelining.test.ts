@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
-import { Conversation, hold, late, local } from "./conversation.ts";
-import { LiveServer } from "./live-server.ts";
-import { RawClient } from "./raw-client.ts";
+import { Conversation, hold, late, local } from "../support/server/conversation.ts";
+import { LiveServer } from "../support/server/live-server.ts";
+import { RawClient } from "../support/server/raw-client.ts";
 
 /** Replies come in the order of their commands, in as few writes as can be. */
 const mixed: readonly (readonly [words: readonly string[], reply: string])[] = [

@@ -5,7 +5,7 @@ import { PushMessage } from "../../src/protocol/push-message.ts";
 import type { Reply } from "../../src/protocol/reply.ts";
 import { PARTIAL, PUSH, REPLY, ReplyDecoder } from "../../src/protocol/reply-decoder.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
-import { Conversation, late, local, type MakeReplica } from "./conversation.ts";
+import { Conversation, late, local, type MakeReplica } from "../support/server/conversation.ts";
 
 /** Messages that the server sends by itself, while a client has commands under way. */
 const fill: readonly Buffer[] = Array.from({ length: (limits.elementsAtOnce * 10) / 1_000 }, (_, i) =>

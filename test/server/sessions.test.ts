@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
-import { late, local, type MakeReplica } from "./conversation.ts";
-import { LiveServer } from "./live-server.ts";
-import { RawClient } from "./raw-client.ts";
+import { late, local, type MakeReplica } from "../support/server/conversation.ts";
+import { LiveServer } from "../support/server/live-server.ts";
+import { RawClient } from "../support/server/raw-client.ts";
 
 /** Numbered writes over connections, with a replica that answers at once and with a late one. */
 const replicas: readonly (readonly [name: string, make: MakeReplica])[] = [

@@ -3,9 +3,9 @@ import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { redis, startRedis } from "../support/redis-server.ts";
-import { late, local } from "./conversation.ts";
-import { LiveServer } from "./live-server.ts";
-import { RawClient } from "./raw-client.ts";
+import { late, local } from "../support/server/conversation.ts";
+import { LiveServer } from "../support/server/live-server.ts";
+import { RawClient } from "../support/server/raw-client.ts";
 
 /** What a client may send before it has given its password: little, so that it cannot take memory. */
 const password = "sesame";

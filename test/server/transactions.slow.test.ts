@@ -3,9 +3,16 @@ import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { redis, startRedis } from "../support/redis-server.ts";
-import { hold, holdDurably, late, local, type MakeReplica, openDurably } from "./conversation.ts";
-import { LiveServer } from "./live-server.ts";
-import { RawClient } from "./raw-client.ts";
+import {
+  hold,
+  holdDurably,
+  late,
+  local,
+  type MakeReplica,
+  openDurably,
+} from "../support/server/conversation.ts";
+import { LiveServer } from "../support/server/live-server.ts";
+import { RawClient } from "../support/server/raw-client.ts";
 
 /** MULTI, EXEC and WATCH between connections, with a replica that answers at once and with a late one. */
 const replicas: readonly (readonly [name: string, make: MakeReplica])[] = [

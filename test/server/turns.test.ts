@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
-import { Conversation, late, local, type MakeReplica } from "./conversation.ts";
+import { Conversation, late, local, type MakeReplica } from "../support/server/conversation.ts";
 
 /** How many turns of the event loop one client's commands take: between two of them the others are served. */
 type Words = readonly (string | Buffer)[];

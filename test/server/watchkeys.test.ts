@@ -3,9 +3,9 @@ import { after, before, test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
 import type { Reply } from "../../src/protocol/reply.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
-import { Conversation, local } from "./conversation.ts";
-import { RawClient } from "./raw-client.ts";
-import { SpawnedNode } from "./spawned-node.ts";
+import { Conversation, local } from "../support/server/conversation.ts";
+import { RawClient } from "../support/server/raw-client.ts";
+import { SpawnedNode } from "../support/server/spawned-node.ts";
 
 /** WATCHKEYS: changes that are pushed to a client between its replies. */
 let node: SpawnedNode;

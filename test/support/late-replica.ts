@@ -19,7 +19,7 @@ import {
   type Verdict,
   type WaitingCommands,
 } from "../../src/replica/contract.ts";
-import type { Chance } from "../differential/chance.ts";
+import type { Chance } from "./chance.ts";
 
 /** How often the replica refuses, and how often it answers at once where it may. */
 export interface Lateness {

@@ -3,8 +3,8 @@ import { once } from "node:events";
 import { connect } from "node:net";
 import { after, before, describe, test } from "node:test";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
-import { LiveServer } from "../server/live-server.ts";
 import { type RedisServer, redis, startRedis } from "./redis-server.ts";
+import { LiveServer } from "./server/live-server.ts";
 
 /** What one client says, a command a line: words between spaces, or in double quotes. */
 export type Lines = readonly string[];

@@ -11,7 +11,7 @@ import {
   type Ready,
   type Role,
 } from "../../src/raft/index.ts";
-import { Cluster, type Scene } from "../raft/cluster.ts";
+import { Cluster, type Scene } from "../support/raft/cluster.ts";
 
 /**
  * A cluster whose every move is written down, for people to read. What the script does begins at the margin; what

@@ -8,10 +8,10 @@ import {
   type Restored,
   type Write,
 } from "../../../src/raft/index.ts";
-import { coreAt, withMutant } from "../../../test/raft/core.ts";
-import type { Core } from "../../../test/raft/member.ts";
-import type { MemoryDisk } from "../../../test/raft/memory-disk.ts";
-import { RaftStorm } from "../../../test/raft/storm.ts";
+import { coreAt, withMutant } from "../../../test/support/raft/core.ts";
+import type { Core } from "../../../test/support/raft/member.ts";
+import type { MemoryDisk } from "../../../test/support/raft/memory-disk.ts";
+import { RaftStorm } from "../../../test/support/raft/storm.ts";
 import { mutants } from "../../mutants/index.ts";
 import { ClusterCheckers } from "./index.ts";
 import type { Observation } from "./observation.ts";

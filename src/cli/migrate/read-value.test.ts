@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LiveServer } from "../../../test/server/live-server.ts";
+import { LiveServer } from "../../../test/support/server/live-server.ts";
 import { dumpFootBytes } from "../../rdb/dump.ts";
 import { type Ask, ClusterKeys } from "./cluster-keys.ts";
 import { Fingerprint } from "./fingerprint.ts";

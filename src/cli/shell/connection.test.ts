@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { BadServer } from "../../../test/client/bad-server.ts";
-import type { Said } from "../../../test/client/say.ts";
+import { BadServer } from "../../../test/support/clients/bad-server.ts";
+import type { Said } from "../../../test/support/clients/replies.ts";
 import { parseAddress } from "../../base/address.ts";
 import type { Target } from "../target.ts";
 import { ShellConnection } from "./connection.ts";

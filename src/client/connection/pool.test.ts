@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { SpawnedNode } from "../../../test/server/spawned-node.ts";
+import { SpawnedNode } from "../../../test/support/server/spawned-node.ts";
 import { systemClock } from "../../platform/clock.ts";
 import { systemDialer } from "../../platform/net/net-connect.ts";
 import { ConnectionError } from "../errors.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Chance } from "../../../test/differential/chance.ts";
+import { Chance } from "../../../test/support/chance.ts";
 import { commandOf, EngineClient, type Word } from "../../../test/support/engine/harness.ts";
 import { limits } from "../../base/limits.ts";
 import type { Arguments } from "../../protocol/arguments.ts";

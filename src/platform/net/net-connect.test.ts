@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import net from "node:net";
 import { test } from "node:test";
 import tls from "node:tls";
-import { certificate, privateKey } from "../../../test/client/certificate.ts";
+import { certificate, privateKey } from "../../../test/support/certificate.ts";
 import { requireProgram, requireRight } from "../../../test/support/programs.ts";
 import { serveSockets } from "../../../test/support/socket-server.ts";
 import type { Stream } from "./net.ts";

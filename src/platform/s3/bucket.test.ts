@@ -45,7 +45,7 @@ test("a request is sent again while the server is overloaded, and given up when 
   assert.deepEqual(pauses, [1_000, 4_000]);
 });
 
-/** A bucket at a server that misbehaves as `listener` says. test/backup-s3.slow.test.ts uses a real server. */
+/** A bucket at a server that misbehaves as `listener` says. test/backup/s3.slow.test.ts uses a real server. */
 async function bucketOf(t: TestContext, listener: RequestListener): Promise<S3Bucket> {
   const server = createServer(listener);
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));

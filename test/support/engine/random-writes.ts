@@ -1,4 +1,4 @@
-import type { Chance } from "../../differential/chance.ts";
+import type { Chance } from "../chance.ts";
 import type { Word } from "./harness.ts";
 
 /** Any write, of few keys in three databases. Some values are so long that they have a buffer of their own. */

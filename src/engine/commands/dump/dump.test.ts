@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
-import { Collector, give, type Value } from "../../../../test/rdb/collector.ts";
-import { examples } from "../../../../test/rdb/examples.ts";
-import { payload } from "../../../../test/rdb/old-forms.ts";
 import { EngineClient } from "../../../../test/support/engine/harness.ts";
+import { Collector, give, type Value } from "../../../../test/support/rdb/collector.ts";
+import { examples } from "../../../../test/support/rdb/examples.ts";
+import { payload } from "../../../../test/support/rdb/old-forms.ts";
 import { limits } from "../../../base/limits.ts";
 import { decodeDump, encodeDump } from "../../../rdb/dump.ts";
 import { stateHash } from "../../snapshot/state-hash.ts";

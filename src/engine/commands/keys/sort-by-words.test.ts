@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Chance } from "../../../../test/differential/chance.ts";
+import { Chance } from "../../../../test/support/chance.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { Pace } from "../shared/pace.ts";
 import { ScoredMembers } from "../sorted-set/scored-members.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { etcdEngine, etcdPut, etcdTxn } from "../../../../test/etcd/engine-calls.ts";
 import { EngineClient } from "../../../../test/support/engine/harness.ts";
+import { etcdEngine, etcdPut, etcdTxn } from "../../../../test/support/etcd/engine-calls.ts";
 import { Engine } from "../../engine.ts";
 import { loadChunk } from "../../snapshot/chunk.ts";
 import { Image } from "../../snapshot/image.ts";

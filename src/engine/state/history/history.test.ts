@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Chance } from "../../../../test/differential/chance.ts";
+import { Chance } from "../../../../test/support/chance.ts";
 import { carryOut, itemOf, type Words } from "../../../../test/support/engine/costly-transactions.ts";
 import { EngineClient } from "../../../../test/support/engine/harness.ts";
 import { anyWrite } from "../../../../test/support/engine/random-writes.ts";

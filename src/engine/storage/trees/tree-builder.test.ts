@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Chance } from "../../../../test/differential/chance.ts";
+import { Chance } from "../../../../test/support/chance.ts";
 import { Engine } from "../../engine.ts";
 import { kinds, treeShapes } from "./head.ts";
 import { Item, Span } from "./item.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Chance } from "../../../../test/differential/chance.ts";
+import { Chance } from "../../../../test/support/chance.ts";
 import { EngineClient, newestClient, type Word } from "../../../../test/support/engine/harness.ts";
 import { Engine } from "../../engine.ts";
 import { loadChunk } from "../../snapshot/chunk.ts";

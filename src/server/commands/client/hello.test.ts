@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LiveServer } from "../../../../test/server/live-server.ts";
+import { LiveServer } from "../../../../test/support/server/live-server.ts";
 import { converse, testBesideRedis } from "../../../../test/support/server-harness.ts";
 import { limits } from "../../../base/limits.ts";
 

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { LiveServer } from "../../../../test/server/live-server.ts";
-import { RawClient } from "../../../../test/server/raw-client.ts";
-import { SpawnedNode } from "../../../../test/server/spawned-node.ts";
+import { LiveServer } from "../../../../test/support/server/live-server.ts";
+import { RawClient } from "../../../../test/support/server/raw-client.ts";
+import { SpawnedNode } from "../../../../test/support/server/spawned-node.ts";
 import { converse, testBesideRedis } from "../../../../test/support/server-harness.ts";
 import { TemporaryFolder } from "../../../../test/support/temporary-folder.ts";
 import { limits } from "../../../base/limits.ts";

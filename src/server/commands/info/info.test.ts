@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { late, local } from "../../../../test/server/conversation.ts";
-import { LiveServer } from "../../../../test/server/live-server.ts";
-import { RawClient } from "../../../../test/server/raw-client.ts";
 import { redis, startRedis } from "../../../../test/support/redis-server.ts";
+import { late, local } from "../../../../test/support/server/conversation.ts";
+import { LiveServer } from "../../../../test/support/server/live-server.ts";
+import { RawClient } from "../../../../test/support/server/raw-client.ts";
 import { converse, testBesideRedis } from "../../../../test/support/server-harness.ts";
 import { version } from "../../../base/version.ts";
 

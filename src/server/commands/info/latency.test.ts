@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LiveServer } from "../../../../test/server/live-server.ts";
-import { RawClient } from "../../../../test/server/raw-client.ts";
+import { LiveServer } from "../../../../test/support/server/live-server.ts";
+import { RawClient } from "../../../../test/support/server/raw-client.ts";
 import { testBesideRedis } from "../../../../test/support/server-harness.ts";
 import { limits } from "../../../base/limits.ts";
 import { LatencyEvent } from "../../stats/latency.ts";

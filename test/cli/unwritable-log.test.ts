@@ -1,0 +1,83 @@
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { test } from "node:test";
+import { readConfig } from "../../src/node/config.ts";
+import { startNode } from "../../src/node/index.ts";
+import { program, Running } from "../support/command-line.ts";
+import { freePort } from "../support/redis-server.ts";
+import { RawClient } from "../support/server/raw-client.ts";
+import { TemporaryFolder } from "../support/temporary-folder.ts";
+
+/** What a node prints decides about nothing: it serves on, and its snapshots count. */
+
+/** Connects as soon as somebody listens. */
+async function reach(port: number, running: Running): Promise<RawClient> {
+  for (;;) {
+    try {
+      return await RawClient.connect(port);
+    } catch {
+      assert.equal(running.process.exitCode, null, "the node runs");
+      await new Promise((resolve) => setTimeout(resolve, 20));
+    }
+  }
+}
+
+async function savesOn(client: RawClient): Promise<void> {
+  while (/^-LOADING/.test(String(await client.call("PING"))));
+  assert.equal(await client.call("SET", "key", "1"), "OK");
+  assert.equal(await client.call("SAVE"), "OK");
+  assert.match(String(await client.call("INFO", "persistence")), /rdb_last_bgsave_status:ok/);
+}
+
+if (process.platform === "linux") {
+  for (const where of [">/dev/full 2>/dev/full", ">&- 2>&-", "| true"]) {
+    test(`a node serves, saves and stops in order when it is started with ${where}`, async () => {
+      using folder = new TemporaryFolder();
+      const port = await freePort();
+      const command = where.startsWith("|") ? `"$0" "$@" 2>&1 ${where}; wait` : `exec "$0" "$@" ${where}`;
+      const args = ["start", "--listen", `127.0.0.1:${port}`, "--data", join(folder.path, "data")];
+      const running = new Running(
+        "bash",
+        ["-c", `set -o pipefail; ${command}`, process.execPath, program, ...args],
+        {},
+      );
+      using client = await reach(port, running);
+      await savesOn(client);
+      client.send("SHUTDOWN\n");
+      assert.equal((await running.ended).code, 0);
+    });
+  }
+}
+
+test("a reader that reads nothing does not keep the process waiting, and then gets the last lines too", async () => {
+  const running = new Running(
+    process.execPath,
+    [join(import.meta.dirname, "../support/unread-printer.js")],
+    {},
+  );
+  running.process.stderr!.pause();
+  await running.sees(/^printed$/m);
+  running.process.stderr!.resume();
+  await running.sees(/^\d+ lines are missing$/m, "stderr");
+  running.process.stdin!.end();
+  const { code, stderr } = await running.ended;
+  assert.equal(code, 0);
+  assert.match(stderr, /^(?:x{99}\n)+\d+ lines are missing\n$/, "all other lines are whole");
+});
+
+test("a logger that throws decides about nothing either", async () => {
+  using folder = new TemporaryFolder();
+  const fail = (): never => {
+    throw new Error("the log is full");
+  };
+  const flags = { listen: "127.0.0.1:0", data: join(folder.path, "data") };
+  const { config } = readConfig({ flags, environment: {} });
+  const node = await startNode(config, { error: fail, info: fail, debug: fail });
+  try {
+    assert.equal(await node.ready, true);
+    using client = await RawClient.connect(Number(node.address.split(":")[1]));
+    await savesOn(client);
+  } finally {
+    await node.stop();
+  }
+});

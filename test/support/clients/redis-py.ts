@@ -1,0 +1,53 @@
+import type { Address } from "../../../src/base/address.ts";
+import { Running } from "../command-line.ts";
+import type { Mode, WritingClient } from "./writing.ts";
+
+/** Carries out a command for each line, whose words are divided by tabs. */
+const program = `
+import sys
+from redis import Redis
+from redis.cluster import ClusterNode, RedisCluster
+from redis.sentinel import Sentinel
+
+addresses = [(host, int(port)) for host, port in (text.rsplit(":", 1) for text in sys.argv[2:])]
+connect = {
+    "plain": lambda: Redis(*addresses[0], decode_responses=True),
+    "cluster": lambda: RedisCluster(startup_nodes=[ClusterNode(*each) for each in addresses], decode_responses=True),
+    "sentinel": lambda: Sentinel(addresses, socket_timeout=2).master_for("mymaster", socket_timeout=5, decode_responses=True),
+}[sys.argv[1]]
+client = None
+for line in sys.stdin:
+    try:
+        client = client or connect()
+        print("=" + str(client.execute_command(*line.strip().split("\\t"))), flush=True)
+    except Exception as error:
+        # RedisCluster 4.3.4 fails to copy its own options when it looks for another master, and never recovers.
+        if "cannot pickle" in str(error):
+            client = None
+        print("!" + type(error).__name__ + " " + str(error), flush=True)
+`;
+
+/** redis-py hands a lost connection to its caller, and gives up at once while there is no master. */
+const failures = {
+  cluster:
+    /^Error (ConnectionError |ClusterDownError |RedisClusterException .*(cannot pickle|no leader is known))/,
+  sentinel: /^Error (ConnectionError|TimeoutError|MasterNotFoundError) /,
+};
+
+/** redis-py as a client of a test: one command after the other. */
+export function redisPy(python: string, mode: Mode, addresses: readonly Address[]): WritingClient {
+  const args = ["-c", program, mode, ...addresses.map(({ host, port }) => `${host}:${port}`)];
+  const running = new Running(python, args, { runMsMax: 300_000 });
+  const call = async (...words: readonly string[]): Promise<string> => {
+    const answer = (await running.type(`${words.join("\t")}\n`, /\n/)).trim();
+    if (answer.startsWith("!")) throw new Error(answer.slice(1));
+    return answer.slice(1);
+  };
+  return {
+    name: "redis-py",
+    set: (key, value) => call("SET", key, value),
+    get: (key) => call("GET", key),
+    close: () => void running.process.kill("SIGKILL"),
+    ...(mode === "plain" ? {} : { mayFail: failures[mode] }),
+  };
+}

@@ -1,0 +1,29 @@
+import { EtcdServer } from "../../../src/etcd/server.ts";
+import { systemRandom } from "../../../src/platform/random.ts";
+import type { ServerSettings } from "../../../src/server/settings.ts";
+import { LiveServer } from "../server/live-server.ts";
+
+/** A node of this process, in memory, that serves etcd's API on a free port. Dispose of it to stop it. */
+export class Front implements AsyncDisposable {
+  readonly port: number;
+  readonly redis: LiveServer;
+  readonly #etcd: EtcdServer;
+
+  private constructor(redis: LiveServer, etcd: EtcdServer, port: number) {
+    this.redis = redis;
+    this.#etcd = etcd;
+    this.port = port;
+  }
+
+  /** `secret`: that of its cluster. */
+  static async start(settings: Partial<ServerSettings> = {}, secret: string = ""): Promise<Front> {
+    const redis = await LiveServer.start(settings);
+    const etcd = new EtcdServer(redis.server, systemRandom, { secret, changes: () => undefined });
+    return new Front(redis, etcd, await etcd.listen({ host: "127.0.0.1", port: 0 }, undefined));
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#etcd.close();
+    await this.redis[Symbol.asyncDispose]();
+  }
+}

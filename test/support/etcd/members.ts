@@ -1,0 +1,22 @@
+import { Cluster } from "../cluster.ts";
+
+/** Where each member serves etcd's API, on its own host. */
+export const etcdPort = 26_379;
+export const ids = ["n1", "n2", "n3"] as const;
+
+/** Three members that serve etcd's API. */
+export async function startMembers(): Promise<Cluster> {
+  const cluster = new Cluster(ids);
+  for (const id of ids) cluster.start(id, "--cluster", cluster.list, "--etcd-listen", endpoint(cluster, id));
+  for (const id of ids) await cluster.serving(id);
+  return cluster;
+}
+
+export function endpoint(cluster: Cluster, id: string): string {
+  return `${cluster.hostOf(id)}:${etcdPort}`;
+}
+
+/** The addresses of all members, this one first. */
+export function endpoints(cluster: Cluster, first: string): string[] {
+  return [first, ...ids.filter((id) => id !== first)].map((id) => endpoint(cluster, id));
+}

@@ -1,0 +1,81 @@
+import type { FileSink, KeyFacts } from "../../../src/rdb/file.ts";
+import type { ValueKind, ValueSink } from "../../../src/rdb/value.ts";
+
+/** A value as a test writes it. Texts have a character for each byte. */
+export interface Value {
+  readonly kind: ValueKind;
+  /** Texts of a string, list or set; [field, value, deadline] of a hash; [member, score] of a sorted set. */
+  readonly elements: readonly Element[];
+}
+
+type Element = string | readonly [string, number] | readonly [string, string, number];
+
+/** Gathers what a reader finds. */
+export class Collector implements FileSink {
+  readonly values: Value[] = [];
+  readonly keys: (KeyFacts & { readonly key: string })[] = [];
+  readonly facts: Map<string, string> = new Map();
+  readonly others: string[] = [];
+  #elements: Element[] = [];
+  #field = "";
+
+  begin(kind: ValueKind): void {
+    this.#elements = [];
+    this.values.push({ kind, elements: this.#elements });
+  }
+
+  item(bytes: Buffer, from: number, to: number): void {
+    this.#elements.push(bytes.toString("latin1", from, to));
+  }
+
+  field(bytes: Buffer, from: number, to: number): void {
+    this.#field = bytes.toString("latin1", from, to);
+  }
+
+  value(bytes: Buffer, from: number, to: number, deadline: number): void {
+    this.#elements.push([this.#field, bytes.toString("latin1", from, to), deadline]);
+  }
+
+  member(bytes: Buffer, from: number, to: number, score: number): void {
+    this.#elements.push([bytes.toString("latin1", from, to), score]);
+  }
+
+  end(): void {}
+
+  unknown(what: string): void {
+    this.others.push(what);
+  }
+
+  fact(name: string, value: string): void {
+    this.facts.set(name, value);
+  }
+
+  key(facts: KeyFacts, bytes: Buffer, from: number, to: number): void {
+    this.keys.push({ key: bytes.toString("latin1", from, to), ...facts });
+  }
+
+  library(bytes: Buffer, from: number, to: number): void {
+    this.others.push(bytes.toString("latin1", from, to));
+  }
+
+  skipped(what: string): void {
+    this.others.push(what);
+  }
+}
+
+/** Hands a value to a sink, with or without the number of its elements. */
+export function give({ kind, elements }: Value, sink: ValueSink, isCounted = true): void {
+  const mortal = elements.some((element) => element.length === 3 && element[2] !== 0 && kind === "hash");
+  sink.begin(kind, isCounted ? elements.length : -1, mortal);
+  for (const element of elements) {
+    const text = Buffer.from(typeof element === "string" ? element : element[0], "latin1");
+    if (typeof element === "string") sink.item(text, 0, text.length);
+    else if (element.length === 2) sink.member(text, 0, text.length, element[1]);
+    else {
+      const value = Buffer.from(element[1], "latin1");
+      sink.field(text, 0, text.length);
+      sink.value(value, 0, value.length, element[2]);
+    }
+  }
+  sink.end();
+}

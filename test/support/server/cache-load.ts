@@ -1,0 +1,30 @@
+import { encodeRequest } from "../../../src/protocol/request-encoder.ts";
+import type { RawClient } from "./raw-client.ts";
+
+/** A number that INFO shows. */
+export async function info(client: RawClient, field: string): Promise<number> {
+  return numberOf(String(await client.call("INFO")), field);
+}
+
+/** The memory of a node without that of its clients, as a part of maxmemory. */
+export async function shareOfLimit(client: RawClient): Promise<number> {
+  const text = String(await client.call("INFO", "memory"));
+  return (
+    (numberOf(text, "used_memory") - numberOf(text, "mem_not_counted_for_evict")) /
+    numberOf(text, "maxmemory")
+  );
+}
+
+/** Sends commands in one pipeline. Returns the different errors. */
+export async function flood(
+  client: RawClient,
+  count: number,
+  wordsOf: (i: number) => string[],
+): Promise<string[]> {
+  client.send(Buffer.concat(Array.from({ length: count }, (_, i) => encodeRequest(wordsOf(i)))));
+  return [...new Set((await client.replies(count)).map(String))].filter((reply) => reply.startsWith("-"));
+}
+
+function numberOf(text: string, field: string): number {
+  return Number(new RegExp(`^${field}:(\\d+)`, "m").exec(text)![1]);
+}

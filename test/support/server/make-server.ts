@@ -1,0 +1,58 @@
+import { silentLogger } from "../../../src/platform/logger.ts";
+import { type HostProcess, systemProcess } from "../../../src/platform/process.ts";
+import type { ServerParts } from "../../../src/server/context.ts";
+import { Server } from "../../../src/server/server.ts";
+import type { ServerSettings } from "../../../src/server/settings.ts";
+
+const usualSettings: ServerSettings = {
+  redirect: "forward",
+  readMode: "linearizable",
+  readQuorum: 0,
+  requirepass: "",
+  maxclients: 100,
+  maxclientsPerAddress: 0,
+  loginMsMax: 0,
+  idleMsMax: 0,
+  tcpKeepAliveMs: 0,
+  maxmemoryBytes: 0,
+  maxmemoryPolicy: "noeviction",
+  historyBytesMax: 1 << 28,
+  historyMsMax: 0,
+  maxmemoryClients: 0,
+  slowlogMicros: -1,
+  slowlogEntries: 128,
+  latencyThresholdMs: 0,
+  debugCommand: "no",
+  notifyClasses: "",
+};
+
+/** This process, whose event loop several servers share: none of them watches it. */
+const sharedProcess: HostProcess = {
+  ...systemProcess,
+  watchLoop: () => ({ delayMsMax: 0, recentDelayMsMax: 0, reset() {}, stop() {} }),
+};
+
+/** Servers of this process, so that each has a name of its own. */
+let servers = 0;
+
+/** A server from what a test is about, and the usual beside it. */
+export function makeServer(
+  parts: Pick<ServerParts, "replica" | "clock" | "net"> & Partial<Pick<ServerParts, "relay">>,
+  changes: Partial<ServerSettings>,
+): Server {
+  const server: Server = new Server(
+    {
+      relay: undefined,
+      ...parts,
+      logger: silentLogger,
+      nodeId: "n1",
+      clusterId: () => "",
+      writeQuorum: 0,
+      runId: String(++servers).padStart(40, "0"),
+      process: sharedProcess,
+      requestShutdown: () => void server.close(),
+    },
+    { ...usualSettings, ...changes },
+  );
+  return server;
+}
