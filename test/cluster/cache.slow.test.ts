@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { setTimeout as pause } from "node:timers/promises";
 import { Cluster } from "../support/cluster.ts";
 import { flood, info, shareOfLimit } from "../support/server/cache-load.ts";
 import { RawClient } from "../support/server/raw-client.ts";

@@ -1,9 +1,10 @@
 import { strict as assert } from "node:assert";
 import { test } from "node:test";
 import { broughtBy } from "../../src/engine/version.ts";
+import { until } from "../support/until.ts";
 import "../support/new-command.ts";
 
-const { ClusterRun, until } = await import("../support/replica/cluster-run.ts");
+const { ClusterRun } = await import("../support/replica/cluster-run.ts");
 
 const ids = ["n1", "n2", "n3"];
 const inTransaction = ["EXEC", "0", "0", "*2\r\n$5\r\nSHOUT\r\n$1\r\nk\r\n"];
