@@ -9,11 +9,9 @@ import { PortGuard } from "../server/access/port-guard.ts";
 import { standingOf } from "../server/cluster/standing.ts";
 import type { ServerContext } from "../server/context.ts";
 import { EtcdStats } from "../server/stats/etcd-stats.ts";
-import type { Watches } from "../watches/contract.ts";
 import { Answers } from "./calls/answers.ts";
 import type { Call, CallHost, Method } from "./calls/call.ts";
 import { Client } from "./calls/client.ts";
-import type { Store } from "./calls/lane.ts";
 import type { Pass } from "./calls/pass.ts";
 import { codes, EtcdError, noLeader, stopped } from "./calls/status.ts";
 import { FirstRanges } from "./first-ranges.ts";
@@ -25,11 +23,6 @@ import { EtcdOpening } from "./opening.ts";
 import { pagesOf } from "./pages.ts";
 import { Services } from "./services/index.ts";
 import { limited } from "./services/rights.ts";
-
-/** The node, as etcd's clients use it. */
-export interface EtcdNode extends ServerContext, Store {
-  readonly watches: Watches;
-}
 
 /** What a node has in common with other members. */
 export interface ClusterOfEtcd {
@@ -54,7 +47,7 @@ export class EtcdServer implements CallHost {
   /** Where clients of etcd reach this node; undefined until it listens, or if nobody else could connect there. */
   address: Address | undefined;
 
-  readonly #server: EtcdNode;
+  readonly #server: ServerContext;
   /** For requests that no client waits for. */
   readonly #ownClient: Client;
   readonly #services: Services;
@@ -75,7 +68,7 @@ export class EtcdServer implements CallHost {
   #reviewedAt = -1;
 
   constructor(
-    server: EtcdNode,
+    server: ServerContext,
     random: Random,
     { secret, changes, hasPeerTls = false }: ClusterOfEtcd = alone,
   ) {
@@ -123,6 +116,7 @@ export class EtcdServer implements CallHost {
     this.#isClosing = true;
     const { clock } = this.#server;
     await this.#listener?.close();
+    this.#server.pause.end();
     for (const call of this.longCalls) call.refused(stopped);
     this.#gateway.close();
     for (const connection of this.#grpc) connection.closeWhenAnswered();

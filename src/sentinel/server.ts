@@ -7,11 +7,12 @@ import type { PushMessage } from "../protocol/push-message.ts";
 import { MessageHub } from "../pubsub/hub.ts";
 import { hostOf } from "../server/access/host.ts";
 import { PortGuard } from "../server/access/port-guard.ts";
-import type { ServerContext } from "../server/context.ts";
+import type { Connection, Port } from "../server/connection/connection.ts";
+import type { Server } from "../server/server.ts";
 import { ClusterView } from "./cluster-view.ts";
-import { carryOut } from "./commands.ts";
-import { SentinelConnection } from "./connection.ts";
+import { SentinelCommands } from "./commands.ts";
 import { eventsBetween, type Sight } from "./events.ts";
+import type { SentinelHost } from "./host.ts";
 import { Leadership } from "./leadership.ts";
 
 export interface SentinelOptions {
@@ -23,24 +24,9 @@ export interface SentinelOptions {
   readonly isUp: (id: string) => boolean;
 }
 
-/** What the commands of the Sentinel port see. */
-export interface SentinelHost {
-  readonly server: ServerContext;
-  readonly name: string;
-  readonly downMs: number;
-  readonly view: ClusterView;
-  readonly leadership: Leadership;
-  /** Takes events to their subscribers. */
-  readonly hub: MessageHub;
-  /** Number of connected clients. */
-  readonly clients: number;
-  /** A client wants to reach the master. */
-  noteAsker(remoteAddress: string): void;
-}
-
 /** Tells clients of Redis' Sentinel who leads, on a port of its own. */
 export class SentinelServer implements SentinelHost {
-  readonly server: ServerContext;
+  readonly server: Server;
   readonly name: string;
   readonly downMs: number;
   readonly view: ClusterView;
@@ -49,23 +35,23 @@ export class SentinelServer implements SentinelHost {
   /** Where clients reach this port; undefined until it listens, or if nobody else could connect there. */
   address: Address | undefined;
 
-  readonly #connections = new Set<SentinelConnection>();
+  readonly #connections = new Set<Connection>();
   /**
    * Hosts from which clients have asked for the master, with the time when that was last told: their connections to a member end when
    * it loses the lead.
    */
   readonly #askers = new Map<string, number>();
   readonly #guard: PortGuard;
+  readonly #port: Port;
   readonly #looks: Timer;
   #listener: Listener | undefined;
-  #nextId = 1;
   /** Since when a leader is known of whom no event has told yet. */
   #newLeaderMs: number | undefined;
   #seen: Sight | undefined;
   #led = false;
   #enforcedUsers: unknown;
 
-  constructor(server: ServerContext, { name, electionTimeoutMs, isUp }: SentinelOptions) {
+  constructor(server: Server, { name, electionTimeoutMs, isUp }: SentinelOptions) {
     this.server = server;
     this.#guard = new PortGuard(server);
     this.name = name;
@@ -79,6 +65,15 @@ export class SentinelServer implements SentinelHost {
       events: new Changes(),
       isLoading: () => false,
     });
+    const commands = new SentinelCommands(this);
+    this.#port = {
+      inlineProtocol: "redis",
+      dispatch: (connection, args) => commands.dispatch(connection, args),
+      closed: (connection) => {
+        this.#connections.delete(connection);
+        this.#guard.leave(connection.stream);
+      },
+    };
     server.messages.join("channel", askedChannel, {
       push: (message) => this.#hearAsker(message),
       disconnect: () => {},
@@ -123,23 +118,15 @@ export class SentinelServer implements SentinelHost {
       this.#askers.set(host, this.server.clock.monotonicMs());
   }
 
-  #accept(stream: Stream): SentinelConnection {
-    const connection: SentinelConnection = new SentinelConnection(
-      stream,
-      this.#nextId++,
-      this.hub,
-      this.server.access,
-      (client, args) => carryOut(this, client, args),
-      () => {
-        this.#connections.delete(connection);
-        this.#guard.leave(stream);
-      },
-    );
+  #accept(stream: Stream): Connection {
+    const connection = this.server.connect(this.#port, stream);
     this.#connections.add(connection);
-    const refusal = this.#guard.enter(stream, () => connection.isStranger);
+    const refusal = this.#guard.enter(stream, () => this.server.mustAuthenticate(connection.state));
     if (refusal !== "") {
       connection.out.error(refusal);
       connection.closeWhenSent();
+      // Close at once: many may arrive in one event loop iteration, and few file descriptors are left for them.
+      connection.flush();
     }
     return connection;
   }
@@ -151,7 +138,7 @@ export class SentinelServer implements SentinelHost {
     if (users === this.#enforcedUsers) return;
     this.#enforcedUsers = users;
     for (const connection of this.#connections)
-      if (connection.user !== undefined && !users.has(connection.user)) connection.closeWhenSent();
+      if (!users.has(connection.state.user)) connection.closeWhenSent();
   }
 
   /** Looks what has changed, and tells it. */

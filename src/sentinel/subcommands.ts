@@ -1,16 +1,17 @@
 import { Glob } from "../base/glob.ts";
-import type { Handler } from "./commands.ts";
-import type { SentinelConnection } from "./connection.ts";
+import type { Arguments } from "../protocol/arguments.ts";
+import type { ClientContext } from "../server/context.ts";
 import type { Instance } from "./events.ts";
+import type { SentinelHost } from "./host.ts";
 import type { Leader } from "./leadership.ts";
 import { type Fields, masterFields, replicaFields, sentinelFields, writeFields } from "./replies.ts";
-import type { SentinelHost } from "./server.ts";
 
 interface Subcommand {
+  /** The exact number of arguments, including both names; negative: any number. */
   readonly arity: number;
   readonly syntax: string;
   readonly summary: string;
-  readonly run: Handler;
+  readonly run: (host: SentinelHost, client: ClientContext, args: Arguments) => void;
 }
 
 /** SENTINEL: each subcommand with what HELP says about it. */
@@ -93,22 +94,31 @@ export const subcommands: ReadonlyMap<string, Subcommand> = new Map<string, Subc
   ["help", { arity: 2, syntax: "", summary: "Print this help", run: help }],
 ]);
 
-type Answer = (connection: SentinelConnection, leader: Leader | undefined, host: SentinelHost) => void;
+type Answer = (client: ClientContext, leader: Leader | undefined, host: SentinelHost) => void;
 
-/** A subcommand behind which the name of the master stands. It is answered once the leader is known for certain. */
+/** Replies with `answer` once a majority has confirmed the leader, or that has timed out. */
+export function answerWithLeader(host: SentinelHost, client: ClientContext, answer: Answer): void {
+  let leader: Leader | undefined;
+  const found = host.leadership.find().then((confirmed) => {
+    leader = confirmed;
+  });
+  client.late.when(found, () => answer(client, leader, host));
+}
+
+/** A subcommand whose argument is the master's name. */
 function named(summary: string, answer: Answer): Subcommand {
   return {
     arity: 3,
     syntax: "<master-name>",
     summary,
-    run: async (host, connection, args) => {
+    run: (host, connection, args) => {
       if (args.text(2) !== host.name) {
         if (args.is(1, "get-master-addr-by-name")) connection.out.nullArray();
         else connection.out.error("ERR No such master with that name");
         return;
       }
-      host.noteAsker(connection.remoteAddress);
-      answer(connection, await host.leadership.find(), host);
+      host.noteAsker(connection.state.remoteAddress);
+      answerWithLeader(host, connection, answer);
     },
   };
 }
@@ -124,15 +134,15 @@ function listing(
   });
 }
 
-async function masters(host: SentinelHost, { out, remoteAddress }: SentinelConnection): Promise<void> {
-  const { name, view, downMs, leadership } = host;
-  host.noteAsker(remoteAddress);
-  const leader = await leadership.find();
-  out.array(1);
-  writeFields(out, masterFields(name, leader, view, downMs));
+function masters(host: SentinelHost, client: ClientContext): void {
+  host.noteAsker(client.state.remoteAddress);
+  answerWithLeader(host, client, ({ out }, leader) => {
+    out.array(1);
+    writeFields(out, masterFields(host.name, leader, host.view, host.downMs));
+  });
 }
 
-function checkQuorum({ out }: SentinelConnection, leader: Leader | undefined, { view }: SentinelHost): void {
+function checkQuorum({ out }: ClientContext, leader: Leader | undefined, { view }: SentinelHost): void {
   const usable = 1 + view.sentinels.filter(({ isUp }) => isUp).length;
   if (leader !== undefined)
     out.simple(`OK ${usable} usable Sentinels. Quorum and failover authorization can be reached`);
@@ -142,25 +152,22 @@ function checkQuorum({ out }: SentinelConnection, leader: Leader | undefined, { 
     );
 }
 
-async function isMasterDown(
-  { leadership }: SentinelHost,
-  { out }: SentinelConnection,
-  args: Parameters<Handler>[2],
-): Promise<void> {
-  const [host, port] = [args.text(2), args.text(3)];
-  const leader = await leadership.find();
-  const isLeading = leader?.client.host === host && String(leader.client.port) === port;
-  out.array(3);
-  out.integer(isLeading ? 0 : 1);
-  out.bulkText("*");
-  out.integer(0);
+function isMasterDown(host: SentinelHost, client: ClientContext, args: Arguments): void {
+  const [ip, port] = [args.text(2), args.text(3)];
+  answerWithLeader(host, client, ({ out }, leader) => {
+    const isLeading = leader?.client.host === ip && String(leader.client.port) === port;
+    out.array(3);
+    out.integer(isLeading ? 0 : 1);
+    out.bulkText("*");
+    out.integer(0);
+  });
 }
 
-function refuse(_host: SentinelHost, { out }: SentinelConnection): void {
+function refuse(_host: SentinelHost, { out }: ClientContext): void {
   out.error("ERR a kvorum cluster looks after its leader itself: see kvorum member, and kvorum transfer");
 }
 
-function help(_host: SentinelHost, { out }: SentinelConnection): void {
+function help(_host: SentinelHost, { out }: ClientContext): void {
   const lines = ["SENTINEL <subcommand> [<arg> [value] [opt] ...]. Subcommands are:"];
   for (const [name, { syntax, summary }] of subcommands)
     lines.push(`${name.toUpperCase()} ${syntax}`.trimEnd(), `    ${summary}.`);

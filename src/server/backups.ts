@@ -1,3 +1,4 @@
+import { assert } from "../base/assert.ts";
 import { limits } from "../base/limits.ts";
 import type { Clock, Timer } from "../platform/clock.ts";
 import type { HeldSnapshot } from "../replica/contract.ts";
@@ -38,6 +39,7 @@ export class Backups {
 
   /** Takes a snapshot for a connection. Rejects if that fails. */
   begin(connection: ClientContext, take: () => Promise<HeldSnapshot>): Promise<Backup> {
+    assert(!this.#byConnection.has(connection), "a connection has at most one backup");
     this.#byConnection.set(connection, undefined);
     return this.#tracked(this.#begin(connection, take));
   }

@@ -14,6 +14,7 @@ import type { Tracking } from "../pubsub/tracking.ts";
 import type { Replica, Request } from "../replica/contract.ts";
 import type { Watches } from "../watches/contract.ts";
 import type { AccessControl } from "./access/access-control.ts";
+import type { Admission } from "./admission.ts";
 import type { Backups } from "./backups.ts";
 import type { ClientState } from "./connection/client-state.ts";
 import type { HeldMemory } from "./connection/held-memory.ts";
@@ -86,6 +87,7 @@ export interface ServerContext {
   readonly backups: Backups;
   readonly watches: Watches;
   readonly access: AccessControl;
+  readonly admission: Admission;
   readonly monitors: Monitors;
   readonly pause: Pause;
   readonly messages: MessageHub;
@@ -104,8 +106,6 @@ export interface ServerContext {
   usedBytes(): number;
   /** How many keys that clients read existed (hits), and how many did not (misses). */
   keyReads(): { readonly hits: number; readonly misses: number };
-  /** Whether a command that may need more memory has to be refused. */
-  isOverMemory(command: Command, args: Arguments): boolean;
   resetStats(): void;
   mustAuthenticate(state: ClientState): boolean;
   /** Takes a client, as the ports do. Other front ends bring theirs in here, with the rights and bounds of all clients. */

@@ -2,19 +2,20 @@ import type { Clock, Timer } from "../platform/clock.ts";
 import type { Arguments } from "../protocol/arguments.ts";
 import type { Command } from "../protocol/commands/row.ts";
 import type { Store } from "../replica/contract.ts";
+import { longTimer } from "./long-timer.ts";
 
-/** What a pause holds up: everything, or only what may write. */
+/** What a pause holds: all commands, or only those that may write. */
 type PauseKind = "all" | "write";
 
-/** A client whose command waits for the end of the pause. */
-interface Held {
+/** A client whose command is held. `drain` is called when it may try again. */
+export interface Waiter {
   drain(): void;
 }
 
-/** CLIENT PAUSE: holds up the commands of this node's clients for a while, as before a planned move to another node. */
+/** CLIENT PAUSE: holds the commands of this node's clients for a while, for example before a planned failover. */
 export class Pause {
   readonly #clock: Clock;
-  readonly #held = new Set<Held>();
+  readonly #held = new Set<Waiter>();
   #kind: PauseKind | undefined;
   #endMs = 0;
   #timer: Timer | undefined;
@@ -23,7 +24,7 @@ export class Pause {
     this.#clock = clock;
   }
 
-  /** Begins a pause. One that runs already is never shortened, and never held up less. */
+  /** Starts a pause. A running pause is never shortened, and never relaxed from "all" to "write". */
   begin(kind: PauseKind, forMs: number): void {
     if (this.#kind !== "all") this.#kind = kind;
     this.#endMs = Math.max(this.#endMs, this.#clock.monotonicMs() + forMs);
@@ -37,7 +38,8 @@ export class Pause {
     this.#endMs = 0;
     const held = [...this.#held];
     this.#held.clear();
-    for (const client of held) client.drain();
+    // CLIENT UNPAUSE may run inside a transaction, while the replica must not be given other commands.
+    for (const client of held) this.#clock.nextTurn(() => client.drain());
   }
 
   get isOn(): boolean {
@@ -45,7 +47,7 @@ export class Pause {
   }
 
   /** Whether a command has to wait. `client` is told when the pause ends. */
-  holds(client: Held, mayWrite: boolean): boolean {
+  holds(client: Waiter, mayWrite: boolean): boolean {
     if (this.#kind === undefined) return false;
     if (this.#kind === "write" && !mayWrite) return false;
     this.#held.add(client);
@@ -53,25 +55,22 @@ export class Pause {
   }
 
   /** Whether a command of this client waits for the end of the pause. */
-  has(client: Held): boolean {
+  has(client: Waiter): boolean {
     return this.#held.has(client);
   }
 
-  forget(client: Held): void {
+  forget(client: Waiter): void {
     this.#held.delete(client);
   }
 
-  /** A timer of Node.js takes 31 bits of milliseconds, and a pause may be longer. */
   #wait(): void {
-    const restMs = this.#endMs - this.#clock.monotonicMs();
-    this.#timer = this.#clock.after(Math.min(Math.max(0, restMs), timerMsMax), () => {
+    this.#timer = longTimer(this.#clock, Math.max(0, this.#endMs - this.#clock.monotonicMs()), () => {
+      // A timer may fire up to a millisecond early.
       if (this.#clock.monotonicMs() < this.#endMs) this.#wait();
       else this.end();
     });
   }
 }
-
-const timerMsMax = 2 ** 31 - 1;
 
 /** Whether other clients may see what a command does. A script that is only loaded changes no key, and Redis lets it pass. */
 export function isSeenByOthers(store: Store, command: Command, args: Arguments): boolean {

@@ -15,20 +15,21 @@ import type { Replica } from "../replica/contract.ts";
 import { WatchHub } from "../watches/hub.ts";
 import { AccessControl } from "./access/access-control.ts";
 import { Newcomers } from "./access/newcomers.ts";
+import { Admission } from "./admission.ts";
 import { Backups } from "./backups.ts";
 import { standingOf } from "./cluster/standing.ts";
 import { endTracking } from "./commands/client/tracking.ts";
 import { followCacheSettings, tellWhetherLeaderEvicts } from "./commands/config/cache.ts";
 import { localHandlers, promptHandlers } from "./commands/index.ts";
 import type { ClientState } from "./connection/client-state.ts";
-import { Connection } from "./connection/connection.ts";
+import { Connection, type Port } from "./connection/connection.ts";
 import { dispatch } from "./connection/dispatch.ts";
 import type { LocalHandler, ServerContext, ServerParts } from "./context.ts";
 import { HistoryUpkeep } from "./history-upkeep.ts";
 import { MemoryBudget } from "./memory/budget.ts";
 import { ClientMemory } from "./memory/client-memory.ts";
 import { Evictor } from "./memory/evictor.ts";
-import { growsWithRequest, MemoryLimit } from "./memory/limit.ts";
+import { MemoryLimit } from "./memory/limit.ts";
 import { Monitors } from "./monitors.ts";
 import { Pause } from "./pause.ts";
 import { type ServerSettings, Settings } from "./settings.ts";
@@ -72,10 +73,11 @@ export class Server implements ServerContext {
   readonly access: AccessControl;
   readonly monitors: Monitors = new Monitors();
   readonly pause: Pause;
+  readonly admission: Admission;
   /** Clients for which much waits: their time above the soft limit runs out without another reply. */
   readonly slowClients: Set<Connection> = new Set();
   readonly #history: HistoryUpkeep;
-  readonly #newcomers: Newcomers;
+  readonly #newcomers: Newcomers<Connection>;
   readonly budget: MemoryBudget;
   readonly evictor: Evictor;
   readonly #memoryLimit = new MemoryLimit(() => this.budget.roomBytes());
@@ -134,6 +136,7 @@ export class Server implements ServerContext {
     this.messages.notices.choose(settings.notifyClasses);
     followCacheSettings(this);
     this.pause = new Pause(parts.clock);
+    this.admission = new Admission(this, this.#memoryLimit);
     this.#newcomers = new Newcomers(this.settings, this.stats);
     this.slowlog = new SlowLog();
     this.latency = new LatencyMonitor();
@@ -191,7 +194,7 @@ export class Server implements ServerContext {
 
   /** Takes a client. `excess` says where there are too many; "": nowhere but perhaps in all. */
   accept(stream: Stream, excess: string = ""): Connection {
-    const connection = new Connection(this, stream, this.#nextId++);
+    const connection = this.connect(redisPort, stream);
     this.stats.acceptedClients++;
     if (excess !== "" || this.clients.size >= this.settings.maxclients || !this.#isOpen) {
       this.stats.rejectedClients++;
@@ -206,8 +209,9 @@ export class Server implements ServerContext {
     return connection;
   }
 
-  dispatch(connection: Connection, args: Arguments): boolean {
-    return dispatch(this, connection, args);
+  /** Creates the connection for a client of any port. Only `accept` lists it in `clients`. */
+  connect(port: Port, stream: Stream): Connection {
+    return new Connection(this, port, stream, this.#nextId++);
   }
 
   /** Carries out a local command at once. */
@@ -261,16 +265,6 @@ export class Server implements ServerContext {
 
   mustAuthenticate(state: ClientState): boolean {
     return this.access.isStranger(state);
-  }
-
-  /** Whether memory is over maxmemory, so that a command that may take more is refused. A cache makes room for it instead. */
-  isOverMemory(command: Command, args: Arguments): boolean {
-    const { maxmemoryBytes } = this.settings;
-    if (this.replica.store.isFull) return true;
-    if (maxmemoryBytes === 0) return false;
-    if (this.evictor.isOn) return !this.evictor.admits(args.to - args.from, growsWithRequest(command));
-    if (this.evictor.awaitsLeader) return false;
-    return this.#memoryLimit.isPassed(maxmemoryBytes, command, args);
   }
 
   /** Bytes in use, for INFO: by the empty process, the store and the clients. */
@@ -374,4 +368,5 @@ export class Server implements ServerContext {
   }
 }
 
+const redisPort: Port = { dispatch };
 const handlersById: readonly (LocalHandler | undefined)[] = commands.map((c) => localHandlers[c.fullName]);

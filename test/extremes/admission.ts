@@ -3,7 +3,7 @@ import { encodeArguments, encodeTransaction } from "../../src/engine/executor/tr
 import { requestWork } from "../../src/engine/executor/work.ts";
 import { Arguments } from "../../src/protocol/arguments.ts";
 import { arityFits, commandOf } from "../../src/protocol/commands/table.ts";
-import { hasLongKey } from "../../src/server/connection/dispatch.ts";
+import { hasLongKey } from "../../src/server/connection/request-limits.ts";
 import type { Step } from "./step.ts";
 
 /** Encodes a step as the request that the engine receives. Returns undefined if a server rejects it before that. */

@@ -34,7 +34,7 @@ export interface Replied<W extends Word> {
   readonly response: ResponseOf<W>;
 }
 
-/** The requests of one connection. Writes, reads and stale reads wait only for their like. */
+/** The requests of one connection. Writes, keep-alives, reads and stale reads each wait only for requests of their own kind. */
 export class Client {
   /** Undefined for the node's own requests. */
   readonly stream: Stream | undefined;
@@ -52,12 +52,15 @@ export class Client {
   /** Bytes of requests whose rest has not come. */
   partBytes = 0;
   readonly #writes: RequestLane;
+  /** Lease keep-alives, which must not queue behind writes that a pause holds. */
+  readonly #keepAlives: RequestLane;
   readonly #reads: RequestLane;
   readonly #staleReads: RequestLane;
 
   constructor(store: Store, pool: OutputPool, stream?: Stream) {
     this.stream = stream;
     this.#writes = new RequestLane(store, "linearizable", pool);
+    this.#keepAlives = new RequestLane(store, "linearizable", pool);
     this.#reads = new RequestLane(store, "linearizable", pool);
     this.#staleReads = new RequestLane(store, "stale", pool);
   }
@@ -65,7 +68,8 @@ export class Client {
   /** Gives the store a request as the client sent it: bytes[from, to). `isStale`: this member's own data will do for a read. */
   ask(word: Word, bytes: Buffer, from: number, to: number, asker: Asker, isStale: boolean = false): void {
     const command = commandOf(word);
-    const lane = command.isWrite ? this.#writes : isStale ? this.#staleReads : this.#reads;
+    const writes = command.ignoresPause ? this.#keepAlives : this.#writes;
+    const lane = command.isWrite ? writes : isStale ? this.#staleReads : this.#reads;
     lane.ask(command, bytes, from, to, asker);
   }
 
@@ -86,7 +90,7 @@ export class Client {
 
   /** The client is gone. */
   close(): void {
-    for (const lane of [this.#writes, this.#reads, this.#staleReads]) lane.close();
+    for (const lane of [this.#writes, this.#keepAlives, this.#reads, this.#staleReads]) lane.close();
   }
 }
 

@@ -1,37 +1,28 @@
+import { assert } from "../../base/assert.ts";
 import { Fifo } from "../../base/fifo.ts";
 import { limits } from "../../base/limits.ts";
 import { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/row.ts";
 import { type OutputPool, ReplyWriter } from "../../protocol/reply-writer.ts";
 import { writeNumber } from "../../protocol/text-bytes.ts";
-import {
-  FULL,
-  LATER,
-  type Origin,
-  type ReadMode,
-  type Replica,
-  type Request,
-} from "../../replica/contract.ts";
-import type { Evictor } from "../../server/memory/evictor.ts";
+import { FULL, LATER, type Origin, type ReadMode, type Request } from "../../replica/contract.ts";
+import { ADMIT, HOLD } from "../../server/admission.ts";
+import type { ServerContext } from "../../server/context.ts";
 import { type EtcdError, etcdError, stopped, tooManyRequests } from "./status.ts";
 
 /** Takes the reply to a request. It must not ask again before it returns. */
 export interface Asker {
+  /** The client has canceled the call: a request that is still held is dropped. */
+  readonly isOver?: boolean;
   /** The reply is bytes[from, to), an answer of etcd without its header, as of a revision. Valid until this returns. */
   replied(revision: number, bytes: Buffer, from: number, to: number): void;
   refused(error: EtcdError): void;
 }
 
-/** Where requests go. */
-export interface Store {
-  readonly replica: Replica;
-  /** Whether memory is over maxmemory, so that a command that may take more is refused. */
-  isOverMemory(command: Command, args: Arguments): boolean;
-  /** While a cache is behind with eviction, writes wait: `hold` has `drain` called afterwards. */
-  readonly evictor: Evictor;
-}
+/** The parts of the node that handle requests. */
+export type Store = Pick<ServerContext, "replica" | "admission" | "pause">;
 
-/** A request that the replica had no room for. */
+/** A request that admission holds, or for which the replica had no capacity. */
 interface Held {
   readonly command: Command;
   readonly body: Buffer;
@@ -42,7 +33,7 @@ interface Held {
  * Offers requests of one client to the replica, which answers them in their order. So that no read waits for a write, each client
  * has several lanes.
  *
- *     ask ─► [held, while the replica is full] ─► replica ─► [taken] ─► asker
+ *     ask ─► [held] ─► admission ─► replica ─► [taken] ─► asker
  */
 export class RequestLane implements Origin {
   readonly out: ReplyWriter;
@@ -70,9 +61,7 @@ export class RequestLane implements Origin {
 
   /** Offers a command with one argument, bytes[from, to). */
   ask(command: Command, bytes: Buffer, from: number, to: number, asker: Asker): void {
-    const trouble = troubleWith(this.#store.replica, command);
-    if (trouble !== undefined) asker.refused(etcdError(trouble));
-    else if (this.#held.size > 0 || !this.#offer(command, bytes, from, to, asker)) {
+    if (this.#held.size > 0 || !this.#offer(command, bytes, from, to, asker)) {
       if (this.#heldBytes > limits.etcdHeldBytesMax) {
         asker.refused(tooManyRequests);
         return;
@@ -88,13 +77,14 @@ export class RequestLane implements Origin {
 
   answered(): void {
     const asker = this.#taken.shift();
+    assert(asker !== undefined || this.isGone, "the replica answers only requests that it has taken");
     if (asker !== undefined) this.#deliver(asker);
   }
 
   drain(): void {
     for (let held = this.#held.peek(); held !== undefined; held = this.#held.peek()) {
       const { command, body, asker } = held;
-      if (!this.#offer(command, body, 0, body.length, asker)) return;
+      if (asker.isOver !== true && !this.#offer(command, body, 0, body.length, asker)) return;
       this.#held.shift();
       this.#heldBytes -= body.length + heldOverhead;
     }
@@ -103,6 +93,7 @@ export class RequestLane implements Origin {
   /** The client is gone. What the replica has not taken is dropped, and nobody hears of the rest. */
   close(): void {
     this.isGone = true;
+    this.#store.pause.forget(this);
     for (let asker = this.#taken.shift(); asker !== undefined; asker = this.#taken.shift())
       asker.refused(stopped);
     for (let held = this.#held.shift(); held !== undefined; held = this.#held.shift())
@@ -114,14 +105,11 @@ export class RequestLane implements Origin {
   progressed(): void {}
 
   #offer(command: Command, bytes: Buffer, from: number, to: number, asker: Asker): boolean {
-    const { evictor } = this.#store;
-    if (command.denyOom && evictor.isBehind) {
-      evictor.hold(this);
-      return false;
-    }
     encode(command, bytes, from, to);
-    if (command.denyOom && this.#store.isOverMemory(command, args)) {
-      asker.refused(etcdError("OOM"));
+    const decision = this.#store.admission.decide(this, command, args);
+    if (decision !== ADMIT) {
+      if (decision === HOLD) return false;
+      asker.refused(etcdError(decision));
       return true;
     }
     this.#request.command = command;
@@ -146,13 +134,6 @@ export class RequestLane implements Origin {
     // An idle client keeps no buffer.
     if (!this.isWaiting) this.out.flush(isDone);
   }
-}
-
-/** Why a command cannot be taken at the moment. */
-function troubleWith({ trouble }: Replica, command: Command): string | undefined {
-  if (trouble === undefined) return undefined;
-  if (trouble.everything !== undefined || !command.isWrite) return trouble.everything;
-  return trouble.everyWrite ?? (command.denyOom ? trouble.growth : undefined);
 }
 
 /** Builds the command in `args`: *3 ETCD PUT body. The replica copies what it keeps, so all lanes use the same bytes. */

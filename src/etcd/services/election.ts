@@ -1,8 +1,9 @@
+import { rangeOfKey } from "../../watches/wait.ts";
 import type { Call, Method } from "../calls/call.ts";
 import { codes, EtcdError, errorOf } from "../calls/status.ts";
 import { decode } from "../messages/codec.ts";
 import type { Draft, Message } from "../messages/schema.ts";
-import { compareCreated, type LineHost, leave, rangeOfKey, WaitingLine } from "./line.ts";
+import { compareCreated, type LineHost, leave, WaitingLine } from "./line.ts";
 import { type Answer, type Answering, long, unary } from "./unary.ts";
 
 type Host = Answering & LineHost;
@@ -62,7 +63,7 @@ async function proclaim(
 async function observe(line: WaitingLine, call: Call, { answers }: Host): Promise<void> {
   const tell = async (revision: number, kv: Draft<"KeyValue">): Promise<void> => {
     const { buffer, length } = answers.frameOf("LeaderResponse", revision, { kv });
-    if (!call.send(buffer, 0, length, false)) await drained(call);
+    if (!call.send(buffer, 0, length, false)) await drained(call, line.signal);
   };
   for (;;) {
     const { revision, kv } = await line.head();
@@ -73,7 +74,7 @@ async function observe(line: WaitingLine, call: Call, { answers }: Host): Promis
     await tell(revision, kv);
     let known = revision;
     for (;;) {
-      const change = await line.next(rangeOfKey(kv.key), known + 1, () => true);
+      const change = await line.next(rangeOfKey(0, kv.key), known + 1, () => true);
       if (change?.state === undefined) break;
       known = change.revision;
       const { created, modified, version, value } = change.state;
@@ -83,10 +84,15 @@ async function observe(line: WaitingLine, call: Call, { answers }: Host): Promis
   }
 }
 
-function drained(call: Call): Promise<void> {
+/** Resolves when the client has read all pending messages, or the call is over. */
+function drained(call: Call, signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
-    call.onDrained = resolve;
-    call.onOver = resolve;
+    const done = (): void => {
+      signal.removeEventListener("abort", done);
+      resolve();
+    };
+    call.onDrained = done;
+    signal.addEventListener("abort", done);
   });
 }
 

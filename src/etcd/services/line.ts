@@ -1,5 +1,6 @@
 import type { KeyChange } from "../../engine/state/history/change-reader.ts";
 import type { KeyRange, Watches } from "../../watches/contract.ts";
+import { Blocked, type Interruption, type LockQueue, nextChange, waitForLock } from "../../watches/wait.ts";
 import type { Call } from "../calls/call.ts";
 import type { Client, Replied } from "../calls/client.ts";
 import { codes, EtcdError, noLeader } from "../calls/status.ts";
@@ -38,11 +39,16 @@ export class WaitingLine {
   readonly #call: Call;
   readonly #host: LineHost;
   readonly #prefix: Buffer;
+  /** Aborted when the call is over. */
+  readonly signal: AbortSignal;
 
   constructor(name: Buffer, call: Call, host: LineHost) {
     this.#prefix = Buffer.concat([name, Buffer.from("/")]);
     this.#call = call;
     this.#host = host;
+    const controller = new AbortController();
+    this.signal = controller.signal;
+    call.onOver = () => controller.abort(canceled);
   }
 
   /** Joins the line with a lease, or finds the place that it has there. */
@@ -75,19 +81,29 @@ export class WaitingLine {
 
   /** Waits for the head. Undefined: the place is gone. */
   async #reach(place: Place): Promise<number | undefined> {
-    // At once, so that it stands in the log before the client's next request, which may want the same place.
-    this.#call.onOver = () => void leave(this.#host.ownClient, place).catch(ignore);
-    try {
-      for (;;) {
+    const { signal } = this;
+    // Leaves synchronously, so that this is in the log before the client's next request, which may want the same key.
+    const giveUp = (): void => void leave(this.#host.ownClient, place).catch(ignore);
+    // The call may have been canceled while a pause held its request to join.
+    if (signal.aborted) giveUp();
+    signal.addEventListener("abort", giveUp);
+    const queue: LockQueue<number | undefined> = {
+      db: 0,
+      attempt: async () => {
         const { revision, response } = await this.#read(descending, 2n, place.created);
         const [own, before] = response.kvs;
-        if (this.#call.isOver) throw canceled;
+        if (signal.aborted) throw canceled;
         if (own === undefined || !own.key.equals(place.key)) return undefined;
-        if (before === undefined) return revision;
-        await this.next(rangeOfKey(before.key), revision + 1, ({ state }) => state === undefined);
-      }
+        return before === undefined ? revision : new Blocked([before.key], revision);
+      },
+      hasLeft: ({ state }) => state === undefined,
+    };
+    try {
+      const end = await waitForLock(this.#host.watches, queue, signal);
+      if (end.reason === "done") return end.result;
+      throw errorOfInterruption(end);
     } finally {
-      this.#call.onOver = ignore;
+      signal.removeEventListener("abort", giveUp);
     }
   }
 
@@ -106,36 +122,15 @@ export class WaitingLine {
    * Waits for the first change from a revision on that is wanted. Undefined: the history does not go back that far, so the caller
    * has to look anew.
    */
-  next(
+  async next(
     range: KeyRange,
     fromRevision: number,
     isWanted: (change: KeyChange) => boolean,
   ): Promise<KeyChange | undefined> {
-    return new Promise((resolve, reject) => {
-      if (this.#call.isOver) {
-        reject(canceled);
-        return;
-      }
-      const { onOver } = this.#call;
-      const finish = (settle: () => void): void => {
-        this.#call.onOver = onOver;
-        watch.close();
-        settle();
-      };
-      this.#call.onOver = () => {
-        finish(() => reject(canceled));
-        onOver();
-      };
-      const watch = this.#host.watches.watch(range, fromRevision, {
-        begun() {},
-        changed({ changes }) {
-          const change = changes.find(isWanted);
-          if (change !== undefined) finish(() => resolve(change));
-          return true;
-        },
-        ended: ({ reason }) => finish(() => (reason === "compacted" ? resolve(undefined) : reject(noLeader))),
-      });
-    });
+    const end = await nextChange(this.#host.watches, [range], fromRevision, isWanted, this.signal);
+    if (end.reason === "changed") return end.change;
+    if (end.reason === "compacted") return undefined;
+    throw errorOfInterruption(end);
   }
 
   /** Keys of the line in the order in which they were created, up to a revision; 0: all. */
@@ -168,8 +163,8 @@ export async function leave(
   return revision;
 }
 
-export function rangeOfKey(key: Buffer): KeyRange {
-  return { db: 0, from: key, to: Buffer.concat([key, Buffer.from([0])]) };
+function errorOfInterruption({ reason }: Interruption): EtcdError {
+  return reason === "aborted" ? canceled : noLeader;
 }
 
 const ignore = (): void => {};

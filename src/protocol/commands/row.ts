@@ -77,6 +77,8 @@ export interface CommandRow {
   readonly whileSubscribed?: true;
   /** CLIENT PAUSE WRITE holds up this read, since Redis may write for it: PFCOUNT. */
   readonly pausesAsWrite?: true;
+  /** CLIENT PAUSE never holds the command. Leases expire during a pause, so holding their renewal would release locks. */
+  readonly ignoresPause?: true;
   /** The option with which a command of the engine waits for a key. Absent: one with the flag "blocking" always may. */
   readonly waitsWith?: "block";
   /**

@@ -151,6 +151,7 @@ function toCommand(row: CommandRow, id: number, fullName: string, children: Comm
     scriptAt: row.scriptAt,
     publishes: row.publishes,
     pausesAsWrite: row.pausesAsWrite,
+    ignoresPause: row.ignoresPause,
     waitsWith: row.waitsWith,
     queuedSince: row.queuedSince,
     keys: row.keys,

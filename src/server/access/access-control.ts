@@ -233,7 +233,8 @@ export class AccessControl {
       const command = commandOf(args);
       const refusal = this.refusalOf(client, command, args);
       if (refusal !== "") return refusal;
-      const isFull = runsScript(command) && command.isWrite && this.#server.isOverMemory(command, args);
+      const isFull =
+        runsScript(command) && command.isWrite && this.#server.admission.isOverMemory(command, args);
       const named = this.named(client.state.user, command, args, isFull);
       admitted.push(named === args ? each : { db: each.db, bytes: named.bytes.subarray(0, named.to) });
     }

@@ -1,4 +1,4 @@
-import type { Connection } from "../connection/connection.ts";
+import { assert } from "../../base/assert.ts";
 import type { Settings } from "../settings.ts";
 import type { Stats } from "../stats/stats.ts";
 import { hostOf } from "./host.ts";
@@ -9,7 +9,7 @@ export interface Newcomer {
 }
 
 /** Bounds what a port gives to those who may be anybody: connections from one address, and time before the login. */
-export class Newcomers<Client extends Newcomer = Connection> {
+export class Newcomers<Client extends Newcomer> {
   readonly #settings: Settings;
   readonly #stats: Stats;
   readonly #counted = new Set<Client>();
@@ -43,6 +43,7 @@ export class Newcomers<Client extends Newcomer = Connection> {
     if (!this.#counted.delete(connection)) return;
     const host = hostOf(connection.state.remoteAddress);
     const left = (this.#byHost.get(host) ?? 0) - 1;
+    assert(left >= 0, "every counted client is counted for its host");
     if (left > 0) this.#byHost.set(host, left);
     else this.#byHost.delete(host);
     this.#strangers.delete(connection);

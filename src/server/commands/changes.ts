@@ -7,6 +7,7 @@ import { catchUp } from "../../replica/caller.ts";
 import type { ChangeBatch, KeyRange, Watch, WatchEnd } from "../../watches/contract.ts";
 import { type Begun, endText, KeyWatches, writeChanges } from "../connection/key-watches.ts";
 import type { ClientContext, LocalHandler } from "../context.ts";
+import { longTimer } from "../long-timer.ts";
 import { integerAt, notAnInteger, syntaxError, timeoutProblem } from "./reading.ts";
 
 /** CHANGES waits for changes of keys. WATCHKEYS has them pushed, until UNWATCHKEYS. */
@@ -46,7 +47,7 @@ function changes(client: ClientContext, args: Arguments): void {
     watch = server.watches.watch(range, from, {
       begun() {
         if (since === undefined && timeoutMs > 0)
-          timer = server.clock.after(Math.min(timeoutMs, timerMsMax), () => late.unblockFrom(answer));
+          timer = longTimer(server.clock, timeoutMs, () => late.unblockFrom(answer));
       },
       changed(batch) {
         told = batch.changes;
@@ -169,6 +170,3 @@ function whenReached(
 function futureRevision(since: number, now: number): string {
   return `COMPACTED revision ${since} has not come: the store was replaced, its last one is ${now}`;
 }
-
-/** The longest delay of a timer of Node.js. */
-const timerMsMax = 2 ** 31 - 1;

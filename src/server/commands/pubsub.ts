@@ -3,8 +3,9 @@ import { limits } from "../../base/limits.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import { ChannelMatcher } from "../../pubsub/channel-matcher.ts";
 import type { TopicKind } from "../../pubsub/contract.ts";
+import type { MessageHub } from "../../pubsub/hub.ts";
 import { Subscriptions } from "../../pubsub/subscriptions.ts";
-import { wrongSubcommand } from "../connection/dispatch.ts";
+import { wrongSubcommand } from "../connection/request-errors.ts";
 import type { ClientContext, LocalHandler } from "../context.ts";
 
 /** Messages between clients: SUBSCRIBE, PUBLISH and their like. */
@@ -26,15 +27,19 @@ export const pubsubHandlers: Readonly<Record<string, LocalHandler>> = {
   },
 };
 
-function subscribing(kind: TopicKind): LocalHandler {
+/** SUBSCRIBE and its variants. `hubOf` returns the hub to subscribe to: the Sentinel port has its own. */
+export function subscribing(
+  kind: TopicKind,
+  hubOf: (client: ClientContext) => MessageHub = ({ server }) => server.messages,
+): LocalHandler {
   return (client, args, { name: word }) => {
-    const { state, server, out } = client;
-    const refusal = refusalOf(client, kind, args);
+    const { state, out } = client;
+    const refusal = refusalOf(hubOf(client), kind, args);
     if (refusal !== "") {
       out.error(refusal);
       return;
     }
-    state.subscriptions ??= new Subscriptions(server.messages, client);
+    state.subscriptions ??= new Subscriptions(hubOf(client), client);
     for (let i = 1; i < args.count; i++) {
       const name = args.text(i);
       state.subscriptions.add(kind, name);
@@ -43,8 +48,8 @@ function subscribing(kind: TopicKind): LocalHandler {
   };
 }
 
-function refusalOf({ server }: ClientContext, kind: TopicKind, args: Arguments): string {
-  if (server.messages.isFull(args.count - 1))
+function refusalOf(hub: MessageHub, kind: TopicKind, args: Arguments): string {
+  if (hub.isFull(args.count - 1))
     return `TOO_LARGE the clients of a node may have ${limits.subscriptionsMax} subscriptions`;
   if (kind !== "pattern") return "";
   for (let i = 1; i < args.count; i++) if (args.lengthOf(i) > limits.patternBytesMax) return patternTooLong;

@@ -1,3 +1,4 @@
+import { assert } from "../../base/assert.ts";
 import { limits } from "../../base/limits.ts";
 import type { User } from "../../engine/state/users/rights.ts";
 import type { Stream, StreamHandler } from "../../platform/net/net.ts";
@@ -10,7 +11,7 @@ import { FULL, LATER, type Origin, type Request, type Verdict } from "../../repl
 import type { ClientContext } from "../context.ts";
 import type { Server } from "../server.ts";
 import { ClientState } from "./client-state.ts";
-import { lookAtRules } from "./dispatch.ts";
+import { refreshFastPath } from "./dispatch.ts";
 import { HeldMemory } from "./held-memory.ts";
 import { Input } from "./input.ts";
 import { LateAnswer } from "./late-answer.ts";
@@ -30,6 +31,15 @@ import { TextFace } from "./text-face.ts";
  *             ─► turn      the next turn of the event loop: the other connections come first
  */
 type Wait = "nothing" | "replies" | "replica" | "client" | "turn";
+
+/** What differs between the ports that speak RESP. */
+export interface Port {
+  /** The protocol of inline commands. Absent: the setting `inline-protocol` decides. */
+  readonly inlineProtocol?: "redis";
+  /** Handles one command. Returns false if it has to wait; it is then decoded again later. */
+  dispatch(connection: Connection, args: Arguments): boolean;
+  closed?(connection: Connection): void;
+}
 
 /** An error of the decoder. */
 interface Fault {
@@ -73,13 +83,14 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   readonly memory: HeldMemory;
   /** Memory that `server.clientMemory` has counted for this client. */
   countedBytes = 0;
-  /** Plain commands need no look at the rules, but for the rights of the user: see `lookAtRules` of dispatch.ts. */
-  isUsual = false;
+  /** Plain commands may bypass admission, except for the ACL and memory checks: see `refreshFastPath`. */
+  canUseFastPath = false;
   /** The client's user, if there is something that this user may not do. */
   limited: User | undefined = undefined;
   /** Answers a local command later, such as WAIT. */
-  readonly late: LateAnswer = new LateAnswer(this);
+  readonly late: LateAnswer;
 
+  readonly #port: Port;
   readonly #input: Input;
   /** Set if the client speaks the text protocol. */
   #text: TextFace | undefined;
@@ -101,7 +112,9 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   #turnBytes = 0;
   readonly #send: (bytes: Buffer) => boolean;
 
-  constructor(server: Server, stream: Stream, id: number) {
+  constructor(server: Server, port: Port, stream: Stream, id: number) {
+    this.#port = port;
+    this.late = new LateAnswer(this, server.clock);
     this.server = server;
     this.stream = stream;
     this.out = new ClientReplies(this);
@@ -110,7 +123,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     server.access.greet(this.state, stream.certifiedName);
     this.#input = new Input({
       clock: server.clock,
-      inlineProtocol: server.settings.inlineProtocol,
+      inlineProtocol: port.inlineProtocol ?? server.settings.inlineProtocol,
       isStranger: () => server.mustAuthenticate(this.state),
       onText: (decoder) => {
         this.#text = new TextFace(this, decoder);
@@ -181,6 +194,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     this.late.cancel();
     this.#input.clear();
     this.server.forget(this, error);
+    this.#port.closed?.(this);
   }
 
   /** The next command is decoded again after a call of `drain`. */
@@ -418,9 +432,10 @@ export class Connection implements StreamHandler, Origin, ClientContext {
 
   /** Carries out the commands in bytes [at, end), as far as possible now. Returns the position of the first byte to keep. */
   #work(bytes: Buffer, at: number, end: number): number {
+    assert(!this.#isWorking, "the commands of a connection are not decoded reentrantly");
     this.#isWorking = true;
     this.#spentMs = 0;
-    lookAtRules(this.server, this);
+    refreshFastPath(this);
     const done = this.#carryOutAll(bytes, at, end);
     this.#isWorking = false;
     return done;
@@ -443,7 +458,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
           return p;
         }
         p = decoder.position;
-        if (!this.isUsual && this.#steersNext) this.#endCommand();
+        if (!this.canUseFastPath && this.#steersNext) this.#endCommand();
         if (this.out.length > limits.outputFlushBytes) {
           this.sendReplies();
           // Many clients with long replies would add up to a long turn, so each sends one such piece in a turn.
@@ -466,7 +481,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
 
   #carryOut(args: Arguments): boolean {
     if (this.#text !== undefined) return this.#text.carryOut(args);
-    return args.count === 0 || this.server.dispatch(this, args);
+    return args.count === 0 || this.#port.dispatch(this, args);
   }
 
   /** CLIENT REPLY or CLIENT CACHING has said something about the next command. */
@@ -537,6 +552,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
 
   #finish(): void {
     if (this.#life >= CLOSED) return;
+    assert(!this.isWaiting, "a connection ends its stream only after its last reply");
     this.#become(CLOSED);
     this.#handOver();
     this.stream.end();

@@ -1,6 +1,14 @@
-import type { Connection } from "./connection.ts";
+import type { Stream } from "../../platform/net/net.ts";
+import type { ReplyWriter } from "../../protocol/reply-writer.ts";
 import type { Input } from "./input.ts";
 import type { ReplyQueue } from "./reply-queue.ts";
+
+/** The parts of a connection that hold memory, besides its input and its reply queue. */
+interface Connection {
+  readonly out: ReplyWriter & { readonly heldBytes: number };
+  readonly stream: Stream;
+  readonly state: { readonly heldBytes: number };
+}
 
 /** The memory that the node uses for one client: CLIENT LIST and INFO show it, and `maxmemory-clients` limits it. */
 export class HeldMemory {

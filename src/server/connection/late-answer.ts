@@ -1,5 +1,13 @@
-import type { Timer } from "../../platform/clock.ts";
-import type { Connection } from "./connection.ts";
+import { assert } from "../../base/assert.ts";
+import type { Clock, Timer } from "../../platform/clock.ts";
+import { longTimer } from "../long-timer.ts";
+
+/** What a late reply needs from its connection. */
+interface Connection {
+  readonly isGone: boolean;
+  answersLater(): void;
+  answered(): void;
+}
 
 /**
  * Lets a local command answer later: after a delay, when some work is done, or when the event comes for which it blocks.
@@ -7,13 +15,15 @@ import type { Connection } from "./connection.ts";
  */
 export class LateAnswer {
   readonly #connection: Connection;
+  readonly #clock: Clock;
   #timer: Timer | undefined;
   /** Writes the reply of the blocked command. Undefined while none blocks. */
   #onUnblock: (() => void) | undefined;
   /** Called when the blocking ends: by the event, the timeout, CLIENT UNBLOCK, or a closed connection. */
   #release: () => void = nothing;
 
-  constructor(connection: Connection) {
+  constructor(connection: Connection, clock: Clock) {
+    this.#clock = clock;
     this.#connection = connection;
   }
 
@@ -25,7 +35,7 @@ export class LateAnswer {
   /** Answers after `delayMs`. CLIENT UNBLOCK does not shorten that. */
   after(delayMs: number, answer: () => void): void {
     this.#begin();
-    this.#timer = this.#connection.server.clock.after(delayMs, () => this.#end(answer));
+    this.#timer = this.#clock.after(delayMs, () => this.#end(answer));
   }
 
   /** Answers when `work` is done or has failed. */
@@ -42,7 +52,7 @@ export class LateAnswer {
     this.#begin();
     this.#onUnblock = onUnblock;
     this.#release = release;
-    if (timeoutMs > 0) this.#unblockAfter(timeoutMs);
+    if (timeoutMs > 0) this.#timer = longTimer(this.#clock, timeoutMs, () => this.unblock());
   }
 
   /** Ends the blocking with `answer`, by default the one of the timeout. False: no command blocks. */
@@ -72,6 +82,7 @@ export class LateAnswer {
   }
 
   #begin(): void {
+    assert(!this.isBlocked, "a blocked client executes no further command");
     this.#connection.answersLater();
   }
 
@@ -80,18 +91,6 @@ export class LateAnswer {
     answer();
     this.#connection.answered();
   }
-
-  /** Starts timers in a row for a long timeout: Redis' timeouts have 63 bits, a timer of Node.js takes 31. */
-  #unblockAfter(timeoutMs: number): void {
-    const { clock } = this.#connection.server;
-    this.#timer = clock.after(Math.min(timeoutMs, timerMsMax), () => {
-      if (timeoutMs > timerMsMax) this.#unblockAfter(timeoutMs - timerMsMax);
-      else this.unblock();
-    });
-  }
 }
 
 function nothing(): void {}
-
-/** The longest delay of a timer of Node.js. With a longer one it would fire at once. */
-const timerMsMax = 2 ** 31 - 1;

@@ -3,15 +3,15 @@ import { firstKeyOf } from "../../protocol/commands/keys.ts";
 import type { Command } from "../../protocol/commands/row.ts";
 import { keySlot } from "../../protocol/key-slot.ts";
 import { standingOf } from "../cluster/standing.ts";
-import type { Connection } from "./connection.ts";
+import type { ClientContext } from "../context.ts";
 
 /**
  * With `redirect: moved`, clients connect to the leader themselves. Returns "MOVED slot host:port" for a command with keys
  * that needs the leader, and "" for any other. A command without keys is forwarded all the same. While no leader is known,
  * commands wait for the end of the election; if that takes too long, they are refused with CLUSTERDOWN.
  */
-export function redirection(connection: Connection, command: Command, args: Arguments): string {
-  const { server, state, request } = connection;
+export function redirection(client: ClientContext, command: Command, args: Arguments): string {
+  const { server, state, request } = client;
   if (server.settings.redirect !== "moved" || server.replica.leads) return "";
   // A message reaches the subscribers of all members from any one.
   if (command.group === "pubsub") return "";

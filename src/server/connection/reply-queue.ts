@@ -1,3 +1,4 @@
+import { assert } from "../../base/assert.ts";
 import { Fifo } from "../../base/fifo.ts";
 import { limits } from "../../base/limits.ts";
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
@@ -36,6 +37,7 @@ export class ReplyQueue {
 
   /** The oldest owed reply is complete in `out`: appends the held replies that follow it. */
   answered(): void {
+    assert(this.owed > 0, "only a command that awaits its reply is answered");
     this.owed--;
     this.#given++;
     for (let next = this.#held.peek(); next?.behind === this.#given; next = this.#held.peek()) {
@@ -47,6 +49,7 @@ export class ReplyQueue {
 
   /** Cuts the reply to the latest command, which begins at `before`, out of `out` and holds it behind all owed replies. */
   hold(before: number): void {
+    assert(this.owed > 0, "a reply is held only while earlier ones are outstanding");
     const held = { behind: this.#given + this.owed, reply: this.#out.cut(before) };
     this.#held.push(held);
     this.heldBytes += memoryOf(held);

@@ -3,6 +3,7 @@ import type { Arguments } from "../../protocol/arguments.ts";
 import { type TextDecoder, type TextVerb, textLine, textReply } from "../../protocol/text.ts";
 import { leaderAddress, mustGoElsewhere, statusLine } from "../cluster/whereabouts.ts";
 import type { Connection } from "./connection.ts";
+import { dispatch } from "./dispatch.ts";
 
 const help = `GET key                    VALUE data | NOT_FOUND
 SET key value with spaces  OK
@@ -41,8 +42,7 @@ export class TextFace {
     if (this.#isForLeader()) return true;
     this.#mark = connection.out.length;
     this.#verb = this.#decoder.verb;
-    if (!connection.server.dispatch(connection, this.#verb === "AUTH" ? this.#withUser(args) : args))
-      return false;
+    if (!dispatch(connection, this.#verb === "AUTH" ? this.#withUser(args) : args)) return false;
     if (connection.isWaiting) this.#awaitReply();
     else this.#translate();
     return true;

@@ -1,3 +1,4 @@
+import { assert } from "../../base/assert.ts";
 import type { Connection } from "../connection/connection.ts";
 import type { Server } from "../server.ts";
 
@@ -12,6 +13,8 @@ import type { Server } from "../server.ts";
 export class ClientMemory {
   bytes = 0;
   readonly #server: Server;
+  /** The clients whose memory is counted, on any port. */
+  readonly #clients = new Set<Connection>();
 
   constructor(server: Server) {
     this.#server = server;
@@ -19,6 +22,7 @@ export class ClientMemory {
 
   /** Sets what `client` holds now. */
   count(client: Connection, bytes: number): void {
+    if (client.countedBytes === 0) this.#clients.add(client);
     this.bytes += bytes - client.countedBytes;
     client.countedBytes = bytes;
     if (this.bytes > this.#server.settings.clientBytesMax) this.enforce();
@@ -28,6 +32,8 @@ export class ClientMemory {
   release(client: Connection): void {
     this.bytes -= client.countedBytes;
     client.countedBytes = 0;
+    this.#clients.delete(client);
+    assert(this.#clients.size > 0 || this.bytes === 0, "all counted memory belongs to a client");
   }
 
   /** Disconnects clients until the others are within the limit. */
@@ -47,7 +53,7 @@ export class ClientMemory {
   /** The client to disconnect: the one that holds the most. Clients with CLIENT NO-EVICT come last. */
   #largest(): Connection | undefined {
     let found: Connection | undefined;
-    for (const client of this.#server.clients.values()) {
+    for (const client of this.#clients) {
       if (!client.isGone && (found === undefined || comesBefore(client, found))) found = client;
     }
     return found;

@@ -2,6 +2,7 @@ import { emptied } from "../../base/emptied.ts";
 import { limits } from "../../base/limits.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Replica } from "../../replica/contract.ts";
+import type { Waiter } from "../pause.ts";
 import type { Settings } from "../settings.ts";
 import type { MemoryBudget } from "./budget.ts";
 import { EvictionQueue } from "./eviction-queue.ts";
@@ -14,11 +15,6 @@ type MemorySettings = Pick<
 
 /** What the evictor asks about memory: memory-budget.ts. */
 type Budget = Pick<MemoryBudget, "countedBytes" | "overdueBytes" | "overdueChanges">;
-
-/** A client whose write waits for eviction. */
-interface Held {
-  drain(): void;
-}
 
 /**
  * Keeps the data below maxmemory by removing keys that are not used, if the setting `maxmemory-policy` allows it. The member that
@@ -43,7 +39,7 @@ export class Evictor {
   readonly #settings: MemorySettings;
   readonly #budget: Budget;
   readonly #queue: EvictionQueue;
-  #held = new Set<Held>();
+  #held = new Set<Waiter>();
   /** Bytes of writes that are admitted before memory is added up again. */
   #creditBytes = 0;
   /** By how much the data is over a limit that was lowered. Writes do not wait until all that is evicted. */
@@ -118,7 +114,7 @@ export class Evictor {
   }
 
   /** Calls `drain` of a client when `isBehind` has ended. */
-  hold(client: Held): void {
+  hold(client: Waiter): void {
     this.#held.add(client);
   }
 

@@ -55,7 +55,8 @@ export const etcdRows: readonly CommandRow[] = family("cluster", [
         "O(M*log(N)) where M is the number of keys that it names",
       ),
       upkeep("compact", "Carries out a CompactionRequest", "O(1)"),
-      upkeep("keep", "Begins to keep what keys were before they changed", "O(1)"),
+      // The history has to start before the first write that a pause holds.
+      { ...upkeep("keep", "Begins to keep what keys were before they changed", "O(1)"), ignoresPause: true },
       write("leasegrant", "Carries out a LeaseGrantRequest", "O(log(N)) where N is the number of leases"),
       write(
         "leasecopy",
@@ -67,11 +68,14 @@ export const etcdRows: readonly CommandRow[] = family("cluster", [
         "Carries out a LeaseRevokeRequest",
         "O(M*log(N)) where M is the number of its keys",
       ),
-      upkeep(
-        "leasekeepalive",
-        "Carries out a LeaseKeepAliveRequest",
-        "O(log(N)) where N is the number of leases",
-      ),
+      {
+        ...upkeep(
+          "leasekeepalive",
+          "Carries out a LeaseKeepAliveRequest",
+          "O(log(N)) where N is the number of leases",
+        ),
+        ignoresPause: true,
+      },
       read(
         "leasetimetolive",
         "Answers a LeaseTimeToLiveRequest",

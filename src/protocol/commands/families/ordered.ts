@@ -83,6 +83,7 @@ export const orderedRows: readonly CommandRow[] = family("generic", [
       {
         ...own,
         name: "renew",
+        ignoresPause: true,
         arity: 3,
         flags: ["write", "fast"],
         summary: "Gives a lease its whole life again, and tells how long that is; 0: it has ended",

@@ -1,33 +1,62 @@
 import { defaultUser } from "../../../engine/state/users/users.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import { isLedBySelf, standingOf } from "../../cluster/standing.ts";
-import type { ClientContext, LocalHandler } from "../../context.ts";
+import type { ClientContext, LocalHandler, ServerContext } from "../../context.ts";
 import { errorOf, integerAt, syntaxError } from "../reading.ts";
 import { nameProblem } from "./names.ts";
 
-/** AUTH and HELLO: a client gives its password, and chooses its protocol. */
-export const helloHandlers: Readonly<Record<string, LocalHandler>> = { auth, hello };
+/** What differs in AUTH and HELLO between the Redis port and the Sentinel port. */
+export interface LoginDialect {
+  /** The object that ACL LOG shows for a wrong password. Absent: the name of the command. */
+  readonly logObject?: string;
+  /** The error of HELLO for a protocol version that is not a number. */
+  readonly notANumber: string;
+  /** The error of HELLO for a client that is not authenticated. */
+  readonly notAuthenticated: string;
+  /** The fields of the HELLO reply that describe the server. */
+  describe(server: ServerContext): Readonly<Record<string, string>>;
+}
+
+/** AUTH and HELLO: a client authenticates and selects its protocol. */
+export function loginHandlers(dialect: LoginDialect): Readonly<Record<"auth" | "hello", LocalHandler>> {
+  return {
+    auth: (client, args) => auth(client, args, dialect),
+    hello: (client, args) => hello(client, args, dialect),
+  };
+}
+
+export const unsupportedProtocol = "NOPROTO unsupported protocol version";
+
+export const helloHandlers: Readonly<Record<string, LocalHandler>> = loginHandlers({
+  notANumber: "ERR Protocol version is not an integer or out of range",
+  notAuthenticated:
+    "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO AUTH <user> <pass> " +
+    "option can be used to authenticate the client and select the RESP protocol version at the same time",
+  describe(server) {
+    const standing = standingOf(server);
+    return {
+      mode: standing?.isCluster ? "cluster" : "standalone",
+      role: isLedBySelf(standing) ? "master" : "replica",
+    };
+  },
+});
 
 /** The version of Redis that clients are told, so that they use its commands. */
 export const redisVersion = "7.0.15";
 
-export const wrongPassword: string = "WRONGPASS invalid username-password pair or user is disabled.";
-export const noPassword: string =
+const wrongPassword = "WRONGPASS invalid username-password pair or user is disabled.";
+const noPassword =
   "ERR AUTH <password> called without any password configured for the default user. " +
   "Are you sure your configuration is correct?";
-const noNumber = "ERR Protocol version is not an integer or out of range";
-const notAuthenticated =
-  "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO AUTH <user> <pass> " +
-  "option can be used to authenticate the client and select the RESP protocol version at the same time";
 
 /** `AUTH password` for the user "default", and `AUTH user password`. */
-function auth(client: ClientContext, args: Arguments): void {
+function auth(client: ClientContext, args: Arguments, dialect: LoginDialect): void {
   const { out, server } = client;
   const name = args.count === 2 ? defaultUser : args.text(1);
   if (args.count > 3) out.error(syntaxError);
   else if (args.count === 2 && !server.access.needsPassword) out.error(noPassword);
   else
-    answer(client, logIn(client, name, args.copyOf(args.count - 1)), (problem) => {
+    answer(client, logIn(client, name, args.copyOf(args.count - 1), dialect), (problem) => {
       if (problem === "") out.ok();
       else out.error(problem);
     });
@@ -50,7 +79,12 @@ function answer(
 }
 
 /** Logs a client in. Gives an error, or "": later, if the password is compared with slow hashes or others were wrong before. */
-function logIn(client: ClientContext, name: string, password: Buffer): string | Promise<string> {
+function logIn(
+  client: ClientContext,
+  name: string,
+  password: Buffer,
+  { logObject }: LoginDialect,
+): string | Promise<string> {
   const { access } = client.server;
   const caller = access.callerOf(client.state);
   if (!client.mayAnswerLater && !access.logins.isPrompt(caller, name))
@@ -58,32 +92,32 @@ function logIn(client: ClientContext, name: string, password: Buffer): string | 
   const result = access.logins.check(caller, name, password);
   const judge = (isRight: boolean): string => {
     if (isRight) access.logIn(client.state, name);
-    else access.note(client, "auth", client.state.lastCommand.toUpperCase(), name);
+    else access.note(client, "auth", logObject ?? client.state.lastCommand.toUpperCase(), name);
     return isRight ? "" : wrongPassword;
   };
   return typeof result === "boolean" ? judge(result) : result.then(judge);
 }
 
 /** HELLO [protover [AUTH username password] [SETNAME name]] */
-function hello(client: ClientContext, args: Arguments): void {
+function hello(client: ClientContext, args: Arguments, dialect: LoginDialect): void {
   const { out, server, state } = client;
   let { protocol } = out;
   if (args.count > 1) {
     const wanted = integerAt(args, 1);
     if (wanted !== 2 && wanted !== 3) {
-      out.error(wanted === undefined ? noNumber : "NOPROTO unsupported protocol version");
+      out.error(wanted === undefined ? dialect.notANumber : unsupportedProtocol);
       return;
     }
     protocol = wanted;
   }
-  answer(client, followOptions(client, args, 2), (problem) => {
+  answer(client, followOptions(client, args, 2, dialect), (problem) => {
     if (problem !== "") out.error(problem);
-    else if (server.mustAuthenticate(state)) out.error(notAuthenticated);
+    else if (server.mustAuthenticate(state)) out.error(dialect.notAuthenticated);
     else {
       out.protocol = protocol;
       // RESP2 has no push messages.
       if (protocol === 2) state.endKeyWatches();
-      introduce(client);
+      introduce(client, dialect.describe(server));
     }
   });
 }
@@ -92,14 +126,21 @@ function hello(client: ClientContext, args: Arguments): void {
  * Carries out the options of HELLO from argument `first` on, in order, as Redis does: those before a wrong one take effect. Gives an
  * error, or "".
  */
-function followOptions(client: ClientContext, args: Arguments, first: number): string | Promise<string> {
+function followOptions(
+  client: ClientContext,
+  args: Arguments,
+  first: number,
+  dialect: LoginDialect,
+): string | Promise<string> {
   for (let i = first; i < args.count; i++) {
     const more = args.count - 1 - i;
     if (args.is(i, "auth") && more >= 2) {
-      const result = logIn(client, args.text(i + 1), args.copyOf(i + 2));
+      const result = logIn(client, args.text(i + 1), args.copyOf(i + 2), dialect);
       if (typeof result !== "string") {
         const kept = args.copy();
-        return result.then((problem) => (problem === "" ? followOptions(client, kept, i + 3) : problem));
+        return result.then((problem) =>
+          problem === "" ? followOptions(client, kept, i + 3, dialect) : problem,
+        );
       }
       if (result !== "") return result;
       i += 2;
@@ -115,21 +156,20 @@ function followOptions(client: ClientContext, args: Arguments, first: number): s
   return "";
 }
 
-function introduce({ out, state, server }: ClientContext): void {
-  const standing = standingOf(server);
-  out.map(7);
-  out.bulkText("server");
-  out.bulkText("redis");
-  out.bulkText("version");
-  out.bulkText(redisVersion);
-  out.bulkText("proto");
-  out.integer(out.protocol);
-  out.bulkText("id");
-  out.integer(state.id);
-  out.bulkText("mode");
-  out.bulkText(standing?.isCluster ? "cluster" : "standalone");
-  out.bulkText("role");
-  out.bulkText(isLedBySelf(standing) ? "master" : "replica");
+function introduce({ out, state }: ClientContext, description: Readonly<Record<string, string>>): void {
+  const fields = Object.entries({
+    server: "redis",
+    version: redisVersion,
+    proto: out.protocol,
+    id: state.id,
+    ...description,
+  });
+  out.map(fields.length + 1);
+  for (const [name, value] of fields) {
+    out.bulkText(name);
+    if (typeof value === "number") out.integer(value);
+    else out.bulkText(value);
+  }
   out.bulkText("modules");
   out.array(0);
 }

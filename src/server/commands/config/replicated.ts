@@ -1,13 +1,9 @@
 import { defaultUser } from "../../../engine/state/users/users.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
-import { commandNamed } from "../../../protocol/commands/table.ts";
 import { ReplyError } from "../../../protocol/reply.ts";
 import type { ClientContext } from "../../context.ts";
 import { changeUser } from "../acl.ts";
-import { writerFor } from "../write-for-client.ts";
 import { scriptTimeNames } from "./scripts.ts";
-
-const setTime = commandNamed("kvorum|scripttime")!;
 
 /**
  * Writes those parameters of a valid CONFIG SET to the log that are cluster state: the time limit of scripts, and `requirepass`
@@ -43,7 +39,7 @@ export function setThroughLog(
 }
 
 async function setScriptTime(client: ClientContext, ms: Buffer): Promise<void> {
-  const reply = await writerFor(client)(setTime, [ms]);
+  const reply = await client.server.admission.callerFor(client)(["kvorum", "scripttime", ms]);
   if (reply instanceof ReplyError) throw new Error(reply.message);
 }
 

@@ -1,6 +1,6 @@
 import type { Arguments } from "../../../protocol/arguments.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
-import { wrongSubcommand } from "../../connection/dispatch.ts";
+import { wrongSubcommand } from "../../connection/request-errors.ts";
 import type { ClientContext, LocalHandler } from "../../context.ts";
 import type { SlowLogEntry } from "../../stats/slowlog.ts";
 import { integerAt } from "../reading.ts";

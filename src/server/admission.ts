@@ -1,0 +1,241 @@
+import { overMaxmemory } from "../engine/scripts/script-client.ts";
+import { Arguments } from "../protocol/arguments.ts";
+import { mayBeNumbered } from "../protocol/commands/families/session.ts";
+import type { Command } from "../protocol/commands/row.ts";
+import { committing, findCommand } from "../protocol/commands/table.ts";
+import type { Reply } from "../protocol/reply.ts";
+import { type CallArgument, type CallTarget, call } from "../replica/caller.ts";
+import { FULL } from "../replica/contract.ts";
+import type { ClientState, Transaction } from "./connection/client-state.ts";
+import { refusalOfSession } from "./connection/own-sessions.ts";
+import { redirection } from "./connection/redirect.ts";
+import { malformedRequest, subcommandOf } from "./connection/request-errors.ts";
+import { oversizedRequest } from "./connection/request-limits.ts";
+import type { ClientContext, ServerContext } from "./context.ts";
+import { growsWithRequest, type MemoryLimit } from "./memory/limit.ts";
+import { isSeenByOthers, type Waiter } from "./pause.ts";
+
+/** The command may be executed now. */
+export const ADMIT = 0;
+/** The command has to wait. Ask again when `drain` of the waiter is called. */
+export const HOLD = 1;
+/** A string refuses the command, and is the error for the client. */
+export type Decision = typeof ADMIT | typeof HOLD | string;
+
+/**
+ * Decides whether a client's command is executed, held or refused, for every port. The rules apply in the order of Redis'
+ * processCommand, so that clients get the same error for the same fault:
+ *
+ *     rule                                 result    RESP, text, HTTP   etcd   Sentinel
+ *     eviction is behind                   hold      x                  x
+ *     not authenticated                    refuse    x                  (1)    x
+ *     ACL                                  refuse    x                  (1)
+ *     loading, read-only, disk full        refuse    x                  x
+ *     MOVED, request too large             refuse    x
+ *     over maxmemory                       refuse    x                  x
+ *     not allowed while subscribed         refuse    x                         x
+ *     CLIENT PAUSE                         hold      x                  x
+ *
+ * (1) An etcd call carries its own token and names its keys in Protocol Buffers. etcd/services checks both when the call starts,
+ * against the same users.
+ */
+export class Admission {
+  readonly #server: ServerContext;
+  readonly #memoryLimit: MemoryLimit;
+
+  constructor(server: ServerContext, memoryLimit: MemoryLimit) {
+    this.#server = server;
+    this.#memoryLimit = memoryLimit;
+  }
+
+  /** Applies all rules to a well-formed command. Without `client`, as for etcd, only the rules about the node's state apply. */
+  decide(waiter: Waiter, command: Command, args: Arguments, client?: ClientContext): Decision {
+    const { evictor } = this.#server;
+    const transaction = client?.state.transaction;
+    if (evictor.isBehind && mayTakeMemory(command, transaction)) {
+      evictor.hold(waiter);
+      return HOLD;
+    }
+    const refusal = this.#refusalOf(command, args, client);
+    if (refusal !== "") return refusal;
+    return this.#isPaused(waiter, command, args, transaction) ? HOLD : ADMIT;
+  }
+
+  /**
+   * Applies the rules of the Sentinel port, and returns the error or "". Its commands read no data, and clients need them to find
+   * the leader during a pause, so they need no permissions and are never held.
+   */
+  refusalAtSentinel(client: ClientContext, command: Command): string {
+    return this.#unauthenticated(client, command) || refusalOfSubscriber(client, command);
+  }
+
+  /** The error for a local command that is about to write `command` for its client, as LOCK ACQUIRE does; "" if it may. */
+  refusalOfWrite(client: ClientContext, command: Command, args: Arguments): string {
+    return this.#server.access.refusalOf(client, command, args) || this.#refusalOf(command, args, undefined);
+  }
+
+  /**
+   * Returns a function that executes the steps of a local command that is already admitted. The steps use the database and quorums
+   * that the client has now, and continue after it disconnects. A pause holds them and an unavailable node refuses them. The memory
+   * limit does not apply again: it would keep a client that is already queued for a lock from acquiring it.
+   */
+  callerFor({ request, state: { db } }: ClientContext): (args: readonly CallArgument[]) => Promise<Reply> {
+    const { replica } = this.#server;
+    const options = { ...request, db };
+    const target: CallTarget = {
+      get trouble() {
+        return replica.trouble;
+      },
+      submit: (step) =>
+        this.#isPaused(step.origin, step.command, step.args, undefined) ? FULL : replica.submit(step),
+    };
+    return (args) => call(target, args, options);
+  }
+
+  /**
+   * Whether the state of the client and of the node lets every plain command pass. `decide` then admits each short, well-formed one
+   * that ACL and `hasMemoryFor` allow, so dispatch need not call it. A new rule in `decide` needs its condition here.
+   */
+  allowsFastPath(state: ClientState): boolean {
+    const { pause, replica, settings } = this.#server;
+    return (
+      state.isAuthenticated &&
+      state.transaction === undefined &&
+      state.subscriptions === undefined &&
+      !pause.isOn &&
+      replica.trouble === undefined &&
+      (settings.redirect !== "moved" || replica.leads)
+    );
+  }
+
+  /** Whether a command that may allocate memory is neither held for eviction nor refused for maxmemory. */
+  hasMemoryFor(command: Command, args: Arguments): boolean {
+    return !this.#server.evictor.isBehind && !this.isOverMemory(command, args);
+  }
+
+  /** Whether memory is over maxmemory, so that a command that may allocate more is refused. A cache evicts for it instead. */
+  isOverMemory(command: Command, args: Arguments): boolean {
+    const { replica, evictor, settings } = this.#server;
+    const { maxmemoryBytes } = settings;
+    if (replica.store.isFull) return true;
+    if (maxmemoryBytes === 0) return false;
+    if (evictor.isOn) return !evictor.admits(args.to - args.from, growsWithRequest(command));
+    if (evictor.awaitsLeader) return false;
+    return this.#memoryLimit.isPassed(maxmemoryBytes, command, args);
+  }
+
+  #refusalOf(command: Command, args: Arguments, client: ClientContext | undefined): string {
+    if (client === undefined)
+      return this.#unavailable(command) || this.#outOfMemory(command, args, undefined);
+    const refusal =
+      this.#unauthenticated(client, command) ||
+      this.#server.access.refusalOf(client, command, args) ||
+      refusalOfSession(client, command, args) ||
+      this.#unavailable(command) ||
+      this.#awaitsUsers(client, command);
+    if (refusal !== "") return refusal;
+    if (command.carriesAt !== undefined) return this.#refusalOfCarried(client, args, command.carriesAt);
+    const { transaction } = client.state;
+    return (
+      redirection(client, command, args) ||
+      oversizedRequest(command, args, transaction !== undefined) ||
+      this.#outOfMemory(command, args, transaction) ||
+      refusalOfSubscriber(client, command)
+    );
+  }
+
+  /** Checks the command after SESSION ID like any other. A refused command does not use up its sequence number. */
+  #refusalOfCarried(client: ClientContext, args: Arguments, at: number): string {
+    carried.takeRest(args, at);
+    const top = findCommand(carried);
+    const command = subcommandOf(top, carried);
+    const refusal =
+      command === undefined || mayBeNumbered(command)
+        ? malformedRequest(top, command, carried) || this.#refusalOf(command!, carried, client)
+        : `ERR '${command.fullName}' is no write of keys: only those can be numbered`;
+    carried.clear();
+    if (refusal !== "" || command !== committing) return refusal;
+    return client.state.transaction?.hasLocalCommands ? notOfKeys : "";
+  }
+
+  #unauthenticated({ state }: ClientContext, { flags }: Command): string {
+    return this.#server.mustAuthenticate(state) && !flags.includes("no_auth") ? noAuth : "";
+  }
+
+  /** The error while the node is loading, read-only or out of disk space; "" if this command works regardless. */
+  #unavailable(command: Command): string {
+    const { trouble } = this.#server.replica;
+    if (trouble === undefined) return "";
+    if (trouble.everything !== undefined && !command.flags.includes("loading")) return trouble.everything;
+    if (!command.isWrite) return "";
+    return trouble.everyWrite ?? (command.denyOom ? trouble.growth : undefined) ?? "";
+  }
+
+  /** While the users are loading, a remote client may turn out to need a password, so it may not run admin commands yet. */
+  #awaitsUsers({ state }: ClientContext, { flags }: Command): string {
+    const { replica, access } = this.#server;
+    const error = replica.trouble?.everything;
+    return error !== undefined && flags.includes("admin") && access.isUnproven(state) ? error : "";
+  }
+
+  #outOfMemory(command: Command, args: Arguments, transaction: Transaction | undefined): string {
+    const mayGrow = transaction === undefined ? command.denyOom : !mayAlwaysEnd(transaction, command);
+    return mayGrow && this.isOverMemory(command, args) ? overMaxmemory : "";
+  }
+
+  /** Whether CLIENT PAUSE holds the command. If so, `waiter` is notified when the pause ends. */
+  #isPaused(
+    waiter: Waiter,
+    command: Command,
+    args: Arguments,
+    transaction: Transaction | undefined,
+  ): boolean {
+    const { pause, replica } = this.#server;
+    if (!pause.isOn || ignoresPause(command, args)) return false;
+    const endsWrites = transaction?.mayWrite === true && !isQueued(command);
+    return pause.holds(waiter, endsWrites || isSeenByOthers(replica.store, command, args));
+  }
+}
+
+/** Whether the command, or the one that SESSION ID carries, passes a pause. */
+function ignoresPause(command: Command, args: Arguments): boolean {
+  const at = command.carriesAt;
+  if (at === undefined) return command.ignoresPause === true;
+  const { children } = findCommand(args, at)!;
+  return children.some((child) => child.ignoresPause === true && args.is(at + 1, child.name));
+}
+
+/** Whether a command may allocate memory, or executes others that may. */
+function mayTakeMemory(command: Command, transaction: Transaction | undefined): boolean {
+  if (command === committing) return transaction?.mayWrite === true;
+  return command.denyOom || command.carriesAt !== undefined || isScript(command);
+}
+
+export function isScript({ group, becomesItem }: Command): boolean {
+  return group === "scripting" && becomesItem;
+}
+
+/** Whether MULTI queues the command instead of executing it at once. */
+export function isQueued({ insideMulti }: Command): boolean {
+  return insideMulti === undefined || insideMulti === "select" || insideMulti === "branch";
+}
+
+/**
+ * Whether a command is allowed inside MULTI while memory is over maxmemory. Queued commands take memory too, so they are
+ * refused, as in Redis. Commands that give the transaction up are allowed, and so is EXEC if every queued command would be
+ * allowed alone.
+ */
+function mayAlwaysEnd(transaction: Transaction, { insideMulti }: Command): boolean {
+  return insideMulti === "commit" ? !transaction.denyOom : insideMulti === "end";
+}
+
+/** In RESP2 a client cannot distinguish messages from replies, so while it is subscribed it may send only a few commands. */
+function refusalOfSubscriber({ out, state }: ClientContext, { fullName, whileSubscribed }: Command): string {
+  if (!state.isSubscribed || out.protocol === 3 || whileSubscribed) return "";
+  return `ERR Can't execute '${fullName}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context`;
+}
+
+/** The arguments of the command that SESSION ID carries, reused for each check. */
+const carried = new Arguments();
+export const noAuth = "NOAUTH Authentication required.";
+const notOfKeys = "ERR a transaction can be numbered only if all its commands read or write keys";

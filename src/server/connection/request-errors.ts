@@ -1,0 +1,52 @@
+import type { Arguments } from "../../protocol/arguments.ts";
+import type { Command } from "../../protocol/commands/row.ts";
+import { arityFits, findSubcommand } from "../../protocol/commands/table.ts";
+
+/** The subcommand that the client named, or the command itself if it has none. Undefined for an unknown subcommand. */
+export function subcommandOf(top: Command | undefined, args: Arguments): Command | undefined {
+  return top !== undefined && top.children.length > 0 && args.count > 1 ? findSubcommand(top, args) : top;
+}
+
+/** The error for an unknown command or subcommand, or for a wrong number of arguments; "" if the request is well formed. */
+export function malformedRequest(
+  top: Command | undefined,
+  command: Command | undefined,
+  args: Arguments,
+): string {
+  if (top === undefined) return unknownCommand(args);
+  if (command === undefined || command.isOfMembers) return unknownSubcommand(top, args);
+  if (arityFits(command, args.count)) return "";
+  return command.parsesWords && command !== top
+    ? wrongSubcommand(top.name, args)
+    : wrongArity(command.fullName);
+}
+
+/** Whether the request is a line of HTTP. That may be a cross-protocol attack through a browser, so it gets no reply. */
+export function isHttpRequest(args: Arguments): boolean {
+  return args.is(0, "post") || args.is(0, "host:");
+}
+
+export function wrongArity(fullName: string): string {
+  return `ERR wrong number of arguments for '${fullName}' command`;
+}
+
+/** The error of Redis 7 for an unknown command, with at most 128 bytes of the name and of the arguments. */
+function unknownCommand(args: Arguments): string {
+  let shown = "";
+  for (let i = 1; i < args.count && shown.length < 128; i++) {
+    shown += `'${args.quoted(i).slice(0, 128 - shown.length)}' `;
+  }
+  return `ERR unknown command '${args.quoted(0).slice(0, 128)}', with args beginning with: ${shown}`;
+}
+
+export function unknownSubcommand(parent: Command, args: Arguments): string {
+  if (parent.parsesWords) return wrongSubcommand(parent.name, args);
+  const name = parent.name.toUpperCase();
+  return `ERR unknown subcommand '${args.quoted(1).slice(0, 128)}'. Try ${name} HELP.`;
+}
+
+/** The error of Redis for a subcommand with a wrong name or a wrong number of arguments. */
+export function wrongSubcommand(parent: string, args: Arguments): string {
+  const name = parent.toUpperCase();
+  return `ERR unknown subcommand or wrong number of arguments for '${args.quoted(1).slice(0, 128)}'. Try ${name} HELP.`;
+}

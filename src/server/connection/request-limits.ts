@@ -1,0 +1,63 @@
+import { limits } from "../../base/limits.ts";
+import { requestWork } from "../../engine/executor/work.ts";
+import type { Arguments } from "../../protocol/arguments.ts";
+import { keyPositions, keySpecsOf } from "../../protocol/commands/keys.ts";
+import type { Command } from "../../protocol/commands/row.ts";
+
+/** Whether a request is too short to exceed any limit of `oversizedRequest`. */
+export function isShort(args: Arguments): boolean {
+  return args.to - args.from <= limits.keyBytesMax && args.count <= limits.quickArgumentsMax;
+}
+
+/** The error for a request with too many or too long arguments; "" if it is within all limits. */
+export function oversizedRequest(command: Command, args: Arguments, isInTransaction: boolean): string {
+  if (args.count > limits.quickArgumentsMax && requestWork(command, args) > limits.commandWorkMax)
+    return tooMany(command, args);
+  if (command.isWrite && hasLongKey(command, args)) return keyTooLong;
+  return args.to - args.from > limits.elementBytesMax ? refusalOfLong(command, args, isInTransaction) : "";
+}
+
+/** The error for a command with too many arguments: commands are atomic, so all other clients would wait for this one. */
+function tooMany({ fullName }: Command, { count }: Arguments): string {
+  const ms = limits.commandWorkMax / 1e6;
+  return `TOO_LARGE '${fullName}' with ${count} arguments would take longer than ${ms} ms: split it`;
+}
+
+/** Only a string or a payload may be longer than limits.elementBytesMax, and only outside of a transaction, where it comes in parts. */
+function refusalOfLong({ name, group, isWrite }: Command, args: Arguments, isInTransaction: boolean): string {
+  let longest = 0;
+  for (let i = 1; i < args.count; i++) longest = Math.max(longest, args.lengthOf(i));
+  const { elementBytesMax, itemBytesMax } = limits;
+  if (longest > elementBytesMax && isInTransaction)
+    return `TOO_LARGE an argument in a transaction may have ${elementBytesMax} bytes, this one has ${longest}`;
+  const mayBeLong = isWrite ? groupsOfLong.includes(group) || name === "xrestore" : group === "connection";
+  if (longest > elementBytesMax && !mayBeLong) {
+    const what = group === "pubsub" ? "a message" : "an element";
+    return `TOO_LARGE ${what} may have ${elementBytesMax} bytes, this one has ${longest}`;
+  }
+  const others = args.to - args.from - longest;
+  return others > itemBytesMax
+    ? `TOO_LARGE a command may have ${itemBytesMax} bytes beside its longest argument`
+    : "";
+}
+
+/** Commands of strings; RESTORE is generic. */
+const groupsOfLong: readonly string[] = ["string", "bitmap", "generic"];
+
+const keyTooLong = `TOO_LARGE a key may have ${limits.keyBytesMax} bytes`;
+
+/** Whether a key that the command may create exceeds limits.keyBytesMax. */
+export function hasLongKey(command: Command, args: Arguments): boolean {
+  // The destination of SORT has no fixed position.
+  if (command.unknownKeys !== undefined)
+    return keySpecsOf(command).some((spec) =>
+      keyPositions(spec, args, 0)?.some((at) => args.lengthOf(at) > limits.keyBytesMax),
+    );
+  if (command.firstKey > 0) {
+    const last = command.lastKey < 0 ? args.count + command.lastKey : command.lastKey;
+    for (let i = command.firstKey; i <= last; i += command.keyStep) {
+      if (args.lengthOf(i) > limits.keyBytesMax) return true;
+    }
+  }
+  return false;
+}

@@ -1,0 +1,85 @@
+import type { KeyChange } from "../engine/state/history/change-reader.ts";
+import type { KeyRange, WatchEnd, Watches } from "./contract.ts";
+
+/** A lock attempt that has to be repeated when one of `keys` leaves the queue after `revision`. */
+export class Blocked {
+  readonly keys: readonly Buffer[];
+  readonly revision: number;
+
+  constructor(keys: readonly Buffer[], revision: number) {
+    this.keys = keys;
+    this.revision = revision;
+  }
+}
+
+/** Why a wait ended early: its signal was aborted, or this member cannot watch the keys. */
+export type Interruption = { readonly reason: "aborted" } | Exclude<WatchEnd, { reason: "compacted" }>;
+
+export interface LockQueue<Result> {
+  readonly db: number;
+  /** Reads the client's position in the queue, and returns the final result or the keys to wait for. */
+  attempt(): Promise<Result | Blocked>;
+  /** Whether a change removes its key from the queue. */
+  hasLeft(change: KeyChange): boolean;
+}
+
+/**
+ * The wait loop of LOCK ACQUIRE and of etcd's locks and elections. Each watch starts at the revision of the attempt, so no release
+ * is missed. A result takes precedence over an abort that occurred during its attempt.
+ */
+export async function waitForLock<Result>(
+  watches: Watches,
+  { db, attempt, hasLeft }: LockQueue<Result>,
+  signal: AbortSignal,
+): Promise<{ readonly reason: "done"; readonly result: Result } | Interruption> {
+  while (!signal.aborted) {
+    const result = await attempt();
+    if (!(result instanceof Blocked)) return { reason: "done", result };
+    const ranges = result.keys.map((key) => rangeOfKey(db, key));
+    const end = await nextChange(watches, ranges, result.revision + 1, hasLeft, signal);
+    if (end.reason !== "changed" && end.reason !== "compacted") return end;
+  }
+  return aborted;
+}
+
+type Outcome = { readonly reason: "changed"; readonly change: KeyChange } | WatchEnd | Interruption;
+
+/** Resolves with the first wanted change in any of the ranges from `fromRevision` on, or with the reason why the wait ended. */
+export async function nextChange(
+  watches: Watches,
+  ranges: readonly KeyRange[],
+  fromRevision: number,
+  isWanted: (change: KeyChange) => boolean,
+  signal: AbortSignal,
+): Promise<Outcome> {
+  if (signal.aborted) return aborted;
+  let settle!: (outcome: Outcome) => void;
+  const outcome = new Promise<Outcome>((resolve) => {
+    settle = resolve;
+  });
+  const abort = (): void => settle(aborted);
+  signal.addEventListener("abort", abort);
+  const open = ranges.map((range) =>
+    watches.watch(range, fromRevision, {
+      begun() {},
+      changed({ changes }) {
+        const change = changes.find(isWanted);
+        if (change !== undefined) settle({ reason: "changed", change });
+        return true;
+      },
+      ended: settle,
+    }),
+  );
+  try {
+    return await outcome;
+  } finally {
+    signal.removeEventListener("abort", abort);
+    for (const watch of open) watch.close();
+  }
+}
+
+export function rangeOfKey(db: number, key: Buffer): KeyRange {
+  return { db, from: key, to: Buffer.concat([key, Buffer.alloc(1)]) };
+}
+
+const aborted = { reason: "aborted" } as const;
