@@ -1,4 +1,4 @@
-# Rules for Prometheus. What to do then: docs/operations/monitoring.md, "Monitor it".
+# Prometheus alert rules. docs/operations/monitoring.md, "Alerts", says what to do for each.
 groups:
   - name: kvorum
     rules:

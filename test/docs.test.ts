@@ -22,7 +22,7 @@ test("docs/internals/testing.md names each fault of the simulator and of real cl
 
 test("each name in the table of faults is one of the simulator, of real clusters, or of a test file", () => {
   const page = readFileSync(join(root, "docs/internals/testing.md"), "utf8");
-  const table = page.split("\n## ").find((section) => section.startsWith("Which faults"))!;
+  const table = page.split("\n## ").find((section) => section.startsWith("Fault coverage"))!;
   const files = ["src", "test"].flatMap((folder) =>
     readdirSync(join(root, folder), { recursive: true, encoding: "utf8" }).map((path) => join(folder, path)),
   );
@@ -30,7 +30,7 @@ test("each name in the table of faults is one of the simulator, of real clusters
   const known = [...stormFaults, ...Object.keys(strikes)];
   const names = table
     .split("\n")
-    .filter((line) => line.startsWith("| ") && !line.startsWith("| fault"))
+    .filter((line) => line.startsWith("| ") && !line.startsWith("| Fault"))
     .flatMap((line) => [...line.matchAll(/`(.*?)`/g)].map((match) => match[1]!));
   assert.ok(names.length > 50);
   assert.deepEqual(

@@ -12,6 +12,7 @@ import { type OpenPair, openPair } from "./pair.ts";
 
 const root = join(import.meta.dirname, "../../..");
 const document = readFileSync(join(root, "docs/reference/compatibility.md"), "utf8");
+const limitsPage = readFileSync(join(root, "docs/reference/limits.md"), "utf8");
 const readme = readFileSync(join(root, "test/differential/README.md"), "utf8");
 
 describe("what differs on purpose does so", redis, () => {
@@ -32,7 +33,7 @@ describe("what differs on purpose does so", redis, () => {
     const { elements } = await pair.reference.ask(0, step("COMMAND", "LIST"));
     const names = elements.map(({ bytes }) => bytes!.toString());
     const missing = names.filter((name) => commandNamed(name) === undefined && isOfKnownFamily(name));
-    assert.deepEqual(namesIn(section("Not there")), missing.map((name) => name.toUpperCase()).sort());
+    assert.deepEqual(namesIn(section("Unsupported commands")), missing.map((name) => name.toUpperCase()).sort());
   });
 });
 
@@ -45,14 +46,14 @@ for (const { title, file, test: name } of differencesElsewhere) {
 
 test("the document has a row for each difference, and no other", () => {
   const titles = [...knownDifferences, ...differencesElsewhere].map(({ title }) => title);
-  const rows = [...rowsOf(section("Differences: limits")), ...rowsOf(section("Differences: behaviour"))];
+  const rows = [...rowsOf(section("Redis commands", limitsPage)), ...rowsOf(section("Differences"))];
   assert.deepEqual(rows.sort(), titles.sort());
 });
 
 test("the document names everything in which the random conversations look away", () => {
-  const compared = rowsOf(section("Replies that are compared by their sense", readme));
+  const compared = rowsOf(section("Replies that are compared loosely", readme));
   assert.deepEqual(compared.sort(), [...new Set(masks.map(({ title }) => title))].sort());
-  const omitted = rowsOf(section("Commands that the random conversations leave out", readme));
+  const omitted = rowsOf(section("Commands that are not generated", readme));
   assert.deepEqual(omitted.sort(), omissions.map(({ title }) => title).sort());
 });
 
@@ -72,7 +73,7 @@ function section(head: string, page = document): string {
 function rowsOf(text: string): string[] {
   return [...text.matchAll(/^\| (.+?) \|/gm)]
     .map((match) => match[1]!)
-    .filter((cell) => cell !== "what" && cell !== "---");
+    .filter((cell) => cell !== "Case" && cell !== "---");
 }
 
 /** Names of commands in the list's items, behind their colons. */

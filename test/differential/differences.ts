@@ -3,7 +3,7 @@ import { mergedPerLookup } from "../../src/engine/commands/set/merged-sets.ts";
 import { type Conversation, pipeline, type Step, step } from "./conversation.ts";
 import { readScript } from "./script.ts";
 
-/** Something in which kvorum differs from Redis 7.0 on purpose. docs/reference/compatibility.md has a row for each. */
+/** Something in which kvorum differs from Redis 7.0 on purpose. compatibility.md or limits.md in docs/reference has a row for each. */
 export interface KnownDifference {
   /** First column of its row. */
   readonly title: string;
@@ -105,7 +105,7 @@ export const knownDifferences: readonly KnownDifference[] = [
     kvorum: `-TOO_LARGE SRANDMEMBER draws ${limits.drawsMax} members at a time, use several calls`,
   },
   {
-    title: `\`SINTERSTORE\`, \`ZUNIONSTORE\` and their like that look at more than ${count(limits.setMembersMax)} members`,
+    title: `\`SINTERSTORE\`, \`ZUNIONSTORE\` and similar commands that read more than ${count(limits.setMembersMax)} members`,
     conversation: says(
       step("SADD", "s", ...words(1_000)),
       // Sets that are gone through side by side count less.
@@ -161,7 +161,7 @@ export const knownDifferences: readonly KnownDifference[] = [
     kvorum: "-ERR Protocol error: too big inline request",
   },
   {
-    title: "A deadline after 2^53 − 1 ms",
+    title: "An expiry time after 2^53 − 1 ms",
     conversation: readScript(`SET a 1 | PEXPIREAT a ${limits.deadlineMsMax + 1}`),
     redis: ":1",
     kvorum: "-ERR invalid expire time in 'pexpireat' command",
@@ -215,7 +215,7 @@ export const knownDifferences: readonly KnownDifference[] = [
     kvorum: "*2",
   },
   {
-    title: "Fields that expire (`HEXPIRE`, `HSETEX` and their like), `HSCAN` with `NOVALUES`",
+    title: "Hash field TTLs (`HEXPIRE`, `HSETEX` and related commands), `HSCAN` with `NOVALUES`",
     conversation: readScript("HSET h a 1 | HSCAN h 0 NOVALUES"),
     redis: "-ERR syntax error",
     kvorum: "*2",
@@ -233,7 +233,7 @@ export const knownDifferences: readonly KnownDifference[] = [
     kvorum: "*2",
   },
   {
-    title: "A watched key that comes and goes again before EXEC",
+    title: "A watched key that is created and deleted before `EXEC`",
     conversation: readScript("WATCH a | @1 SET a 1 ; DEL a | MULTI ; PING ; EXEC"),
     redis: "*-1",
     kvorum: "*1",
@@ -245,13 +245,13 @@ export const knownDifferences: readonly KnownDifference[] = [
     kvorum: "*1",
   },
   {
-    title: "SET with a deadline that has passed",
+    title: "`SET` with an expiry time in the past",
     conversation: readScript("SET a 1 EXAT 1 ; MEMORY USAGE a"),
     redis: ":48",
     kvorum: "$-1",
   },
   {
-    title: "`OBJECT ENCODING` of a whole number that INCRBYFLOAT has left",
+    title: "`OBJECT ENCODING` of an integer result of `INCRBYFLOAT`",
     conversation: readScript("SET a 1.5 | INCRBYFLOAT a 0.5 | OBJECT ENCODING a"),
     redis: "$6",
     kvorum: "$3",
@@ -276,7 +276,7 @@ export const knownDifferences: readonly KnownDifference[] = [
       "-ERR CONFIG SET failed (possibly related to argument 'save') - only an empty value is possible here: there is no disk",
   },
   {
-    title: "A wrong `DEBUG` inside MULTI",
+    title: "An invalid `DEBUG` inside `MULTI`",
     conversation: readScript("MULTI ; DEBUG NONSENSE"),
     redis: "+QUEUED",
     kvorum: "-ERR unknown subcommand or wrong number of arguments for 'NONSENSE'. Try DEBUG HELP.",
@@ -329,7 +329,7 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
     test: "values that are too large, or of an unknown type, are refused by name",
   },
   {
-    title: "`CLUSTER` of a node that others have joined",
+    title: "`CLUSTER` on a member of a cluster",
     file: "test/cluster/discovery.slow.test.ts",
     test: "CLUSTER NODES, SHARDS and INFO tell of one shard, and so do INFO and HELLO",
   },
@@ -339,7 +339,7 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
     test: "in a cluster there are databases, and keys of several slots go together",
   },
   {
-    title: "A command of keys at a node that follows",
+    title: "A key command on a follower",
     file: "test/cluster/redirect.slow.test.ts",
     test: "by default every node takes every command",
   },
@@ -354,27 +354,27 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
     test: "a connection says how many voters its writes and reads take, as far as that makes sense",
   },
   {
-    title: `A command that waits (\`BLPOP\`) over ${count(limits.waiterBytesMax)} bytes`,
+    title: `A blocking command (\`BLPOP\`) over ${count(limits.waiterBytesMax)} bytes`,
     file: "src/engine/state/waiters/waiting.test.ts",
     test: "there are bounds for what waits",
   },
   {
-    title: `More than ${count(limits.waitersMax)} commands that wait, at all nodes together`,
+    title: `More than ${count(limits.waitersMax)} blocked commands in the cluster`,
     file: "src/engine/state/waiters/waiting.test.ts",
     test: "there are bounds for what waits",
   },
   {
-    title: "A command that waits (`BLPOP`) at a node that follows",
+    title: "A blocking command (`BLPOP`) on a follower",
     file: "test/replica/waiting.test.ts",
     test: "clients of all members get elements in the order in which they began to wait",
   },
   {
-    title: "A node that is cut off from the others while a command waits",
+    title: "A node that is partitioned while a command blocks",
     file: "test/replica/waiting.test.ts",
     test: "a member that is cut off for long answers that the outcome is unknown",
   },
   {
-    title: "`WAIT` and `WAITAOF` at a node that follows",
+    title: "`WAIT` and `WAITAOF` on a follower",
     file: "test/cluster/replication.slow.test.ts",
     test: "WAIT counts the other members that hold a write, at any node, and gives up in time",
   },
@@ -394,7 +394,7 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
     test: "KVORUM refuses what it cannot understand",
   },
   {
-    title: "A connection that begins with lines, and waits for their answers",
+    title: "A connection that begins with plain lines and waits for replies",
     file: "test/server/opening.slow.test.ts",
     test: "the client waits for an answer",
   },
@@ -419,17 +419,17 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
     test: "a transaction over its limits is refused when it is queued",
   },
   {
-    title: "The moment of a deadline",
+    title: "The millisecond in which a key expires",
     file: "src/engine/storage/keys/keyspace.test.ts",
     test: "a key is gone from its deadline on, before it is removed",
   },
   {
-    title: `\`LRANGE\`, \`SMEMBERS\` and others that answer elements, of more than ${count(limits.listingBytesMax)} bytes (128 MiB)`,
+    title: `\`LRANGE\`, \`SMEMBERS\` and similar replies of more than ${count(limits.listingBytesMax)} bytes (128 MiB)`,
     file: "src/engine/commands/list/lists.test.ts",
     test: "elements that are too many for one reply stay where they are",
   },
   {
-    title: `\`HGETALL\`, \`HMGET\` and their like with more than ${count(limits.listingBytesMax)} bytes (128 MiB)`,
+    title: `\`HGETALL\`, \`HMGET\` and similar commands with more than ${count(limits.listingBytesMax)} bytes (128 MiB)`,
     file: "src/engine/commands/hash/listing.test.ts",
     test: "a listing that would be too long is refused, and HSCAN goes through the hash",
   },
@@ -459,7 +459,7 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
     test: "COUNT is cut to the limit",
   },
   {
-    title: "A pattern with many stars on long keys",
+    title: "A pattern with many wildcards on long keys",
     file: "src/engine/commands/keys/scan.test.ts",
     test: "a pattern that costs too much on one key is refused",
   },
@@ -469,17 +469,17 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
     test: "from its deadline on a field is absent for every reader, and for every writer",
   },
   {
-    title: "`SAVE`, `BGSAVE` of a node in memory",
+    title: "`SAVE`, `BGSAVE` on an in-memory node",
     file: "src/server/commands/node.test.ts",
     test: "SAVE and BGSAVE tell that a node in memory has no disk",
   },
   {
-    title: "Keys whose time ends during `CLIENT PAUSE`",
+    title: "Keys that expire during `CLIENT PAUSE`",
     file: "src/server/pause.test.ts",
     test: "keys are removed at their deadline during a pause",
   },
   {
-    title: "`SLOWLOG` for a command that waits",
+    title: "`SLOWLOG` for a blocking command",
     file: "test/server/waiting.test.ts",
     test: "SLOWLOG has a command that waits from its beginning on",
   },
@@ -504,7 +504,7 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
     test: "who asked for NO-EVICT is spared as long as there are others",
   },
   {
-    title: "A client that waits in WAIT and will send no more",
+    title: "A client that half-closes its connection during `WAIT`",
     file: "src/server/commands/wait.test.ts",
     test: "a client that waits may send more, which is kept up to a bound, and leave without being heard",
   },
@@ -514,7 +514,7 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
     test: "DEBUG is for nobody unless the node is started so, but for DEBUG SLEEP",
   },
   {
-    title: "`OBJECT ENCODING` of a collection, where `hash-max-listpack-entries` and its like were changed",
+    title: "`OBJECT ENCODING` of a collection after a change to `hash-max-listpack-entries` or a similar setting",
     file: "src/engine/commands/keys/introspect.test.ts",
     test: "OBJECT ENCODING goes by the limits of this node, and in a transaction by those that all members share",
   },
@@ -534,7 +534,7 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
     test: "a message over the limit, and more subscriptions than there may be, are refused",
   },
   {
-    title: "`PUBLISH` and `PUBSUB` at a member of a cluster",
+    title: "`PUBLISH` and `PUBSUB` on a member of a cluster",
     file: "test/pubsub/cluster.slow.test.ts",
     test: "messages reach the subscribers of all members, and go on when the leader is killed",
   },

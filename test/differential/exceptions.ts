@@ -134,7 +134,7 @@ export const masks: readonly Mask[] = [
 
 /** Commands that are not sent. */
 export const omissions: readonly Omission[] = [
-  { title: "Deadlines near the present", omits: ({ args }) => leavesToTheClock(args) },
+  { title: "Expiry times near the present", omits: ({ args }) => leavesToTheClock(args) },
   {
     title: "`CLIENT REPLY` inside MULTI",
     omits: ({ args }, { isInTransaction }) => isInTransaction && nameOf(args) === "client|reply",
@@ -147,7 +147,7 @@ export const omissions: readonly Omission[] = [
       args.some((word) => lower(word) === "nobody"),
   },
   {
-    title: "`DEBUG` inside MULTI and behind `COMMAND GETKEYS`",
+    title: "`DEBUG` inside MULTI or as an argument of `COMMAND GETKEYS`",
     omits: ({ args }, { isInTransaction }) =>
       lower(args[0]) === "debug"
         ? isInTransaction
@@ -175,7 +175,7 @@ export const omissions: readonly Omission[] = [
     omits: ({ args }) => nameOf(args) === "xadd" && args.slice(2).some((word) => word.toString() === "*"),
   },
   {
-    title: "`XREAD` behind the id `+`",
+    title: "`XREAD` with the id `+`",
     omits: ({ args }) => nameOf(args) === "xread" && args.some((word) => word.toString() === "+"),
   },
   {
