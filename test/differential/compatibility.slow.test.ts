@@ -33,7 +33,10 @@ describe("what differs on purpose does so", redis, () => {
     const { elements } = await pair.reference.ask(0, step("COMMAND", "LIST"));
     const names = elements.map(({ bytes }) => bytes!.toString());
     const missing = names.filter((name) => commandNamed(name) === undefined && isOfKnownFamily(name));
-    assert.deepEqual(namesIn(section("Unsupported commands")), missing.map((name) => name.toUpperCase()).sort());
+    assert.deepEqual(
+      namesIn(section("Unsupported commands")),
+      missing.map((name) => name.toUpperCase()).sort(),
+    );
   });
 });
 

@@ -514,7 +514,8 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
     test: "DEBUG is for nobody unless the node is started so, but for DEBUG SLEEP",
   },
   {
-    title: "`OBJECT ENCODING` of a collection after a change to `hash-max-listpack-entries` or a similar setting",
+    title:
+      "`OBJECT ENCODING` of a collection after a change to `hash-max-listpack-entries` or a similar setting",
     file: "src/engine/commands/keys/introspect.test.ts",
     test: "OBJECT ENCODING goes by the limits of this node, and in a transaction by those that all members share",
   },
