@@ -5,7 +5,10 @@ export interface Address {
   readonly port: number;
 }
 
-/** The first port that systems give to outgoing connections: Linux uses 32768 to 60999, macOS and Windows 49152 and up. */
+/**
+ * Start of the ephemeral port range used for outgoing connections: 32768 to 60999 on Linux, 49152 and up on
+ * macOS and Windows.
+ */
 export const outgoingPortsFrom = 32_768;
 
 const pattern = /^(?:\[([0-9a-f:.]+(?:%[\w.-]+)?)\]|([a-z0-9._-]+)):(\d{1,5})$/i;
@@ -23,18 +26,24 @@ export function formatAddress({ host, port }: Address): string {
   return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
-/** HOST:PORT of one end of a socket. A socket for both IPv4 and IPv6 reports 127.0.0.1 as ::ffff:127.0.0.1; this undoes it. */
+/**
+ * Formats one end of a socket as HOST:PORT. Strips the prefix from IPv4-mapped addresses (::ffff:127.0.0.1)
+ * that dual-stack sockets report.
+ */
 export function formatSocketEnd(host: string | undefined, port: number | undefined): string {
   if (host === undefined) return "?:0";
   return formatAddress({ host: host.replace(/^::ffff:(?=\d+\.)/i, ""), port: port ?? 0 });
 }
 
-/** Whether a host stands for all addresses of a machine: 0.0.0.0, ::, and their other spellings. Others cannot connect to it. */
+/**
+ * Whether the host is a wildcard address: 0.0.0.0, :: or another spelling of them. Such an address cannot be
+ * advertised to others.
+ */
 export function isEverywhere(host: string): boolean {
   return /^(?:(?:::ffff:)?0+(?:\.0+){0,3}|[0:]*::[0:]*|0+(?::0+){7})$/i.test(host);
 }
 
-/** Whether only programs on this machine can reach the host. No name but localhost is trusted to mean that. */
+/** Whether the host is a loopback address. The only host name accepted as loopback is localhost. */
 export function isLoopback(host: string): boolean {
   const name = host.toLowerCase();
   return name === "localhost" || name === "::1" || /^(?:::ffff:)?127(?:\.\d{1,3}){3}$/.test(name);

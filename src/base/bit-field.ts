@@ -1,11 +1,13 @@
 import { type Int64, joinInt64 } from "./int64.ts";
 
 /**
- * Whole numbers of 1 to 64 bits that begin at any bit of some bytes. Bit 0 is the highest of the first byte, and the highest
- * bit of a number comes first.
+ * Reads and writes integers of 1 to 64 bits at arbitrary bit offsets, as BITFIELD does. Bit 0 is the most
+ * significant bit of the first byte, and integers are stored most significant bit first.
  */
 
-/** Reads the number of `width` bits at bit `offset` after byte `start`. Bytes from `end` on count as 0. */
+/**
+ * Reads a `width`-bit integer at bit `offset`, counted from byte `start`. Bytes at or after `end` read as 0.
+ */
 export function readField(
   bytes: Uint8Array,
   start: number,
@@ -42,7 +44,7 @@ function withSign(value: number, width: number): number {
   return value >= 2 ** (width - 1) ? value - 2 ** width : value;
 }
 
-/** Reads up to 32 bits, which lie in at most five bytes: a double holds these exactly. */
+/** Reads up to 32 bits. They span at most five bytes, which a double holds exactly. */
 function readBits(bytes: Uint8Array, start: number, end: number, offset: number, width: number): number {
   const behind = offset + width;
   const to = start + Math.ceil(behind / 8);

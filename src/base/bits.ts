@@ -1,6 +1,6 @@
 /**
- * Bits of a value as Redis numbers them: bit 0 is the highest of the first byte. `words` is the memory of `bytes` as aligned
- * words of 32 bits, which go through a long value several times faster than bytes.
+ * Bitmap operations with Redis bit numbering: bit 0 is the most significant bit of the first byte. `words` is
+ * an aligned 32-bit view of the same memory as `bytes`, which is several times faster for long values.
  */
 
 /** Counts the bits that are 1 from bit `first` to bit `last` of the value that begins at byte `start`. */
@@ -31,7 +31,10 @@ function countInBytes(bytes: Uint8Array, words: Int32Array, from: number, to: nu
   return count;
 }
 
-/** Adds up the bits of three words in fields of 4 bits, then in fields of 8, before it joins the fields. */
+/**
+ * Population count of a word range. Sums three words at a time in 4-bit lanes, then in 8-bit lanes, and
+ * finally adds the lanes.
+ */
 function countInWords(words: Int32Array, from: number, to: number): number {
   let at = from;
   let count = 0;
@@ -50,13 +53,16 @@ function countInWord(word: number): number {
   return Math.imul((fours + (fours >>> 4)) & 0x0f0f0f0f, 0x01010101) >>> 24;
 }
 
-/** The number of bits in each 4 bits of a word. */
+/** Returns a word in which each nibble holds the number of set bits in that nibble of `word`. */
 function countInFours(word: number): number {
   const pairs = (word - ((word >>> 1) & 0x55555555)) | 0;
   return (pairs & 0x33333333) + ((pairs >>> 2) & 0x33333333);
 }
 
-/** Finds the first bit that is `bit`, from bit `first` to bit `last` of the value that begins at byte `start`; -1: none. */
+/**
+ * Finds the first bit equal to `bit` between bits `first` and `last` of the value at byte `start`. Returns -1
+ * if there is none.
+ */
 export function findBit(
   bytes: Uint8Array,
   words: Int32Array,
@@ -65,7 +71,7 @@ export function findBit(
   last: number,
   bit: number,
 ): number {
-  // With all bits turned over, looking for a 0 is looking for a 1.
+  // Invert all bits to turn the search for a 0 into a search for a 1.
   const turned = bit === 1 ? 0 : -1;
   const end = start + (last >>> 3) + 1;
   let at = start + (first >>> 3);
@@ -79,7 +85,10 @@ export function findBit(
   return place <= last ? place : -1;
 }
 
-/** The first byte from `from` on that is not `skipped`, given as a word of four such bytes; `to` if there is none. */
+/**
+ * Returns the offset of the first byte that differs from `skipped` (a byte repeated four times), or `to` if
+ * there is none.
+ */
 function skip(bytes: Uint8Array, words: Int32Array, from: number, to: number, skipped: number): number {
   const byte = skipped & 0xff;
   let at = from;
@@ -91,8 +100,9 @@ function skip(bytes: Uint8Array, words: Int32Array, from: number, to: number, sk
 }
 
 /**
- * Joins the first `length` bytes of `joined` with those of a value that begins at byte `start` of `value`. `differing` and
- * `common` are masks of all bits or none: whether a 1 and a 0, or two 1, give 1.
+ * Applies a bitwise operation in place to the first `length` bytes of `joined` and the bytes of `value`
+ * starting at `start`. Two masks, each all ones or all zeros, select the operation: `differing` is the result
+ * where the input bits differ, and `common` the result where both are 1.
  */
 export function joinBits(
   joined: DataView,

@@ -1,4 +1,7 @@
-/** Collects the parts of a message in one growing buffer. A list of buffers would take a hundred bytes for each part of one byte. */
+/**
+ * Collects the chunks of a message in one growing buffer. A list of buffers would cost about 100 bytes per
+ * chunk, even for one-byte chunks.
+ */
 export class ByteCollector {
   length = 0;
   #buffer: Buffer = none;

@@ -1,6 +1,6 @@
 /**
- * Prints a double as Redis 7.2 does: the fewest digits that give the same number again. A whole number has no exponent up to 2^62;
- * others have one where the plain text would be long.
+ * Formats a double as Redis 7.2 does, with the shortest digits that round-trip. Integers up to 2^62 have no
+ * exponent; other numbers get one if plain notation would be long.
  */
 export function formatDouble(value: number): string {
   if (Number.isSafeInteger(value)) return Object.is(value, -0) ? "-0" : String(value);
@@ -25,12 +25,18 @@ function formatLarge(value: number): string {
 
 const wholeMax: number = 2 ** 62;
 
-/** Prints a double as `fpconv_dtoa` in Redis does: `formatDouble` without its way for whole numbers. */
+/**
+ * Formats a double like `fpconv_dtoa` in Redis: the same as `formatDouble`, but without its special case for
+ * integers.
+ */
 export function formatShortest(value: number): string {
   return Number.isInteger(value) ? formatLarge(value) : formatDouble(value);
 }
 
-/** Prints a double with up to 17 digits, as `%.17g` of C does. Redis has it in a few places. */
+/**
+ * Formats a double with up to 17 significant digits, like `%.17g` in C. Redis uses this format for a few
+ * replies.
+ */
 export function formatDigits(value: number): string {
   if (!Number.isFinite(value) || Number.isSafeInteger(value)) return formatDouble(value);
   const [mantissa = "", power] = roundedToEven(value).split("e");
@@ -47,7 +53,7 @@ export function formatDigits(value: number): string {
   return digits.length > exponent + 1 ? `${sign}${whole}.${digits.slice(exponent + 1)}` : `${sign}${whole}`;
 }
 
-/** Rounds to 17 digits. JavaScript rounds a number that lies in the middle up, C to the even digit. */
+/** Rounds to 17 significant digits with ties to even, as C does. JavaScript rounds ties up. */
 function roundedToEven(value: number): string {
   const rounded = value.toExponential(16);
   if (!/5e/.test(value.toExponential(17))) return rounded;

@@ -1,7 +1,8 @@
 /**
- * An empty Set or Map to take the place of one that is emptied in each turn or request. `clear` would make a new table, even for an
- * empty one, and V8 puts that among the old objects once the Set is old. Such garbage led to a collection of the whole heap every few
- * seconds, with a pause of 10 ms or more.
+ * Returns an empty replacement for a Set or Map that is reset on every request or event loop iteration. Use
+ * it instead of `clear`, which allocates a new table even for an empty collection, and does so in V8's old
+ * generation once the collection is tenured. That garbage caused a full GC every few seconds, with pauses of
+ * 10 ms or more.
  */
 export function emptied<T extends Set<unknown> | Map<unknown, unknown>>(old: T): T {
   if (old.size === 0) return old;

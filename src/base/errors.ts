@@ -1,19 +1,20 @@
 /**
- * All error codes. A code is the first word of an error in RESP, and `code` of an error that the client throws. Messages may
- * change, codes may not. `applied` tells whether a write with this error was applied: "no", "maybe" or "yes".
+ * All error codes. A code is the first word of a RESP error, and the `code` property of errors thrown by the
+ * client. Messages may change, but codes must not. `applied` says whether a write that failed with the error
+ * took effect.
  */
 const errorCodes: Readonly<Record<ErrorCode, { readonly applied: Applied; readonly meaning: string }>> = {
-  ERR: { applied: "no", meaning: "the command is wrong" },
+  ERR: { applied: "no", meaning: "the command is invalid" },
   WRONGTYPE: { applied: "no", meaning: "the key holds another kind of value" },
   NOT_LEADER: { applied: "no", meaning: "ask the named node" },
   MOVED: { applied: "no", meaning: "ask the named node" },
-  CLUSTERDOWN: { applied: "no", meaning: "no leader within the wait" },
+  CLUSTERDOWN: { applied: "no", meaning: "no leader was found before the timeout" },
   NOREPLICAS: { applied: "no", meaning: "fewer than W members can be reached" },
   UNKNOWN_OUTCOME: { applied: "maybe", meaning: "logged, but not known to be committed in time" },
   UNDER_REPLICATED: { applied: "yes", meaning: "applied, but fewer than W voters have it in time" },
   OUTDATED_SEQUENCE: {
     applied: "maybe",
-    meaning: "a numbered write that its session has done with: it is not applied from now on",
+    meaning: "the session has moved past this sequence number, so the write will not be applied now",
   },
   REPLY_NOT_KEPT: {
     applied: "yes",
@@ -26,9 +27,9 @@ const errorCodes: Readonly<Record<ErrorCode, { readonly applied: Applied; readon
   NOAUTH: { applied: "no", meaning: "authenticate first" },
   WRONGPASS: { applied: "no", meaning: "unknown user or wrong password" },
   NOPERM: { applied: "no", meaning: "this user may not do that" },
-  NOPROTO: { applied: "no", meaning: "HELLO asked for a protocol that is not spoken here" },
+  NOPROTO: { applied: "no", meaning: "HELLO asked for a protocol that is not supported" },
   LOADING: { applied: "no", meaning: "still recovering" },
-  MISCONF: { applied: "no", meaning: "the disk of this node is full or failed: it takes no write" },
+  MISCONF: { applied: "no", meaning: "the disk of this node is full or failed: it accepts no writes" },
   EXECABORT: { applied: "no", meaning: "a command of the transaction was refused when it was queued" },
 };
 
@@ -61,7 +62,10 @@ export function appliedBy(code: string): Applied | undefined {
   return Object.hasOwn(errorCodes, code) ? errorCodes[code as ErrorCode].applied : undefined;
 }
 
-/** An error that a correct program can meet, such as bad input or a lost connection. It is reported, and the process goes on. */
+/**
+ * An expected operational error, such as bad input or a lost connection. It is reported, and the process
+ * continues.
+ */
 export class KvorumError extends Error {
   override readonly name = "KvorumError";
   readonly code: ErrorCode;

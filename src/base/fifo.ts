@@ -34,7 +34,7 @@ export class Fifo<T> {
     if (this.size === 0) return undefined;
     const item = this.#items[this.#head];
     this.#items[this.#head++] = undefined;
-    // At least half of the array is empty: move the rest to the front. This costs less than the shifts since the last time.
+    // Compact the array once at least half of it is unused. The cost is amortized over the preceding shifts.
     if (this.#head * 2 >= this.#items.length) {
       this.#items.splice(0, this.#head);
       this.#head = 0;

@@ -1,21 +1,21 @@
 import { limits } from "./limits.ts";
 
 /**
- * Matches bytes with a pattern of Redis: `*`, `?`, `[ab]`, `[^ab]`, `[a-z]`, and `\` before a byte that stands for itself.
+ * Matches bytes against a Redis glob pattern: `*`, `?`, `[ab]`, `[^ab]`, `[a-z]`, and `\` to escape a byte.
  *
- * Each element between two stars takes exactly one byte. So it is enough to go back to the last star, which needs at most
- * (length of the pattern) × (length of the text) steps:
+ * Every element other than `*` matches exactly one byte. Backtracking to the last star is therefore enough,
+ * and takes at most (pattern length) × (text length) steps:
  *
  *     pattern  a * b c * d        text  a x b c y b c d
- *                      ^ back here, with the text one byte further
+ *                      ^ on a mismatch, retry from here, one byte further in the text
  *
- * Callers refuse a client's pattern above limits.patternBytesMax, so that a single element stays short.
+ * Callers reject client patterns longer than limits.patternBytesMax, so that a single element stays short.
  *
- * Oddities of Redis are kept: an unclosed set ends with the pattern, the range of a set compares signed bytes, and only `*`
- * and the empty pattern match an empty text.
+ * Redis quirks are preserved: an unclosed set extends to the end of the pattern, ranges compare signed bytes,
+ * and only `*` and the empty pattern match an empty string.
  */
 export class Glob {
-  /** Steps taken by all matches so far, by which a caller limits its time. */
+  /** Total steps taken by all matches so far. Callers use it to limit their CPU time. */
   steps = 0;
   /** Whether a match was given up because it took too many steps. Its result is then meaningless. */
   gaveUp = false;
@@ -75,7 +75,7 @@ export class Glob {
     return next;
   }
 
-  /** Where the next element begins if this element matches the byte, else -1. */
+  /** Returns the offset of the next pattern element if this element matches the byte, otherwise -1. */
   #matchOne(element: number, byte: number): number {
     const pattern = this.#pattern;
     switch (pattern[element]) {
@@ -127,7 +127,10 @@ const CLOSE = 93;
 const NOT = 94;
 const RANGE = 45;
 
-/** Whether a byte lies in the range of a set. The ends may stand in either order, and bytes are signed as `char` in C. */
+/**
+ * Whether a byte is within a range such as `[a-z]`. The bounds may be in either order, and bytes are signed
+ * like `char` in C.
+ */
 function isBetween(byte: number, one: number, other: number): boolean {
   const value = signed(byte);
   const a = signed(one);

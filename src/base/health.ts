@@ -118,7 +118,7 @@ function availabilityProblems(
   return problems;
 }
 
-/** "n1", "n1 and n2", "n1, n2 and n3" */
+/** Joins names as an English list: "n1", "n1 and n2", "n1, n2 and n3". */
 function listOf(names: readonly string[]): string {
   return names.length < 2 ? names.join("") : `${names.slice(0, -1).join(", ")} and ${names.at(-1)}`;
 }

@@ -1,13 +1,13 @@
 /**
- * Counts durations in classes, each twice as long as the one before: up to 1 µs, 2 µs, 4 µs … A few numbers tell so how many
- * events took how long, whatever their number, and histograms of several members can be added up.
+ * Latency histogram with power-of-two buckets: up to 1 µs, 2 µs, 4 µs and so on. It uses constant memory, and
+ * the histograms of several members can be summed.
  */
 export class Histogram {
   count = 0;
   sumMs = 0;
   readonly #counts = new Float64Array(classCount);
 
-  /** Counts a duration. `times`: how many events took so long. */
+  /** Records `times` events that each took `ms` milliseconds. */
   add(ms: number, times = 1): void {
     const micros = Math.ceil(ms * 1000);
     const place = micros <= 1 ? 0 : Math.min(classCount - 1, Math.ceil(Math.log2(micros)));
@@ -16,19 +16,19 @@ export class Histogram {
     this.sumMs += ms * times;
   }
 
-  /** How many events took at most 2 ** `power` µs. The last class has all longer ones. */
+  /** Number of events that took at most 2 ** `power` µs. The last bucket also includes all longer events. */
   countUpTo(power: number): number {
     let count = 0;
     for (let place = 0; place <= power; place++) count += this.#counts[place]!;
     return count;
   }
 
-  /** How many events each class has: those over 2 ** (place - 1) µs and up to 2 ** place. */
+  /** The count in each bucket. Bucket i covers durations above 2 ** (i - 1) µs, up to 2 ** i µs. */
   classes(): number[] {
     return [...this.#counts];
   }
 
-  /** How many events took at most so many µs, for each class that has some. */
+  /** Returns the upper bound in µs and the cumulative count for each non-empty bucket. */
   steps(): [micros: number, count: number][] {
     const steps: [number, number][] = [];
     let count = 0;
@@ -40,7 +40,7 @@ export class Histogram {
     return steps;
   }
 
-  /** The µs within which a share of all events stayed: the upper end of the class in which the last of them lies. */
+  /** Returns the quantile `share` (0.99 for p99) in µs, as the upper bound of the bucket that contains it. */
   micros(share: number): number {
     let power = 0;
     while (power < classCount - 1 && this.countUpTo(power) < share * this.count) power++;
@@ -54,5 +54,5 @@ export class Histogram {
   }
 }
 
-/** The last class begins at 2 ** 35 µs, which are nine hours. */
+/** Number of buckets. The last one starts at 2 ** 35 µs, which is over nine hours. */
 const classCount = 37;

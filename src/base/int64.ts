@@ -1,6 +1,6 @@
 /**
- * A whole number of 64 bits with a sign: a number where a double is exact, which is faster, else a bigint. Each value has
- * only one of the two forms, so `===` compares values.
+ * A signed 64-bit integer: a number if it is a safe integer, which is faster, and otherwise a bigint. Each
+ * value has only one representation, so `===` compares values.
  */
 export type Int64 = number | bigint;
 
@@ -15,8 +15,8 @@ const digitsMax = 19;
 const lowDigits = 9;
 
 /**
- * Reads bytes[start, end) as a number by Redis' rule, which knows one text for each number: no leading zeros, no plus, no
- * spaces, no "-0". Undefined if the text is no such number.
+ * Parses bytes[start, end) as an integer with the strict rules of Redis: no leading zeros, plus sign, spaces
+ * or "-0". Returns undefined for anything else.
  */
 export function parseInt64(bytes: Uint8Array, start: number, end: number): Int64 | undefined {
   const negative = bytes[start] === MINUS && end > start;
@@ -32,7 +32,7 @@ export function parseInt64(bytes: Uint8Array, start: number, end: number): Int64
   return parseLong(bytes, first, end, negative);
 }
 
-/** The value of some digits; -1 if one of the bytes is no digit. */
+/** Parses decimal digits. Returns -1 if any byte is not a digit. */
 function digitsOf(bytes: Uint8Array, start: number, end: number): number {
   let value = 0;
   for (let i = start; i < end; i++) {
@@ -51,7 +51,7 @@ function parseLong(bytes: Uint8Array, first: number, end: number, negative: bool
   return narrow(negative ? -size : size);
 }
 
-/** The sum, or undefined where it has more than 64 bits. */
+/** Returns the sum, or undefined on 64-bit overflow. */
 export function addInt64(a: Int64, b: Int64): Int64 | undefined {
   if (typeof a === "number" && typeof b === "number") {
     const sum = a + b;
@@ -60,18 +60,18 @@ export function addInt64(a: Int64, b: Int64): Int64 | undefined {
   return narrow(BigInt(a) + BigInt(b));
 }
 
-/** The number with the other sign, or undefined for -2^63. */
+/** Returns the negated value, or undefined for -2^63, which would overflow. */
 export function negateInt64(value: Int64): Int64 | undefined {
   return typeof value === "number" ? 0 - value : narrow(-value);
 }
 
-/** The number with these upper bits, which may have a sign, and these lower 32 bits. */
+/** Combines the upper 32 bits (possibly negative) and the unsigned lower 32 bits into one integer. */
 export function joinInt64(high: number, low: number): Int64 {
   const double = high * 2 ** 32 + low;
   return Number.isSafeInteger(double) ? double : (BigInt(high) << 32n) + BigInt(low);
 }
 
-/** The number in its one form. It must have no more than 64 bits. */
+/** Converts a bigint, which must fit in 64 bits, to its canonical Int64 representation. */
 export function toInt64(value: bigint): Int64 {
   const double = Number(value);
   return Number.isSafeInteger(double) ? double : value;

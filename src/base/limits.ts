@@ -9,7 +9,7 @@ import { scriptLimits } from "./limits/scripts.ts";
 import { storageLimits } from "./limits/storage.ts";
 import { writeLimits } from "./limits/writes.ts";
 
-/** Every bound of the program. Each stands with its reason in a file of limits/. Units are in the names. */
+/** All limits of the program. Each is defined and explained in a file in limits/. Names include the unit. */
 export const limits: typeof commandLimits &
   typeof dataLimits &
   typeof writeLimits &
@@ -30,22 +30,28 @@ export const limits: typeof commandLimits &
   ...programLimits,
 };
 
-/** More than what stands around an argument in RESP, and more than a database or a revision in it takes. */
+/**
+ * Upper bound on the per-argument overhead in a log entry: the RESP framing, or an encoded database number or
+ * revision.
+ */
 const itemHeaderBytes = 32;
 
 assert(
   limits.valueBytesMax + limits.keyBytesMax + 1024 < limits.snapshotFrameBytesMax,
-  "a largest record must fit into a frame",
+  "the largest record must fit into a frame",
 );
 assert(
   limits.benchCallersMax < limits.clientOperationsMax,
   "callers must not be refused by their own client",
 );
-assert(limits.keyBytesMax < limits.copyBytesPerStep, "a key is copied at once");
-assert(limits.valueBytesMax < limits.commandBytesMax, "a largest value must fit into a command");
-assert(limits.elementBytesMax < limits.itemBytesMax, "a largest element must fit into a log entry");
-assert(limits.passwordBytesMax < limits.strangerBulkBytesMax, "a stranger must be able to give a password");
-assert(limits.commandBytesMax < limits.bulkBytesMax, "a bulk beyond a command must be skippable");
+assert(limits.keyBytesMax < limits.copyBytesPerStep, "a key must be copyable in one step");
+assert(limits.valueBytesMax < limits.commandBytesMax, "the largest value must fit into a command");
+assert(limits.elementBytesMax < limits.itemBytesMax, "the largest element must fit into a log entry");
+assert(
+  limits.passwordBytesMax < limits.strangerBulkBytesMax,
+  "an unauthenticated client must be able to send a password",
+);
+assert(limits.commandBytesMax < limits.bulkBytesMax, "an oversized bulk string must be skippable");
 assert(
   limits.transactionBytesMax + limits.watchedBytesMax + itemHeaderBytes * limits.itemArgumentsMax <
     limits.itemBytesMax,
@@ -53,44 +59,53 @@ assert(
 );
 assert(
   7 + 3 * limits.watchedKeysMax + 2 * limits.transactionCommandsMax < limits.itemArgumentsMax,
-  "a transaction is one command with its watched keys and its commands as arguments, maybe behind SESSION ID",
+  "the watched keys and commands of a transaction, and a SESSION prefix, must fit into one item's arguments",
 );
-assert(limits.sessionReplyBytesMax * 2 < limits.sessionBytesMax, "a session can keep a longest reply");
+assert(
+  limits.sessionReplyBytesMax * 2 < limits.sessionBytesMax,
+  "a session must be able to store the longest reply",
+);
 assert(
   limits.sessionBytesMax + 16 * limits.sessionRepliesMax < limits.snapshotFrameBytesMax,
   "a session with its replies must fit into a frame",
 );
-assert(limits.outputHighWaterBytes < limits.outputBytesMax, "back pressure comes before cutting off");
-assert(limits.valueBytesMax <= limits.mgetBytesMax, "a largest value must be answerable by MGET");
-assert(limits.mgetBytesMax < limits.outputBytesMax, "largest values must be answerable");
+assert(
+  limits.outputHighWaterBytes < limits.outputBytesMax,
+  "backpressure must start before a client is disconnected",
+);
+assert(limits.valueBytesMax <= limits.mgetBytesMax, "the largest value must fit into an MGET reply");
+assert(limits.mgetBytesMax < limits.outputBytesMax, "the largest MGET reply must fit into the output buffer");
 assert(
   limits.listingBytesMax + limits.commandBytesMax < limits.outputBytesMax,
-  "a listing is refused before its connection is closed",
+  "an oversized reply must be rejected before it overflows the output buffer",
 );
-assert(limits.outputBytesMax < limits.replyBytesMax, "what a server sends at most, the client must take");
-assert(limits.commandBytesMax < limits.callBytesUnsentMax, "a largest command must be sendable");
-assert(limits.itemBytesMax < limits.logPayloadBytesMax, "a largest item must fit into an entry");
-assert(limits.logPayloadBytesMax < limits.logUnstableBytesMax, "a largest entry must fit into the queue");
+assert(limits.outputBytesMax < limits.replyBytesMax, "the client must accept the server's largest reply");
+assert(limits.commandBytesMax < limits.callBytesUnsentMax, "the largest command must be sendable");
+assert(limits.itemBytesMax < limits.logPayloadBytesMax, "the largest item must fit into an entry");
+assert(limits.logPayloadBytesMax < limits.logUnstableBytesMax, "the largest entry must fit into the queue");
 assert(
   limits.logSegmentBytesMin <= limits.logBallastBytes * 0.8,
-  "the ballast can become a segment, and leaves room for a snapshot",
+  "the ballast must cover one segment and the share reserved for snapshots",
 );
-assert(limits.logLastRoomBytes < limits.logSegmentBytesMin, "the last segment takes deletions");
+assert(limits.logLastRoomBytes < limits.logSegmentBytesMin, "the last segment must have space for deletions");
 assert(
   limits.logCopyBytesMax * 2 < limits.logStagingBytes,
   "short payloads must fit into the staging buffer",
 );
-assert(limits.appendBytesMax < limits.inflightBytesMax, "messages follow each other without waiting");
-assert(limits.itemBytesMax < limits.uncommittedBytesMax, "a largest item can be proposed");
+assert(limits.appendBytesMax < limits.inflightBytesMax, "the in-flight window must allow pipelined appends");
+assert(
+  limits.itemBytesMax < limits.uncommittedBytesMax,
+  "the largest item must fit into the uncommitted entries limit",
+);
 assert(
   limits.logPayloadBytesMax + 1024 < limits.peerBodyBytesMax,
-  "a largest entry must fit into a frame between members",
+  "the largest entry must fit into a frame between members",
 );
 assert(
   limits.inflightBytesMax + limits.peerBodyBytesMax < limits.peerBulkBytesMax,
-  "what the core sends ahead has room",
+  "in-flight Raft entries must fit into the peer send buffer",
 );
 assert(
   limits.snapshotReadBytes <= limits.snapshotPieceBytesMax,
-  "what is read at a time is sent in one piece",
+  "one snapshot read must fit into one message",
 );

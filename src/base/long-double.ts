@@ -8,16 +8,18 @@
  */
 export interface LongDouble {
   readonly mantissa: bigint;
-  /** Infinity if the value is infinite. Then the mantissa has its sign. */
+  /** Infinity if the value is infinite, in which case the mantissa only carries the sign. */
   readonly exponent: number;
 }
 
 const mantissaBits = 64;
 const exponentMin = -16_445;
 const exponentMax = 16_320;
-/** A text of this length or more is no number for Redis, which reads into a buffer of 5 KiB. */
+/** Redis rejects input of this length or more, because it parses from a 5 KiB buffer. */
 const textBytesMax = 5 * 1024;
-/** A number with a larger decimal exponent is too large for any result; below tensMin it is too small. */
+/**
+ * Range of decimal exponents. Anything above `tensMax` overflows, and anything below `tensMin` underflows.
+ */
 const tensMax = 5_000;
 const tensMin = -5_100;
 
@@ -26,8 +28,8 @@ const hexadecimal = /^([+-]?)0x(?:([\da-f]+)(?:\.([\da-f]*))?|\.([\da-f]+))(?:p(
 const infinite = /^([+-]?)inf(?:inity)?$/i;
 
 /**
- * Reads bytes[start, end) as Redis does (strtold). Undefined if Redis refuses the text: it is no number, is NaN, or is too
- * large or too small.
+ * Parses bytes[start, end) as Redis does (strtold). Returns undefined if Redis would reject it: not a number,
+ * NaN, overflow or underflow.
  */
 export function parseLongDouble(bytes: Buffer, start: number, end: number): LongDouble | undefined {
   if (end - start >= textBytesMax) return undefined;
@@ -107,8 +109,9 @@ function timesPowerOfTen(digits: bigint, tens: number): LongDouble | undefined {
 }
 
 /**
- * Rounds to a mantissa of 64 bits. Undefined if the number is too large. `more` tells that the exact value is a little further
- * from zero than `mantissa`, by less than one in its last place; then `mantissa` must have more than 64 bits.
+ * Rounds to a 64-bit mantissa. Returns undefined on overflow. `more` is the sticky bit: the exact magnitude
+ * exceeds `mantissa` by less than one unit in the last place. If it is set, `mantissa` must have more than 64
+ * bits.
  */
 function round(mantissa: bigint, exponent: number, more: boolean): LongDouble | undefined {
   const negative = mantissa < 0n;
@@ -128,7 +131,7 @@ function fitting(mantissa: bigint, exponent: number): LongDouble | undefined {
   return bits + exponent > mantissaBits + exponentMax ? undefined : { mantissa, exponent };
 }
 
-/** The size of a number in units of 10^-places, rounded to nearest, ties to even. */
+/** Returns the absolute value in units of 10^-places, rounded to nearest with ties to even. */
 function decimals({ mantissa, exponent }: LongDouble, places: number): bigint {
   const scaled = (mantissa < 0n ? -mantissa : mantissa) * 10n ** BigInt(places);
   if (exponent >= 0) return scaled << BigInt(exponent);

@@ -2,21 +2,24 @@ import type { Histogram } from "./histogram.ts";
 
 export type Labels = Readonly<Record<string, string>>;
 
-/** Writes figures in the text format of Prometheus, which all monitoring programs read. */
+/** Builds metrics output in the Prometheus text exposition format. */
 export class MetricsText {
   #text = "";
 
-  /** A figure that may rise and fall. */
+  /** Adds a gauge: a metric that can go up and down. */
   gauge(name: string, help: string, ...samples: readonly Sample[]): this {
     return this.#family(name, "gauge", help, samples);
   }
 
-  /** A figure that only grows until the node starts again; by convention its name ends in `_total`. */
+  /**
+   * Adds a counter: a metric that only increases until the node restarts. By convention its name ends in
+   * `_total`.
+   */
   counter(name: string, help: string, ...samples: readonly Sample[]): this {
     return this.#family(name, "counter", help, samples);
   }
 
-  /** Durations in seconds. Each class is four times as long as the one before, from 16 µs to 17 s. */
+  /** Adds a histogram of durations in seconds. The buckets grow by a factor of four, from 16 µs to 17 s. */
   histogram(name: string, help: string, ...samples: readonly (readonly [Histogram, Labels?])[]): this {
     if (samples.length === 0) return this;
     this.#head(name, "histogram", help);
@@ -50,7 +53,7 @@ export class MetricsText {
   }
 }
 
-/** A value, and what tells it from the other values of the same name. */
+/** A metric value, and the labels that distinguish it from other samples of the same metric. */
 export type Sample = readonly [value: number | boolean, labels?: Labels];
 
 function escaped(text: string): string {

@@ -39,18 +39,18 @@ export function murmurHash64(
 /** Eight bytes of the input. */
 const block = new Int32Array(2);
 
-/** Joins a number with itself, shifted right by 47 bits. */
+/** Computes `number ^= number >> 47` on a 64-bit value. */
 function shift(number: Int32Array): void {
   number[0] = number[0]! ^ (number[1]! >>> 15);
 }
 
-/** The factor 0xc6a4a7935bd1e995: its upper and lower word, and the halves of the lower one. */
+/** The multiplier 0xc6a4a7935bd1e995, split into its 32-bit words and the 16-bit halves of the lower word. */
 const factorHigh = 0xc6a4a793 | 0;
 const factorLow = 0x5bd1e995;
 const factorUpper = 0x5bd1;
 const factorLower = 0xe995;
 
-/** Multiplies a number by the factor and keeps the lower 64 bits. No sum on the way has more than 32 bits. */
+/** Multiplies a 64-bit value in place by the multiplier, modulo 2^64. No intermediate sum exceeds 32 bits. */
 function multiply(number: Int32Array): void {
   const low = number[0]!;
   const upper = low >>> 16;

@@ -1,6 +1,6 @@
 /**
- * The largest u48: a whole number in six bytes, little endian. Indexes, terms, sequences and offsets have this form on disk
- * and between nodes.
+ * The largest u48, a six-byte little-endian unsigned integer. Indexes, terms, sequence numbers and offsets
+ * use this encoding on disk and between nodes.
  */
 export const u48Max = 0xffff_ffff_ffff;
 

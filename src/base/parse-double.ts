@@ -3,14 +3,17 @@ import { parseLongDouble } from "./long-double.ts";
 const MINUS = 45;
 const POINT = 46;
 const ZERO = 48;
-/** A number with at most this many digits is exact in a double, and so is its power of ten: one division rounds right. */
+/**
+ * An integer with at most this many digits is exact in a double, as is the matching power of ten, so one
+ * division rounds correctly.
+ */
 const exactDigits = 15;
 const powersOfTen: readonly number[] = Array.from({ length: exactDigits + 1 }, (_, i) => 10 ** i);
 const decimal = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?$/i;
 
 /**
- * Reads bytes[start, end) as a double by Redis' rule, which is that of strtod in C: decimal, hexadecimal ("0x1p3") or infinite
- * ("inf", "-Infinity"). Undefined if the text is no number, is NaN, or is too large or too small for a double.
+ * Parses bytes[start, end) as a double, following Redis and C's strtod: decimal, hexadecimal ("0x1p3") or
+ * infinite ("inf", "-Infinity"). Returns undefined for invalid input, NaN, overflow or underflow.
  */
 export function parseDouble(bytes: Buffer, start: number, end: number): number | undefined {
   const isNegative = bytes[start] === MINUS;
@@ -26,14 +29,14 @@ export function parseDouble(bytes: Buffer, start: number, end: number): number |
     else return parseRare(bytes, start, end);
   }
   if (digits === 0) return undefined;
-  // "5." has its point at the end as well, and is divided by one.
+  // Without fractional digits, as in "5" or "5.", the divisor is 1.
   value /= powersOfTen[end - 1 - point]!;
   return isNegative ? -value : value;
 }
 
 /**
- * Reads bytes[start, end) as a program in C does that gives a text to strtod and wants nothing behind the number: spaces in front are
- * passed, the text ends at a zero byte, and an empty one is 0.
+ * Parses bytes[start, end) like a C program that calls strtod and rejects trailing characters: leading
+ * whitespace is skipped, the string ends at a NUL byte, and an empty string is 0.
  */
 export function parseTextDouble(bytes: Buffer, start: number, end: number): number | undefined {
   const zero = bytes.subarray(start, end).indexOf(0);
@@ -58,8 +61,8 @@ function parseRare(bytes: Buffer, start: number, end: number): number | undefine
 }
 
 /**
- * Reads a text as strtod does. A number that is too large is infinite, one that is too small is zero. Undefined if the text
- * is no number, or NaN.
+ * Parses a string as strtod does: overflow gives infinity and underflow gives zero. Returns undefined for
+ * invalid input or NaN.
  */
 export function readDouble(text: string): number | undefined {
   if (decimal.test(text)) return Number(text);
@@ -67,7 +70,7 @@ export function readDouble(text: string): number | undefined {
   const long = parseLongDouble(bytes, 0, bytes.length);
   if (long === undefined) return undefined;
   const { mantissa, exponent } = long;
-  // In two steps, since a power of two may be too small where the number is not.
+  // Scale in two steps, because 2 ** exponent alone may underflow even though the result does not.
   const half = Math.trunc(exponent / 2);
   return Number.isFinite(exponent)
     ? Number(mantissa) * 2 ** half * 2 ** (exponent - half)

@@ -1,4 +1,7 @@
-/** The first key behind all that begin with `prefix`, in the order of bytes; undefined: there is no such key. */
+/**
+ * Returns the smallest key that sorts after all keys starting with `prefix`, in byte order; undefined if
+ * there is none.
+ */
 export function prefixEnd(prefix: Buffer): Buffer | undefined {
   let length = prefix.length;
   while (length > 0 && prefix[length - 1] === 255) length--;

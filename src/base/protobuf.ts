@@ -1,5 +1,5 @@
 /**
- * Protocol Buffers' wire format, for messages that are read and written field by field.
+ * The Protocol Buffers wire format, for messages that are read and written field by field.
  *
  *     const request = reader.open(bytes, 0, bytes.length);
  *     while (request.next()) {
@@ -8,28 +8,33 @@
  *       else request.skip();
  *     }
  *
- * A message is a row of fields. Each has a tag (its number, and how its value is written) and a value. Fields that a reader
- * does not know are skipped, and fields with their default value are left out.
+ * A message is a sequence of fields, each with a tag (field number and wire type) and a value. Readers skip
+ * unknown fields, and writers omit fields that have their default value.
  */
 const varint = 0;
 const fixed64 = 1;
 const lengthDelimited = 2;
 const fixed32 = 5;
 
-/** A message that is no valid Protocol Buffers message. */
+/** Thrown for a malformed Protocol Buffers message. */
 export class ProtobufError extends Error {
   override readonly name = "ProtobufError";
 }
 
-/** Reads one message after the other. `next` goes to a field; then exactly one method reads or skips its value. */
+/**
+ * Reusable message reader. Call `next` to advance to a field, then exactly one method to read or skip its
+ * value.
+ */
 export class ProtobufReader {
-  /** The number of the present field. */
+  /** The number of the current field. */
   field = 0;
-  /** The buffer with the message, and the range of the bytes that `range` has found in it. */
+  /** The buffer holding the message, and the byte range set by the last `range` call. */
   buffer: Buffer = none;
   from = 0;
   to = 0;
-  /** A number as two halves of 32 bits, since a double does not hold 64 bits. `high` has the sign. */
+  /**
+   * The last varint read, as two 32-bit halves because a double cannot hold 64 bits. `high` carries the sign.
+   */
   high = 0;
   low = 0;
 
@@ -44,7 +49,7 @@ export class ProtobufReader {
     return this;
   }
 
-  /** Goes to the next field. Returns false at the end of the message. */
+  /** Advances to the next field. Returns false at the end of the message. */
   next(): boolean {
     if (this.#at >= this.#end) return false;
     this.#readVarint();
@@ -54,12 +59,15 @@ export class ProtobufReader {
     return true;
   }
 
-  /** Whether the field's value is bytes of some length. A list of numbers may come as one such field, or as a field for each. */
+  /**
+   * Whether the field is length-delimited. A repeated numeric field may arrive packed in one such field, or
+   * as one field per element.
+   */
   get isRange(): boolean {
     return this.#wire === lengthDelimited;
   }
 
-  /** Reads a whole number of up to 53 bits; one with more bits is rounded. Also enums. */
+  /** Reads an integer or enum. Values of more than 53 bits are rounded. */
   number(): number {
     this.int64();
     return this.high * 2 ** 32 + this.low;
@@ -70,13 +78,16 @@ export class ProtobufReader {
     return (this.high | this.low) !== 0;
   }
 
-  /** Reads a whole number of 64 bits into `high` and `low`. */
+  /** Reads a 64-bit integer into `high` and `low`. */
   int64(): void {
     this.#expect(varint);
     this.#readVarint();
   }
 
-  /** Finds the bytes of a text, of bytes or of an inner message: `buffer` has them from `from` up to `to`. */
+  /**
+   * Reads a length-delimited field (string, bytes or nested message), and sets `from` and `to` to its range
+   * in `buffer`.
+   */
   range(): void {
     this.#expect(lengthDelimited);
     this.#readVarint();
@@ -112,7 +123,9 @@ export class ProtobufReader {
     if (this.#wire !== wire) throw new ProtobufError(`field ${this.field} has a value of another kind`);
   }
 
-  /** Seven bits a byte, lowest first; the highest bit says that more follow. */
+  /**
+   * Reads a varint: seven bits per byte, least significant first, with the top bit set if more bytes follow.
+   */
   #readVarint(): void {
     const { buffer } = this;
     let low = 0;
@@ -136,9 +149,9 @@ export class ProtobufReader {
   }
 }
 
-/** Writes one message after the other. An inner message stands between `begin` and `end`. */
+/** Reusable message writer. Write a nested message between calls of `begin` and `end`. */
 export class ProtobufWriter {
-  /** The messages so far: buffer[0, length). Replaced by a larger one when it is full. */
+  /** The output so far is buffer[0, length). The buffer is replaced by a larger one when it is full. */
   buffer: Buffer;
   length = 0;
 
@@ -150,14 +163,14 @@ export class ProtobufWriter {
     this.length = 0;
   }
 
-  /** A copy of what was written. */
+  /** Returns a copy of the output and clears the writer. */
   take(): Buffer {
     const bytes = Buffer.from(this.buffer.subarray(0, this.length));
     this.clear();
     return bytes;
   }
 
-  /** Writes a whole number of up to 53 bits, or an enum. */
+  /** Writes an integer of up to 53 bits, or an enum. */
   number(field: number, value: number): void {
     if (value !== 0) this.int64(field, Math.floor(value / 2 ** 32), value);
   }
@@ -166,7 +179,7 @@ export class ProtobufWriter {
     if (value) this.int64(field, 0, 1);
   }
 
-  /** Writes a whole number of 64 bits, given in two halves. */
+  /** Writes a 64-bit integer, given as two 32-bit halves. */
   int64(field: number, high: number, low: number): void {
     if ((high | low) === 0) return;
     this.#room(20);
@@ -197,14 +210,17 @@ export class ProtobufWriter {
     if (text !== "") this.bytes(field, Buffer.from(text));
   }
 
-  /** Begins an inner message, also an empty one. Returns where it begins, which `end` wants to know. */
+  /**
+   * Starts a nested message, which is written even if it is empty. Returns its start offset, to be passed to
+   * `end`.
+   */
   begin(field: number): number {
     this.#room(10);
     this.#varint((field << 3) | lengthDelimited);
     return ++this.length;
   }
 
-  /** Ends an inner message: writes its length in front of it. */
+  /** Ends a nested message by writing its length prefix. */
   end(begin: number): void {
     const size = this.length - begin;
     let more = 0;
@@ -218,7 +234,7 @@ export class ProtobufWriter {
     this.length += size;
   }
 
-  /** Appends fields that are written already. */
+  /** Appends fields that are already encoded. */
   raw(bytes: Uint8Array): void {
     this.#room(bytes.length);
     this.buffer.set(bytes, this.length);

@@ -4,17 +4,17 @@ import type { Point } from "./points.ts";
 let observer: ((point: Point) => void) | undefined;
 
 /**
- * Reports that a rare state was reached. points.ts lists all of them. The simulator counts them to know what its runs have
- * tried.
+ * Reports that a rare state was reached. points.ts lists all such states, and the simulator counts them to
+ * measure its coverage.
  *
- * In production a call only looks at one variable. Even so, call this only where something rare happens, or something that
- * costs a message or a write, and never for each command.
+ * In production a call only checks one variable. Even so, use it only for rare events or those that already
+ * cost a message or a write, never once per command.
  */
 export function reached(point: Point): void {
   observer?.(point);
 }
 
-/** Sets the function that `reached` calls in this thread; undefined: none. */
+/** Sets the callback that `reached` invokes in this thread. Pass undefined to remove it. */
 export function observeReached(next: ((point: Point) => void) | undefined): void {
   observer = next;
 }

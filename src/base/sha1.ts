@@ -1,6 +1,6 @@
 import { viewOf } from "./words.ts";
 
-/** Computes SHA-1, which finds accidental differences; against an attacker it protects nothing. The object is used again and again. */
+/** Reusable SHA-1 hasher. Suitable for detecting accidental differences, but not for security. */
 export class Sha1 {
   readonly #state = new Int32Array(5);
   readonly #words = new Int32Array(80);

@@ -1,8 +1,9 @@
 import { type Int64, joinInt64, parseInt64 } from "./int64.ts";
 
 /**
- * The id of an entry in a stream, as in `1700000000000-0`: a time in ms, and a sequence that tells entries of one ms apart. Both have
- * 64 bits without a sign, so they are kept as halves of 32 bits. One object is filled again and again.
+ * A stream entry ID such as `1700000000000-0`: a time in ms and a sequence number within that ms. Both are
+ * unsigned 64-bit integers, stored as 32-bit halves (`high` and `low` are the sequence). Instances are
+ * mutable so that they can be reused.
  */
 export class StreamId {
   msHigh = 0;
@@ -18,7 +19,7 @@ export class StreamId {
     return this;
   }
 
-  /** The first id of a ms, which is exact in a double. */
+  /** Sets this ID to `ms`-0. `ms` must be a safe integer. */
   setTime(ms: number): this {
     this.msHigh = Math.floor(ms / 2 ** 32) | 0;
     this.msLow = ms | 0;
@@ -27,7 +28,9 @@ export class StreamId {
     return this;
   }
 
-  /** The least id, 0-0, which no entry has; or with `-1` the greatest one. */
+  /**
+   * Sets this ID to the minimum, 0-0, which no entry can have (`bits` = 0), or to the maximum (`bits` = -1).
+   */
   fill(bits: 0 | -1): this {
     this.msHigh = bits;
     this.msLow = bits;
@@ -44,7 +47,10 @@ export class StreamId {
     return (this.msHigh & this.msLow & this.high & this.low) === -1;
   }
 
-  /** Less than 0 where this id comes before the other one, 0 where they are the same. */
+  /**
+   * Returns a negative number if this ID sorts before `other`, 0 if they are equal, and otherwise a positive
+   * number.
+   */
   compare(other: StreamId): number {
     if (this.msHigh !== other.msHigh) return compareHalves(this.msHigh, other.msHigh);
     if (this.msLow !== other.msLow) return compareHalves(this.msLow, other.msLow);
@@ -52,7 +58,7 @@ export class StreamId {
     return this.low === other.low ? 0 : compareHalves(this.low, other.low);
   }
 
-  /** Goes to the next id. Returns false behind the greatest one, which is followed by 0-0. */
+  /** Increments this ID. Returns false if it wrapped around from the maximum to 0-0. */
   forward(): boolean {
     const isGreatest = this.isGreatest;
     this.low = (this.low + 1) | 0;
@@ -62,7 +68,7 @@ export class StreamId {
     return !isGreatest;
   }
 
-  /** Goes to the id before this one. Returns false before 0-0, which is preceded by the greatest one. */
+  /** Decrements this ID. Returns false if it wrapped around from 0-0 to the maximum. */
   back(): boolean {
     const { isZero } = this;
     if ((this.low | this.high | this.msLow) === 0) this.msHigh = (this.msHigh - 1) | 0;
@@ -86,17 +92,17 @@ export class StreamId {
     this.low = sum;
   }
 
-  /** The time since another id, as a number with a sign. */
+  /** This ID's time minus that of `other`, as a signed integer. */
   timeSince(other: StreamId): Int64 {
     return difference(this.msHigh, this.msLow, other.msHigh, other.msLow);
   }
 
-  /** What the sequence has more than that of another id, as a number with a sign. */
+  /** This ID's sequence number minus that of `other`, as a signed integer. */
   sequenceSince(other: StreamId): Int64 {
     return difference(this.high, this.low, other.high, other.low);
   }
 
-  /** Reads 16 bytes, highest first: their order is that of ids. */
+  /** Reads an ID from 16 big-endian bytes, an encoding whose byte order matches ID order. */
   read(view: DataView, at: number): this {
     this.msHigh = view.getInt32(at);
     this.msLow = view.getInt32(at + 4);
@@ -113,8 +119,8 @@ export class StreamId {
   }
 
   /**
-   * Reads `ms-sequence` by Redis' rule. Where only the time is given, the sequence gets these bits: 0, or -1 for the greatest one.
-   * Returns false if the text is no id.
+   * Parses `ms-sequence` as Redis does. If the sequence is omitted, it is filled with `missing`: 0, or -1 for
+   * the maximum. Returns false if the text is not a valid ID.
    */
   parse(bytes: Buffer, from: number, to: number, missing: 0 | -1): boolean {
     if (to - from > textBytesMax) return false;
@@ -125,7 +131,7 @@ export class StreamId {
     this.msLow = parsed.low;
     this.high = missing;
     this.low = missing;
-    // For Redis, a text ends at a zero byte.
+    // Redis treats a NUL byte as the end of the string.
     if (dash === to || bytes[dash] === 0) return true;
     if (!parseHalves(bytes, dash + 1, to)) return false;
     this.high = parsed.high;
@@ -138,10 +144,10 @@ export class StreamId {
   }
 }
 
-/** Bytes of an id in memory, in snapshots and in Redis' own format. */
+/** Size of an encoded ID in memory, in snapshots and in the Redis RDB format. */
 export const streamIdBytes = 16;
 
-/** The value of two halves without a sign. */
+/** Combines two 32-bit halves into an unsigned integer. */
 export function unsigned(high: number, low: number): Int64 {
   return joinInt64(high >>> 0, low >>> 0);
 }
@@ -155,12 +161,12 @@ function difference(high: number, low: number, otherHigh: number, otherLow: numb
   return joinInt64((high - otherHigh - borrow) | 0, (low - otherLow) >>> 0);
 }
 
-/** Redis takes no longer texts for ids. */
+/** Redis rejects longer ID strings. */
 const textBytesMax = 127;
-/** What parseHalves has read. */
+/** Output of `parseHalves`, reused to avoid allocation. */
 const parsed = { high: 0, low: 0 };
 
-/** Reads a number of 64 bits without a sign. Returns false if there is none. */
+/** Parses an unsigned 64-bit integer into `parsed`. Returns false if the text is invalid. */
 function parseHalves(bytes: Buffer, from: number, to: number): boolean {
   const whole = parseInt64(bytes, from, to);
   if (typeof whole === "number" && whole >= 0) {
@@ -176,7 +182,7 @@ function parseHalves(bytes: Buffer, from: number, to: number): boolean {
   return true;
 }
 
-/** Redis leaves what is no plain number to `strtoull` of C, which takes zeros, blanks and a sign in front of the digits. */
+/** Mimics the fallback of Redis to `strtoull`, which accepts leading whitespace, a sign and leading zeros. */
 function parseLoosely(text: string): bigint | undefined {
   const match = /^[ \t\n\v\f\r]*([+-]?)0*(\d{1,20})$/.exec(text.split("\0", 1)[0]!);
   if (match === null) return undefined;

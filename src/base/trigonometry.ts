@@ -1,29 +1,29 @@
 /**
- * Sine, cosine and arc sine that give the same bits on every machine, as members of a cluster need where a result becomes
- * data. `Math.sin` and its like may differ between processors and releases of Node.js. Here everything follows from additions
- * and multiplications, which IEEE 754 defines to the last bit.
+ * Deterministic sine, cosine and arc sine, which return the same bits on every machine. Cluster members need
+ * this when a result is stored as data, because `Math.sin` and similar functions may differ between CPUs and
+ * Node.js releases. This code only uses basic arithmetic, which IEEE 754 defines exactly.
  *
- * The results are the nearest double in nearly all cases, as those of the C library are. The method is the usual one: a table
- * of exact values, and a short series for the small angle that is left.
+ * Like those of the C library, the results are correctly rounded in nearly all cases. The method is the usual
+ * one: a table of precise values, plus a short series for the remaining small angle.
  */
 
-/** Angles of the table: every 1/128 from 0 to π/2. */
+/** The table has an entry every 1/128 radian from 0 to π/2. */
 const stepsPerUnit = 128;
 const steps = 203;
 const halfPi: number = Math.PI / 2;
-/** What π is above the double `Math.PI`. */
+/** The exact value of π minus `Math.PI`. */
 const piRest = 1.2246467991473532e-16;
 /** Smaller angles need no table. */
 const smallAngle = 0.126;
 
-/** Sines and cosines of the table, each as a double and what that leaves of the exact value. */
+/** The table of sines and cosines, each stored as a double plus its rounding error. */
 const sines: Float64Array = new Float64Array(steps);
 const sineRests: Float64Array = new Float64Array(steps);
 const cosines: Float64Array = new Float64Array(steps);
 const cosineRests: Float64Array = new Float64Array(steps);
 fillTable();
 
-/** Goes from angle to angle by the addition theorems, with 120 bits behind the point. */
+/** Fills the table with the angle addition formulas, in fixed-point arithmetic with 120 fractional bits. */
 function fillTable(): void {
   const bits = 120n;
   const one = 1n << bits;
@@ -52,7 +52,7 @@ function fillTable(): void {
   }
 }
 
-/** What the last call of `sineOf` left of the exact value. */
+/** Rounding error of the last `sineOf` result (exact value minus returned value). */
 let rest = 0;
 
 /** The sine of `angle` + `more`, where 0 <= angle <= π/2 and `more` is tiny. */
@@ -77,7 +77,7 @@ function sineOf(angle: number, more: number): number {
 
 /** The cosine of an angle from 0 to π/2. */
 function cosineOf(angle: number): number {
-  // A large angle has a small cosine: take it from the other angle of the triangle, which is small.
+  // Near π/2 the cosine is small, so compute it accurately as the sine of the complementary angle.
   if (angle > 1) return sineOf(halfPi - angle, piRest / 2);
   const i = Math.round(angle * stepsPerUnit);
   const left = angle - i / stepsPerUnit;
@@ -107,16 +107,16 @@ export function cos(angle: number): number {
   return cosineOf(Math.abs(angle));
 }
 
-/** The arc sine of a number from 0 to 1; NaN above. */
+/** The arc sine of a number from 0 to 1; NaN for larger numbers. */
 export function asin(sine: number): number {
   if (sine <= 0.5) return improved(sine, seriesOfArc(sine));
   const half = Math.sqrt((1 - sine) / 2);
   const angle = halfPi - (2 * improved(half, seriesOfArc(half)) - piRest / 2);
-  // Close to 1, a sine says little about its angle, and this is as good as it gets.
+  // Near 1 the sine barely changes with the angle, so a refinement step would not improve the result.
   return sine > 0.998 ? angle : improved(sine, angle);
 }
 
-/** Improves an angle with this sine by one step of Newton's method, and the term after it. */
+/** Refines an estimate `angle` of asin(`sine`) with one Newton step plus its second-order term. */
 function improved(sine: number, angle: number): number {
   const missing = sine - sineOf(angle, 0) - rest;
   const cosine = cosineOf(angle);

@@ -1,6 +1,7 @@
 /**
- * Returns a DataView of a buffer, which reads 32 bits at any place twice as fast as four single bytes. Remembers the last
- * views, since a command goes between a few buffers: its own, those of keys, that of the reply.
+ * Returns a DataView of a buffer, which reads an unaligned 32-bit word twice as fast as four byte reads. The
+ * most recent views are cached, because a command alternates between a few buffers: the request, the stored
+ * keys and the reply.
  */
 export function viewOf(bytes: Uint8Array): DataView {
   if (bytes === lastBytes) return lastView;
@@ -21,16 +22,16 @@ function otherView(bytes: Uint8Array): DataView {
 }
 
 /**
- * Up to this length, copying words is faster than a native copy, which needs a new object for the range. Measured in ns for
- * one copy (Node.js 20, x64):
+ * Up to this length, a word-by-word copy is faster than a native copy, which allocates a view of the range.
+ * Measured in ns per copy (Node.js 20, x64):
  *
- *     bytes   one word a turn   four words a turn   set(subarray)   copy   set(new Uint8Array)
+ *     bytes   one word a loop   four words a loop   set(subarray)   copy   set(new Uint8Array)
  *        64                42                  21              59     56                    52
  *       128                79                  39              60     57                    54
  *       256               164                  67              62     59                    56
  *      1024               642                 261              79     76                    71
  *
- * Words of 64 bits do not work: as doubles, the bits of a NaN may change, and as BigInts, each is an object.
+ * 64-bit words are not an option: doubles may change the bits of a NaN, and each BigInt is a heap object.
  */
 const wordCopyBytesMax = 192;
 
@@ -61,7 +62,10 @@ export function copyRange(
   for (; i < end; i++) toView.setUint8(target++, fromView.getUint8(i));
 }
 
-/** Copies from[start, end) of a buffer whose view is not at hand: making a view costs more than copying a short range by bytes. */
+/**
+ * Copies from[start, end) when no DataView is available. For a short range, copying bytes is cheaper than
+ * creating a view.
+ */
 export function copyBytes(from: Uint8Array, start: number, end: number, to: Uint8Array, at: number): void {
   if (end - start > byteCopyBytesMax)
     to.set(new Uint8Array(from.buffer, from.byteOffset + start, end - start), at);
@@ -70,7 +74,10 @@ export function copyBytes(from: Uint8Array, start: number, end: number, to: Uint
 
 const byteCopyBytesMax = 80;
 
-/** Orders two short ranges by their bytes. Less than 0 where the first range comes first. */
+/**
+ * Compares two short byte ranges lexicographically. Returns a negative number if the first sorts before the
+ * second.
+ */
 export function compareRanges(
   view: DataView,
   from: number,
@@ -91,8 +98,8 @@ export function compareRanges(
 
 let lastBytes: Uint8Array = new Uint8Array(0);
 let lastView: DataView = new DataView(lastBytes.buffer);
-/** The last views in a ring. */
+/** Ring buffer of recently used buffers and their views. */
 const knownBytes: Uint8Array[] = Array<Uint8Array>(4).fill(lastBytes);
 const knownViews: DataView[] = Array<DataView>(4).fill(lastView);
-/** The place of the next one that is not known yet. */
+/** Index of the ring buffer slot to replace next. */
 let oldest = 0;

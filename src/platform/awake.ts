@@ -1,6 +1,6 @@
 import type { Timer } from "./clock.ts";
 
-/** The longest timer of Node.js. */
+/** The longest timer delay that Node.js supports. */
 const intervalMs = 2 ** 31 - 1;
 
 /** Keeps the process alive until it is cancelled. The timers of `Clock` do not. */

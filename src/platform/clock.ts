@@ -1,22 +1,29 @@
 import { uptime } from "node:os";
 import { SteadyTime } from "./steady-time.ts";
 
-/** Time and turns of the event loop. Only this file reads the machine's clocks and sets timers. */
+/**
+ * Abstraction of clocks, timers and event loop scheduling. Only this file reads the system clocks and sets
+ * timers.
+ */
 export interface Clock {
   /** Wall time in whole ms since 1970. May jump. */
   wallMs(): number;
-  /** Time in ms, with a fraction, for durations. It only grows, also while the machine sleeps. */
+  /**
+   * Monotonic time in fractional ms, for measuring durations. It keeps advancing while the machine is
+   * suspended.
+   */
   monotonicMs(): number;
   /**
-   * When a jump of the wall clock was last noticed, in monotonic ms; absent: never. Anything learned before may be older than
-   * the monotonic clock says: a virtual machine that was paused looks like one whose wall clock was set.
+   * Monotonic time in ms at which a wall-clock jump was last detected; absent if never. Information from
+   * before then may be older than the monotonic clock suggests, because a paused virtual machine looks like
+   * one whose wall clock was set.
    */
   readonly movedMs?: number;
   /** Runs `task` once after `delayMs`. The timer does not keep the process alive. */
   after(delayMs: number, task: () => void): Timer;
-  /** Runs `task` again and again. The timer does not keep the process alive. */
+  /** Runs `task` every `intervalMs`. The timer does not keep the process alive. */
   every(intervalMs: number, task: () => void): Timer;
-  /** Runs `task` in the next turn of the event loop, behind the I/O that is waiting. */
+  /** Runs `task` in the next event loop iteration, after pending I/O. */
   nextTurn(task: () => void): void;
 }
 
@@ -60,12 +67,12 @@ function machineUpMs(): number {
   }
 }
 
-/** Resolves in the next turn of the event loop. Long work calls this to let other tasks run. */
+/** Resolves in the next event loop iteration. Long-running work awaits this to yield to other tasks. */
 export function turn(clock: Clock): Promise<void> {
   return new Promise((resolve) => clock.nextTurn(resolve));
 }
 
-/** Resolves after so many ms. */
+/** Resolves after `ms` milliseconds. */
 export function pause(clock: Clock, ms: number): Promise<void> {
   return new Promise((resolve) => void clock.after(ms, resolve));
 }

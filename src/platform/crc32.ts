@@ -1,8 +1,8 @@
 import { crc32 as zlibCrc32 } from "node:zlib";
 
 /**
- * CRC-32 (the one of zlib and Ethernet) of bytes `from` to `to`, begun with `seed`. Short ranges are computed here, since a
- * call of zlib costs as much as 400 bytes.
+ * Computes the CRC-32 (as in zlib and Ethernet) of bytes[from, to), starting from `seed`. Short ranges are
+ * computed in JavaScript, because the overhead of a zlib call equals about 400 bytes.
  */
 export function crc32(bytes: Uint8Array, from: number, to: number, seed = 0): number {
   if (to - from > shortBytesMax) return zlibCrc32(bytes.subarray(from, to), seed);
@@ -27,7 +27,7 @@ export function crc32(bytes: Uint8Array, from: number, to: number, seed = 0): nu
 const shortBytesMax = 400;
 const tables = makeTables();
 
-/** Eight tables of 256: table k holds the CRC of a byte with k zero bytes behind it. */
+/** Builds the slicing-by-8 tables: table k holds the CRC of each byte value followed by k zero bytes. */
 function makeTables(): Int32Array {
   const made = new Int32Array(8 * 256);
   for (let byte = 0; byte < 256; byte++) {

@@ -5,7 +5,7 @@ export function hmac(secret: string, text: string): string {
   return createHmac("sha256", secret).update(text).digest("hex");
 }
 
-/** Compares two digests. It takes the same time wherever they differ, so that an attacker learns nothing from it. */
+/** Compares two digests in constant time, to prevent timing attacks. */
 export function isSameDigest(one: string, other: string): boolean {
   const [a, b] = [Buffer.from(one), Buffer.from(other)];
   return a.length === b.length && timingSafeEqual(a, b);

@@ -1,12 +1,12 @@
 /**
- * A log with three levels. error: an operator has to act. info: a rare change of state. debug: for developers. The command line
- * gives nodes one that writes with pino.
+ * A logger with three levels: error (an operator must act), info (an infrequent state change) and debug (for
+ * developers). The CLI provides an implementation based on pino.
  */
 export interface Logger {
   error(message: string): void;
   info(message: string): void;
   debug(message: string): void;
-  /** Lines of the level debug are written. Callers ask first if such a line is costly to build. */
+  /** Whether debug logging is enabled. Check this before building an expensive message. */
   readonly isDebugging?: boolean;
 }
 

@@ -2,18 +2,20 @@ import { constants, fstatSync, openSync, writeSync } from "node:fs";
 import { isatty } from "node:tty";
 import { limits } from "../base/limits.ts";
 
-/** Time until waiting text is written again. */
+/** Delay before retrying to write buffered output. */
 const retryMs = 100;
-/** How long a process that ends waits for a slow reader. */
+/** How long an exiting process waits for a slow reader. */
 const endMsMax = 500;
 
-/** Called when there is room again after lines were lost, with their number and the system's error code. */
+/**
+ * Called when output resumes after lines were dropped, with the number of lines and the system error code.
+ */
 export type LossTeller = (lines: number, code: string) => void;
 
 /**
- * Prints the log and the greeting of a running node. Printing never fails and never blocks the node. Text that cannot be
- * written now, because the volume is full or the pipe has no reader, waits in memory up to a limit. Lines beyond that are lost
- * and counted.
+ * Writes a node's log and startup banner without ever blocking or throwing. Output that cannot be written,
+ * because the volume is full or nobody reads the pipe, is buffered in memory up to a limit. Further lines are
+ * dropped and counted.
  */
 export class LossyOutput {
   readonly #descriptor: number;
@@ -30,7 +32,7 @@ export class LossyOutput {
     process.once("exit", () => this.#end());
   }
 
-  /** Takes whole lines. When this returns, the operating system has them, or they wait for room. */
+  /** Writes complete lines, or buffers them if the output is blocked. */
   write(text: string): void {
     const bytes = Buffer.from(text);
     if (this.#waitingBytes + bytes.length > limits.unprintedBytesMax) {
@@ -54,7 +56,7 @@ export class LossyOutput {
     }
   }
 
-  /** Writes as much as there is room for. A line that was cut off is continued by the next write. */
+  /** Writes as much buffered output as possible. The next call continues a partially written line. */
   #writeWaiting(): void {
     const bytes = this.#waiting.length === 1 ? this.#waiting[0]! : Buffer.concat(this.#waiting);
     let written = 0;

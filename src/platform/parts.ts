@@ -1,4 +1,4 @@
-/** Leaves out the first `count` bytes of the parts. */
+/** Returns the buffers with their first `count` bytes skipped, without copying. */
 export function partsBehind(parts: readonly Buffer[], count: number): Buffer[] {
   const rest: Buffer[] = [];
   let skip = count;

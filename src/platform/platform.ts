@@ -7,7 +7,7 @@ import { systemNet } from "./net/net-system.ts";
 import { type HostProcess, systemProcess } from "./process.ts";
 import { type Random, systemRandom } from "./random.ts";
 
-/** Everything through which a node touches its machine. An embedding program may replace any part of it. */
+/** All operating system services that a node uses. An embedding program may replace any of them. */
 export interface Platform {
   readonly clock: Clock;
   readonly disk: Disk;

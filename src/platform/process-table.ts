@@ -7,7 +7,9 @@ export interface ProcessRow {
   readonly group: number;
 }
 
-/** The processes of this machine, without those that have ended and wait for their parent. Empty where the system does not tell. */
+/**
+ * Lists this machine's processes, excluding zombies. Returns an empty list if the information is unavailable.
+ */
 export function readProcessTable(): ProcessRow[] {
   return (process.platform === "linux" ? linesOfProc() : linesOfPs()).flatMap((line) => {
     const [id, state, parent, group] = line.trim().split(/\s+/);
@@ -16,7 +18,7 @@ export function readProcessTable(): ProcessRow[] {
   });
 }
 
-/** Small containers have no ps. */
+/** Reads the process list from /proc, because minimal containers have no `ps`. */
 function linesOfProc(): string[] {
   return orElse([], () => readdirSync("/proc"))
     .filter((name) => /^\d+$/.test(name))
@@ -28,7 +30,7 @@ function linesOfPs(): string[] {
   return spawnSync("ps", ["-A", ...columns], { encoding: "latin1" }).stdout?.split("\n") ?? [];
 }
 
-/** A process may end while the table is read. */
+/** Returns `absent` if `read` throws, which happens when a process exits while the table is being read. */
 function orElse<T>(absent: T, read: () => T): T {
   try {
     return read();

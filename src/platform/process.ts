@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { machine, release, totalmem, type } from "node:os";
 import { monitorEventLoopDelay } from "node:perf_hooks";
 
-/** The process in which a node runs: figures for INFO, and limits. */
+/** Metrics (for INFO) and resource limits of the process in which a node runs. */
 export interface HostProcess {
   readonly id: number;
   /** The operating system: "Linux 6.1.0 x86_64". */
@@ -13,9 +13,9 @@ export interface HostProcess {
   readonly memoryBytes: number;
   /** Number of files and connections that the process may have open (`ulimit -n`); absent: no limit. */
   readonly openFilesMax?: number;
-  /** Memory of the process in RAM. */
+  /** Resident set size (RSS) of the process. */
   residentBytes(): number;
-  /** Processor time that the process has used. */
+  /** CPU time that the process has used. */
   cpuSeconds(): { readonly user: number; readonly system: number };
   /** Begins to measure how long the event loop is blocked. */
   watchLoop(): LoopWatch;
@@ -47,7 +47,7 @@ export const systemProcess: HostProcess = {
   watchLoop,
 };
 
-/** The limit of open files. Node.js raises it at its start to the highest that the process may have. */
+/** Reads the open files limit. Node.js raises it to the hard limit at startup. */
 function readOpenFilesMax(): number {
   if (process.platform === "win32") return Number.POSITIVE_INFINITY;
   if (process.platform === "linux") {
@@ -66,10 +66,13 @@ function readOpenFilesMax(): number {
   return typeof limit === "number" ? limit : Number.POSITIVE_INFINITY;
 }
 
-/** Time between two looks at the event loop. The histogram contains the whole time between looks. */
+/**
+ * Sampling interval of the event loop delay monitor. Each sample includes this interval, so it must be
+ * subtracted.
+ */
 const lookMs = 10;
 
-/** The recent delay is that of the period that runs and of the two before it. */
+/** Length of one measurement period. `recentDelayMsMax` covers the current period and the previous two. */
 const periodMs = 30_000;
 
 function watchLoop(): LoopWatch {

@@ -3,11 +3,14 @@ import { randomBytes, randomFillSync } from "node:crypto";
 /** Random numbers of the operating system, for seeds, identities and jitter. */
 export interface Random {
   bytes(count: number): Buffer;
-  /** A whole number in [0, 2^32). */
+  /** Returns a random integer in [0, 2^32). */
   uint32(): number;
 }
 
-/** Random bytes in stock. A leader needs some with every message, so one system call fetches many. */
+/**
+ * Pool of random bytes. A leader needs some for every message, so they are fetched in bulk with one system
+ * call.
+ */
 const pool: Buffer = Buffer.alloc(4096);
 let drawn = pool.length;
 

@@ -4,27 +4,31 @@ import { limits } from "../base/limits.ts";
 export interface MachineClocks {
   /** Time since 1970. Operators and time services set it. */
   wallMs(): number;
-  /** Time that only grows. On Linux it stands still while the machine sleeps. */
+  /** Monotonic time. On Linux it stops while the machine is suspended. */
   runningMs(): number;
-  /** Time since the machine was started, sleep included. Slow to ask, and on some systems in whole seconds. NaN: not known. */
+  /**
+   * System uptime, including time suspended; NaN if unknown. Slow to query, and only in whole seconds on some
+   * systems.
+   */
   upMs(): number;
 }
 
-/** Least time between two looks at the wall clock, each of which costs as much as reading the running clock. */
+/** Minimum interval between wall-clock checks, each of which costs as much as reading the monotonic clock. */
 const lookEveryMs = 1;
 
 /**
- * Monotonic time that goes on while the machine sleeps. After each sleep the wall clock has moved away from the running clock.
- * Only then is the machine asked whether it has slept, since the wall clock may also have been set. A wall clock that stands still
- * would hide a sleep, so the machine is asked in that case too.
+ * A monotonic clock that keeps advancing while the machine is suspended. A suspend shifts the wall clock
+ * relative to the system's monotonic clock. Only then is the uptime queried, to distinguish a suspend from
+ * the wall clock being set. A frozen wall clock would hide a suspend, so the uptime is queried in that case
+ * too.
  */
 export class SteadyTime {
   readonly #clocks: MachineClocks;
-  /** How far the wall clock, and the time since the machine's start, are ahead of the running clock. */
+  /** Offsets of the wall clock and of the uptime from the system's monotonic clock. */
   #wallAheadMs: number;
   readonly #upAheadMs: number;
   #nextLookMs: number;
-  /** The wall clock at the last look. */
+  /** Wall-clock time at the last check. */
   #wallMs: number;
   #sleptMs = 0;
   #movedMs = Number.NEGATIVE_INFINITY;
@@ -38,14 +42,16 @@ export class SteadyTime {
     this.#nextLookMs = runningMs + lookEveryMs;
   }
 
-  /** The time now. A sleep is noticed when the process has run for a millisecond after it. */
+  /**
+   * Returns the current monotonic time. A suspend is detected within a millisecond of running time after it.
+   */
   monotonicMs(): number {
     const runningMs = this.#clocks.runningMs();
     if (runningMs >= this.#nextLookMs) this.#look(runningMs);
     return runningMs + this.#sleptMs;
   }
 
-  /** When a jump of the wall clock was last noticed, in monotonic ms. Looks at the clock first. */
+  /** Checks the wall clock, and returns the monotonic time in ms at which a jump was last detected. */
   movedMs(): number {
     this.#look(this.#clocks.runningMs());
     return this.#movedMs;

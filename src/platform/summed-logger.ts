@@ -2,17 +2,20 @@ import { limits } from "../base/limits.ts";
 import type { Clock, Timer } from "./clock.ts";
 import type { Logger } from "./logger.ts";
 
-/** How often a line is logged, for instance when a member is restarted twice. Later repetitions are counted. */
+/**
+ * How many times an identical line is logged before repetitions are only counted. Two covers cases such as a
+ * member restarting twice.
+ */
 const toldMax = 2;
 /** The first summary covers ten minutes, each later one an hour. */
 const firstSumMs = 600_000;
 const laterSumMs = 3_600_000;
 const leftOut = "there are too many different messages: some are left out, and --loglevel debug shows all";
 
-/** Matches ":PORT" behind a host, but not the groups of an IPv6 address. */
+/** Matches ":PORT" after a host, but not the groups of an IPv6 address. */
 const ports = /:\d+(?![\w\]%]|:[\w:])/g;
 
-/** A line that was logged since its last summary. */
+/** Repetition state of one distinct log line. */
 interface Kind {
   /** The latest line. */
   text: string;
@@ -23,14 +26,18 @@ interface Kind {
 }
 
 /**
- * Passes lines on to another logger, but summarises repetitions: a line is logged twice, then only counted. Lines that differ
- * only in ports count as equal, since each connection has another port. On the level debug all lines are logged.
+ * A logger wrapper that summarizes repetitions: a line is logged twice and then only counted. Lines that
+ * differ only in port numbers count as equal, because every connection has a different port. At debug level,
+ * all lines are logged.
  */
 export class SummedLogger implements Logger {
   readonly #logger: Logger;
   readonly #clock: Clock;
   readonly #kinds = new Map<string, Kind>();
-  /** The log has said that lines are left out. This is said again only after there was ample room. */
+  /**
+   * Whether the notice about suppressed lines has been logged. It is reset once the table of distinct lines
+   * is half empty.
+   */
   #leavesOut = false;
 
   constructor(logger: Logger, clock: Clock) {
@@ -88,8 +95,9 @@ export class SummedLogger implements Logger {
   }
 
   /**
-   * Handles a new line when too many different ones are counted already. Clients can cause any number of different lines, for
-   * instance by the ids that they send, so these are left out. Errors come from the node itself, and each is logged.
+   * Handles a new line when the table of distinct lines is full. Info lines are suppressed, because clients
+   * can cause any number of distinct ones, for example through the IDs that they send. Errors originate in
+   * the node itself and are always logged.
    */
   #tellSurplus(level: "error" | "info", text: string): void {
     if (level === "error") this.#logger.error(text);

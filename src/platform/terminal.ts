@@ -1,6 +1,6 @@
 import { closeSync, openSync } from "node:fs";
 
-/** Whether this process has a controlling terminal, wherever its input and output lead. */
+/** Whether this process has a controlling terminal, even if its standard streams are redirected. */
 export function hasTerminal(): boolean {
   try {
     closeSync(openSync("/dev/tty", "r"));

@@ -2,8 +2,8 @@ import { limits } from "../base/limits.ts";
 import { copyBytes } from "../base/words.ts";
 
 /**
- * One command: its bytes in RESP, and where each argument lies in them. Nothing is copied and no string is made. A
- * connection fills the same object again for each command.
+ * A parsed command: its RESP bytes and the offsets of each argument, without copies or strings. A connection
+ * reuses one instance for all its commands.
  *
  *     *2\r\n$3\r\nGET\r\n$1\r\na\r\n
  *     ^from       ^start[0]   ^start[1]
@@ -14,15 +14,15 @@ export class Arguments {
   bytes: Buffer = noBytes;
   /** Number of arguments, the command's name included. */
   count = 0;
-  /** First byte of each argument. */
+  /** Offset of the first byte of each argument. */
   start: Int32Array = new Int32Array(16);
-  /** The byte behind each argument. */
+  /** Offset just past the last byte of each argument. */
   end: Int32Array = new Int32Array(16);
   /** The whole command in RESP: [from, to). This is what a log entry holds. */
   from = 0;
   to = 0;
 
-  /** Makes room for `count` arguments, and keeps the present ones. */
+  /** Grows the offset arrays to hold `count` arguments, preserving their contents. */
   reserve(count: number): void {
     if (count <= this.start.length) return;
     const room = Math.max(count, this.start.length * 2);
@@ -39,7 +39,10 @@ export class Arguments {
     return this.start.length * 8;
   }
 
-  /** Takes over the command that follows the first `skipped` arguments of another one, without a copy: SESSION ID … SET …. */
+  /**
+   * Points this object at the command nested in `outer` after its first `skipped` arguments, without copying
+   * bytes. An example is the SET in `SESSION ID … SET …`.
+   */
   takeRest(outer: Arguments, skipped: number): void {
     this.count = outer.count - skipped;
     this.reserve(this.count);
@@ -67,13 +70,13 @@ export class Arguments {
     return copy;
   }
 
-  /** Drops the bytes, so that the garbage collector can have them. */
+  /** Drops the reference to the bytes, so that they can be garbage collected. */
   clear(): void {
     this.bytes = noBytes;
     this.count = 0;
   }
 
-  /** Gives memory back after a command with very many arguments. */
+  /** Shrinks the offset arrays after a command with very many arguments. */
   release(): void {
     if (this.start.length <= limits.argumentsKept) return;
     this.count = 0;
@@ -90,7 +93,9 @@ export class Arguments {
     return this.bytes.toString("latin1", this.start[index]!, this.end[index]!);
   }
 
-  /** The argument as Redis quotes it in errors: its texts are C strings, which end at a zero byte. */
+  /**
+   * Returns the argument as Redis quotes it in error messages: as a C string, cut off at the first NUL byte.
+   */
   quoted(index: number): string {
     const text = this.text(index);
     const zero = text.indexOf("\0");
@@ -104,7 +109,7 @@ export class Arguments {
     return copy;
   }
 
-  /** Copies the first arguments in the same way. */
+  /** Returns copies of the first `count` arguments. */
   copiesOf(count: number = this.count): Buffer[] {
     const copies: Buffer[] = [];
     for (let i = 0; i < count; i++) copies.push(this.copyOf(i));

@@ -1,27 +1,33 @@
 import { type Int64, parseInt64 } from "../base/int64.ts";
 import type { Arguments } from "./arguments.ts";
 
-/** A condition of IF: `key fact comparison operand`. */
+/**
+ * One condition of the IF command, such as `stock NUMBER > 0`: a key, the attribute to compare (`fact`), an
+ * operator and an operand.
+ */
 export interface Condition {
   /** Position of the key among the arguments. */
   readonly key: number;
   readonly fact: ComparedFact;
-  /** Whether the condition holds, from the order of what the key has and the operand. Below 0: the key has less. */
+  /**
+   * Whether the condition holds, given the result of comparing the key's attribute with the operand. A
+   * negative `order` means that the attribute is smaller.
+   */
   readonly allows: (order: number) => boolean;
   /** Position of the operand among the arguments. */
   readonly operand: number;
-  /** The operand as a whole number; 0 for the facts "value" and "number". */
+  /** The operand parsed as an integer; 0 for the attributes "value" and "number". */
   readonly number: Int64;
 }
 
 export type ComparedFact = (typeof facts)[number];
 
 /**
- * Reads the conditions of IF, which stand five words apart:
+ * Parses the conditions of IF, each of which takes five arguments including the preceding IF or AND:
  *
  *     IF stock NUMBER > 0 AND owner VALUE = me
  *
- * Returns the error for the client if they are wrong.
+ * Returns an error reply text if they are invalid.
  */
 export function readConditions(args: Arguments): readonly Condition[] | string {
   const conditions: Condition[] = [];

@@ -36,7 +36,7 @@ export class InlineSplitter {
     return true;
   }
 
-  /** The end of the word that #word copied last. */
+  /** Offset in `#words` just past the last copied byte. */
   #filled = 0;
 
   /** Copies the word at `p` to #words, from `to` on. Returns where the word ends in the line, or -1 if a quote is wrong. */
@@ -57,7 +57,10 @@ export class InlineSplitter {
     return at;
   }
 
-  /** Copies text up to its closing quote. Returns the place after the quote, or -1 if there is none. */
+  /**
+   * Copies a quoted string up to its closing quote. Returns the offset after that quote, or -1 if there is
+   * none.
+   */
   #quoted(bytes: Buffer, p: number, end: number, quote: number): number {
     let at = p;
     while (at < end) {

@@ -3,9 +3,9 @@ import { ReplyWriter } from "./reply-writer.ts";
 const CR = 13;
 
 /**
- * Writes the reply of a numbered write in the form in which its session keeps it. A client may repeat the write on a
- * connection that speaks another version of RESP, so the form must give both. It is RESP3 with one exception: RESP2 has
- * two kinds of null, so a null array is kept as `*-1`, which RESP3 does not use.
+ * Encodes the reply to a write for storage in its session, so that a retry gets the same reply. The retry may
+ * use a different RESP version, so the stored form must convert to both. It is RESP3 with one exception:
+ * RESP2 has two kinds of null, so a null array is stored as `*-1`, which RESP3 does not use.
  */
 export class KeptReplyWriter extends ReplyWriter {
   override protocol = 3;
@@ -14,7 +14,7 @@ export class KeptReplyWriter extends ReplyWriter {
     this.raw(noArray);
   }
 
-  /** Prepares the writer for the next reply, and gives a large buffer back. */
+  /** Resets the writer for the next reply, and releases its buffer if it has grown large. */
   clear(): void {
     this.overflowed = false;
     this.hits = 0;
@@ -24,7 +24,7 @@ export class KeptReplyWriter extends ReplyWriter {
   }
 }
 
-/** Writes a kept reply to a client in the version of RESP that `out` speaks. */
+/** Writes a stored session reply to a client, converting it to the RESP version of `out`. */
 export function writeKept(out: ReplyWriter, bytes: Buffer, length: number): void {
   for (let at = 0; at < length; ) {
     const kind = bytes[at++]!;
@@ -42,7 +42,7 @@ export function writeKept(out: ReplyWriter, bytes: Buffer, length: number): void
   }
 }
 
-/** Writes a part of a reply that has one line, by the first byte of that line. */
+/** Writers for single-line RESP elements, indexed by their type byte. */
 const lineWriters: Readonly<Record<string, (out: ReplyWriter, text: string) => void>> = {
   "+": (out, text) => out.simple(text),
   "-": (out, text) => out.error(text),
@@ -66,6 +66,6 @@ const bulkKind = 36;
 /** Numbers with fewer characters than this are exact in a double. */
 const exactDigits = 16;
 const verbatimKind = 61;
-/** Most replies are short; one buffer for all of them is kept up to this size. */
+/** The buffer is reused up to this size, since most replies are short. */
 const bufferKeptMax = 65_536;
 const noArray: Buffer = Buffer.from("*-1\r\n", "latin1");

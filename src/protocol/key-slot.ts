@@ -5,8 +5,8 @@ const openBrace = 123;
 const closeBrace = 125;
 
 /**
- * The slot of the key bytes[start, end). Where a key holds a hash tag, text between its first brace and the next closing
- * one, the slot depends on the tag alone, so that clients can keep keys together (Redis cluster specification).
+ * Returns the Redis Cluster slot of the key bytes[start, end). If the key contains a hash tag (text between
+ * the first `{` and the next `}`), only the tag is hashed, so that clients can place keys in the same slot.
  */
 export function keySlot(bytes: Buffer, start = 0, end: number = bytes.length): number {
   const open = indexOf(bytes, openBrace, start, end);

@@ -9,11 +9,14 @@ export interface KeyState {
   readonly created: number;
   readonly modified: number;
   readonly version: number;
-  /** The lease with which the key ends: 8 bytes, highest first. */
+  /** ID of the lease that the key is attached to, as 8 big-endian bytes. */
   readonly lease: Buffer | undefined;
 }
 
-/** Writes what a key is, or null: type, value, created and modified revision, version, lease (0: none). */
+/**
+ * Writes a key's state as an array of type, value, create revision, modify revision, version and lease ID (0
+ * for none). Writes null if `state` is undefined.
+ */
 export function writeKeyState(out: ReplyWriter, state: KeyState | undefined): void {
   if (state === undefined) {
     out.nullArray();
@@ -23,7 +26,7 @@ export function writeKeyState(out: ReplyWriter, state: KeyState | undefined): vo
   writeKeyFacts(out, type, { bytes: value, from: 0, to: value.length }, state);
 }
 
-/** Does the same for a key whose value stands in a larger buffer. */
+/** Like `writeKeyState`, for a value that is a range of a larger buffer. */
 export function writeKeyFacts(
   out: ReplyWriter,
   type: string,

@@ -7,18 +7,18 @@ import { textWords } from "./text.ts";
 export type Protocol = "redis" | "text";
 
 /**
- * Finds out which protocol a client speaks if its connection begins with lines. `SET a b` is a line of the text protocol
- * and also an inline command of Redis. So lines wait until one of them belongs to only one protocol:
+ * Detects the protocol of a connection from its first lines. `SET a b` is valid both in the text protocol and
+ * as a Redis inline command, so lines are buffered until one is valid in only one of them:
  *
- *     INCR a, INFO, *2              Redis: a command that the text protocol does not have, or the binary form
+ *     INCR a, INFO, *2              Redis: a command that the text protocol lacks, or a RESP array
  *     STATUS, DELETE a, QUIT        the text protocol
- *     SET a b, GET a, NO_SUCH       either: the next line may tell
+ *     SET a b, GET a, NO_SUCH       ambiguous: a later line may decide
  *
- * A client that waits for an answer to such lines speaks the text protocol. server/connection/first-lines.ts notices that by
- * a clock.
+ * A client that waits for a reply to ambiguous lines is assumed to use the text protocol.
+ * server/connection/first-lines.ts detects that with a timeout.
  */
 export class Opening {
-  /** Number of whole lines that wait. */
+  /** Number of complete lines buffered so far. */
   lineCount = 0;
   /** After the result "ping": where the next line begins. */
   position = 0;
@@ -27,23 +27,27 @@ export class Opening {
   #hasPinged = false;
   readonly #isStranger: () => boolean;
 
-  /** `isStranger` tells whether the client must still give its password. Until then it may send only a little. */
+  /**
+   * `isUnauthenticated` returns true while the client has yet to authenticate. Stricter size limits apply
+   * until then.
+   */
   constructor(isStranger: () => boolean) {
     this.#isStranger = isStranger;
   }
 
   /**
-   * Examines bytes[at, end), which begin with the first line that was not answered. Returns "ping" if that line is a PING,
-   * which both protocols answer alike: the caller answers it and goes on at `position`. Returns undefined if the protocol
-   * is still open: the caller keeps the bytes and calls again with more.
+   * Examines bytes[at, end), which start at the first unanswered line. Returns "ping" if that line is a PING,
+   * which has the same reply in both protocols; the caller replies and continues at `position`. Returns
+   * undefined if the protocol is still ambiguous; the caller keeps the bytes and calls again with more.
    */
   next(bytes: Buffer, at: number, end: number): Protocol | "ping" | undefined {
     let p = at + this.#readBytes;
     for (;;) {
       const newline = bytes.indexOf(0x0a, p);
       const isWhole = newline >= 0 && newline < end;
-      // The line is too long for both protocols. The text protocol answers an error and goes on, which suits a value that is too
-      // long. Redis closes: without a word of the text protocol nobody knows where the next command begins.
+      // The line is too long for both protocols. If it starts with a text protocol command, such as SET with
+      // an oversized value, that protocol reports an error and continues. Otherwise the start of the next
+      // command is unknown, so close the connection as Redis does.
       const lineEnd = isWhole ? newline : end;
       if (lineEnd - p > limits.textLineBytesMax)
         return textWords.includes(firstWord(bytes, p, lineEnd)[0]) ? "text" : "redis";
@@ -67,7 +71,7 @@ export class Opening {
         this.#hasPinged = true;
         return "ping";
       }
-      // A load balancer's check of a Redis server says PING, then QUIT, and wants an answer to both.
+      // A load balancer's Redis health check sends PING and then QUIT, and expects a reply to both.
       if (word === "QUIT" && this.#hasPinged && isCarriageReturn) return "redis";
     }
     if (textOnly.has(word)) return "text";
@@ -76,9 +80,12 @@ export class Opening {
   }
 }
 
-/** First words that both protocols know. */
+/** Command names that are valid in both protocols. */
 const common: ReadonlySet<string> = new Set(["GET", "SET", "DEL", "AUTH", "PING"]);
-/** First words of the text protocol alone. POST and Host: come from a browser, whose connection is closed at once. */
+/**
+ * Command names that select the text protocol. POST and Host: indicate a browser, whose connection is then
+ * closed immediately.
+ */
 const textOnly: ReadonlySet<string> = new Set(
   [...textWords, "POST", "HOST:"].filter((word) => !common.has(word)),
 );
@@ -101,9 +108,10 @@ function firstWord(bytes: Buffer, at: number, newline: number): [word: string, h
 const wordBytesMax = 32;
 
 /**
- * Guesses the protocol of a client that loads data without waiting for answers, if no line belongs to one protocol only.
- * Values of one word are stored alike by both. Values of several words need quotes in Redis, so a file for Redis has hardly
- * any without them: if more than one line in a hundred has one, the client speaks the text protocol.
+ * Guesses the protocol of a client that bulk-loads data without waiting for replies, when all its lines are
+ * ambiguous. Both protocols store single-word values identically. Multi-word values need quotes in Redis, so
+ * a Redis file has hardly any unquoted ones. If more than 1% of the lines look like that, the client uses the
+ * text protocol.
  */
 export function likelyProtocol(bytes: Buffer, at: number, end: number): Protocol {
   const sampleEnd = Math.min(end, at + limits.textLineBytesMax);

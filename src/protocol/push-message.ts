@@ -2,8 +2,8 @@ import { copyBytes } from "../base/words.ts";
 import { writeNumber, writeText } from "./text-bytes.ts";
 
 /**
- * A message to clients that answers no command, such as one of a channel. It is encoded once, however many clients get it:
- * RESP2 has no push messages and sends an array, so the two versions of RESP differ only in the first byte.
+ * An out-of-band message to clients, such as a Pub/Sub message. It is encoded once for all receivers: RESP2
+ * sends it as an array and RESP3 as a push, which differ only in the first byte.
  */
 export class PushMessage {
   /** The message in RESP without its first byte. */
@@ -18,7 +18,10 @@ export class PushMessage {
     return new PushMessage(array.subarray(1));
   }
 
-  /** A message of a channel. It is written straight into its buffer, since PUBLISH does little else. */
+  /**
+   * Encodes a Pub/Sub message. It is written directly into its buffer, because this is most of the cost of
+   * PUBLISH.
+   */
   static published(kind: "message" | "smessage" | "pmessage", ...parts: readonly Buffer[]): PushMessage {
     const head = heads[kind];
     let size = head.length;
@@ -35,7 +38,7 @@ export class PushMessage {
   }
 }
 
-/** What stands in front of pattern, channel and message. */
+/** The encoded prefix of each message kind, which precedes the pattern, channel and payload. */
 const heads = {
   message: "3\r\n$7\r\nmessage\r\n",
   smessage: "3\r\n$8\r\nsmessage\r\n",

@@ -2,19 +2,22 @@ import { limits } from "../base/limits.ts";
 import { copyBytes } from "../base/words.ts";
 import { type Reply, ReplyError, Verbatim } from "./reply.ts";
 
-/** Result of `next`: `value` holds a whole reply. */
+/** Result of `next`: `value` holds a complete reply. */
 export const REPLY = 0;
-/** Result of `next`: `value` holds the elements of a push message, which answers no request. */
+/** Result of `next`: `value` holds the elements of an out-of-band push message. */
 export const PUSH = 1;
-/** Result of `next`: the next reply is not whole yet. Add bytes with `push` and call again. */
+/** Result of `next`: the next reply is incomplete. Add bytes with `push` and call again. */
 export const PARTIAL = 2;
-/** Result of `next`: the bytes are no RESP, or exceed a limit. `error` says why; close the connection. */
+/**
+ * Result of `next`: the input is not valid RESP or exceeds a limit. `error` has the reason; close the
+ * connection.
+ */
 export const BROKEN = 3;
 export type Found = typeof REPLY | typeof PUSH | typeof PARTIAL | typeof BROKEN;
 
-/** Result of reading one line: `value` holds a whole item. */
+/** Internal result: `value` holds a complete element. */
 const ITEM = 4;
-/** Result of reading one line: an array or the like was begun, or an attribute was dropped. */
+/** Internal result: keep parsing, because an aggregate was opened or an attribute was skipped. */
 const GO_ON = 5;
 type Step = Found | typeof ITEM | typeof GO_ON;
 
@@ -39,13 +42,13 @@ const COLON = 58;
 const K = 75;
 const O = 79;
 const startBytes = 16 * 1024;
-/** A larger buffer is given back when it is empty. */
+/** A buffer that has grown beyond this size is released once it is nearly empty. */
 const keepBytesMax = 1024 * 1024;
 
 /**
- * Decodes replies in RESP2 and RESP3. The bytes may be split anywhere. Decoded elements of an array are kept, so that only
- * an unfinished line or bulk is read again. Attributes are read and dropped. Limits are checked on the announced number,
- * before memory is taken for it.
+ * Streaming decoder for RESP2 and RESP3 replies. The input may be split anywhere. Decoded array elements are
+ * retained, so only an incomplete line or bulk string is parsed again. Attributes are parsed and discarded.
+ * Limits are checked against declared lengths before any memory is allocated.
  */
 export class ReplyDecoder {
   /** The reply, after the results REPLY and PUSH. */
@@ -103,7 +106,10 @@ export class ReplyDecoder {
     return this.#line();
   }
 
-  /** Reads a number of up to nine digits after `:`, `$`, `*` or `>`, and begins what it announces. Undefined: use #line instead. */
+  /**
+   * Fast path: parses a number of up to nine digits after `:`, `$`, `*` or `>`, and starts the element that
+   * it introduces. Returns undefined to fall back to `#line`.
+   */
   #number(kind: number, from: number): Step | undefined {
     const bytes = this.#bytes;
     const last = Math.min(from + 9, this.#end - 2);
@@ -135,7 +141,7 @@ export class ReplyDecoder {
     return this.#item(readScalar(kind, text), kind, text);
   }
 
-  /** Goes on at `to`. Returns false if the reply exceeds limits.replyBytesMax. */
+  /** Consumes the input up to offset `to`. Returns false if the reply exceeds limits.replyBytesMax. */
   #advance(to: number): boolean {
     this.#replyBytes += to - this.#at;
     this.#at = to;
@@ -150,7 +156,10 @@ export class ReplyDecoder {
     return ITEM;
   }
 
-  /** Reads a bulk, `$5\r\nhello\r\n`. `start` is the place after its header, which is read again if the bulk is not whole. */
+  /**
+   * Reads a bulk string such as `$5\r\nhello\r\n`. `start` is the offset after its header. If the string is
+   * incomplete, the header is parsed again later.
+   */
   #bulk(kind: string, text: string, start: number): Step {
     if (kind === "$" && text === "-1") return this.#advance(start) ? this.#item(null, kind, text) : BROKEN;
     const size = readSize(text);
@@ -243,7 +252,7 @@ export class ReplyDecoder {
     const live = this.#end - this.#at;
     const isTooLarge = this.#bytes.length > keepBytesMax && live + length <= startBytes;
     if (!isTooLarge && this.#end + length <= this.#bytes.length) return;
-    // Moving is worth its copy only when it frees half of the buffer; otherwise the buffer doubles.
+    // Compact in place only if that frees half of the buffer; otherwise allocate a larger one.
     const roomBytes = isTooLarge ? startBytes : Math.max(startBytes, 2 * (live + length));
     const moved =
       roomBytes <= this.#bytes.length && !isTooLarge ? this.#bytes : Buffer.allocUnsafeSlow(roomBytes);
@@ -280,10 +289,10 @@ function readScalar(kind: string, text: string): Reply | undefined {
   }
 }
 
-/** Reads a whole number: as a number if a double holds it exactly, else as a bigint. */
+/** Parses an integer: as a number if a double holds it exactly, otherwise as a bigint. */
 function readInteger(text: string): number | bigint | undefined {
   if (!/^[+-]?\d{1,20}$/.test(text)) return undefined;
-  // "-0" is 0: a whole number has no negative zero.
+  // Integers have no negative zero, so "-0" is read as 0.
   const value = Number(text) + 0;
   return Number.isSafeInteger(value) ? value : BigInt(text);
 }

@@ -7,43 +7,50 @@ import { writeBulks, writeNumber, writeText } from "./text-bytes.ts";
 
 const CR = 13;
 const LF = 10;
-/** "$", a length of three digits, and two line ends. */
+/** Typical framing overhead of a bulk string: "$", a three-digit length and two CRLFs. */
 const bytesAroundBulk = 8;
 
-/** One of the slices in which a long command does its work. Returns true when the reply is written, or with `isGone` given up. */
+/**
+ * Runs one time slice of a long command. Returns true once the reply is written, or once the command is
+ * abandoned because `isGone` says that the client has disconnected.
+ */
 type Slice = (isGone?: boolean) => boolean;
 
 /**
- * Collects the replies of one connection in order, as bytes that wait to be sent. Writes RESP2 or RESP3; types that RESP2
- * lacks are written as Redis writes them there.
+ * The output buffer of one connection: encodes replies in order as RESP2 or RESP3. Types that RESP2 lacks are
+ * converted as Redis converts them.
  *
- * After `array`, `map`, `set` or `push` the caller must write that many elements.
+ * After calling `array`, `map`, `set` or `push`, the caller must write that many elements.
  *
- * The engine calls `begins` and `ends` around each command. A subclass counts and times commands there.
+ * The engine calls `begins` and `ends` around each command, which a subclass uses to count and time commands.
  */
 export class ReplyWriter {
   /** Version of RESP, 2 or 3. HELLO sets it. */
   protocol = 2;
   /** While true, replies are dropped as they are written (CLIENT REPLY OFF and SKIP). */
   muted = false;
-  /** More than limits.outputBytesMax wait: the rest was dropped, so the connection must be closed. */
+  /**
+   * Set when the output exceeded limits.outputBytesMax. The excess was dropped, so the connection must be
+   * closed.
+   */
   overflowed = false;
-  /** Number of bytes that wait: buffer[0, length). */
+  /** Number of pending bytes, which are buffer[0, length). */
   length = 0;
   /**
-   * About the bytes that the running command has written with `bulk` and `bulks`. Unlike `length`, this is the same in both versions of
-   * RESP and while muted. Handlers count their work and bound their replies by it, so that all members decide alike.
+   * Approximate bytes that the current command has written with `bulk` and `bulks`. Unlike `length`, it does
+   * not depend on the RESP version or on muting. Handlers use it to meter their work and limit their replies,
+   * so that all members decide identically.
    */
   bulkBytes = 0;
   /** Holds the waiting bytes. Replaced by a larger one when it is full. */
   buffer: Buffer = none;
 
-  /** Bytes in the waiting replies that are not in `buffer`: see `lend`. */
+  /** Bytes of pending output that are referenced rather than copied into `buffer`; see `lend`. */
   lentBytes = 0;
   #lent: Lent[] = [];
-  /** Parts of a long reply that were set aside. They are sent in front of `buffer`. */
+  /** Finished chunks of a long reply, which are sent before `buffer`. */
   #aside: Buffer[] = [];
-  /** The replica will take what is being written out again with `cut`, so nothing may be set aside. */
+  /** Set when the output being written will be extracted with `cut`, which disables `setAside`. */
   willBeCut = false;
 
   /** A view of `buffer`, by which short values are copied faster. */
@@ -55,8 +62,9 @@ export class ReplyWriter {
   }
 
   /**
-   * Hands the waiting bytes to `send`. If `send` returns true, it is done with them and their buffer is reused; else the
-   * buffer belongs to `send` from then on. Returns the size of the buffer that `send` keeps, or 0.
+   * Passes the pending bytes to `send`. If `send` returns true, it has finished with them and the buffer is
+   * reused; otherwise it takes ownership of the buffer. Returns the size of the buffer that `send` retains,
+   * or 0.
    */
   flush(send: (bytes: Buffer) => boolean): number {
     if (this.#lent.length + this.#aside.length > 0) return this.#flushLent(send);
@@ -83,8 +91,8 @@ export class ReplyWriter {
   }
 
   /**
-   * Goes on with a new buffer, so that a reply of many parts grows without being copied. Nothing of what is written so far can be dropped
-   * any more.
+   * Switches to a new buffer, so that a long reply can grow without being copied. The output written so far
+   * can no longer be truncated.
    */
   setAside(): void {
     if (this.willBeCut) return;
@@ -97,7 +105,10 @@ export class ReplyWriter {
     for (const { length } of parts) this.lentBytes += length;
   }
 
-  /** The replies after the first `length` bytes of `buffer`, with what is lent between them. */
+  /**
+   * Returns the output after the first `length` bytes of `buffer`, interleaved with the zero-copy ranges
+   * added by `lend`.
+   */
   #partsFrom(length: number): Buffer[] {
     const parts: Buffer[] = [];
     let from = length;
@@ -124,7 +135,7 @@ export class ReplyWriter {
     return bytes;
   }
 
-  /** Makes room for a long reply of about `bytes` at once. */
+  /** Preallocates space for a long reply of about `bytes` bytes. */
   expects(bytes: number): void {
     if (!this.muted) this.#room(bytes);
   }
@@ -158,18 +169,18 @@ export class ReplyWriter {
   hits = 0;
   misses = 0;
 
-  /** Called by the engine before it carries out a command. */
+  /** Called by the engine before it executes a command. */
   begins(_command: Command, _args: Arguments): void {}
 
   /** Called by the engine when the reply of a command is written. */
   ends(_command: Command, _args: Arguments): void {}
 
-  /** Called by the engine after each command of the script whose reply comes here. */
+  /** Called by the engine after each command executed by a script whose reply goes to this writer. */
   ranInScript(_command: Command, _args: Arguments, _db: number, _hasFailed: boolean): void {}
 
   /**
-   * Called by the engine instead of `ends` if the command goes on in slices. Returns the function to call for each slice,
-   * which lets a subclass time them. A slice returns true when the reply is written.
+   * Called by the engine instead of `ends` if the command continues in time slices. Returns the function to
+   * call for each slice, which lets a subclass time them. A slice returns true once the reply is written.
    */
   goesOn(_command: Command, _args: Arguments, slice: Slice): Slice {
     return slice;
@@ -183,7 +194,7 @@ export class ReplyWriter {
     this.#transactionAt = this.length;
   }
 
-  /** Drops the replies of a transaction that was undone. */
+  /** Discards the replies of a transaction that was rolled back. */
   undoesTransaction(): void {
     this.truncate(this.#transactionAt);
   }
@@ -191,7 +202,7 @@ export class ReplyWriter {
   /** Called when the reply of a transaction is written. */
   endsTransaction(_item: Arguments): void {}
 
-  /** Writes a whole number that a double holds exactly. */
+  /** Writes an integer reply. `value` must be a safe integer. */
   integer(value: number): void {
     if (this.muted || !this.#room(24)) return;
     this.buffer[this.length++] = 58;
@@ -217,24 +228,24 @@ export class ReplyWriter {
   }
 
   /**
-   * Writes `count` short texts as bulks, which stand side by side in `view` from `at` on, each behind one byte with its length. So the
-   * elements of a small collection are answered at half the cost of a call for each.
+   * Writes `count` short strings as bulk strings. They are stored consecutively in view[at, end), each
+   * preceded by a length byte. For a small collection this costs half as much as one call per element.
    */
   bulks(view: DataView, at: number, end: number, count: number): void {
     this.bulkBytes += end - at + count * (bytesAroundBulk - 1);
-    // Beside its bytes, a text of up to three digits has "$", its length and two line ends.
+    // Each string also needs "$", a length of up to three digits, and two CRLFs.
     if (this.muted || !this.#room(end - at + count * 8)) return;
     this.length = writeBulks(view, at, end, this.#view, this.length);
   }
 
-  /** Whether a reply may be sent from the memory of others. */
+  /** Whether `lend` may reference the caller's memory instead of copying it. */
   protected get mayLend(): boolean {
     return false;
   }
 
   /**
-   * Writes bytes[start, end) as a bulk. If the result is true, they are not copied, and must stay as they are for as long as
-   * anything refers to their memory.
+   * Writes bytes[start, end) as a bulk string, without copying if possible. Returns true if the bytes are
+   * referenced, in which case they must not be modified while anything refers to their memory.
    */
   lend(bytes: Buffer, start: number, end: number): boolean {
     if (!this.mayLend || this.muted || !this.#room(64)) {
@@ -274,8 +285,8 @@ export class ReplyWriter {
   }
 
   /**
-   * Makes an array of so many elements of what was written since the reply had `start` bytes, for a caller that learns their number
-   * while it writes them. With `isMap`, elements are the pairs of a map.
+   * Inserts an array header for `size` elements at offset `start`, for callers that only know the count after
+   * writing the elements. With `isMap`, it inserts a map header for `size` pairs.
    */
   enclose(start: number, size: number, isMap: boolean = false): void {
     const end = this.length;
@@ -313,7 +324,7 @@ export class ReplyWriter {
     else this.#line(",", text);
   }
 
-  /** Writes a whole number of any size. */
+  /** Writes an integer of arbitrary size. */
   bigNumber(text: string): void {
     if (this.protocol === 2) this.bulkText(text);
     else this.#line("(", text);
@@ -336,11 +347,15 @@ export class ReplyWriter {
     this.length += bytes.length;
   }
 
-  /** Writes a message that answers no command: also while replies are muted. A long one is not copied. */
+  /**
+   * Writes an out-of-band push message, even while replies are muted. A long one is referenced rather than
+   * copied.
+   */
   pushMessage({ body }: PushMessage): void {
     const isLent = body.length > copiedBytesMax;
     const bytes = isLent ? 1 : body.length + 1;
-    // One message may go to thousands of writers at once, so the first one gets no larger buffer than it needs.
+    // One message may go to thousands of writers at once, so a writer without a buffer allocates only what it
+    // needs.
     if (!(this.buffer === none ? this.#grow(bytes, 0) : this.#room(bytes))) return;
     this.buffer[this.length++] = this.protocol === 2 ? 42 : 62;
     if (isLent) {
@@ -376,7 +391,7 @@ export class ReplyWriter {
     this.length = writeNumber(this.buffer, this.length, value);
   }
 
-  /** Makes room for `bytes` more. Returns false if the writer has overflowed. */
+  /** Ensures capacity for `bytes` more bytes. Returns false if the writer has overflowed. */
   #room(bytes: number): boolean {
     return this.length + bytes <= this.buffer.length || this.#grow(bytes);
   }
@@ -398,7 +413,7 @@ export class ReplyWriter {
   }
 }
 
-/** Bytes that belong into the reply at this place of its buffer. */
+/** Referenced bytes to be inserted into the output at offset `at` of the buffer. */
 interface Lent {
   at: number;
   readonly bytes: Buffer;
@@ -414,9 +429,7 @@ function makeOutput(size: number): Output {
   return { buffer, view: new DataView(buffer.buffer, buffer.byteOffset, size) };
 }
 
-/**
- * Keeps reply buffers for reuse by all connections of a server. Each size is twice as large as the one before.
- */
+/** Pool of reply buffers shared by all connections of a server, in power-of-two size classes. */
 export class OutputPool {
   readonly #spares: readonly Output[][] = Array.from({ length: sizeCount }, () => []);
   readonly #spareBytesMax: number;
@@ -450,15 +463,21 @@ function sizeFor(bytes: number): number {
   return bytes <= smallestBytes ? 0 : 32 - Math.clz32((bytes - 1) >>> smallestBits);
 }
 
-/** A longer message is sent from where it lies: a write to the socket costs as much as copying so many bytes. */
+/**
+ * Longer push messages are sent without copying. One socket write costs about as much as copying this many
+ * bytes.
+ */
 const copiedBytesMax = 16_384;
-/** Holds the replies of most turns. */
+/** Default buffer size, enough for the replies of most event loop iterations. */
 const usualBytes = 16_384;
 const smallestBits = 11;
 const smallestBytes: number = 1 << smallestBits;
-/** Sizes up to 256 KiB are kept: replies are sent when 128 KiB wait, and the last one may go beyond. */
+/**
+ * Number of pooled size classes, up to 256 KiB. Replies are flushed at 128 KiB, but the last one may exceed
+ * that.
+ */
 const sizeCount = 8;
-/** Takes the header that `enclose` moves. */
+/** Scratch space for the header that `enclose` inserts. */
 const header: Buffer = Buffer.alloc(32);
 const none: Buffer = Buffer.alloc(0);
 const noView: DataView = new DataView(none.buffer, 0, 0);

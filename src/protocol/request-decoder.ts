@@ -2,13 +2,16 @@ import { limits } from "../base/limits.ts";
 import { Arguments } from "./arguments.ts";
 import { InlineSplitter } from "./inline.ts";
 
-/** Result of `next`: `args` holds a whole command. */
+/** Result of `next`: `args` holds a complete command. */
 export const COMMAND = 0;
-/** Result of `next`: the command is not whole yet. Keep the bytes from `position` on, and call again with more. */
+/**
+ * Result of `next`: the command is incomplete. Keep the bytes from `position` onward, and call again with
+ * more.
+ */
 export const PARTIAL = 1;
-/** Result of `next`: a command that exceeds a limit was skipped. Answer `error` and go on. */
+/** Result of `next`: a command that exceeds a limit was skipped. Reply with `error` and continue. */
 export const TOO_LARGE = 2;
-/** Result of `next`: the bytes are no RESP. Answer `error` and close the connection. */
+/** Result of `next`: the input is not valid RESP. Reply with `error` and close the connection. */
 export const BROKEN = 3;
 export type Found = typeof COMMAND | typeof PARTIAL | typeof TOO_LARGE | typeof BROKEN;
 
@@ -21,9 +24,9 @@ const MINUS = 45;
 const headerDigitsMax = 19;
 
 /**
- * Finds the commands in the bytes of a connection: RESP arrays of bulks, and Redis' inline commands. The bytes may be split
- * anywhere. The decoder remembers how far it came, so that whole arguments are not read twice. Limits are checked on the
- * announced number, before memory is taken for it.
+ * Streaming parser for client commands: RESP arrays of bulk strings, and Redis inline commands. The input may
+ * be split anywhere. The parser remembers its progress, so complete arguments are not parsed twice. Limits
+ * are checked against declared lengths before any memory is allocated.
  */
 export class RequestDecoder {
   readonly args: Arguments = new Arguments();
@@ -35,9 +38,9 @@ export class RequestDecoder {
 
   /** Number of arguments that the unfinished command announced; 0 before its header is read. */
   #announced = 0;
-  /** Number of whole arguments of the unfinished command. */
+  /** Number of arguments of the unfinished command that have been fully parsed. */
   #whole = 0;
-  /** The place from which `next` goes on, counted from the first byte of the unfinished command. */
+  /** Offset at which `next` resumes, relative to the start of the unfinished command. */
   #resume = 0;
   /** Where the unfinished command began when the offsets in `args` were written. */
   #base = 0;
@@ -48,7 +51,10 @@ export class RequestDecoder {
   readonly #inline = new InlineSplitter();
   readonly #isStranger: () => boolean;
 
-  /** `isStranger` tells whether the client must still give its password. Until then it may send only a little. */
+  /**
+   * `isUnauthenticated` returns true while the client has yet to authenticate. Stricter size limits apply
+   * until then.
+   */
   constructor(isStranger: () => boolean = () => false) {
     this.#isStranger = isStranger;
   }
@@ -213,14 +219,14 @@ export class RequestDecoder {
   }
 }
 
-/** Results of readNumber that are no number from 0 on. */
+/** Negative status codes that `readNumber` returns instead of a length. */
 const negative = -1;
 const invalid = -2;
 const incomplete = -3;
-/** Stands for all numbers that exceed every limit. */
+/** Returned by `readNumber` for any number that exceeds every limit. */
 const huge = 0x7fffffff;
 
-/** Second result of readNumber: where the line of the number ends. */
+/** Second output of `readNumber`: the offset after the number's CRLF. */
 let numberEnd = 0;
 
 /** Reads a decimal number and CRLF, as strictly as Redis: no plus sign, no leading zero, no space. */
@@ -242,7 +248,10 @@ function readNumber(bytes: Buffer, at: number, end: number): number {
   return readOddNumber(bytes, at, p, end);
 }
 
-/** Tells why there are no digits with CRLF: a minus sign, missing bytes, or no number. `p` is the place after the digits. */
+/**
+ * Slow path of `readNumber`: classifies the input as negative, incomplete or invalid. `p` is the offset after
+ * the digits.
+ */
 function readOddNumber(bytes: Buffer, at: number, p: number, end: number): number {
   if (p === at && p < end && bytes[p] === MINUS) {
     const size = readNumber(bytes, at + 1, end);

@@ -4,7 +4,8 @@ export type RequestArgument = string | Uint8Array | number | bigint;
 
 /** Encodes a command as a RESP array of bulks: strings in UTF-8, bytes as they are, numbers in decimal. */
 export function encodeRequest(args: readonly RequestArgument[]): Buffer {
-  // A writer of its own would cost each call a buffer from the operating system's heap, which takes longer than all the rest.
+  // Use a shared writer. A new one would allocate a native buffer on every call, which takes longer than the
+  // encoding.
   try {
     sharedWriter.command(args);
     return Buffer.from(sharedWriter.written);
@@ -18,11 +19,11 @@ const LF = 10;
 const STAR = 42;
 const DOLLAR = 36;
 const ZERO = 48;
-/** At least as many bytes as the header and the line ends of an argument take. */
+/** Upper bound on the framing of one argument: its header and CRLFs. */
 const aroundBytes = 32;
 /** Up to this length, a loop over the characters is faster than a native call. */
 const shortText = 48;
-/** A larger buffer is given back when it is empty. */
+/** A buffer that has grown beyond this size is released by `clear`. */
 const keepBytesMax = 262_144; // 256 KiB
 
 /**
@@ -48,7 +49,10 @@ export class RequestWriter {
     return this.#bytes.subarray(0, this.#end);
   }
 
-  /** Begins anew. `isTaken` tells that the caller keeps the written bytes: then the writer takes a new buffer. */
+  /**
+   * Resets the writer. Pass `isTaken` if the caller retains the written bytes, so that a new buffer is
+   * allocated.
+   */
   clear(isTaken: boolean): void {
     this.#end = 0;
     if (isTaken || this.#bytes.length > keepBytesMax) this.#bytes = Buffer.allocUnsafeSlow(this.#startBytes);
@@ -79,7 +83,7 @@ export class RequestWriter {
     else this.#blob(arg);
   }
 
-  /** Writes a whole number, 0 or more, that is exact in a double. */
+  /** Writes a non-negative safe integer as an argument. */
   integer(value: number): void {
     const digits = digitsOf(value);
     this.#reserve(aroundBytes + digits);
@@ -181,7 +185,7 @@ function digitsOf(value: number): number {
 
 function numberText(value: number, index: number): string {
   if (Number.isNaN(value)) throw new KvorumError("ERR", `argument ${index} is not a number`);
-  // Redis reads "inf", and not the language's "Infinity".
+  // Redis expects "inf" rather than JavaScript's "Infinity".
   if (!Number.isFinite(value)) return value > 0 ? "inf" : "-inf";
   return String(value);
 }

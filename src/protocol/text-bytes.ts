@@ -1,14 +1,19 @@
 /** Up to this length, a loop writes a text faster than a native call. */
 const loopCharactersMax = 32;
 
-/** Writes a text of single bytes (latin1) at `at`, where the caller has made room. Returns the number of bytes. */
+/**
+ * Writes a latin1 string at offset `at`. The caller must ensure capacity. Returns the number of bytes
+ * written.
+ */
 export function writeText(buffer: Buffer, at: number, text: string): number {
   if (text.length > loopCharactersMax) return buffer.write(text, at, "latin1");
   for (let i = 0; i < text.length; i++) buffer[at + i] = text.charCodeAt(i);
   return text.length;
 }
 
-/** Writes a whole number in decimal at `at`, where the caller has room for 20 bytes. Returns the place after it. */
+/**
+ * Writes an integer in decimal at offset `at`, where 20 bytes must be available. Returns the offset after it.
+ */
 export function writeNumber(buffer: Buffer, at: number, value: number): number {
   if (value >= 0 && value < 1e9) {
     let small = value | 0;
@@ -30,7 +35,10 @@ export function writeNumber(buffer: Buffer, at: number, value: number): number {
     : at + writeText(buffer, at, value.toFixed(0));
 }
 
-/** Writes a number of 10 to 15 digits, such as a time in ms, as two that fit into 32 bits. The division is exact up to there. */
+/**
+ * Writes a number of 10 to 15 digits, such as a time in ms, as two 32-bit parts. The division is exact in
+ * that range.
+ */
 function writeInTwo(buffer: Buffer, at: number, value: number): number {
   const high = Math.floor(value / 1e9);
   const start = writeNumber(buffer, at, high);
@@ -43,8 +51,8 @@ function writeInTwo(buffer: Buffer, at: number, value: number): number {
 }
 
 /**
- * Writes texts [at, end) as bulks to another place, where the caller has made room. In front of each text stands one byte with its length.
- * Returns the place after the last bulk.
+ * Encodes the strings in from[at, end), each preceded by a length byte, as RESP bulk strings at offset
+ * `place` of `to`. The caller must ensure capacity. Returns the offset after the last one.
  */
 export function writeBulks(from: DataView, at: number, end: number, to: DataView, place: number): number {
   let target = place;

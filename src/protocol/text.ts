@@ -4,15 +4,15 @@ import { BROKEN, COMMAND, type Found, PARTIAL, TOO_LARGE } from "./request-decod
 import { writeText } from "./text-bytes.ts";
 
 /**
- * First words of the text protocol, which people use with `nc`: a line for each command and each reply, ended by `\n` or
- * `\r\n`.
+ * The commands of the text protocol, which is meant for use with `nc`. Each command and reply is one line,
+ * ending in `\n` or `\r\n`.
  *
  *     SET key value with spaces      OK
  *     GET key                        VALUE value with spaces | NOT_FOUND
  *     DELETE key, DEL key            OK | NOT_FOUND
- *     anything wrong                 ERROR reason
+ *     anything invalid               ERROR reason
  *
- * TextDecoder turns a line into the RESP command with the same meaning, and `textReply` turns the reply into a line.
+ * TextDecoder converts a line to the equivalent RESP command, and `textReply` converts the reply to a line.
  */
 export type TextVerb =
   | "GET"
@@ -29,7 +29,7 @@ export type TextVerb =
 export const textWords: readonly string[] =
   "GET SET DELETE DEL AUTH PING WHO_IS_LEADER STATUS HELP QUIT".split(" ");
 
-/** Finds commands in lines of the text protocol. Has the results of RequestDecoder. */
+/** Parses text protocol lines into commands. It returns the same result codes as RequestDecoder. */
 export class TextDecoder {
   /** The command in RESP, for GET, SET, DELETE and AUTH. */
   readonly args: Arguments = new Arguments();
@@ -39,12 +39,13 @@ export class TextDecoder {
   /** Always 0, since a line does not announce its length: see RequestDecoder.wanted. */
   readonly wanted = 0;
 
-  /** Skipped bytes of a line that is too long; 0: the present line is not too long so far. */
+  /** Bytes skipped so far of an oversized line; 0 while the current line is within the limit. */
   #skippedBytes = 0;
 
   /**
-   * Reads the next line from bytes[at, end), with the results of RequestDecoder.next. TOO_LARGE also stands for any other
-   * wrong line: answer `error` and go on. After BROKEN, answer `error` unless it is empty, and close the connection.
+   * Reads the next line from bytes[at, end), with the same results as RequestDecoder.next. TOO_LARGE is also
+   * used for any other invalid line: reply with `error` and continue. After BROKEN, reply with `error` unless
+   * it is empty, and close the connection.
    */
   next(bytes: Buffer, at: number, end: number): Found {
     const newline = bytes.indexOf(0x0a, at);
@@ -85,7 +86,8 @@ export class TextDecoder {
     const word = bytes.toString("latin1", from, stop).toUpperCase();
     let rest = stop;
     while (rest < end && bytes[rest] === 32) rest++;
-    // HTTP: a web page may have made a browser send this. Close without an answer, as Redis does.
+    // An HTTP request, possibly a cross-protocol attack from a web page. Close without a reply, as Redis
+    // does.
     if (word === "POST" || word === "HOST:") {
       this.error = "";
       return BROKEN;
@@ -188,7 +190,7 @@ export function textLine(text: string): Buffer {
   return Buffer.from(`${text}\n`, "latin1");
 }
 
-/** At least as many bytes as the command takes in RESP. */
+/** Upper bound on the size of the command in RESP. */
 function bytesOfCommand(name: string, ranges: readonly number[]): number {
   let bytes = name.length + 48;
   for (let i = 0; i < ranges.length; i += 2) bytes += ranges[i + 1]! - ranges[i]! + 24;

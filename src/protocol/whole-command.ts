@@ -6,8 +6,9 @@ const STAR = 42;
 const DOLLAR = 36;
 
 /**
- * Reads a command from a log entry, where it is known to be whole and well formed. Checks no limits: a limit that changes
- * with a release must not change what old entries mean. Returns the place after the command.
+ * Parses a command from a log entry, where it is known to be complete and well formed. No limits are checked,
+ * because a limit that changes in a later release must not change the meaning of old entries. Returns the
+ * offset after the command.
  */
 export function readWholeCommand(bytes: Buffer, at: number, args: Arguments): number {
   assert(bytes[at] === STAR, "a logged command is a RESP array");
@@ -29,7 +30,7 @@ export function readWholeCommand(bytes: Buffer, at: number, args: Arguments): nu
   return p;
 }
 
-/** Second result of numberAt: where the line of the number ends. */
+/** Second output of `numberAt`: the offset after the number's CRLF. */
 let numberEnd = 0;
 
 function numberAt(bytes: Buffer, at: number): number {

@@ -1,12 +1,15 @@
 import type { Glob } from "../base/glob.ts";
 import { limits } from "../base/limits.ts";
 
-/** Matches patterns with channel names. Each match may take a few steps, and longer matches share one budget. */
+/**
+ * Matches glob patterns against channel names with limited CPU time. Each match has a small step allowance,
+ * and longer matches draw on a shared budget.
+ */
 export class ChannelMatcher {
   #extraSteps: number = limits.channelGlobExtraStepsMax;
   readonly #onFirstUse: () => void;
 
-  /** `onFirstUse` is called when a match first takes steps from a full budget. */
+  /** `onFirstUse` is called when a match first draws on the shared budget after a reset. */
   constructor(onFirstUse: () => void = () => {}) {
     this.#onFirstUse = onFirstUse;
   }

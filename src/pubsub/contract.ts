@@ -1,6 +1,6 @@
 import type { PushMessage } from "../protocol/push-message.ts";
 
-/** A client that hears messages. */
+/** A client that receives Pub/Sub messages. */
 export interface Subscriber {
   push(message: PushMessage): void;
   /** Closes the client's connection, so that it knows that it may have missed messages. `reason` is for the log. */

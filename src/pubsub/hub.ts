@@ -14,13 +14,16 @@ export interface MessageHubParts {
   readonly clock: Clock;
   /** Undefined for a node that can have no other members. */
   readonly relay: Relay | undefined;
-  /** What becomes of keys here. */
+  /** Source of the key change events on this member. */
   readonly events: Changes;
-  /** The member loads its state, and answers no reads yet. */
+  /** Whether the member is still loading its state, and so cannot serve reads. */
   readonly isLoading: () => boolean;
 }
 
-/** Knows who has subscribed to what, and gives each message to its subscribers, here and at all other members. */
+/**
+ * The Pub/Sub broker: tracks subscriptions, and delivers each message to its subscribers on this and all
+ * other members.
+ */
 export class MessageHub {
   readonly topics: Readonly<Record<TopicKind, Topics>>;
   readonly #patterns: Patterns;
@@ -31,7 +34,7 @@ export class MessageHub {
   /** When each client has subscribed for the first time, in monotonic ms. */
   readonly #subscribedAtMs = new WeakMap<Subscriber, number>();
 
-  /** Tells subscribers what becomes of keys. */
+  /** Publishes keyspace notifications. */
   readonly notices: Notices;
   readonly settings: SharedSettings = new SharedSettings();
 
@@ -68,7 +71,7 @@ export class MessageHub {
       });
   }
 
-  /** Whether so many more subscriptions are refused. */
+  /** Whether adding `more` subscriptions would exceed the limit. */
   isFull(more: number): boolean {
     return this.#subscriptions + more > limits.subscriptionsMax;
   }
@@ -100,8 +103,9 @@ export class MessageHub {
   }
 
   /**
-   * Does the same for a transaction that may still be undone: the message waits until `send` is called, and goes to those who are
-   * subscribed now. The bytes of channel and message must stay until then.
+   * Like `publish`, but for a transaction that may still be rolled back. The message is only delivered when
+   * `send` is called, to the clients that are subscribed now. `channel` and `message` must not be modified
+   * until then.
    */
   prepare(kind: "channel" | "shard", channel: Buffer, message: Buffer): Prepared {
     const parts: (() => void)[] = [() => this.#others?.publish(kind, channel, message)];
@@ -117,24 +121,27 @@ export class MessageHub {
     };
   }
 
-  /** Sets of which events subscribers are told, at all members: `notify-keyspace-events`. Returns an error, or "". */
+  /** Sets `notify-keyspace-events` on all members. Returns an error text, or "" on success. */
   chooseNotices(classes: string): string {
     const problem = this.notices.choose(classes);
     if (problem === "") this.share(noticesSetting, this.notices.classes);
     return problem;
   }
 
-  /** Tells the other members of a setting that a client has changed here, also those that start later. */
+  /** Propagates a setting changed on this member to the other members, including those that start later. */
   share(name: string, value: string): void {
     this.#others?.share(this.settings.changed(name, value, this.#clock.wallMs()));
   }
 
-  /** Sends to the other members what was published in this turn. */
+  /** Sends the messages published in this event loop iteration to the other members. */
   flush(): void {
     this.#others?.flush();
   }
 
-  /** Leaves out clients that have subscribed since a late message was published: they may have heard it at another member. */
+  /**
+   * Returns a delivery function for a message delayed by `ageMs`. It skips clients that subscribed after it
+   * was published, since they may already have received it from another member.
+   */
   #toOlderThan(ageMs: number): Give {
     const publishedAtMs = this.#clock.monotonicMs() - ageMs;
     return (subscribers, message) => {
@@ -143,7 +150,10 @@ export class MessageHub {
     };
   }
 
-  /** Gives a message to the subscribers here. Returns how many subscriptions it reaches in the whole cluster. */
+  /**
+   * Delivers a message to local subscribers. Returns the number of matching subscriptions in the whole
+   * cluster.
+   */
   #deliver(kind: "channel" | "shard", channel: Buffer, message: Buffer, give: Give = pushTo): number {
     const name = channel.toString("latin1");
     const topic = this.topics[kind].find(name);
@@ -165,14 +175,14 @@ export class MessageHub {
 
 const noticesSetting = "notify-keyspace-events";
 
-/** A message that waits until the transaction is carried out in which it was published. */
+/** A message published in a transaction, to be sent once the transaction has committed. */
 export interface Prepared {
   /** How many subscriptions it will reach. */
   readonly receivers: number;
   send(): void;
 }
 
-/** Gives a message, encoded once, to all subscribers of a topic. */
+/** Delivers an encoded message to all subscribers of a topic. */
 type Give = (subscribers: Iterable<Subscriber>, message: PushMessage) => void;
 
 function pushTo(subscribers: Iterable<Subscriber>, message: PushMessage): void {

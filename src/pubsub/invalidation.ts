@@ -1,7 +1,10 @@
 import { PushMessage } from "../protocol/push-message.ts";
 import { ReplyWriter } from "../protocol/reply-writer.ts";
 
-/** Tells clients to drop their copies of some keys, or of all. Encoded once for each version of RESP, however many clients get it. */
+/**
+ * A CLIENT TRACKING invalidation message for some or all keys. It is encoded once per RESP version, however
+ * many clients receive it.
+ */
 export class Invalidation {
   /** Keys as latin1 text; undefined: all keys. */
   readonly #keys: readonly string[] | undefined;
@@ -12,13 +15,13 @@ export class Invalidation {
     this.#keys = keys;
   }
 
-  /** For RESP3. */
+  /** The invalidation as a RESP3 push message. */
   get push(): PushMessage {
     this.#push ??= this.#encode(3, ["invalidate"]);
     return this.#push;
   }
 
-  /** For RESP2: a message of a channel. */
+  /** The invalidation for RESP2: a Pub/Sub message on the `__redis__:invalidate` channel. */
   get message(): PushMessage {
     this.#message ??= this.#encode(2, ["message", "__redis__:invalidate"]);
     return this.#message;

@@ -6,7 +6,7 @@ const hashedLengthMax = 16_383;
 /** A Map whose keys are latin1 strings chosen by clients. A lookup takes time in proportion to its key, however long the keys are. */
 export class NameMap<Value> {
   readonly #values = new Map<string, Value>();
-  /** The long names by their digests, which stand for them in `#values`. */
+  /** Maps the digest used as the key in `#values` back to the original long name. */
   readonly #longNames = new Map<string, string>();
 
   get size(): number {
@@ -48,7 +48,10 @@ export class NameMap<Value> {
   }
 }
 
-/** The name itself, or its digest after a character that no latin1 string contains. */
+/**
+ * Returns the map key for a name: the name itself, or for a long name its digest, prefixed with a character
+ * that no latin1 string contains.
+ */
 function keyOf(name: string): string {
   return name.length <= hashedLengthMax
     ? name

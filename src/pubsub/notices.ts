@@ -3,20 +3,24 @@ import { classOf, readClasses, showClasses, unknownClass } from "./notice-classe
 
 export interface NoticesParts {
   readonly events: Changes;
-  /** The member applies old entries of the log, whose events may have been told before. */
+  /** Whether the member is replaying old log entries, whose events may already have been published. */
   readonly isOld: () => boolean;
-  /** Gives a notice to the subscribers of a channel. `isShared`: other members tell their own subscribers. */
+  /**
+   * Publishes a notification on a channel. `isShared` means that every member generates this event, so it
+   * need not be relayed.
+   */
   readonly tell: (channel: Buffer, message: Buffer, isShared: boolean) => void;
 }
 
 /**
- * Tells subscribers what becomes of keys, as Redis' keyspace notifications do. Each member tells its own subscribers what it applies,
- * so each of them hears an event once, at any member. While no client here has subscribed to such channels, nothing is built.
+ * Publishes Redis keyspace notifications. Each member notifies its own subscribers of the changes that it
+ * applies, so a client receives each event once, whichever member it is connected to. No notifications are
+ * built while no local client is subscribed to them.
  */
 export class Notices {
   readonly #parts: NoticesParts;
   #classes: ReadonlySet<string> = new Set();
-  /** Subscriptions of this member's clients that may hear notices. */
+  /** Number of local subscriptions that could match a keyspace notification channel. */
   #subscriptions = 0;
   #stop: (() => void) | undefined;
 
@@ -24,12 +28,12 @@ export class Notices {
     this.#parts = parts;
   }
 
-  /** The classes in the words of `notify-keyspace-events`. */
+  /** The enabled event classes, in `notify-keyspace-events` syntax. */
   get classes(): string {
     return showClasses(this.#classes);
   }
 
-  /** Sets the classes, or returns an error. */
+  /** Sets the enabled event classes. Returns an error text, or "" on success. */
   choose(text: string): string {
     const classes = readClasses(text);
     if (classes === undefined) return unknownClass;
@@ -38,13 +42,15 @@ export class Notices {
     return "";
   }
 
-  /** A client has subscribed to a channel or pattern that may hear notices, or has ended that. */
+  /** Called when a subscription that could match keyspace notifications is added (1) or removed (-1). */
   subscribed(more: 1 | -1): void {
     this.#subscriptions += more;
     this.#listen();
   }
 
-  /** Listens to the engine if somebody wants to hear. */
+  /**
+   * Starts or stops listening to the engine's change events, depending on whether any subscriber needs them.
+   */
   #listen(): void {
     const { events } = this.#parts;
     const hasChannel = this.#classes.has("K") || this.#classes.has("E");
@@ -54,7 +60,7 @@ export class Notices {
       this.#stop?.();
       this.#stop = undefined;
     }
-    // Only the member that serves a read knows of the miss: it tells the subscribers of all members.
+    // Only the member that serves a read sees a key miss, so it notifies the subscribers of all members.
     events.onMiss = hasChannel && this.#classes.has("m") ? (miss) => this.#missed(miss) : undefined;
   }
 
@@ -64,7 +70,7 @@ export class Notices {
       this.#parts.events.messages.sendBefore(i);
       const { db, key, event } = change;
       if (key === undefined) continue;
-      // Redis makes the new key of RENAME and MOVE before it tells of the old one.
+      // For RENAME and MOVE, Redis emits "new" for the destination key before the event for the source key.
       const maker = makesOther.includes(event) ? changes[i + 1] : change;
       if (maker?.key !== undefined && (maker.isNew || makesAnew.includes(event)) && !isMadeBefore(event))
         this.#tell(maker.db, maker.key, "new");
@@ -85,12 +91,12 @@ export class Notices {
   }
 }
 
-/** Events of keys that give their value to another one, which is told of next. */
+/** Events on the source key of RENAME or MOVE. The next change is always for the destination key. */
 const makesOther: readonly string[] = ["rename_from", "move_from"];
-/** Events for which Redis makes the key anew, also if it was there. */
+/** Events for which Redis recreates the destination key, and so emits "new" even if it existed. */
 const makesAnew: readonly string[] = ["rename_from", "move_from", "copy_to", "restore"];
 
-/** The key was told of as new with the event before. */
+/** Whether "new" was already emitted for this key along with the preceding event. */
 function isMadeBefore(event: string): boolean {
   return event === "rename_to" || event === "move_to";
 }

@@ -13,22 +13,25 @@ export interface OtherMembersParts {
   readonly clock: Clock;
   readonly topics: Readonly<Record<TopicKind, Topics>>;
   readonly settings: SharedSettings;
-  /** Gives a message of another member's client to the subscribers here. `ageMs`: that member has held it for so long. */
+  /**
+   * Delivers a message from another member to local subscribers. `ageMs` is how long that member buffered it.
+   */
   deliver(kind: "channel" | "shard", channel: Buffer, message: Buffer, ageMs?: number): void;
 }
 
 /**
- * Tells the other members what clients publish here and how many subscribers each topic has, and hears the same from them. All of a
- * turn goes in one message to each member. Every message goes to every member, whoever has subscribed: a client may subscribe at one
- * member and publish at another one right after.
+ * Exchanges published messages and per-topic subscriber counts with the other members. Everything from one
+ * event loop iteration is batched into one peer message. Every message goes to every member, regardless of
+ * known subscriptions, because a client may subscribe on one member and publish on another immediately
+ * afterward.
  */
 export class OtherMembers implements RelayListener {
   readonly #parts: OtherMembersParts;
   readonly #unsent = new WordWriter();
-  /** Topics whose number of subscribers here has changed in this turn. */
+  /** Topics whose local subscriber count changed in this event loop iteration. */
   #changed = new Set<Topic>();
   #isPlanned = false;
-  /** Numbers of subscribers that each other member has told. */
+  /** The subscriber counts reported by each other member. */
   readonly #told = new Map<NodeId, Map<Topic, number>>();
   readonly #reader = new FieldReader();
 
@@ -44,20 +47,23 @@ export class OtherMembers implements RelayListener {
     else this.#flushSoon();
   }
 
-  /** The number of subscribers of a topic has changed here. */
+  /** Called when the local subscriber count of a topic has changed. */
   changed(topic: Topic): void {
     if (this.#parts.relay.isAlone) return;
     this.#changed.add(topic);
     this.#flushSoon();
   }
 
-  /** A client has changed a setting that holds at all members. */
+  /** Broadcasts a change to a cluster-wide setting. */
   share(setting: SharedSetting): void {
     this.#unsent.sets(setting);
     this.#flushSoon();
   }
 
-  /** Sends what this turn has brought. The server calls it before it sends replies: what is acknowledged is on its way. */
+  /**
+   * Sends everything buffered so far. The server calls this before it sends replies, so an acknowledged
+   * PUBLISH is already in transit.
+   */
   flush(): void {
     for (const { kind, name, subscribers } of this.#changed)
       this.#unsent.counts(kind, name.toString("latin1"), subscribers.size);
@@ -83,7 +89,7 @@ export class OtherMembers implements RelayListener {
       readWords(this.#reader, this.#wordsOf(from, ageMs));
     } catch (error) {
       if (!(error instanceof FrameDamage)) throw error;
-      // The other member is faulty. What it has told of its subscribers cannot be trusted either.
+      // The other member sent invalid data, so discard its subscriber counts too.
       this.silent(from);
     }
   }
@@ -94,7 +100,10 @@ export class OtherMembers implements RelayListener {
     for (const [topic, count] of told ?? []) this.#add(topic, -count);
   }
 
-  /** Tells a member all numbers of subscribers, some in each turn. What changes meanwhile is sent to all members anyway. */
+  /**
+   * Sends all subscriber counts to one member, spread over several event loop iterations. Changes in the
+   * meantime are broadcast to all members anyway.
+   */
   #tell(id: NodeId, writer: WordWriter, rest: Iterator<Topic>[]): void {
     for (let told = 0; told < countsPerTurn && rest.length > 0; ) {
       const { done, value } = rest[0]!.next();
@@ -142,7 +151,10 @@ export class OtherMembers implements RelayListener {
   }
 }
 
-/** More words than that are not gathered: a message to a member has room for one more of the longest messages. */
+/**
+ * The batch is flushed at this size, so that a peer message can always fit one more maximum-size Pub/Sub
+ * message.
+ */
 const wordBytesMax = 1_048_576;
-/** Topics that one turn tells a new member: under 5 ms. */
+/** Subscriber counts sent to a newly connected member per event loop iteration: under 5 ms. */
 const countsPerTurn = 10_000;

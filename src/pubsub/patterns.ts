@@ -5,11 +5,12 @@ import type { Subscriber, TopicKind } from "./contract.ts";
 import { type Topic, Topics } from "./topic.ts";
 
 /**
- * The patterns to which clients have subscribed. Most begin with some plain bytes, such as `user:17:*`. They are found by a look
- * into a map for each length of such a beginning, so ten thousand clients with a pattern each cost a message no search.
+ * The subscribed patterns, indexed by their literal prefix, such as `user:17:` in `user:17:*`. Matching a
+ * channel takes one map lookup per distinct prefix length, so ten thousand clients with a pattern each do not
+ * cause a linear scan.
  */
 export class Patterns extends Topics {
-  /** Patterns by the length of their plain beginning, then by the beginning itself. */
+  /** Patterns indexed by the length of their literal prefix, then by the prefix itself. */
   readonly #byBeginning: Map<number, Map<string, Map<Topic, Glob>>> = new Map();
   readonly #matcher: ChannelMatcher;
   /** Subscribers whose connections are being closed. They keep their patterns until then. */
@@ -75,7 +76,10 @@ export class Patterns extends Topics {
 const tooSlow =
   "its PSUBSCRIBE pattern takes too long to match a channel name: use a simpler pattern or shorter names";
 
-/** Whether subscribers of a topic may hear notices about keys, whose channels begin with `__keyspace@` or `__keyevent@`. */
+/**
+ * Whether a subscription could receive keyspace notifications, whose channels start with `__keyspace@` or
+ * `__keyevent@`.
+ */
 export function hearsNotices(kind: TopicKind, name: string): boolean {
   if (kind === "shard") return false;
   const beginning = kind === "pattern" ? beginningOf(name) : name;

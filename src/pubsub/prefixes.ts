@@ -3,14 +3,20 @@ import type { ReplyWriter } from "../protocol/reply-writer.ts";
 import { NameMap } from "./name-map.ts";
 import type { Tracker } from "./tracker.ts";
 
-/** Clients that want to hear of all changes of keys with the same beginning. */
+/** A CLIENT TRACKING BCAST prefix, with the clients that track all keys starting with it. */
 export interface Prefix {
   readonly trackers: Set<Tracker>;
-  /** Keys that have changed in this turn, as latin1 text, and who has changed each of them last. */
+  /**
+   * The keys changed in this event loop iteration (as latin1), each mapped to the reply writer of the client
+   * that last changed it.
+   */
   changed: NameMap<ReplyWriter | undefined>;
 }
 
-/** The prefixes of CLIENT TRACKING ON BCAST. A key costs one look for each length that a prefix has. */
+/**
+ * Index of the prefixes of CLIENT TRACKING ON BCAST. A changed key costs one lookup per distinct prefix
+ * length.
+ */
 export class Prefixes {
   readonly #byLength: Map<number, NameMap<Prefix>> = new Map();
   #changed: Set<Prefix> = new Set();
@@ -30,7 +36,7 @@ export class Prefixes {
     tracker.prefixes.set(name, prefix);
   }
 
-  /** A client wants to hear of none of its prefixes any more. */
+  /** Removes a client from all of its prefixes. */
   leave(tracker: Tracker): void {
     for (const name of tracker.prefixes.keys()) {
       const ofLength = this.#byLength.get(name.length)!;
@@ -42,7 +48,10 @@ export class Prefixes {
     tracker.prefixes.clear();
   }
 
-  /** A key has changed. Returns whether a client wants to hear of that. */
+  /**
+   * Records that a key was changed by the client with reply writer `by`. Returns whether any tracked prefix
+   * matches.
+   */
   changed(key: string, by: ReplyWriter | undefined): boolean {
     let isWanted = false;
     for (const [length, ofLength] of this.#byLength) {

@@ -24,7 +24,7 @@ export class Subscriptions {
     return channel.size + pattern.size + shard.size;
   }
 
-  /** Memory of the subscriptions. */
+  /** Estimated memory used by the subscriptions, in bytes. */
   get heldBytes(): number {
     return 2 * this.#nameBytes + this.size * subscriptionBytes;
   }
@@ -61,5 +61,5 @@ export class Subscriptions {
 }
 
 const kinds: readonly TopicKind[] = ["channel", "pattern", "shard"];
-/** Memory of a subscription beside its name: entries of three tables, and often a topic of its own. */
+/** Estimated memory per subscription excluding its name: entries in three tables, and often its own Topic. */
 const subscriptionBytes = 512;

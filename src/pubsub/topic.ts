@@ -7,7 +7,7 @@ export class Topic {
   readonly name: Buffer;
   /** The clients of this member, in the order in which they have subscribed. */
   readonly subscribers: Set<Subscriber> = new Set();
-  /** Subscribers at other members, as far as those have told. */
+  /** Number of subscribers on other members, as last reported by them. */
   elsewhere = 0;
 
   constructor(kind: TopicKind, name: Buffer) {

@@ -4,33 +4,33 @@ import type { Invalidation } from "./invalidation.ts";
 import { NameMap } from "./name-map.ts";
 import type { Prefix } from "./prefixes.ts";
 
-/** A connection that can be told of changed keys. */
+/** A connection that can receive invalidation messages. */
 export interface TrackedClient {
   readonly out: ReplyWriter;
   readonly state: { readonly isSubscribed: boolean };
   push(message: PushMessage): void;
 }
 
-/** What a client has asked for with CLIENT TRACKING. */
+/** The CLIENT TRACKING settings and state of one client. */
 export class Tracker {
   readonly #client: TrackedClient;
   readonly #clientOf: (id: number) => TrackedClient | undefined;
   isOn = false;
-  /** The id of the client that is told instead; 0: this one. */
+  /** REDIRECT: ID of the client that receives the invalidations instead; 0 for no redirection. */
   redirect = 0;
-  /** The client that is told instead has disconnected. */
+  /** Whether the REDIRECT target has disconnected. */
   isBroken = false;
-  /** BCAST: all changes below some prefixes are told, whatever the client has read. */
+  /** BCAST: invalidate all keys that match the prefixes, regardless of what the client has read. */
   isBroadcast = false;
-  /** Only reads behind CLIENT CACHING YES are remembered. */
+  /** OPTIN: only track reads that directly follow CLIENT CACHING YES. */
   optsIn = false;
-  /** Reads behind CLIENT CACHING NO are not remembered. */
+  /** OPTOUT: do not track reads that directly follow CLIENT CACHING NO. */
   optsOut = false;
-  /** CLIENT CACHING stood before the command that comes. */
+  /** Whether CLIENT CACHING was called for the next command. */
   isNextChosen = false;
-  /** The client is not told of its own changes. */
+  /** NOLOOP: do not send invalidations for the client's own writes. */
   noLoop = false;
-  /** As latin1 text. */
+  /** The client's BCAST prefixes, keyed by latin1 text. */
   readonly prefixes: NameMap<Prefix> = new NameMap();
 
   constructor(client: TrackedClient, clientOf: (id: number) => TrackedClient | undefined) {
@@ -42,7 +42,7 @@ export class Tracker {
     return this.#client.out;
   }
 
-  /** Whether the keys are remembered that the client reads now. */
+  /** Whether the keys read by the current command should be tracked. */
   get remembersReads(): boolean {
     if (!this.isOn || this.isBroadcast) return false;
     return this.optsIn ? this.isNextChosen : !(this.optsOut && this.isNextChosen);
@@ -58,7 +58,7 @@ export class Tracker {
     else if (this.redirect !== 0 && target.state.isSubscribed) target.push(invalidation.message);
   }
 
-  /** Forgets everything that was asked for. */
+  /** Turns tracking off and clears its option flags. */
   reset(): void {
     this.isOn = false;
     this.isBroken = false;

@@ -13,29 +13,32 @@ import type { Tracker } from "./tracker.ts";
 export interface TrackingParts {
   readonly events: Changes;
   readonly clock: Clock;
-  /** This member hears of all changes: it leads, or has a leader. */
+  /** Whether this member is or has a leader, and therefore receives all changes. */
   readonly hasLeader: () => boolean;
-  /** How many keys may be remembered; 0: any number. */
+  /** Maximum number of tracked keys; 0 for no limit. */
   readonly keysMax: () => number;
 }
 
 /**
- * Tells clients which of the keys that they have read, and may keep copies of, have changed: CLIENT TRACKING. A key is remembered when
- * the read is carried out, and forgotten with its first change.
+ * Server side of CLIENT TRACKING: sends invalidations for keys that clients have read and may have cached. A
+ * key is tracked from when the read executes until its next change.
  *
- *     read ──► table: key ──► clients        change ──► "invalidate" to each of them
- *                     prefix ─► clients      changes of a turn ──► one "invalidate" to each of them (BCAST)
+ *     read ──► table: key ──► clients        change ──► "invalidate" to each client
+ *                     prefix ─► clients      BCAST: one "invalidate" per client and event loop iteration
  */
 export class Tracking {
   readonly #parts: TrackingParts;
   /** Clients that have switched tracking on. */
   readonly trackers: Set<Tracker> = new Set();
-  /** Who may have a copy, by the key as latin1 text. Most keys have one client. */
+  /**
+   * The clients that may have cached each key (as latin1). Most keys have only one, which is stored without a
+   * Set.
+   */
   readonly #readers: NameMap<Tracker | Set<Tracker>> = new NameMap();
   #readersBytes = 0;
-  /** Copies that clients may have: a key counts once for each of its readers. */
+  /** Number of tracked (key, client) pairs. */
   copies = 0;
-  /** Walks through the keys, round and round, to find the next one to forget where there are too many. */
+  /** Round-robin iterator that picks the next key to evict when the table is too large. */
   #walk: Iterator<string> = this.#readers.keys();
   readonly prefixes: Prefixes = new Prefixes();
   #isPlanned = false;
@@ -46,12 +49,12 @@ export class Tracking {
     this.#parts = parts;
   }
 
-  /** Keys of which a client may have a copy. */
+  /** Number of tracked keys. */
   get keys(): number {
     return this.#readers.size;
   }
 
-  /** A client has switched tracking on. */
+  /** Registers a client that has turned tracking on. */
   add(tracker: Tracker): void {
     this.trackers.add(tracker);
     if (this.#stop !== undefined) return;
@@ -66,7 +69,7 @@ export class Tracking {
     });
   }
 
-  /** A client has switched tracking off, or has disconnected. */
+  /** Unregisters a client that has turned tracking off or disconnected. */
   remove(tracker: Tracker): void {
     this.prefixes.leave(tracker);
     if (!this.trackers.delete(tracker) || this.trackers.size > 0) return;
@@ -75,7 +78,10 @@ export class Tracking {
     this.#clear();
   }
 
-  /** A client reads keys: remembers those, if it wants to hear of them. Of a script, its commands count and not its KEYS. */
+  /**
+   * Tracks the keys that a read-only command accesses, if the client's options ask for it. For a script, the
+   * commands that it runs are tracked rather than its KEYS.
+   */
   reads(tracker: Tracker, command: Command, args: Arguments): void {
     if (!tracker.remembersReads || !command.flags.includes("readonly") || command.script !== undefined)
       return;
@@ -85,7 +91,7 @@ export class Tracking {
     this.#forgetSome();
   }
 
-  /** Sends what this turn has brought for clients with BCAST. The server calls it before it sends replies. */
+  /** Sends the pending BCAST invalidations. The server calls this before it sends replies. */
   flush(): void {
     for (const { trackers, changed } of this.prefixes.takeChanged()) {
       const all = new Invalidation([...changed.keys()].sort());
@@ -99,7 +105,10 @@ export class Tracking {
     }
   }
 
-  /** A member without a leader misses changes: its clients forget everything. What they read from then on is told of again. */
+  /**
+   * Periodic maintenance. A member that loses its leader misses changes, so it invalidates all clients'
+   * caches. Later reads are tracked as usual.
+   */
   tick(): void {
     if (this.trackers.size === 0) return;
     this.#forgetSome();
@@ -135,7 +144,7 @@ export class Tracking {
     this.#invalidate(key, by);
   }
 
-  /** Tells the readers of a key to drop it. */
+  /** Sends an invalidation to every client that tracks the key, and stops tracking it. */
   #invalidate(key: string, by: ReplyWriter | undefined): void {
     const found = this.#readers.get(key);
     if (found === undefined) return;
@@ -149,14 +158,14 @@ export class Tracking {
       if (reader.isOn && !reader.isBroadcast && !(reader.noLoop && reader.out === by)) reader.tell(message);
   }
 
-  /** The table has too many keys: tells the clients of one key to drop it, as if it had changed. */
+  /** Evicts one key from the table, invalidating it as if it had changed. */
   #forgetOne(): void {
     const { done, value } = this.#walk.next();
     if (done) this.#walk = this.#readers.keys();
     else this.#invalidate(value, undefined);
   }
 
-  /** Forgets keys beyond `tracking-table-max-keys`, not all at once where that was lowered. */
+  /** Evicts keys above `tracking-table-max-keys`, in batches in case the limit was lowered. */
   #forgetSome(): void {
     const most = this.#parts.keysMax();
     if (most === 0) return;
@@ -177,7 +186,7 @@ export class Tracking {
   }
 }
 
-/** Keys that are forgotten in a turn for their number: about a millisecond. */
+/** Maximum keys evicted per batch: about 1 ms. */
 const forgottenAtOnce = 1_000;
-/** Memory of a key in the table beside its bytes, and of each further client. */
+/** Estimated memory per tracked (key, client) pair in bytes, excluding the key itself. */
 const readerBytes = 100;

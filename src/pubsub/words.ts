@@ -3,13 +3,13 @@ import { type FieldReader, FieldWriter, FrameDamage } from "../peers/fields.ts";
 import type { TopicKind } from "./contract.ts";
 import type { SharedSetting } from "./shared-settings.ts";
 
-/** What members tell each other about messages and subscribers. */
+/** The Pub/Sub records that members exchange, with one method per record type. */
 export interface RelayedWords {
-  /** All counts of the sender follow: those from before are void. */
+  /** Resets the sender's subscriber counts. A complete set of new counts follows. */
   begins(): void;
   /** How many clients of the sender have subscribed to a topic. `name` is latin1 text. */
   counts(kind: TopicKind, name: string, count: number): void;
-  /** A client has changed a setting that holds at all members. */
+  /** A client of the sender has changed a cluster-wide setting. */
   sets(setting: SharedSetting): void;
   /** A client of the sender has published a message. */
   publishes(kind: "channel" | "shard", channel: Buffer, message: Buffer): void;
@@ -21,7 +21,7 @@ const publish = 2;
 const set = 3;
 const kinds: readonly TopicKind[] = ["channel", "pattern", "shard"];
 
-/** Writes words one behind the other, for members that take relayed messages of format 1 (peers/hello.ts). */
+/** Serializes Pub/Sub records in relay format 1 (see peers/hello.ts). */
 export class WordWriter implements RelayedWords {
   readonly #fields = new FieldWriter();
 
@@ -58,7 +58,7 @@ export class WordWriter implements RelayedWords {
     this.#fields.text(message);
   }
 
-  /** Returns what was written, and begins anew. */
+  /** Returns the serialized records and resets the writer. */
   take(): Buffer {
     const [bytes] = this.#fields.parts();
     this.#fields.begin(0);
@@ -68,7 +68,10 @@ export class WordWriter implements RelayedWords {
 
 const settingBytesMax = 256;
 
-/** Reads the words of another member. Throws FrameDamage if they are not valid. */
+/**
+ * Parses the records from another member, and calls the matching method of `to` for each. Throws
+ * CorruptFrameError if they are invalid.
+ */
 export function readWords(fields: FieldReader, to: RelayedWords): void {
   while (fields.left > 0) {
     const word = fields.u8();

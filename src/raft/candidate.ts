@@ -5,13 +5,17 @@ import type { Raft, RoleState } from "./raft.ts";
 import type { NodeId } from "./types.ts";
 
 /**
- * A member that wants to lead. A pre-candidate asks whether it would get votes (thesis 9.6). If a majority says yes, it
- * becomes a candidate, which enters a new term and asks for real votes (paper 5.2).
+ * The pre-candidate and candidate roles. A pre-candidate asks whether it would get votes (Raft thesis 9.6).
+ * If a majority agrees, it becomes a candidate, which starts a new term and requests real votes (Raft paper
+ * 5.2).
  */
 export class Candidate implements RoleState {
   readonly name: "preCandidate" | "candidate";
   readonly #raft: Raft;
-  /** The answers of this attempt. A late answer to an earlier attempt in the same term counts as well. */
+  /**
+   * Votes received in this election, by voter. A late reply to an earlier attempt in the same term also
+   * counts.
+   */
   readonly #votes: Map<NodeId, boolean> = new Map();
 
   constructor(raft: Raft, name: "preCandidate" | "candidate") {
@@ -26,8 +30,8 @@ export class Candidate implements RoleState {
   }
 
   /**
-   * Asks for votes once the new term and the own vote are durable. Otherwise this member could crash and campaign in the same
-   * term again, with another log and the votes that it got for this one.
+   * Requests votes once the new term and the member's vote for itself are durable. Otherwise it could crash
+   * and campaign again in the same term, with a different log but the votes granted for this one.
    */
   askForVotes(isTransfer: boolean): void {
     const { id, term, log } = this.#raft;

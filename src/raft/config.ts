@@ -2,21 +2,24 @@ import { assert } from "../base/assert.ts";
 import { limits } from "../base/limits.ts";
 import type { NodeId } from "./types.ts";
 
-/** Settings of a member. Timeouts are counted in ticks; the host chooses how long a tick is. */
+/** Settings of a Raft member. Timeouts are in ticks; the host application chooses the tick length. */
 export interface Config {
   readonly id: NodeId;
-  /** The number of this start of the node: higher than at every start before. */
+  /** The node's boot counter, which must increase with every restart. */
   readonly boot: number;
-  /** Returns a random whole number, at least 0 and less than `below`. Only election timeouts need it. */
+  /** Returns a random integer in [0, `below`). Only used for election timeouts. */
   readonly random: (below: number) => number;
 
   readonly heartbeatTicks: number;
-  /** Shortest election timeout. A new one is drawn for each attempt, at least this and below electionTicksMax (paper 5.2). */
+  /**
+   * Minimum election timeout. Each attempt picks a random timeout in [electionTicksMin, electionTicksMax)
+   * (Raft paper 5.2).
+   */
   readonly electionTicksMin: number;
   readonly electionTicksMax: number;
-  /** A leader steps down if it has heard no majority for this time (thesis 6.2). */
+  /** A leader steps down if it has not heard from a majority for this many ticks (Raft thesis 6.2). */
   readonly checkQuorumTicks: number;
-  /** Longest random wait before a pre-vote when the leader's process is known to be gone. */
+  /** Maximum random delay before a pre-vote when the leader's process is known to have exited. */
   readonly refusedTicksMax: number;
 
   /** Bytes of entries in one message. A single larger entry is sent alone. */
@@ -28,15 +31,17 @@ export interface Config {
   readonly uncommittedBytesMax: number;
 
   /**
-   * Asked when the leader's log contradicts entries that are committed here. Returns true if this can happen without a bug:
-   * the leader is the only voter, does not sync every write, and may have lost the end of its log in a crash, while this
-   * node is a learner. Then `Status.divergedAt` tells the host to throw its data away and join anew. If the result is
-   * false, the process stops.
+   * Called when the leader's log conflicts with entries committed on this node. Returns true if that can
+   * happen without a bug: this node is a learner, and the leader is the only voter, does not sync every
+   * write, and may have lost the end of its log in a crash. `Status.divergedAt` then tells the host to
+   * discard its data and rejoin. If it returns false, the process aborts.
    */
   readonly toleratesLostTail: () => boolean;
 }
 
-/** Settings for one data centre and ticks of 10 ms: heartbeat 50 ms, election timeout 500 to 1000 ms. */
+/**
+ * Defaults for a single data center and 10 ms ticks: a 50 ms heartbeat and a 500 to 1000 ms election timeout.
+ */
 export const defaultConfig: Omit<Config, "id" | "boot" | "random"> = {
   heartbeatTicks: 5,
   electionTicksMin: 50,
@@ -50,11 +55,14 @@ export const defaultConfig: Omit<Config, "id" | "boot" | "random"> = {
   toleratesLostTail: () => false,
 };
 
-/** Asserts that the settings fit together. The node checks settings of operators before, with errors for people. */
+/**
+ * Asserts that the settings are consistent. Operator input is validated earlier by the node, with readable
+ * errors.
+ */
 export function checkedConfig(config: Config): Config {
-  assert(config.id !== "", "a node has a name");
+  assert(config.id !== "", "id must not be empty");
   assert(config.heartbeatTicks >= 1, "time is counted in whole ticks");
-  assert(config.refusedTicksMax >= 1, "a short delay is a delay");
+  assert(config.refusedTicksMax >= 1, "refusedTicksMax must be at least 1");
   assert(
     2 * config.heartbeatTicks <= config.checkQuorumTicks,
     "one lost heartbeat does not depose a leader, and a confirmation is not older than what deposes it",

@@ -5,7 +5,7 @@ import type { NodeId, Refusal } from "./types.ts";
 export interface Member {
   readonly id: NodeId;
   readonly isVoter: boolean;
-  /** Text of the host about the member, such as its address and incarnation. Raft does not read it. */
+  /** Application-defined metadata, such as the member's address and incarnation. It is opaque to Raft. */
   readonly about: string;
 }
 
@@ -15,8 +15,8 @@ export interface Configuration {
 }
 
 /**
- * A change of one member. Since voters change one at a time, any majority before the change and any majority after it share
- * a member (thesis 4.1), and no joint phase is needed.
+ * A single-member configuration change. Because voters change one at a time, any majority before the change
+ * overlaps any majority after it (Raft thesis 4.1), so joint consensus is not needed.
  */
 export type Change =
   | { readonly type: "addLearner"; readonly id: NodeId; readonly about: string }
@@ -25,7 +25,7 @@ export type Change =
   /** Makes a voter a learner. With a new `about`, it may be a new incarnation with an empty disk. */
   | { readonly type: "demote"; readonly id: NodeId; readonly about: string }
   | { readonly type: "remove"; readonly id: NodeId }
-  /** Changes the host's text about a member. */
+  /** Updates a member's metadata (`about`). */
   | { readonly type: "describe"; readonly id: NodeId; readonly about: string };
 
 export const emptyConfiguration: Configuration = { members: [] };

@@ -2,17 +2,20 @@ import { reached } from "../base/reached.ts";
 import type { Config } from "./config.ts";
 
 /**
- * Tells a member when to ask for votes. A new random timeout is drawn for each attempt (paper 5.2), so that members whose
- * attempts collided once do not collide again.
+ * The election timeout. Each attempt uses a new random timeout (Raft paper 5.2), so that members whose
+ * attempts collided once are unlikely to collide again.
  *
- * The timeout restarts only when the member hears the leader, grants a vote, or campaigns (paper 5.2). Any other restart
- * could keep a member from campaigning for ever.
+ * The timer only restarts when the member hears from the leader, grants a vote or campaigns (Raft paper 5.2).
+ * Any other restart could keep it from ever campaigning.
  */
 export class ElectionTimer {
   readonly #config: Config;
   #elapsed = 0;
   #timeout: number;
-  /** Upper bound of the short timeouts that are used while the leader is known to be gone; 0: use normal timeouts. */
+  /**
+   * Upper limit of the shortened timeouts used while the leader is known to be dead; 0 to use normal
+   * timeouts.
+   */
   #hurry = 0;
 
   constructor(config: Config) {
@@ -20,10 +23,11 @@ export class ElectionTimer {
     this.#timeout = this.#usual();
   }
 
-  /** Adds ticks. Returns true if the timeout is over. */
+  /** Advances the timer by `elapsed` ticks. Returns true if the timeout has expired. */
   tick(elapsed: number): boolean {
     if (elapsed > this.#config.electionTicksMin) reached("slept-through-timeout");
-    // A process that was paused could not hear its leader. Count a pause as one heartbeat, so that the leader can be heard.
+    // A paused process could not receive heartbeats. Count a pause as at most one heartbeat interval, to give
+    // the leader a chance to be heard.
     this.#elapsed += Math.min(elapsed, this.#config.heartbeatTicks);
     return this.#elapsed >= this.#timeout;
   }
@@ -44,7 +48,10 @@ export class ElectionTimer {
     this.#hurry = 2 * this.#hurry < this.#config.electionTicksMin ? 2 * this.#hurry : 0;
   }
 
-  /** Shortens the timeout when the leader's process is gone. A short random wait keeps two members from starting together. */
+  /**
+   * Shortens the timeout because the leader's process has exited. A short random delay keeps two members from
+   * campaigning simultaneously.
+   */
   hurry(): void {
     this.#hurry = 2 * this.#config.refusedTicksMax;
     this.#begin(this.#below(this.#config.refusedTicksMax));

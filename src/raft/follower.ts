@@ -3,7 +3,10 @@ import type { AppendEntries, Heartbeat, InstallSnapshot, Message, ReadIndexReply
 import type { Raft, RoleState } from "./raft.ts";
 import type { LogIndex, NodeId } from "./types.ts";
 
-/** A member that takes entries from the leader, and campaigns if it does not hear one (paper 5.2, 5.3). Learners stay here. */
+/**
+ * The follower role: accepts entries from the leader, and campaigns if it stops hearing from one (Raft paper
+ * 5.2, 5.3). Learners never leave this role.
+ */
 export class Follower implements RoleState {
   readonly name = "follower";
   readonly #raft: Raft;
@@ -41,7 +44,8 @@ export class Follower implements RoleState {
   }
 
   tick(elapsed: number): void {
-    // The only voter campaigns at once. It waits only for a leader that is removing itself, which transfers leadership.
+    // A sole voter campaigns immediately, unless there is still a leader that is removing itself and will
+    // transfer leadership.
     if (this.#raft.leaderId === undefined && this.#raft.log.membership.isOnlyVoter(this.#raft.id)) {
       reached("only-voter-left");
       this.#raft.campaign();
@@ -57,11 +61,11 @@ export class Follower implements RoleState {
 
   leave(): void {}
 
-  /** Whether a message shows that the leader counts entries for this member that its log no longer has. */
+  /** Whether the message shows that this member has lost entries that it acknowledged to the leader. */
   #revealsLostEntries(message: Message): boolean {
     const { log, term, lostEntries } = this.#raft;
     if (message.type !== "heartbeat" && message.type !== "appendEntries") return false;
-    // The host has found the loss at startup, and the leader is still the same.
+    // The loss was detected at startup, and the term has not changed since.
     if (lostEntries?.term === term) return true;
     if (message.type === "heartbeat") return message.commitIndex > log.lastIndex;
     return message.previous.index <= this.#countedIndex && !log.canFollow(message.previous);
@@ -82,14 +86,18 @@ export class Follower implements RoleState {
     this.#acknowledge(from, last);
   }
 
-  /** Answers a heartbeat at once, without waiting for the disk: the answer only says that this member follows the leader. */
+  /**
+   * Replies to a heartbeat immediately, without waiting for the disk, since the reply only confirms that this
+   * member follows the leader.
+   */
   #heartbeat({ from, commitIndex, isConfirmed, round }: Heartbeat): void {
     const raft = this.#raft;
     raft.heardLeader(from);
     if (isConfirmed) raft.heardConfirmation();
     else reached("leader-unconfirmed");
     this.#countedIndex = Math.max(this.#countedIndex, commitIndex);
-    // A loss before the last restart may have brought back entries that the leader had replaced. Those must not be committed.
+    // A write lost before the last restart may have resurrected entries that the leader had overwritten.
+    // Those must not be committed.
     const isLeadersEntry =
       commitIndex <= this.#acknowledgedIndex || raft.log.termOf(commitIndex) === raft.term;
     if (isLeadersEntry) raft.log.commitTo(commitIndex);

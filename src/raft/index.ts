@@ -1,4 +1,4 @@
-/** The door `kvorum/raft`: the pure core. README.md beside this file is its manual. */
+/** Entry point of `kvorum/raft`: the Raft core without I/O. See README.md in this directory. */
 export { type Config, defaultConfig } from "./config.ts";
 export {
   type Change,

@@ -2,13 +2,15 @@ import { assert } from "../base/assert.ts";
 import type { LogIndex } from "./types.ts";
 
 /**
- * Counts messages that a follower has not acknowledged, or proposals that are not committed, and limits their number and
- * bytes. Each item is an index with its bytes, in a ring over two plain arrays, so that adding one allocates nothing.
+ * Tracks unacknowledged messages to a follower, or uncommitted proposals, and limits their count and size.
+ * Each item is a log index and a byte count, stored in a ring buffer of two plain arrays so that adding one
+ * allocates nothing.
  *
  *     index:  .  .  31 34 35 .  .        head = 2, count = 3
  *     bytes:  .  .  90 12 40 .  .
  *
- * Invariants: indexes ascend; `bytes` is the sum of all that is held; count <= capacity, a power of two.
+ * Invariants: indexes ascend; `#bytes` is the sum of all item sizes; count <= capacity, which is a power of
+ * two.
  */
 export class Inflights {
   readonly #countMax: number;

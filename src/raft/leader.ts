@@ -17,9 +17,11 @@ import {
 } from "./types.ts";
 
 /**
- * The leader of a term: takes proposals, copies its log to all members, and decides what is committed (paper 5.3, 5.4).
+ * The leader role: accepts proposals, replicates its log to all members, and advances the commit index (Raft
+ * paper 5.3, 5.4).
  *
- * Entries are sent in `flush`, when the host takes a bundle, so that all proposals of a turn go out together.
+ * Entries are sent in `flush`, when the host calls `ready`, so that all proposals made since the last call
+ * are batched.
  */
 export class Leader implements RoleState {
   readonly name = "leader";
@@ -28,7 +30,10 @@ export class Leader implements RoleState {
   /** Proposals of this term that are not committed yet. */
   readonly #uncommitted: Inflights;
   readonly #reads: LeaderReads = new LeaderReads();
-  /** The running transfer of leadership. Until it ends or takes too long, new proposals are refused (thesis 3.10). */
+  /**
+   * The leadership transfer in progress. New proposals are rejected until it completes or times out (Raft
+   * thesis 3.10).
+   */
   #transfer: { readonly to: NodeId; readonly since: number; isSent: boolean } | undefined;
   #ticksToHeartbeat: number;
 
@@ -44,7 +49,7 @@ export class Leader implements RoleState {
     this.#append(NOOP, noBytes);
   }
 
-  // The role
+  // RoleState implementation
 
   step(message: Message): void {
     switch (message.type) {
@@ -90,10 +95,13 @@ export class Leader implements RoleState {
     if (this.#raft.failedReads.length > 0) reached("reads-given-up");
   }
 
-  // What the host asks for
+  // Requests from the host application
 
   propose(kind: EntryKind, payload: Buffer): LogIndex | Refusal {
-    assert(kind !== NOOP && kind !== CONFIGURATION, "these entries are made here");
+    assert(
+      kind !== NOOP && kind !== CONFIGURATION,
+      "no-op and configuration entries cannot be proposed directly",
+    );
     if (this.#transfer !== undefined) {
       reached("proposal-while-transferring");
       return "transferring";
@@ -106,8 +114,9 @@ export class Leader implements RoleState {
   }
 
   /**
-   * Proposes a change of one member (thesis 4.1). Refused until an entry of this term is committed: before that, another
-   * leader may have changed the same configuration differently. The thesis lacks this rule (Ongaro, 2015).
+   * Proposes a single-member configuration change (Raft thesis 4.1). It is rejected until an entry of this
+   * term is committed, because another leader may have made a conflicting change to the same configuration.
+   * The thesis omits this rule (Ongaro, 2015).
    */
   proposeChange(change: Change): LogIndex | Refusal {
     const { membership, commitIndex } = this.#raft.log;
@@ -165,8 +174,9 @@ export class Leader implements RoleState {
   }
 
   /**
-   * Commits the last entry that a majority holds, with all before it, if it is an entry of this term. An entry of an earlier
-   * term does not count, since another leader could still replace it (paper 5.4.2, fig. 8).
+   * Advances the commit index to the last entry stored on a majority, if that entry is from the current term.
+   * An entry from an earlier term does not count, because another leader could still overwrite it (Raft paper
+   * 5.4.2, fig. 8).
    */
   #advanceCommit(): void {
     const { log, term, id } = this.#raft;
@@ -198,13 +208,13 @@ export class Leader implements RoleState {
       peer.refused(index, log.lastShared(conflict.index, conflict.term, peer.match).index);
       return;
     }
-    assert(index <= log.lastIndex, "a follower acknowledges what it was sent");
+    assert(index <= log.lastIndex, "a follower cannot acknowledge more than the leader's log");
     if (!peer.acknowledged(index, log.firstIndex)) return;
     this.#advanceCommit();
     this.#advanceTransfer();
   }
 
-  // Heartbeats and the majority
+  // Heartbeats and quorum checks
 
   #sendHeartbeats(): void {
     this.#ticksToHeartbeat = this.#raft.config.heartbeatTicks;
@@ -222,7 +232,10 @@ export class Leader implements RoleState {
     this.#confirmReads();
   }
 
-  /** Whether this leader has not heard a majority for too long: another one may have been elected (thesis 6.2). */
+  /**
+   * Whether this leader has not heard from a majority for so long that another may have been elected (Raft
+   * thesis 6.2).
+   */
   get #hasLostMajority(): boolean {
     return this.peers.ticksWithoutMajority >= this.#raft.config.checkQuorumTicks;
   }
@@ -234,7 +247,10 @@ export class Leader implements RoleState {
 
   // Reads
 
-  /** Begins a read round once an entry of this term is committed. Before that, others may know of later commits (thesis 6.4). */
+  /**
+   * Starts a ReadIndex round for the waiting reads, once an entry of this term is committed. Until then the
+   * leader's commit index may be stale (Raft thesis 6.4).
+   */
   #beginReadRound(): void {
     if (!this.#reads.isRoundDue || !this.#hasCommittedInTerm) {
       if (this.#reads.isRoundDue) reached("read-waits-for-own-term");
@@ -256,7 +272,7 @@ export class Leader implements RoleState {
       this.#raft.send({ type: "readIndexReply", from: id, to, term, ...request, index });
   }
 
-  // Succession
+  // Leadership transfer
 
   #advanceTransfer(): void {
     const transfer = this.#transfer;

@@ -13,35 +13,39 @@ import {
   type Term,
 } from "./types.ts";
 
-/** Bytes that an entry takes beside its payload: its object, and its header in a message and on disk. */
+/** Estimated overhead per entry in bytes: its object, and its header in a message and on disk. */
 const entryOverheadBytes = 64;
 
 export function bytesOf(entry: Entry): number {
   return entry.payload.length + entryOverheadBytes;
 }
 
-/** A write that the host has taken and not reported as durable yet. */
+/** A write that was handed to the host but is not yet reported as durable. */
 interface PendingWrite {
   readonly number: number;
-  /** The log is durable up to here when the write ends. Moves back if entries of the write are truncated meanwhile. */
+  /**
+   * The last index that this write makes durable. It is lowered if entries of the write are truncated in the
+   * meantime.
+   */
   lastIndex: LogIndex;
   readonly snapshot: Snapshot | undefined;
 }
 
 /**
- * The log of a member: entries that the host keeps, followed by a tail that is not known to be durable yet.
+ * The Raft log: durable entries stored by the host, followed by an in-memory tail that is not yet known to be
+ * durable.
  *
- *     snapshot │     view (the host's)     │         tail (here)
+ *     snapshot │   view (in the host)      │       tail (in memory)
  *     ─────────┼───────────────────────────┼──────────────┬───────────────┐
  *              firstIndex                  #tailStart     #givenIndex     lastIndex
- *                                                (in a write)    (in no write yet)
+ *                                           (being written) (not yet in a write)
  *
  * While a snapshot is being installed, it replaces the view, and firstIndex is the index after the snapshot.
  *
  * Invariants:
- * - commitIndex <= lastIndex, and no entry up to it is ever replaced;
- * - stableIndex <= #givenIndex <= lastIndex. Entries up to stableIndex are durable *and* part of this log: an entry that was
- *   written, truncated and appended again is stable when it is written again;
+ * - commitIndex <= lastIndex, and no entry up to commitIndex is ever replaced;
+ * - stableIndex <= #givenIndex <= lastIndex. Entries up to stableIndex are durable *and* part of this log: an
+ *   entry that was written, truncated and appended again only becomes stable when it is written again;
  * - the whole tail is in memory, so that new entries can be sent while they are being written.
  */
 export class Log {
@@ -108,18 +112,18 @@ export class Log {
     return this.termOf(id.index) === id.term;
   }
 
-  /** Whether a log that ends with `last` has all entries that can be committed in this one (paper 5.4.1). */
+  /** Whether a log that ends with `last` is at least as up to date as this one (Raft paper 5.4.1). */
   isCoveredBy(last: EntryId): boolean {
     const term = this.lastTerm;
     return last.term > term || (last.term === term && last.index >= this.lastIndex);
   }
 
   /**
-   * Returns entries from `from` on: up to `bytesMax` and at least one, or none after the end. Undefined if the host must load
-   * them from the disk first.
+   * Returns entries starting at `from`: at least one and otherwise up to `bytesMax`, or none if `from` is
+   * past the end. Returns undefined if the host must first load them from disk.
    */
   entries(from: LogIndex, bytesMax: number): readonly Entry[] | undefined {
-    assert(from >= this.firstIndex, "compacted entries are not asked for");
+    assert(from >= this.firstIndex, "compacted entries must not be requested");
     if (from >= this.#tailStart) return upTo(bytesMax, this.#tail, from - this.#tailStart);
     const kept = this.#view.entries(from, bytesMax);
     if (kept === undefined) return undefined;
@@ -129,8 +133,8 @@ export class Log {
   }
 
   /**
-   * The last entry that this log can share with another log, which has an entry of `term` at `index`. Skips all entries of
-   * later terms at once. Both logs are known to agree up to `floor`.
+   * Finds the last entry that could match another log, which has an entry of `term` at `index`. Skips all
+   * entries of later terms in one step. Both logs are known to match up to `floor`.
    */
   lastShared(index: LogIndex, term: Term, floor: LogIndex): EntryId {
     let at = Math.min(index, this.lastIndex);
@@ -142,14 +146,14 @@ export class Log {
   /** Appends one entry: a new one of this leader, or one that the leader sent. */
   append(entry: Entry): void {
     assert(entry.index === this.lastIndex + 1, "entries follow each other");
-    assert(entry.term >= this.lastTerm, "terms never fall along the log");
+    assert(entry.term >= this.lastTerm, "terms must not decrease along the log");
     this.#push(entry);
   }
 
   /**
-   * Takes entries from the leader that follow an entry of this log. Truncates only entries that contradict them: an old message
-   * must not remove entries of a newer one (paper 5.3, fig. 2: AppendEntries, 3). Returns false, and changes nothing, if a
-   * committed entry would be truncated.
+   * Merges entries from the leader, whose predecessor must match this log. Only conflicting entries are
+   * truncated, so that a delayed message cannot remove entries from a newer one (Raft paper 5.3, fig. 2,
+   * AppendEntries rule 3). Returns false, and changes nothing, if a committed entry would be truncated.
    */
   merge(entries: readonly Entry[]): boolean {
     if (entries.some((entry) => this.#contradictsCommitted(entry))) return false;
@@ -170,7 +174,10 @@ export class Log {
     return there === undefined ? term > this.snapshot.term : there !== term;
   }
 
-  /** Whether this log has the entry that precedes the leader's new ones. A compacted entry is committed, and so the same. */
+  /**
+   * Whether this log contains the entry that precedes the leader's new entries. A compacted entry is
+   * committed, so it always matches.
+   */
   canFollow(previous: EntryId): boolean {
     if (previous.index < this.firstIndex - 1) reached("append-behind-snapshot");
     return previous.index < this.firstIndex ? previous.index <= this.commitIndex : this.has(previous);
@@ -187,7 +194,7 @@ export class Log {
 
   /** Replaces the whole log by a snapshot. */
   restore(snapshot: Snapshot): void {
-    assert(snapshot.index > this.commitIndex, "a snapshot never takes back what is committed");
+    assert(snapshot.index > this.commitIndex, "a snapshot must be ahead of the commit index");
     if (this.lastIndex >= snapshot.index) reached("snapshot-installed-over-conflict");
     else if (this.lastIndex > this.commitIndex) reached("snapshot-installed-over-tail");
     this.#unstableFrom(this.commitIndex + 1);
@@ -205,7 +212,7 @@ export class Log {
     return this.lastIndex > this.#givenIndex || (this.#installing !== undefined && !this.#isSnapshotGiven);
   }
 
-  /** Takes the entries and the snapshot for the next write. */
+  /** Hands the unwritten entries and any pending snapshot to the write with this sequence number. */
   give(number: number): { snapshot: Snapshot | undefined; entries: readonly Entry[] } {
     const snapshot = this.#isSnapshotGiven ? undefined : this.#installing;
     const entries = this.#tail.slice(this.#givenIndex + 1 - this.#tailStart);
@@ -215,7 +222,7 @@ export class Log {
     return { snapshot, entries };
   }
 
-  /** Notes that all writes up to this one are durable. */
+  /** Records that all writes up to and including this one are durable. */
   written(number: number): void {
     while (this.#writes.length > 0 && this.#writes[0]!.number <= number) {
       const { snapshot, lastIndex } = this.#writes.shift()!;
@@ -227,10 +234,13 @@ export class Log {
     const last = this.#tail[stable - 1]!;
     this.#tail = stable === this.#tail.length ? [] : this.#tail.slice(stable);
     this.#tailStart = this.stableIndex + 1;
-    assert(this.#view.termOf(last.index) === last.term, "what was reported durable, the view shows");
+    assert(
+      this.#view.termOf(last.index) === last.term,
+      "LogView must contain the entries reported as durable",
+    );
   }
 
-  /** The engine may apply entries up to here: they are committed, and durable on this member. Never falls. */
+  /** The highest index that may be applied: committed, and durable on this member. It never decreases. */
   get applyIndex(): LogIndex {
     if (this.#installing === undefined)
       this.#applyIndex = Math.max(this.#applyIndex, Math.min(this.commitIndex, this.stableIndex));
@@ -264,7 +274,10 @@ export class Log {
     this.membership.cutFrom(index);
   }
 
-  /** Notes that entries from `index` on are no longer part of this log, whether they were written or are being written. */
+  /**
+   * Marks entries from `index` onward as no longer stable, whether they are already written or still being
+   * written.
+   */
   #unstableFrom(index: LogIndex): void {
     this.stableIndex = Math.min(this.stableIndex, index - 1);
     if (this.#writes.some(({ lastIndex }) => lastIndex >= index)) reached("entry-replaced-while-written");

@@ -4,17 +4,17 @@ import type { Configuration, Member } from "./configuration.ts";
 import type { LogIndex, NodeId, PlacedConfiguration, Snapshot } from "./types.ts";
 
 /**
- * The configurations in the log: the last committed one, and those after it. The newest one is in force as soon as its
- * entry is appended (thesis 4.1).
+ * The configurations in the log: the last committed one and all later ones. The newest takes effect as soon
+ * as its entry is appended (Raft thesis 4.1).
  *
  *     [ { index: 7, n1 n2 n3 } , { index: 19, n1 n2 n3 n4 } ]
- *            committed                  in force; gone again if entry 19 is truncated
+ *            committed                  active; reverted if entry 19 is truncated
  *
  * Invariants: never empty; indexes ascend; at most the first is known to be committed.
  */
 export class Membership {
   #history: PlacedConfiguration[];
-  /** The voters of the configuration in force. */
+  /** The voters of the active configuration. */
   #voters: readonly NodeId[] = [];
   #isVoterOfAny: ReadonlySet<NodeId> = new Set();
 
@@ -24,12 +24,12 @@ export class Membership {
     this.#refresh();
   }
 
-  /** The configuration in force. */
+  /** The active configuration: the latest one in the log. */
   get current(): Configuration {
     return this.#history.at(-1)!.configuration;
   }
 
-  /** Index of the entry with the configuration in force. */
+  /** Log index of the active configuration. */
   get index(): LogIndex {
     return this.#history.at(-1)!.index;
   }
@@ -57,16 +57,17 @@ export class Membership {
   }
 
   /**
-   * Whether a member may campaign: it is a voter in any configuration that may be in force. A voter with its own removal at the
-   * end of its log may campaign, too. If only its log has that entry, no other member can be elected, and without a leader
-   * the removal cannot be committed (thesis 4.2.2).
+   * Whether a member may campaign, which requires it to be a voter in any configuration that could be active.
+   * This includes a voter whose log ends with its own uncommitted removal. If only its log has that entry, no
+   * other member can be elected, and without a leader the removal could never be committed (Raft thesis
+   * 4.2.2).
    */
   mayCampaign(id: NodeId): boolean {
     return this.#isVoterOfAny.has(id);
   }
 
   append(index: LogIndex, configuration: Configuration): void {
-    assert(index > this.index, "a configuration comes behind the one before");
+    assert(index > this.index, "configuration indexes must ascend");
     this.#history.push({ index, configuration });
     this.#refresh();
   }

@@ -30,7 +30,7 @@ export interface PreVote extends Envelope {
 
 export interface PreVoteReply extends Envelope {
   readonly type: "preVoteReply";
-  /** The term to which the question referred. The term of the sender may be another one. */
+  /** The term that the pre-vote request was for, which may differ from the sender's term. */
   readonly forTerm: Term;
   readonly isGranted: boolean;
 }
@@ -40,7 +40,10 @@ export interface RequestVote extends Envelope {
   readonly type: "requestVote";
   /** The last entry of the candidate's log. */
   readonly last: EntryId;
-  /** The leader asked for this election, so voters need not protect it (thesis 4.2.3). */
+  /**
+   * True if the leader requested this election, so voters grant votes even though their leader is alive (Raft
+   * thesis 4.2.3).
+   */
   readonly isTransfer: boolean;
 }
 
@@ -49,7 +52,7 @@ export interface VoteReply extends Envelope {
   readonly isGranted: boolean;
 }
 
-/** Brings entries from the leader to a member (paper 5.3). */
+/** Replicates entries from the leader to a member (Raft paper 5.3). */
 export interface AppendEntries extends Envelope {
   readonly type: "appendEntries";
   /** The entry before the first one of `entries`. */
@@ -62,11 +65,11 @@ export interface AppendEntries extends Envelope {
 export interface AppendReply extends Envelope {
   readonly type: "appendReply";
   /**
-   * In an acknowledgement: both logs are equal up to here, and the entries are durable. In a refusal: the index of the
-   * `previous` entry that did not match.
+   * On success, the index up to which both logs match and the entries are durable. On rejection, the index of
+   * the `previous` entry that did not match.
    */
   readonly index: LogIndex;
-  /** Set only in a refusal: no entry after this one can be in both logs. */
+  /** Only set on rejection, as a hint: no entry after this one can match the leader's log. */
   readonly conflict: EntryId | undefined;
 }
 
@@ -76,7 +79,7 @@ export interface Heartbeat extends Envelope {
   readonly commitIndex: LogIndex;
   /** Whether a majority has answered the leader recently. */
   readonly isConfirmed: boolean;
-  /** Number of the last read round in this term; 0: none. */
+  /** Number of the latest ReadIndex round in this term; 0 if there was none. */
   readonly round: number;
 }
 
@@ -85,7 +88,10 @@ export interface HeartbeatReply extends Envelope {
   readonly round: number;
 }
 
-/** Tells a member to install a snapshot (thesis 5.3). The receiving host steps this message once it has all its bytes. */
+/**
+ * Tells a member to install a snapshot (Raft thesis 5.3). The receiving host passes this message to `step`
+ * once it has received all of the snapshot's data.
+ */
 export interface InstallSnapshot extends Envelope {
   readonly type: "installSnapshot";
   readonly snapshot: Snapshot;
@@ -96,7 +102,10 @@ export interface TimeoutNow extends Envelope {
   readonly type: "timeoutNow";
 }
 
-/** Asks the leader up to which index a read must wait (thesis 6.4). No other request of the sender has this boot and number. */
+/**
+ * Asks the leader for the index that must be applied before a read (Raft thesis 6.4). The pair (`boot`,
+ * `request`) is unique per sender.
+ */
 export interface ReadIndexRequest extends Envelope {
   readonly type: "readIndex";
   readonly boot: number;

@@ -10,13 +10,15 @@ interface HeldMessage {
 }
 
 /**
- * Messages that leave with the next bundle, and messages that wait for the disk. A vote or an acknowledgement is a promise,
- * and waits until the write with its facts is durable: a promise that a crash can undo breaks consensus.
+ * Outgoing messages: those for the next Ready, and those waiting for a disk write. A vote or acknowledgment
+ * is held until the state that it reports is durable, because one that a crash can undo would break
+ * consensus.
  *
  *     write:     1 ………… 4          5 …… 7          8
- *                  #written          #given           what is not in any write yet
+ *                  #written          #given           state not yet in any write
  *
- * Invariants: #written <= #given; held messages wait for a later write than #written, and are ordered by write.
+ * Invariants: #written <= #given; held messages wait for a write later than #written, and are ordered by
+ * write.
  */
 export class Outbox {
   #leaving: Message[] = [];
@@ -44,8 +46,8 @@ export class Outbox {
   }
 
   /**
-   * Holds a message back until the present state is durable. `isDirty` tells that a part of it is in no write yet. Returns
-   * false, and does not take the message, if everything is durable already.
+   * Holds a message until the current state is durable. `isDirty` means that part of that state is not yet in
+   * any write. Returns false, without keeping the message, if everything is already durable.
    */
   hold(message: Message, isDirty: boolean): boolean {
     const write = isDirty ? this.#given + 1 : this.#given;

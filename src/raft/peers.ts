@@ -8,10 +8,10 @@ import type { Raft } from "./raft.ts";
 import type { Entry, EntryId, LogIndex, NodeId } from "./types.ts";
 
 /**
- * The other members, as the leader sees them: which entries each one has, which it gets next, and what a majority of the
+ * The leader's view of the other members: which entries each has, which to send next, and what a quorum of
  * voters has reached.
  *
- * Invariant: has a Progress for each member of the configuration in force, except for the leader.
+ * Invariant: there is a Progress for every member of the active configuration except the leader.
  */
 export class Peers {
   readonly #raft: Raft;
@@ -30,7 +30,10 @@ export class Peers {
     return this.#peers.values();
   }
 
-  /** Follows a new configuration. Forgets the progress of a demoted member, which may have lost its disk. */
+  /**
+   * Updates the peer set after a configuration change. Resets the progress of a demoted member, which may
+   * have lost its disk.
+   */
   meet(change: Change | undefined): void {
     const { log, now, config, id: own } = this.#raft;
     const ids = log.membership.members.map(({ id }) => id);
@@ -45,16 +48,18 @@ export class Peers {
     }
   }
 
-  /** Forgets a member, with unsent messages to it: a node that later has its name may have an empty disk. */
+  /**
+   * Removes a member and its unsent messages, because a later node with the same ID may have an empty disk.
+   */
   #forget(id: NodeId): void {
     this.#peers.delete(id);
     this.#raft.outbox.forget(id);
   }
 
   /**
-   * Whether a member can become a voter or the leader at once. It must have answered recently, since a majority may soon depend
-   * on it. It must also have the configuration in force: without one it would never vote, and could block the election of
-   * the leader that would send it.
+   * Whether a member can become a voter or the leader right away. It must have replied recently, since a
+   * quorum may soon depend on it. It must also have the active configuration: without one it would never
+   * vote, and could block the election of the leader that would send it.
    */
   isCaughtUp(id: NodeId): boolean {
     const { now, config, log } = this.#raft;
@@ -69,7 +74,7 @@ export class Peers {
     return voters.reduce((best, peer) => (peer.match > best.match ? peer : best)).id;
   }
 
-  // What the host reports
+  // Reports from the host application
 
   unreachable(id: NodeId): void {
     const peer = this.#peers.get(id);
@@ -88,7 +93,7 @@ export class Peers {
     if (peer !== undefined) peer.isLoading = false;
   }
 
-  // What voters have reached
+  // Quorum calculations
 
   heldBy(count: number): LogIndex {
     return reachedBy(count, this.#raft.log.membership.voters, this.#matchOf);
@@ -102,7 +107,10 @@ export class Peers {
     return this.#raft.now - reachedByMajority(this.#raft.log.membership.voters, this.#heardAtOf);
   }
 
-  /** The last read round that a majority has answered. `own` is the leader's newest round, which it answers itself. */
+  /**
+   * The latest ReadIndex round that a majority has acknowledged. `own` is the leader's newest round, which it
+   * acknowledges implicitly.
+   */
   roundOfMajority(own: number): number {
     const roundOf = (id: NodeId) => (id === this.#raft.id ? own : this.#peers.get(id)!.round);
     return reachedByMajority(this.#raft.log.membership.voters, roundOf);
@@ -115,7 +123,7 @@ export class Peers {
   readonly #heardAtOf = (id: NodeId): number =>
     id === this.#raft.id ? this.#raft.now : this.#peers.get(id)!.heardAt;
 
-  // What they are sent
+  // Sending to peers
 
   sendHeartbeats(round: number): void {
     const { id, term, log, config } = this.#raft;
@@ -169,7 +177,7 @@ export class Peers {
   #sendSnapshot(peer: Progress): void {
     const { id, term, log } = this.#raft;
     const { snapshot } = log;
-    assert(snapshot.index > 0, "what was compacted is in a snapshot");
+    assert(snapshot.index > 0, "compacted entries must be covered by a snapshot");
     reached("snapshot-for-lagging");
     peer.becomeSnapshot(snapshot.index);
     this.#raft.send({ type: "installSnapshot", from: id, to: peer.id, term, snapshot });

@@ -5,7 +5,10 @@ import type { LogIndex, NodeId } from "./types.ts";
 
 export type ProgressState = "probe" | "replicate" | "snapshot";
 
-/** A probe is repeated at each heartbeat until it is answered. Copies of a larger one would fill a slow link. */
+/**
+ * Larger probes are retried without their entries. A probe is resent with every heartbeat until it is
+ * answered, and large copies would saturate a slow link.
+ */
 const repeatedProbeBytesMax = 4_096;
 
 export interface Window {
@@ -33,15 +36,18 @@ export class Progress {
   readonly inflights: Inflights;
   /** Whether a message was sent in state `probe` and the follower has not answered since. */
   isProbeSent = false;
-  /** The previous index of the last large probe. Repetitions of that probe are sent without entries. */
+  /** The `previous` index of the last large probe, whose retries are sent without entries. */
   probedIndex: LogIndex | undefined;
   /** Whether the host is loading the next entries from the disk. */
   isLoading = false;
-  /** Whether sent entries may be lost. Then a message, if need be without entries, asks the follower what it has. */
+  /**
+   * Whether sent entries may have been lost. If so, an append is sent, empty if necessary, to find out what
+   * the follower has.
+   */
   isCheckDue = false;
   /** The leader's tick at which the follower last answered. */
   heardAt: number;
-  /** The last read round that the follower answered. */
+  /** The latest ReadIndex round that the follower has acknowledged. */
   round = 0;
   /** The highest commit index that was sent to the follower. */
   sentCommit: LogIndex = 0;
@@ -64,7 +70,10 @@ export class Progress {
     return this.state === "replicate" && this.next > commitIndex;
   }
 
-  /** Begins to find out up to where the follower's log agrees with the leader's. */
+  /**
+   * Enters the probe state, which searches for the last index at which the follower's log matches the
+   * leader's.
+   */
   becomeProbe(): void {
     // After a reported snapshot, the follower has its entries, even if the acknowledgement has not arrived yet.
     const from = Math.max(this.match, this.pendingSnapshot);
@@ -96,9 +105,9 @@ export class Progress {
     this.isProbeSent = true;
   }
 
-  /** Notes that a message with entries up to `last`, or without entries, was sent. */
+  /** Records a sent append that ends at index `last`. `entries` is its entry count, which may be 0. */
   sent(last: LogIndex, entries: number, bytes: number): void {
-    assert(!this.isPaused, "nothing is sent to a member that has to be waited for");
+    assert(!this.isPaused, "nothing may be sent to a paused peer");
     this.isCheckDue = false;
     if (this.state === "probe") {
       this.isProbeSent = true;
@@ -110,8 +119,9 @@ export class Progress {
   }
 
   /**
-   * Notes that the follower has acknowledged all entries up to `index`. Returns false if that was known. `firstIndex` is the
-   * first entry in the leader's log: from there on, entries can be sent instead of a snapshot.
+   * Records that the follower has acknowledged all entries up to `index`. Returns false if that was already
+   * known. `firstIndex` is the first index in the leader's log, from which entries can be sent instead of a
+   * snapshot.
    */
   acknowledged(index: LogIndex, firstIndex: LogIndex): boolean {
     const isNews = index > this.match;
@@ -129,8 +139,8 @@ export class Progress {
   }
 
   /**
-   * Notes that the follower refused a message whose entries follow `index`. `mayAgree` is the last entry that both logs may
-   * share. Returns false if the refusal is outdated.
+   * Records that the follower rejected an append whose previous index was `index`. `mayAgree` is the last
+   * index at which the logs could match. Returns false if the rejection is stale.
    */
   refused(index: LogIndex, mayAgree: LogIndex): boolean {
     if (this.state === "replicate") {
@@ -149,7 +159,10 @@ export class Progress {
     return true;
   }
 
-  /** Notes that the follower answered a heartbeat. It is alive, so unanswered messages may be lost and are checked. */
+  /**
+   * Records a heartbeat reply. The follower is alive, so any unacknowledged messages may have been lost and a
+   * check is scheduled.
+   */
   answered(lastIndex: LogIndex): void {
     this.isProbeSent = false;
     if (this.state === "replicate" && this.match !== lastIndex) this.isCheckDue = true;

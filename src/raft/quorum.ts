@@ -8,10 +8,11 @@ function majorityOf(voters: number): number {
 /**
  * Returns the highest value that at least `count` voters have reached.
  *
- *     count 2 of n1: 7, n2: 9, n3: 4   →   7        n1 and n2 are there, n3 is not
+ *     count 2 of n1: 7, n2: 9, n3: 4   →   7        n1 and n2 have reached 7, n3 has not
  *
- * The leader computes three things with it: what is committed (by the last index of each voter), when it last heard a majority
- * (by the tick of the last answer), and which read round is confirmed (by the last round that was answered).
+ * The leader uses this for the commit index (from match indexes), for when it last heard from a majority
+ * (from the tick of each voter's last reply), and for the confirmed ReadIndex round (from each voter's last
+ * acknowledged round).
  */
 export function reachedBy(
   count: number,
@@ -30,7 +31,7 @@ export function reachedByMajority(voters: readonly NodeId[], reached: (voter: No
 /** State of an election. "lost" means that it cannot be won any more. */
 export type Tally = "pending" | "won" | "lost";
 
-/** Counts the votes of an election. Answers of members that are no voters do not count. */
+/** Counts the votes of an election. Replies from non-voters are ignored. */
 export function tally(voters: readonly NodeId[], votes: ReadonlyMap<NodeId, boolean>): Tally {
   const granted = voters.filter((voter) => votes.get(voter) === true).length;
   const refused = voters.filter((voter) => votes.get(voter) === false).length;

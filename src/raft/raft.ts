@@ -24,10 +24,10 @@ import type {
 /** The behaviour of a member in one role. */
 export interface RoleState {
   readonly name: Role;
-  /** Handles a message of the member's own term. */
+  /** Handles a message from the member's current term. */
   step(message: Message): void;
   tick(elapsed: number): void;
-  /** Called just before the host takes a bundle, to add messages to it. */
+  /** Called just before a Ready is built, so that the role can add messages to it. */
   flush(): void;
   /** Called when more entries of the member's log are durable. */
   stabilized(): void;
@@ -57,13 +57,13 @@ export class Raft {
   readonly forwardedReads: ForwardedReads = new ForwardedReads();
   /** Number of ticks since this object was made. */
   now = 0;
-  /** Reads that may go. They wait for the next bundle, as do `failedReads` and `loads`. */
+  /** Confirmed reads, to be returned in the next Ready along with `failedReads` and `loads`. */
   reads: ReadState[] = [];
   failedReads: ReadToken[] = [];
   loads: Load[] = [];
   /** Index at which a leader contradicted committed entries of this member: see Config.toleratesLostTail. */
   divergedAt: LogIndex | undefined;
-  /** The last term in which a member asked for votes because the leader had handed over to it. */
+  /** The last term whose election was started by a leadership transfer. */
   handOverTerm: Term = 0;
   /** The last loss of acknowledged entries; part of the hard state. It has no effect once `isMissingEntries` is false. */
   lostEntries: LostEntries | undefined;
@@ -72,7 +72,7 @@ export class Raft {
   #vote: NodeId | undefined;
   #leaderId: NodeId | undefined;
   #state: RoleState;
-  /** Tick at which the present leader last said that a majority follows it. */
+  /** Tick at which the current leader last reported that it has a quorum. */
   #confirmedAt = Number.NEGATIVE_INFINITY;
   /** Whether the present term and vote were handed to the host in a write. */
   #isHardStateGiven: boolean;
@@ -95,9 +95,10 @@ export class Raft {
   }
 
   /**
-   * Names the other of two voters as the holder of entries that were lost at startup, if this member did not lead their term and
-   * its log still reaches that term. In every other case the lost entries may include a change of members, after which entries
-   * were committed without the other voter.
+   * In a two-voter cluster, records the other voter as the leader that holds the entries lost at startup.
+   * This requires that this member did not lead that term and that its log still reaches it. Otherwise the
+   * lost entries might include a membership change, after which entries could have been committed without the
+   * other voter.
    */
   #inferLeaderOfLostEntries(): void {
     const { id, term, log, lostEntries } = this;
@@ -151,9 +152,10 @@ export class Raft {
   }
 
   /**
-   * Decides by its term whether a message is accepted (paper 5.1). A higher term than the own makes this member a follower of
-   * that term; a message with a lower term is refused. Two exceptions: pre-votes ask about a term that no member has
-   * entered, and a voter that protects its leader does not enter the term of a candidate.
+   * Checks a message's term and returns whether to process it (Raft paper 5.1). A higher term makes this
+   * member a follower in that term, and a lower term is rejected. There are two exceptions: pre-votes refer
+   * to a term that nobody has started yet, and a voter with a healthy leader does not adopt a candidate's
+   * term.
    */
   #passesGate(message: Message): boolean {
     if (message.term < this.#term) return message.type === "preVoteReply";
@@ -176,7 +178,7 @@ export class Raft {
     this.#state.stabilized();
   }
 
-  /** Asks for votes, pre-votes first. */
+  /** Starts an election, beginning with the pre-vote phase. */
   campaign(): void {
     if (this.leader === undefined && this.mayCampaign) this.becomePreCandidate();
   }
@@ -203,8 +205,8 @@ export class Raft {
   }
 
   /**
-   * Called when the leader counts entries for this member that its log no longer has. A leader never takes an acknowledgement
-   * back, so this member ends the term. The leader of the next term probes all logs and sends the entries again.
+   * Called when this member has lost entries that it acknowledged to the leader. A leader never lowers a
+   * match index, so this member forces a new term. The next leader probes all logs and resends the entries.
    */
   reportLostEntries(leaderId: NodeId): void {
     this.lostEntries = { term: this.#term, leaderId };
@@ -240,7 +242,7 @@ export class Raft {
 
   // Output
 
-  /** Sends a message with the next bundle. Votes and acknowledgements need `promise` instead. */
+  /** Queues a message for the next Ready. Use `sendWhenDurable` for votes and acknowledgments. */
   send(message: Message): void {
     this.outbox.send(message);
   }
@@ -281,7 +283,8 @@ export class Raft {
     if (term > this.#term) this.#enterTerm(term, undefined);
     this.#setLeader(undefined);
     this.#enter(new Follower(this));
-    // A leader's timer did not run. In other roles the timer goes on, although another member campaigns (paper 5.2).
+    // The timer was not running while this member led. In other roles it keeps running, even if another
+    // member campaigns (Raft paper 5.2).
     if (hasLed) this.timer.restart();
   }
 
@@ -335,7 +338,7 @@ export class Raft {
     this.timer.restart();
   }
 
-  /** Called when the leader says that a majority follows it. */
+  /** Called when the leader reports that it has a quorum. */
   heardConfirmation(): void {
     this.#confirmedAt = this.now;
   }
@@ -349,9 +352,9 @@ export class Raft {
   }
 
   /**
-   * Whether this member protects a working leader by refusing votes (thesis 4.2.3): it leads itself, or it has heard, within
-   * the shortest election timeout, a leader that a majority follows. A leader without a majority is not protected, since
-   * the others must be able to elect a new one.
+   * Whether this member rejects votes to avoid disrupting a healthy leader (leader stickiness, Raft thesis
+   * 4.2.3). True if it is the leader, or has heard from a leader with a quorum within the minimum election
+   * timeout. A leader without a quorum does not count, since the others must be able to replace it.
    */
   get #isSticky(): boolean {
     return this.leader !== undefined || this.now - this.#confirmedAt < this.config.electionTicksMin;
@@ -368,9 +371,9 @@ export class Raft {
   }
 
   /**
-   * Ends the own attempt after another pre-candidate was granted a pre-vote. Two members that ask at the same time would
-   * otherwise both get a majority of pre-votes, and then split the votes. The timer goes on, so this member asks again if the
-   * other one is not elected.
+   * Abandons this member's own campaign after it granted a pre-vote to another pre-candidate. Otherwise both
+   * could win their pre-votes and then split the vote. The timer keeps running, so this member tries again if
+   * the other is not elected.
    */
   #giveWay(): void {
     reached("pre-candidate-gives-way");
@@ -399,15 +402,18 @@ export class Raft {
   }
 
   /**
-   * Whether a candidate whose log ends with `last` may get a vote: it must have all entries that can be committed (paper 5.4.1).
-   * A member without a configuration has lost its log, and so cannot judge: it never votes.
+   * Whether a candidate whose log ends with `last` is up to date enough to get a vote (Raft paper 5.4.1). A
+   * member without a configuration has lost its log and cannot compare, so it never votes.
    */
   #mayTrust(last: EntryId): boolean {
     if (!this.log.isCoveredBy(last)) reached("vote-refused-to-shorter-log");
     return !this.log.membership.isEmpty && this.log.isCoveredBy(last);
   }
 
-  /** Whether a candidate must have the committed entries that this member has lost, if there are any. */
+  /**
+   * Whether the candidate is guaranteed to have any committed entries that this member has lost. True if none
+   * were lost.
+   */
   #coversLostEntries({ from, last }: PreVote | RequestVote): boolean {
     if (!this.isMissingEntries) return true;
     const { term, leaderId } = this.lostEntries!;
@@ -418,9 +424,13 @@ export class Raft {
     this.send({ type: "voteReply", from: this.id, to: from, term: this.#term, isGranted: false });
   }
 
-  /** Refuses a message that was not accepted. A leader or candidate of an older term learns the present term by this. */
+  /**
+   * Replies to a message that failed the term check, so that a leader or candidate from an older term learns
+   * the current term.
+   */
   #answerOutside(message: Message): void {
-    // The loss must be durable before the leader steps down, since no later leader can notice it.
+    // Stay silent until the record of lost entries is durable: a reply would depose the leader, and no later
+    // leader could detect the loss.
     if (this.isMissingEntries && (this.#isDirty || this.outbox.isWriting)) return;
     const envelope = { from: this.id, to: message.from, term: this.#term };
     switch (message.type) {

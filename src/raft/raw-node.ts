@@ -36,16 +36,16 @@ export interface NodeStatus {
   readonly peers: readonly PeerStatus[];
   /** The member to which this leader transfers leadership. */
   readonly successor: NodeId | undefined;
-  /** The leader of the term before has handed over to the one of this term, as far as this member knows. */
+  /** Whether the current leader was elected through a leadership transfer, as far as this member knows. */
   readonly isHandedOver: boolean;
   /** This member has lost acknowledged entries and has not received them again. */
   readonly isMissingEntries: boolean;
 }
 
 /**
- * One member of a Raft cluster, without I/O. The host calls a method (`tick`, `step`, `propose` …) and then takes bundles with
- * `ready` until there is none. README.md shows the host's loop and lists its duties. Methods must not be called from within
- * each other.
+ * One member of a Raft cluster, without I/O. The host application calls a method such as `tick`, `step` or
+ * `propose`, and then calls `ready` until it returns undefined. README.md shows this loop and lists the
+ * host's responsibilities. The methods are not reentrant.
  */
 export class RawNode {
   readonly #raft: Raft;
@@ -56,13 +56,13 @@ export class RawNode {
     this.#bundler = new Bundler(this.#raft);
   }
 
-  /** Tells how many ticks have passed since the last call. */
+  /** Advances the clock by the number of ticks elapsed since the last call. */
   tick(elapsed = 1): void {
     assert(Number.isInteger(elapsed) && elapsed > 0, "time only goes on, in whole ticks");
     this.#raft.tick(elapsed);
   }
 
-  /** Hands in a message from another member. */
+  /** Processes a message from another member. */
   step(message: Message): void {
     this.#raft.step(message);
   }
@@ -92,7 +92,7 @@ export class RawNode {
     return this.#raft.leader?.successor;
   }
 
-  /** Asks for votes now, pre-votes first. */
+  /** Starts an election now, beginning with the pre-vote phase. */
   campaign(): void {
     this.#raft.campaign();
   }
@@ -122,7 +122,7 @@ export class RawNode {
     this.#raft.persisted(write.number);
   }
 
-  /** The next bundle of effects, or undefined if there is nothing to do. */
+  /** Returns the next batch of work for the host, or undefined if there is nothing to do. */
   ready(): Ready | undefined {
     return this.#bundler.take();
   }

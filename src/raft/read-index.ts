@@ -1,7 +1,7 @@
 import { reached } from "../base/reached.ts";
 import type { LogIndex, NodeId, ReadToken } from "./types.ts";
 
-/** Names a request of a member to the leader. A member never uses the same pair again, not even after a restart. */
+/** Identifies a member's ReadIndex request to the leader. The pair is never reused, even after a restart. */
 export interface ReadRequest {
   readonly boot: number;
   readonly request: number;
@@ -23,13 +23,15 @@ class RoundReads {
 }
 
 /**
- * Reads that wait until a majority confirms that this leader still leads (thesis 6.4). A round takes all waiting reads. When a
- * majority has answered the round, these reads may go at the commit index that the leader had when the round began. Reads
- * that come meanwhile wait for the next round, since earlier answers prove nothing for them.
+ * Reads waiting for a majority to confirm that this member is still the leader (ReadIndex, Raft thesis 6.4).
+ * A heartbeat round covers all waiting reads. Once a majority has acknowledged it, those reads may be served
+ * at the commit index from the start of the round. Reads that arrive in the meantime wait for the next round,
+ * because earlier acknowledgments prove nothing for them.
  *
- *     add, ask ──► #waiting ──begin──► #inRound ──confirm──► may go at #index
+ *     add, ask ──► #waiting ──begin──► #inRound ──confirm──► can be served at #index
  *
- * Other members send one request at a time and repeat it until it is answered, so only the last one of each is kept.
+ * Other members send one request at a time and retry it until it is answered, so only the latest from each is
+ * kept.
  */
 export class LeaderReads {
   #waiting: RoundReads = new RoundReads();
@@ -67,7 +69,10 @@ export class LeaderReads {
     this.#waiting = new RoundReads();
   }
 
-  /** Called when a majority has answered `round`. Returns the reads that may go; undefined if their round is a later one. */
+  /**
+   * Called when a majority has acknowledged `round`. Returns the confirmed reads and their read index, or
+   * undefined if the open round is a later one.
+   */
   confirm(round: number): { readonly reads: RoundReads; readonly index: LogIndex } | undefined {
     if (!this.isRoundOpen || round < this.#round) return undefined;
     const reads = this.#inRound;
@@ -82,8 +87,8 @@ export class LeaderReads {
 }
 
 /**
- * Reads of a member that does not lead. It asks the leader with one request at a time. Each request has a number, so that a
- * late answer is not taken for that of another request.
+ * Pending reads on a non-leader, which sends one ReadIndex request to the leader at a time. Requests are
+ * numbered so that a late reply is not mistaken for that of another request.
  */
 export class ForwardedReads {
   #waiting: ReadToken[] = [];

@@ -28,14 +28,23 @@ export interface Status {
   readonly role: Role;
   readonly term: Term;
   readonly leaderId: NodeId | undefined;
-  /** Set if the leader's log contradicts committed entries of this member: the host must throw its data away and join anew. */
+  /**
+   * Set if the leader's log conflicts with entries committed on this member. The host must then discard its
+   * data and rejoin.
+   */
   readonly divergedAt: LogIndex | undefined;
 }
 
-/** Tells the host what to do after the calls since the last bundle: write, send, apply and answer. */
+/**
+ * A batch of work for the host, accumulated since the last Ready: state to write, messages to send, entries
+ * to apply and reads to serve.
+ */
 export interface Ready {
   readonly write: Write | undefined;
-  /** Messages to send at once. Messages that depend on a write come in a later bundle, after the write was reported. */
+  /**
+   * Messages to send immediately. Those that depend on a write appear in a later Ready, after `persisted` has
+   * been called.
+   */
   readonly messages: readonly Message[];
   /** The engine may apply entries up to here, in order: they are committed and durable on this member. */
   readonly applyIndex: LogIndex;
@@ -47,7 +56,7 @@ export interface Ready {
   readonly status: Status | undefined;
 }
 
-/** Makes the bundles for the host, and remembers what the last one contained. */
+/** Builds Ready objects, and remembers what the last one reported. */
 export class Bundler {
   readonly #raft: Raft;
   #applyIndex: LogIndex = 0;

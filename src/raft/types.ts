@@ -3,16 +3,18 @@ import type { Configuration } from "./configuration.ts";
 /** The name of a member: short and printable. */
 export type NodeId = string;
 
-/** The number of an election period, which only grows. At most one member leads in a term. */
+/** A Raft term number, which only increases. Each term has at most one leader. */
 export type Term = number;
 
-/** The place of an entry in the log, from 1. 0 stands for the place before the first entry. */
+/**
+ * The position of an entry in the log, starting at 1. Index 0 denotes the position before the first entry.
+ */
 export type LogIndex = number;
 
 /**
- * Names an entry. If two logs have an entry with the same term and index, the entry and all entries before it are the same in
- * both (paper 5.3, log matching). Of two logs, the one that ends with the higher term, then the higher index, has all entries
- * that can be committed in the other one (5.4.1).
+ * Identifies a log entry. If two logs have an entry with the same term and index, they are identical up to
+ * and including it (Raft paper 5.3, log matching). Of two logs, the more up to date is the one whose last
+ * entry has the higher term, or else the higher index (5.4.1).
  */
 export interface EntryId {
   readonly term: Term;
@@ -28,7 +30,7 @@ export interface Entry extends EntryId {
 export type EntryKind = 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9;
 /** An entry without content, which a leader appends first in its term. */
 export const NOOP: EntryKind = 2;
-/** An entry with the members of the cluster: configuration.ts. */
+/** An entry that holds the cluster membership; see configuration.ts. */
 export const CONFIGURATION: EntryKind = 3;
 
 /** Term and vote of a member. Both must be durable before a message that depends on them is sent. */
@@ -41,8 +43,9 @@ export interface HardState {
 }
 
 /**
- * Records that a member has lost entries that it may have acknowledged. Until its log has an entry of a later term, its own log
- * is no measure of what is committed, so it does not campaign and votes only for candidates that must have those entries.
+ * Records that a member has lost entries that it may have acknowledged. Until its log has an entry from a
+ * later term, that log may lack committed entries. The member therefore does not campaign, and only votes for
+ * candidates that are guaranteed to have them.
  */
 export interface LostEntries {
   /** The last term in which the member may have acknowledged them. */
@@ -51,7 +54,10 @@ export interface LostEntries {
   readonly leaderId?: NodeId;
 }
 
-/** Names a snapshot by the last entry that it contains, with the members at that entry. The host keeps its bytes. */
+/**
+ * Snapshot metadata: the last entry that it includes, and the membership at that entry. The host stores the
+ * data.
+ */
 export interface Snapshot extends EntryId {
   readonly configuration: Configuration;
 }
@@ -108,7 +114,7 @@ export interface ReadState {
 /** Why a proposal, a change or a transfer was refused. A refused call has changed nothing. */
 export type Refusal =
   | "notLeader"
-  /** Leadership is being transferred. New entries would keep the next leader from catching up. */
+  /** Leadership is being transferred, and new entries would keep the next leader from catching up. */
   | "transferring"
   /** Too many bytes of proposals are not committed yet. */
   | "tooMuchUncommitted"
@@ -117,7 +123,7 @@ export type Refusal =
   /** The last change of members is not committed yet. */
   | "changePending"
   | "noSuchMember"
-  /** The member is already as the change would make it. */
+  /** The change would have no effect. */
   | "alreadySo"
   | "lastVoter"
   /** The member lags: it cannot be promoted, and leadership cannot be transferred to it. */

@@ -1,6 +1,9 @@
 import type { KeyChange } from "../engine/state/history/change-reader.ts";
 
-/** Keys of one database in the order of their bytes: from `from` up to, and without, `to`. Undefined: all behind `from`. */
+/**
+ * A range of keys in one database, in byte order: `from` is inclusive and `to` exclusive. If `to` is
+ * undefined, the range has no upper limit.
+ */
 export interface KeyRange {
   readonly db: number;
   readonly from: Buffer;
@@ -8,8 +11,8 @@ export interface KeyRange {
 }
 
 /**
- * Changes that belong together, in order: of one revision or of several, and each revision whole. Watches of the same range
- * get the same object, so what is made of it for one client can be kept for the others.
+ * The ordered changes of one or more complete revisions. Watches of the same range receive the same object,
+ * so its encoding can be cached and shared between clients.
  */
 export interface ChangeBatch {
   readonly changes: readonly KeyChange[];
@@ -17,23 +20,31 @@ export interface ChangeBatch {
   readonly bytes: number;
 }
 
-/** Why a watch has ended by itself. `next` is the first revision whose changes were not told. */
+/** Why the server ended a watch. `next` is the first revision whose changes were not delivered. */
 export type WatchEnd =
-  /** The changes from `next` on are forgotten: read the keys anew, then watch from behind that reading. */
+  /**
+   * Revision `next` has been compacted. The client must read the keys again and watch from the revision after
+   * that read.
+   */
   | { readonly reason: "compacted"; readonly next: number; readonly oldest: number }
-  /** This member has lost its leader, or stops. Another member goes on from `next`. */
+  /**
+   * This member has lost its leader or is shutting down. The client can resume from `next` on another member.
+   */
   | { readonly reason: "cut-off"; readonly next: number }
-  /** The history of the database cannot begin, for example since a member runs an older release. */
+  /** The database's change history cannot be enabled, for example because a member runs an older release. */
   | { readonly reason: "refused"; readonly next: number; readonly message: string };
 
 export interface Watcher {
-  /** The watch has begun: changes behind this revision will be told. Called once, before all changes. */
+  /** Called once when the watch starts, before any changes. `revision` is the store's current revision. */
   begun(revision: number): void;
-  /** Takes changes. Returns false if the client is behind: then `resume` must be called before more come. */
+  /**
+   * Receives a batch of changes. Return false to apply backpressure; no more are delivered until `resume` is
+   * called.
+   */
   changed(batch: ChangeBatch): boolean;
   /**
-   * Called before `changed`. Returns true if the client has too much unread: the changes then stay in the history, and `resume` must
-   * be called to get them.
+   * Called before `changed`. Return true if the client has too much unread data. The changes then stay in the
+   * history until `resume` is called.
    */
   postpones?(): boolean;
   ended(end: WatchEnd): void;
@@ -42,16 +53,18 @@ export interface Watcher {
 export interface Watch {
   /** All changes up to this revision were given to the watcher. */
   readonly upTo: number;
-  /** The client has read what was sent. */
+  /** Resumes delivery after backpressure, once the client has read what was sent. */
   resume(): void;
-  /** Ends the watch. The watcher hears no more of it. */
+  /** Cancels the watch. The watcher receives no further calls. */
   close(): void;
 }
 
-/** Tells clients of this member which keys change, from its own state. */
+/** Serves watches on key ranges from this member's local state. */
 export interface Watches {
   /** Number of watches. */
   readonly size: number;
-  /** Watches a range from a revision on, which may lie in the past or in the future; 0: from now on. */
+  /**
+   * Watches a range starting at `fromRevision`, which may be in the past or the future. 0 means from now on.
+   */
   watch(range: KeyRange, fromRevision: number, watcher: Watcher): Watch;
 }

@@ -1,42 +1,45 @@
 import { limits } from "../base/limits.ts";
 import type { ChangeReader } from "../engine/state/history/change-reader.ts";
 
-/** How much of the past is kept, at most. */
+/** Retention limits for the change history. */
 export interface HistoryBounds {
   readonly bytesMax: number;
-  /** 0: any age. */
+  /** Maximum age of a change in ms; 0 for no limit. */
   readonly msMax: number;
 }
 
-/** The words of one KVORUM FORGET: the changes of a database up to a revision. With 0 the command only frees memory. */
+/**
+ * The arguments of one KVORUM FORGET, which compacts a database's history up to `revision`. With revision 0
+ * it only frees the memory of changes that are already compacted.
+ */
 export interface Forgetting {
   readonly db: number;
   readonly revision: number;
 }
 
 /**
- * Finds out what has to be forgotten so that histories stay within their bounds. The caller writes that to the log, so that all
- * members keep the same. Each such entry also frees a few thousand forgotten changes, so a full store, which takes no other write,
- * gets their memory back.
+ * Determines which compactions are needed to keep the histories within their limits. The caller writes them
+ * to the log, so that all members retain the same history. Each such entry also frees a few thousand
+ * compacted changes, so that a full store, which accepts no other writes, still reclaims their memory.
  */
 export function overdueChanges(changes: ChangeReader, { bytesMax, msMax }: HistoryBounds): Forgetting[] {
   const { bytes } = changes;
   if (bytes === 0) return [];
   const old = msMax === 0 ? 0 : changes.revisionBefore(msMax) - 1;
-  // It is not known which database has the long values, so each gives up the same share of its changes.
+  // The history size per database is unknown, so each database drops the same fraction of its changes.
   const share = bytes > bytesMax ? 1 - (keptShare * bytesMax) / bytes : 0;
   const overdue: Forgetting[] = [];
   for (let db = 0; db < limits.databases; db++) {
     if (changes.countChanges(db) === 0) continue;
     const first = changes.firstKnown(db);
     const revision = Math.max(old, share > 0 ? changes.revisionOfShare(db, share) : 0);
-    // Forgetting a few changes is not worth an entry.
+    // Compacting only a few changes is not worth a log entry.
     if (share > 0 || revision >= first + fewChanges) overdue.push({ db, revision });
     else if (changes.revisionOfShare(db, 0) < first) overdue.push({ db, revision: 0 });
   }
   return overdue;
 }
 
-/** The part of its bound that a history has after it was shortened. */
+/** Fraction of the size limit that remains in use after a compaction. */
 const keptShare = 0.75;
 const fewChanges = 1_000;

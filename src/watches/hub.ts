@@ -9,27 +9,28 @@ export interface HubParts {
   readonly reader: ChangeReader;
   readonly clock: Clock;
   /**
-   * Asks for the history of a database, which begins with a later entry of the log. Called again until it is there. Returns why that
-   * is refused; "": it is not.
+   * Requests that a database's change history be enabled, which takes effect with a later log entry. It is
+   * called repeatedly until the history exists. Returns an error text if the request is rejected, otherwise
+   * "".
    */
   readonly keep: (db: number) => string;
-  /** Whether this member can answer, and hears of new entries: it leads, or knows who does. */
+  /** Whether this member is or knows the leader, and therefore receives new entries. */
   readonly hasLeader: () => boolean;
-  /** The data is being replaced by a snapshot of the leader: nothing can be read. */
+  /** Whether the data is being replaced by a snapshot from the leader, so that nothing can be read. */
   readonly isLoading: () => boolean;
 }
 
 /**
- * Tells watches which keys have changed. It reads the history that the engine keeps anyway, so that a watch which has just begun,
- * one that resumes, and one whose client reads slowly all see the same changes in the same order:
+ * Delivers key changes to watches. All watches read from the engine's change history, so new, resumed and
+ * slow watches see the same changes in the same order:
  *
  *     history     … 41  42  43  44  45  46  47
- *                        │           │       └ groups that have all changes: one read serves them together
- *                        │           └ a group that is catching up, a piece a turn
- *                        └ a watch whose client does not read: it holds nothing, and goes on from here
+ *                        │           │       └ up-to-date groups, all served by one read
+ *                        │           └ a group that is catching up, one batch per event loop iteration
+ *                        └ a paused watch, which buffers nothing and resumes from here
  *
- * Watches of the same range that have come equally far are one group and get the same batch. So ten thousand watches of a prefix
- * cost one look at each change, and the sending.
+ * Watches with the same range and revision form a group and share one batch. Ten thousand watches of one
+ * prefix therefore need only one match per change, plus the sends.
  */
 export class WatchHub implements Watches {
   readonly #parts: HubParts;
@@ -62,18 +63,21 @@ export class WatchHub implements Watches {
     return watching;
   }
 
-  /** Looks now and then whether this member is cut off: then its watches end, since they would be silent. */
+  /**
+   * Periodic check. If this member has had no leader for too long, ends its watches, which would otherwise
+   * silently miss changes.
+   */
   tick(): void {
     if (this.#feeds.size === 0) return;
     const now = this.#parts.clock.monotonicMs();
     if (this.#parts.hasLeader()) this.#aloneSinceMs = undefined;
     else this.#aloneSinceMs ??= now;
     if (this.#aloneSinceMs !== undefined && now - this.#aloneSinceMs >= limits.watchAloneMsMax) this.close();
-    // Changes of other databases move the revision on, too, and a history may have begun.
+    // Changes in other databases also advance the revision, and a requested history may have been enabled.
     this.#runSoon();
   }
 
-  /** Ends all watches: their clients go on at another member. */
+  /** Ends all watches, so that their clients resume on another member. */
   close(): void {
     for (const feed of this.#feeds.values())
       for (const watching of [...feed.watches]) watching.end({ reason: "cut-off", next: watching.next });
@@ -95,12 +99,12 @@ export class WatchHub implements Watches {
   }
 }
 
-/** Watches of one range that have come equally far. */
+/** Watches with the same range and the same next revision. */
 class WatchGroup {
   readonly range: KeyRange;
   next: number;
   readonly watches = new Set<Watching>();
-  /** Changes that were read and not given out yet. */
+  /** Changes that have been read but not yet delivered. */
   pending: KeyChange[] = [];
 
   constructor(range: KeyRange, next: number) {
@@ -108,7 +112,7 @@ class WatchGroup {
     this.next = next;
   }
 
-  /** Gives changes to all watches. Those whose client is behind leave the group. */
+  /** Delivers changes to all watches in the group. Those that apply backpressure are removed from it. */
   deliver(changes: readonly KeyChange[], next: number): void {
     this.next = next;
     if (changes.length === 0) return;
@@ -120,11 +124,11 @@ class WatchGroup {
 /** The watches of one database. */
 class Feed {
   readonly watches = new Set<Watching>();
-  /** Watches that wait for the history of the database to begin. */
+  /** New watches, waiting for the database's change history to be available. */
   starting = new Set<Watching>();
   readonly #db: number;
   readonly #parts: HubParts;
-  /** Groups that have all changes before `#next`. */
+  /** Up-to-date groups, which have received all changes before `#next`. */
   readonly #live = new RangeIndex<WatchGroup>();
   /** Groups that are behind, by their range and revision. */
   readonly #behind = new Map<string, WatchGroup>();
@@ -136,7 +140,7 @@ class Feed {
     this.#next = parts.reader.revision + 1;
   }
 
-  /** Gives out the next changes. Returns whether there are more. */
+  /** Delivers the next changes. Returns whether more remain. */
   goOn(): boolean {
     const { reader } = this.#parts;
     if (reader.firstKnown(this.#db) === 0) {
@@ -152,12 +156,12 @@ class Feed {
     this.starting = emptied(this.starting);
     this.#endCompacted(this.#behind.values());
     let left = changesPerTurn;
-    // A group that was read a piece of stands behind the others then.
+    // A group that was just served moves to the end of the map, which gives round-robin order.
     for (const [name, group] of [...this.#behind]) if (left > 0) left -= this.#catchUp(name, group);
     return this.#next <= reader.revision || this.#isAnyBehind();
   }
 
-  /** Puts a watch among those that have come equally far. */
+  /** Adds a watch to the group with the same range and next revision, creating the group if needed. */
   join(watching: Watching, mayBeLive: boolean = true): void {
     const { range, next } = watching;
     const isLive = mayBeLive && next === this.#next;
@@ -196,7 +200,10 @@ class Feed {
     }
   }
 
-  /** Moves the groups with the most pending changes among those that are behind, which are served a little in each turn. */
+  /**
+   * Moves the groups with the most pending changes to the catch-up set, which is served in small batches per
+   * event loop iteration.
+   */
   #postponeBusiest(touched: Set<WatchGroup>, matches: number): void {
     const average = matches / touched.size;
     for (const group of touched) {
@@ -208,7 +215,7 @@ class Feed {
     }
   }
 
-  /** Gives a group its next changes. Returns how many were looked at. */
+  /** Delivers the next batch to a lagging group. Returns the number of changes scanned. */
   #catchUp(name: string, group: WatchGroup): number {
     if (group.watches.size === 0) this.#behind.delete(name);
     // A watch may begin with a revision that has not come yet.
@@ -256,7 +263,7 @@ class Watching implements Watch {
   readonly #feed: Feed;
   readonly #watcher: Watcher;
   readonly #wake: () => void;
-  /** The first revision whose changes the watcher has not got, while the watch is in no group; 0: now. */
+  /** The next revision to deliver while the watch is not in a group; 0 means from the current revision on. */
   #next: number;
   #isOver = false;
 
@@ -276,14 +283,17 @@ class Watching implements Watch {
     return this.next - 1;
   }
 
-  /** The history of the database is there. `now` is the revision that comes next. */
+  /** Starts the watch once the database's history is available. `now` is the next revision. */
   begin(now: number): void {
     if (this.#next === 0) this.#next = now;
     this.#watcher.begun(now - 1);
     if (!this.#isOver) this.#feed.join(this);
   }
 
-  /** Gives changes to the watcher. Returns false if the watch leaves its group, since the client is behind. */
+  /**
+   * Delivers a batch to the watcher. Returns false if the watcher applies backpressure, which removes the
+   * watch from its group.
+   */
   take(batch: ChangeBatch, next: number): boolean {
     if (this.#watcher.postpones?.()) {
       this.group = undefined;
@@ -323,7 +333,7 @@ function batchOf(changes: readonly KeyChange[]): ChangeBatch {
   return { changes, bytes };
 }
 
-/** Changes that one turn of the event loop looks at: some 5 ms. */
+/** Changes scanned per event loop iteration: about 5 ms. */
 const changesPerTurn = 1_000;
-/** Pairs of a change and a group that contains it, after which overlapping groups are postponed: some 20 ms. */
+/** Number of (change, matching group) pairs after which overlapping groups are deferred: about 20 ms. */
 const matchesPerTurn = 500_000;

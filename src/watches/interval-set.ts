@@ -5,7 +5,7 @@ import type { KeyRange } from "./contract.ts";
  * tree, in which each node knows the highest end in its subtree. The first search after a change rebuilds the tree.
  */
 export class IntervalSet<T extends { readonly range: KeyRange }> {
-  /** In the order of the last rebuild, so that the next one has little to sort. */
+  /** The nodes, kept in the order of the last rebuild so that the next one has little to sort. */
   #nodes = new Map<T, IntervalNode<T>>();
   #sorted: IntervalNode<T>[] | undefined;
 

@@ -4,8 +4,9 @@ import type { KeyRange } from "./contract.ts";
 import { IntervalSet } from "./interval-set.ts";
 
 /**
- * Finds which ranges a key lies in. Single keys and prefixes, which nearly all watches name, are found by a look into a map for
- * each length of a prefix, however many there are. Other ranges, and very long keys, are in an interval tree.
+ * Finds the ranges that contain a key. Nearly all watches are on single keys or prefixes, which take one map
+ * lookup per distinct prefix length regardless of their number. Other ranges and very long keys are stored in
+ * an interval tree.
  */
 export class RangeIndex<T extends { readonly range: KeyRange }> {
   readonly #all = new Map<string, T>();
@@ -68,7 +69,7 @@ export function isWithin(key: Buffer, { from, to }: KeyRange): boolean {
   return key.compare(from) >= 0 && (to === undefined || key.compare(to) < 0);
 }
 
-/** A text that no other range has. */
+/** Returns a string that uniquely identifies the range, for use as a map key. */
 export function nameOf({ from, to }: KeyRange): string {
   const end = to === undefined ? "" : `!${to.toString("latin1")}`;
   const name = `${from.length} ${from.toString("latin1")}${end}`;
@@ -76,7 +77,10 @@ export function nameOf({ from, to }: KeyRange): string {
   return name.length > 4 * mappedBytesMax ? `#${createHash("sha256").update(name).digest("base64")}` : name;
 }
 
-/** The longest key or prefix in a map. A changed key is looked up once for each length of a prefix. */
+/**
+ * The longest key or prefix that is indexed in a map. It limits the number of distinct prefix lengths, each
+ * of which costs a lookup per changed key.
+ */
 const mappedBytesMax = 256;
 
 function isOneKey({ from, to }: KeyRange): boolean {

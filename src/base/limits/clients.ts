@@ -1,104 +1,151 @@
-/** What a server does for its clients: connections, replies, messages, users, settings and statistics. */
+/** Limits on serving clients: connections, replies, Pub/Sub, users, settings and statistics. */
 export const clientLimits = {
   /** Client connections, Redis' default maxclients. */
   clientsMax: 10_000,
-  /** Open files that no accepted connection takes, where the process may have twice as many: some 25 of Node.js, those of
-   * the log, of snapshots and of backups, and connections to other members. */
+  /**
+   * File descriptors that accepted connections may not use (at most half of the process limit). They are
+   * reserved for Node.js itself (about 25), the log, snapshots, backups and outbound peer connections.
+   */
   filesKept: 64,
-  /** Accepted connections beyond maxclients: those of members, and of clients that are told that there is no room, or
-   * whose last replies are on their way. */
+  /**
+   * Connections accepted in addition to maxclients: peers, clients being told that the limit is reached, and
+   * clients whose last replies are still being sent.
+   */
   connectionsKept: 32,
-  /** One read from a socket; every connection reads into the same buffer. */
+  /** Size of one socket read. All connections share the same receive buffer. */
   receiveBytes: 65_536, // 64 KiB
-  /** Bytes of requests that one connection may have carried out in one turn of the event loop before the
-   * others get theirs: about 2 ms of the smallest commands. */
+  /**
+   * Request bytes executed for one connection per event loop iteration before other connections are served:
+   * about 2 ms of the smallest commands.
+   */
   turnBytesMax: 65_536, // 64 KiB
-  /** Time that commands of one connection may take in one turn before the others get theirs; the last one may go
-   * over. Those that are too quick for a look at the clock are not in it: turnBytesMax is for them. */
+  /**
+   * Execution time for one connection per event loop iteration before other connections are served. The last
+   * command may exceed it. Commands too fast to be worth timing are not counted; `turnBytesMax` limits those.
+   */
   turnMsMax: 5,
-  /** Subscribers to which messages are sent in one turn, each with a call of the system: about 0.3 ms. */
+  /** Subscribers written to per event loop iteration, at one system call each: about 0.3 ms. */
   subscribersToldPerTurn: 32,
-  /** Replies are handed to the socket at the end of a turn, and before that when so many wait: then the other connections come first. */
+  /**
+   * Replies are flushed to the socket at the end of an event loop iteration, or earlier once this many bytes
+   * are buffered. Other connections are then served first.
+   */
   outputFlushBytes: 131_072, // 128 KiB
-  /** Buffers for replies that are kept for the next connection: those of 1,024 connections in one turn. */
+  /**
+   * Total size of the pool of reusable reply buffers: enough for 1,024 connections in one event loop
+   * iteration.
+   */
   outputSpareBytes: 16_777_216, // 16 MiB
-  /** Replies of one connection that are held until the replica has answered what came before them: about 5,000. Later
-   * ones in the pipeline wait as all other commands do. */
+  /**
+   * Bytes of replies that one connection may buffer while earlier commands in its pipeline wait for the
+   * replica: about 5,000 replies. Beyond this, later commands wait before being executed.
+   */
   heldReplyBytesMax: 1_048_576, // 1 MiB
-  /** Unsent replies beyond which a connection is not read from. */
+  /** Unsent reply bytes above which the server stops reading from a connection. */
   outputHighWaterBytes: 1_048_576, // 1 MiB
-  /** Unsent replies beyond which a client is cut off, as Redis' client-output-buffer-limit does. */
+  /** Unsent reply bytes above which a client is disconnected, like client-output-buffer-limit in Redis. */
   outputBytesMax: 268_435_456, // 256 MiB
-  /** Unsent bytes beyond which a client that has subscribed to messages is cut off, by default, as in Redis: above the first at once,
-   * above the second after some time. */
+  /**
+   * Default output buffer limits for Pub/Sub clients, as in Redis. A client is disconnected immediately above
+   * the hard limit, or after staying above the soft limit for `messageOutputMsMax`.
+   */
   messageOutputBytesMax: 33_554_432, // 32 MiB
   messageOutputBytesSoft: 8_388_608, // 8 MiB
   messageOutputMsMax: 60_000,
-  /** Hosts whose clients have asked Sentinel for the master. Clients of further ones stay connected when the lead is lost. */
+  /**
+   * Number of hosts remembered as having asked Sentinel for the master. Clients on further hosts are not
+   * disconnected when this node loses leadership.
+   */
   sentinelAskersMax: 10_000,
   /** Subscriptions of all clients of a node: some 512 MiB. */
   subscriptionsMax: 1_000_000,
-  /** Steps that any Pub/Sub pattern may take on any channel name: more than ordinary patterns need for names of several hundred bytes. */
+  /**
+   * Glob matching steps that each Pub/Sub pattern may take on each channel name: more than ordinary patterns
+   * need for names of several hundred bytes.
+   */
   channelGlobSteps: 1_024,
-  /** Further steps that all patterns may take together in one event loop iteration, or in one PUBSUB CHANNELS: about 100 ms. */
+  /**
+   * Additional glob matching steps shared by all patterns in one event loop iteration or one PUBSUB CHANNELS:
+   * about 100 ms.
+   */
   channelGlobExtraStepsMax: 33_554_432,
-  /** Memory of the table of keys of which clients have copies (CLIENT TRACKING): above a million keys. Beyond that, clients are told
-   * to drop some. */
+  /**
+   * Memory of the CLIENT TRACKING table of keys cached by clients: over a million keys. Beyond this, some
+   * keys are invalidated early.
+   */
   trackedBytesMax: 134_217_728, // 128 MiB
-  /** Copies that a KvClient keeps with `cache`. Beyond that, the oldest go. */
+  /**
+   * Size of the client-side cache of a KvClient with the `cache` option. The oldest entries are evicted
+   * first.
+   */
   clientCacheBytesMax: 67_108_864, // 64 MiB
-  /** Reads that a KvClient answers from copies in one turn of the event loop: about a millisecond. */
+  /** Reads that a KvClient serves from its cache per event loop iteration: about 1 ms. */
   clientCopiesPerTurn: 1_000,
   /** Prefixes of one client with CLIENT TRACKING BCAST: each is compared with all others. */
   trackedPrefixesMax: 1_000,
   /** Memory that all clients may take together, in percent of the machine's. Beyond that, clients that take the most are
    * disconnected. Ordinary use needs far less, and the rest stays for the data. */
   clientsPercent: 10,
-  /** The least that all clients together may be allowed to hold, as in Redis: with less, no client could send the command to
-   * allow more. */
+  /**
+   * Minimum for the limit on total client memory, as in Redis. With less, no client could send the command to
+   * raise it again.
+   */
   clientsBytesMin: 131_072, // 128 KiB
   /** Memory that an idle client takes, as measured: its socket and its connection. */
   clientBytes: 8_192, // 8 KiB
-  /** Time for which a closing connection still reads and drops what its client sends: if it closed at once, replies on their
-   * way to the client would be lost. */
+  /**
+   * How long a closing connection keeps reading and discarding input. Closing immediately could lose replies
+   * that are still in transit.
+   */
   lingerMsMax: 1_000,
-  /** A shutdown waits this long for clients to take their replies. */
+  /** How long a shutdown waits for clients to read their replies. */
   shutdownMsMax: 5_000,
 
   /** Names in one COMMAND INFO or COMMAND DOCS: more than there are commands, and under 10 ms. */
   commandNamesMax: 512,
-  /** Names that a client gives itself or its library: CLIENT LIST shows them all. */
+  /** Length of a client name or library name. CLIENT LIST returns all of them. */
   clientNameBytesMax: 1_024,
   /** Ids in one CLIENT LIST: as many as there are clients, about 20 ms. */
   clientIdsMax: 10_000,
-  /** Users of a cluster, and the rules of one: more than teams have, and read again by each node with every change of a user. */
+  /**
+   * Number of ACL users in a cluster, and size of one user's rules. Both are generous but finite, because
+   * every node reloads them whenever a user changes.
+   */
   usersMax: 10_000,
   userBytesMax: 65_536,
-  /** Logins of one connection of etcd that wait for each other: some seconds. */
+  /** Authentication requests queued on one etcd connection: a few seconds of work. */
   loginsWaitingMax: 100,
-  /** Different passwords that wait for their slow hash: of one host, about a second, and of all hosts, which take turns. */
+  /**
+   * Distinct passwords queued for the slow password hash, per client host (about a second of work) and in
+   * total. Hosts are served round-robin.
+   */
   hashesOfHostMax: 32,
   hashesWaitingMax: 1_000,
-  /** Right passwords that a node recognises without the slow check. */
+  /** Size of the cache of verified passwords, which skip the slow hash. */
   passwordsKnownMax: 10_000,
-  /** Pairs of a host and a user whose wrong passwords are counted. */
+  /** Number of (host, user) pairs for which failed logins are counted. */
   addressesRemembered: 10_000,
-  /** Passwords: 512 characters that the configuration takes, in UTF-8. Longer ones are wrong unseen. */
+  /**
+   * Password length: the 512 characters that the configuration allows, in UTF-8. Longer passwords are
+   * rejected without being checked.
+   */
   passwordBytesMax: 2_048,
   /** Parameters in one CONFIG GET, and the bytes of a pattern in it: more than there are parameters, about 10 ms. */
   configPatternsMax: 64,
   configPatternBytesMax: 128,
   /** The longest DEBUG SLEEP: an hour is enough for any test. */
   sleepMsMax: 3_600_000,
-  /** Arguments and bytes of a fast command up to which it takes some microseconds: beyond, the slow log and LATENCY
-   * want to know how long it took. */
+  /**
+   * A fast command within these argument and byte counts takes microseconds and is not timed. Larger ones are
+   * timed for the slow log and LATENCY.
+   */
   quickArgumentsMax: 64,
   quickBytesMax: 65_536, // 64 KiB
   /** Entries of the slow log, Redis' slowlog-max-len, and what one entry keeps of its command. */
   slowlogEntries: 128,
   slowlogArguments: 32,
   slowlogArgumentBytes: 128,
-  /** What MONITOR shows of the words of one command. */
+  /** Bytes of one command's arguments that MONITOR shows. */
   monitorLineBytes: 65_536, // 64 KiB
   /** Error codes that INFO errorstats counts separately, as in Redis, and their length: scripts can return any code. */
   errorCodesMax: 128,

@@ -1,100 +1,166 @@
-/** What one command may hold: keys, values, arguments, scripts and transactions; and what a parser takes of its bytes. */
+/**
+ * Size limits for commands (keys, values, arguments, scripts and transactions) and for the protocol parsers.
+ */
 export const commandLimits = {
-  /** A key's length is 16 bits of its record's header. */
+  /** Key length, which is stored in 16 bits of the record header. */
   keyBytesMax: 65_535,
-  /** The largest value of a string: a picture, a report. A longer one would delay other clients when it is read, since its
-   * reply is a copy. */
+  /**
+   * Size of a string value: enough for an image or a report. Reading a larger one would delay other clients,
+   * because the reply is a copy.
+   */
   valueBytesMax: 67_108_864, // 64 MiB
-  /** The largest element of a collection, and the largest value in a transaction: a copy into memory that was never used takes
-   * up to 12 ms, where a slow virtual machine takes 1.4 ms for each MiB. */
+  /**
+   * Size of a collection element, and of a value in a transaction. Copying it into newly allocated memory
+   * takes up to 12 ms on a slow virtual machine (1.4 ms per MiB).
+   */
   elementBytesMax: 8_388_608, // 8 MiB
-  /** Bytes of all values in the reply of one MGET: as many as the largest value has. */
+  /** Total size of the values in one MGET reply: the same as the largest value. */
   mgetBytesMax: 67_108_864, // 64 MiB
-  /** A HyperLogLog that would get longer than this takes its dense form, as with Redis' hll-sparse-max-bytes by default. */
+  /**
+   * Size above which a HyperLogLog switches to the dense encoding: the default hll-sparse-max-bytes of Redis.
+   */
   sparseSketchBytesMax: 3_000,
-  /** Bytes of all values that one BITOP reads: as many as it joins in some 20 ms. Members check this while they apply a BITOP:
-   * change it only with a later engine version. */
+  /**
+   * Total size of the values that one BITOP reads: about 20 ms of work. Enforced while applying log entries,
+   * so a change needs a new engine version.
+   */
   bitopBytesMax: 33_554_432, // 32 MiB
-  /** The largest bulk a request may announce; Redis' proto-max-bulk-len. Beyond it the connection
-   * is closed; between valueBytesMax and this, the bytes are skipped and TOO_LARGE is answered. */
+  /**
+   * The largest bulk string length that a request may declare, like proto-max-bulk-len in Redis. Above it the
+   * connection is closed. Between `valueBytesMax` and this, the bytes are skipped and the reply is TOO_LARGE.
+   */
   bulkBytesMax: 536_870_912, // 512 MiB
-  /** Bytes of one command with all its arguments: room for the largest value. */
+  /** Size of one command with all its arguments: enough for the largest value. */
   commandBytesMax: 75_497_472, // 72 MiB
-  /** Bytes of one command without its longest argument, or in one log entry: as many as can be copied in the time of one
-   * command. */
+  /**
+   * Size of one command in a log entry, or excluding its longest argument: as much as can be copied in the
+   * time allowed for one command.
+   */
   itemBytesMax: 25_165_824, // 24 MiB
-  /** A longer argument of a write comes to the log in parts: its entries would delay those of other clients. */
+  /**
+   * A write argument longer than this is split across several log entries, because one large entry would
+   * delay other clients' writes.
+   */
   wholeArgumentBytesMax: 1_048_576, // 1 MiB
-  /** Bytes of one part. Those of several clients share a log entry of about batchBytesMax. */
+  /**
+   * Size of one part of a split argument. Parts from several clients share a log entry of about
+   * `batchBytesMax`.
+   */
   partBytes: 262_144, // 256 KiB
-  /** Parts of one argument that wait to be applied: the next one is there when the disk has taken the one before. */
+  /**
+   * Parts of one split argument that may be in flight, so that the next is ready when the disk has written
+   * the previous one.
+   */
   partsUnderWay: 4,
-  /** Long arguments of which a node sends parts at a time. Others wait in the memory of their connections. */
+  /** Split arguments that a node sends concurrently. Others wait in their connections' buffers. */
   longWritesMax: 2,
-  /** Memory on each member for long arguments of which parts have come: the largest values of eight nodes, two of each. Members
-   * check this and longArgumentMsMax while they apply parts: change them only with a later engine version. */
+  /**
+   * Memory on each member for partially received split arguments: two of the largest values from each of
+   * eight nodes. This and `longArgumentMsMax` are enforced while applying log entries, so a change needs a
+   * new engine version.
+   */
   longArgumentsBytesMax: 1_107_296_256, // 1056 MiB
-  /** Parts are dropped if no other one comes for this time: their client or its node is gone. */
+  /**
+   * A partially received argument is dropped if no new part arrives for this long, because its client or node
+   * is gone.
+   */
   longArgumentMsMax: 30_000,
-  /** Steps of about a nanosecond (engine/costs.ts) that one command may take by its request alone: no other client is served
-   * meanwhile. */
+  /**
+   * Work budget for one command, estimated from the request alone, in steps of about 1 ns (see
+   * engine/costs.ts). No other client is served during that time.
+   */
   commandWorkMax: 20_000_000,
-  /** Steps that a transaction may take, with all values that it reads and copies; beyond that it is undone. Its last command
-   * may go over. Carrying it out and undoing it stays far below an election timeout. */
+  /**
+   * Work budget for a transaction in steps of about 1 ns, including all values that it reads and copies.
+   * Beyond it the transaction is rolled back, though its last command may exceed it. Executing and rolling
+   * back take far less than an election timeout.
+   */
   transactionWorkMax: 20_000_000,
-  /** Steps of the scripts of one transaction, in ms, until CONFIG SET busy-reply-threshold says otherwise. Nobody can split the scripts
-   * of a job queue, and they pass thousands of jobs at once. Members check this and the next four while they apply scripts. */
+  /**
+   * Default work budget for the scripts of one transaction, expressed in ms; CONFIG SET busy-reply-threshold
+   * changes it. It is large because job queue scripts process thousands of jobs at once and cannot be split.
+   * This and the next four limits are enforced while applying log entries.
+   */
   scriptMs: 100,
-  /** The most that the setting may be: a leader sends no heartbeat while a script runs, some work takes three times as long as it counts, and
-   * the usual election timeout is 500 ms. */
+  /**
+   * Maximum for busy-reply-threshold. A leader sends no heartbeats while a script runs, some operations take
+   * three times their estimated cost, and the default election timeout is 500 ms.
+   */
   scriptMsMax: 150,
-  /** What a script may take after it was stopped, and for how long: a client that repeats an endless script then takes less than one
-   * per cent of the time. Ordinary runs of the same script still fit. */
+  /**
+   * The reduced budget of a script that was stopped for exceeding its budget, and how long the reduction
+   * lasts. A client that keeps retrying an endless script then uses less than 1% of the time, while normal
+   * runs of the same script still fit.
+   */
   stoppedScriptMs: 2,
   stoppedScriptForMs: 10_000,
-  /** That time doubles while the script is stopped again and again, until its long runs take about a thousandth of the time. */
+  /**
+   * Maximum for `stoppedScriptForMs`, which doubles each time the script is stopped again. Its long runs then
+   * use about 0.1% of the time.
+   */
   stoppedScriptForMsMax: 80_000,
-  /** Stopped scripts that are remembered: as many as can use up the usual time within stoppedScriptForMs. */
+  /**
+   * Number of stopped scripts remembered: as many as can exhaust the default budget within
+   * `stoppedScriptForMs`.
+   */
   stoppedScriptsMax: 100,
-  /** Lines that one run of a script writes with redis.log: every member writes them, in the same turn. */
+  /**
+   * Lines that one script run may write with redis.log. Every member writes them within one event loop
+   * iteration.
+   */
   scriptLogLinesMax: 100,
-  /** Pending entries that one XREADGROUP gives a consumer again, and entries of all kinds in the reply of XINFO STREAM FULL: about as
-   * long as a script may take. Members check this and the next one while they apply writes. */
+  /**
+   * Pending entries that one XREADGROUP redelivers, and items of all kinds in one XINFO STREAM FULL reply:
+   * about the time budget of a script. This and the next limit are enforced while applying log entries.
+   */
   streamListingMax: 50_000,
-  /** Entries times groups that one trimming with DELREF or ACKED looks at one by one: some 20 ms. */
+  /** Entries × consumer groups that one trim with DELREF or ACKED checks individually: about 20 ms. */
   trimmedReferencesMax: 10_000,
   /** Bytes of one script, or of one library of functions: compiling it takes some 20 ms. */
   scriptBytesMax: 262_144, // 256 KiB
-  /** Scripts that EVAL has brought and that are kept for EVALSHA, and their bytes, as in Redis 7.4. The oldest give way. */
+  /**
+   * Number and total size of the scripts that EVAL caches for EVALSHA, as in Redis 7.4. The oldest are
+   * evicted first.
+   */
   scriptsEvaluatedMax: 500,
   scriptsEvaluatedBytesMax: 16_777_216, // 16 MiB
-  /** Bytes of the scripts that SCRIPT LOAD has brought, which stay: far more than applications have. */
+  /**
+   * Total size of the scripts added with SCRIPT LOAD, which are never evicted: far more than applications
+   * need.
+   */
   scriptsBytesMax: 67_108_864, // 64 MiB
   /** Arguments of one command: even the quickest command could not handle more in its time. */
   argumentsMax: 65_536, // 64 Ki
-  /** Room for arguments that a connection keeps for its next command. */
+  /** Argument array capacity that a connection retains between commands. */
   argumentsKept: 16_384,
-  /** Arguments of a transaction as one item: its commands and watched keys. */
+  /** Arguments of a whole transaction as encoded in a log entry, counting its commands and watched keys. */
   itemArgumentsMax: 32_768,
-  /** Arguments a request may announce (Redis: 2^31). Beyond it the connection is closed; between
-   * argumentsMax and this, they are skipped and TOO_LARGE is answered. */
+  /**
+   * The largest argument count that a request may declare (2^31 in Redis). Above it the connection is closed.
+   * Between `argumentsMax` and this, the arguments are skipped and the reply is TOO_LARGE.
+   */
   argumentsAnnouncedMax: 1_048_576,
-  /** Arguments, and the bytes of each, from a client that must still give its password, as in Redis: enough for AUTH and
-   * HELLO, and too little to fill the memory. */
+  /**
+   * Argument count and size for an unauthenticated client, as in Redis: enough for AUTH and HELLO, but too
+   * little to exhaust memory.
+   */
   strangerArgumentsMax: 10,
   strangerBulkBytesMax: 16_384, // 16 KiB
   /** One line of the inline and of the text protocol, as Redis' PROTO_INLINE_MAX_SIZE. */
   textLineBytesMax: 65_536, // 64 KiB
-  /** Bytes of a connection's first lines that wait until its protocol is known: far more than people type. */
+  /** Bytes buffered from a new connection until its protocol is detected: far more than anyone types. */
   openingBytesMax: 8_388_608, // 8 MiB
-  /** Nesting of a reply that the client decodes: far more than any command answers. */
+  /** Nesting depth of a reply that the client decodes: far more than any command returns. */
   replyDepthMax: 32,
   /** One line of a reply: simple strings, errors, numbers and headers. */
   replyLineBytesMax: 65_536, // 64 KiB
   /** One whole reply, and any bulk in it: JavaScript's longest string is just short of 512 MiB. */
   replyBytesMax: 535_822_336, // 511 MiB
 
-  /** Bytes that INFO, COMMAND, CLIENT LIST and their like may answer in one transaction, before the last of them: about 10 ms. */
+  /**
+   * Total reply size of server commands such as INFO, COMMAND and CLIENT LIST in one transaction, not
+   * counting the last one: about 10 ms.
+   */
   transactionOwnReplyBytesMax: 1_048_576, // 1 MiB
   /** Commands queued by one MULTI, and their bytes. Programs often send 10,000 at a time, which just fit into itemArgumentsMax. */
   transactionCommandsMax: 10_000,

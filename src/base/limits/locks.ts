@@ -1,9 +1,15 @@
 /** Locks and elections. */
 export const lockLimits = {
-  /** Keys with a lease below the name of one lock: each command of LOCK looks at all of them, which takes some 20 ms for so many.
-   * Members check this while they apply LOCK: change it only with a later engine version. */
+  /**
+   * Leased keys under one lock's name (its holder and waiters). Every LOCK subcommand scans all of them,
+   * which takes about 20 ms at this limit. Enforced while applying log entries, so a change needs a new
+   * engine version.
+   */
   lockPlacesMax: 10_000,
-  /** The name stands in each key of the queue, and each command of LOCK copies them all. Checked as lockPlacesMax is. */
+  /**
+   * Length of a lock name. It is part of every key in the lock's queue, and every LOCK subcommand copies them
+   * all. A change needs a new engine version.
+   */
   lockNameBytesMax: 1_024,
   /** The holder of a lock reads its key at least this often, to notice a deletion: a thousand locks cost a thousand reads a second. */
   lockCheckMsMax: 1_000,

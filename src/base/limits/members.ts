@@ -1,8 +1,11 @@
-/** What members send to each other and to monitoring, and how long they wait for it. */
+/** Size limits and timeouts for traffic between members, and for the HTTP monitoring port. */
 export const memberLimits = {
-  /** Bytes of one piece of a snapshot that is sent to a member: other messages wait for it for some milliseconds at most. */
+  /** Size of one chunk of a snapshot transfer. It delays other messages by a few milliseconds at most. */
   snapshotPieceBytes: 262_144, // 256 KiB
-  /** All snapshots together are sent to members no faster, so that entries have the larger part of a 1 Gbit/s network. */
+  /**
+   * Combined rate limit for all outgoing snapshot transfers, which leaves much of a 1 Gbit/s network for log
+   * entries.
+   */
   snapshotSendBytesPerSecond: 67_108_864, // 64 MiB
   /** Unconfirmed bytes of all snapshot transfers together, which the sender holds in memory: the full rate at a 250 ms round trip. */
   snapshotWindowBytes: 16_777_216, // 16 MiB
@@ -15,78 +18,122 @@ export const memberLimits = {
   stateHashQuietPauseMs: 80,
   /** Pause after each millisecond of hashing under many writes, which keep old data in memory until the hash is done. */
   stateHashBusyPauseMs: 10,
-  /** Old data that only the hash still needs. Above this it runs without pauses, to free that memory. */
+  /**
+   * Bytes of overwritten data kept alive only for the state hash. Above this, hashing runs without pauses to
+   * free that memory.
+   */
   stateHashHeldBytes: 8_388_608, // 8 MiB
 
-  /** Entries in one message to a member, one larger entry excepted: far less than a heartbeat takes on any network. */
+  /**
+   * Bytes of entries in one append message, unless a single entry is larger. Sending it takes far less than a
+   * heartbeat interval on any network.
+   */
   appendBytesMax: 1_048_576, // 1 MiB
-  /** Messages, and their bytes, that a leader sends to a member before it acknowledges them: enough to keep a fast network and
-   * a slow disk busy. A member that hangs takes no more of the leader's memory than that. */
+  /**
+   * Number and size of the unacknowledged messages that a leader may send to one member: enough to keep a
+   * fast network and a slow disk busy. A stalled member uses no more of the leader's memory than this.
+   */
   inflightMessagesMax: 256,
   inflightBytesMax: 16_777_216, // 16 MiB
-  /** Proposals that are not committed: a majority that hangs must not fill the leader's memory. */
+  /** Total size of uncommitted proposals, so that a stalled majority cannot exhaust the leader's memory. */
   uncommittedBytesMax: 134_217_728, // 128 MiB
 
-  /** A configuration of the cluster in bytes: some hundred members with all that is said of them. */
+  /** Size of an encoded cluster configuration: a few hundred members with their metadata. */
   configurationBytesMax: 65_536, // 64 KiB
-  /** The body of a frame between members: a largest entry and what stands around it. */
+  /** Body size of a peer frame: the largest log entry plus its framing. */
   peerBodyBytesMax: 67_174_400, // 64 MiB + 64 KiB
-  /** A part of a snapshot in one frame: a heartbeat does not notice it, and a piece read from the disk fits. */
+  /**
+   * The largest snapshot chunk in one frame: small enough not to delay heartbeats, and large enough for one
+   * disk read.
+   */
   snapshotPieceBytesMax: 1_048_576, // 1 MiB
   /** Bytes of one line of the handshake between members: far more than names and addresses take. */
   peerLineBytesMax: 4_096,
-  /** A file with certificates: far more than all that a system trusts. */
+  /** Size of a certificate file: far more than a system's whole CA bundle. */
   certificateBytesMax: 4_194_304,
-  /** How long `kvorum cert` lets certificates be good: ten years. */
+  /** Maximum validity of the certificates created by `kvorum cert`: ten years. */
   certificateDaysMax: 3_650,
   /** Time for a TLS handshake, and for its first byte. */
   tlsHandshakeMsMax: 10_000,
-  /** Connections for monitoring: each program has one or two, and the rest is left to clients. */
+  /**
+   * HTTP connections. Each monitoring tool needs one or two, and the remaining file descriptors are left for
+   * clients.
+   */
   httpConnectionsMax: 100,
-  /** Time for a request of monitoring to arrive: it has one line and a few headers. */
+  /** Timeout for receiving an HTTP monitoring request, which has one line and a few headers. */
   httpRequestMsMax: 10_000,
-  /** What the page of the cluster sends in one request: a value that people edit, or the questions about the keys of one view. */
+  /**
+   * Body size and command count of one dashboard request: enough for an edited value, or the queries for the
+   * keys in one view.
+   */
   httpBodyBytesMax: 4_194_304, // 4 MiB
   httpCommandsMax: 1_000,
-  /** Bytes of all replies to one request: more than a page can show. */
+  /** Total size of the replies to one dashboard request: more than the dashboard can display. */
   httpReplyBytesMax: 16_777_216, // 16 MiB
-  /** Time for the commands of one request: an operator waits no longer, and a command that waits for a key must end. */
+  /**
+   * Timeout for the commands of one dashboard request. An operator will not wait longer, and blocking
+   * commands must end.
+   */
   httpCommandMsMax: 10_000,
-  /** Messages that a page has not read. Above this it is cut off, and follows again from where it was. */
+  /**
+   * Bytes of streamed messages that a dashboard has not read. Above this it is disconnected, and resumes from
+   * its last position.
+   */
   httpUnreadBytesMax: 4_194_304, // 4 MiB
-  /** Spans of traces that wait for their collector: twice as many as come between two sendings. */
+  /** Trace spans buffered for the collector: twice as many as are produced between two exports. */
   traceSpansMax: 200,
-  /** What a node remembers of its last minutes for the page: one sample a second for a quarter of an hour, and events of some days. */
+  /**
+   * History that a node keeps for the dashboard: one metrics sample per second for 15 minutes, and a few days
+   * of events.
+   */
   httpSamplesMax: 900,
   httpEventsMax: 200,
-  /** Time for the whole handshake between members, during which one may have to ask a slow disk. */
+  /** Timeout for the whole peer handshake, which may include a write to a slow disk. */
   peerGreetingMsMax: 3_000,
-  /** Time for which a stopping leader waits for its transfer of leadership. It takes some ms, unless the others stop, too. */
+  /**
+   * How long a leader that is shutting down waits for its leadership transfer. It takes a few ms, unless the
+   * other members are also stopping.
+   */
   handOverMsMax: 300,
   /** Connections to the members' port that have not finished their handshake. */
   peerGreetingsMax: 64,
-  /** A line of a question or an answer between nodes: it may hold all that is known of all members. */
+  /**
+   * Size of one request or reply line between nodes, such as a join request. It may contain the metadata of
+   * all members.
+   */
   peerAnswerBytesMax: 262_144, // 256 KiB
-  /** Bytes of urgent messages that wait to be sent to a member. Each has a few dozen bytes. */
+  /**
+   * Send buffer per peer for urgent messages (votes, heartbeats, replies), which are a few dozen bytes each.
+   */
   peerUrgentBytesMax: 1_048_576, // 1 MiB
   /** Bytes of entries that wait to be sent to a member: inflightBytesMax and one of the largest entries. */
   peerBulkBytesMax: 100_663_296, // 96 MiB
-  /** What clients have published, in one message to another member: the largest message of a client, and others before it. */
+  /**
+   * Size of one batch of Pub/Sub messages relayed to a peer: the largest client message plus others queued
+   * before it.
+   */
   relayedBytesMax: 16_777_216, // 16 MiB
-  /** Bytes of published messages that wait to be sent to a member. Beyond that the connection is broken off and begun anew: its
-   * subscribers miss what waited. */
+  /**
+   * Send buffer per peer for Pub/Sub messages. Beyond it the connection is reset, and the peer's subscribers
+   * miss the queued messages.
+   */
   peerRelayBytesMax: 67_108_864, // 64 MiB
   /** How long published messages are held for a member that is not connected: longer than a retry and two handshakes take. */
   heldMessageMsMax: 10_000,
   /** Bytes of published messages held for members that are not connected: the largest fits, and all fit into a new connection. */
   heldMessageBytesMax: 33_554_432, // 32 MiB
-  /** Members send a sign of life at this interval. After peerSilentTicksMax intervals without one, a connection is closed. */
+  /**
+   * Keepalive interval between members. A connection is closed after `peerSilentTicksMax` intervals of
+   * silence.
+   */
   peerAliveMs: 500,
   peerSilentTicksMax: 6,
-  /** Time for the next leader to catch up before leadership is transferred: enough for what was written meanwhile, and a
-   * restart does not wait longer for a node that is gone. */
+  /**
+   * Time allowed for the target of a leadership transfer to catch up: enough for recent writes, and short
+   * enough that a restart is not held up by a dead node.
+   */
   transferCatchUpMs: 1_000,
-  /** Remembered positions of the log's end with their times, which tell for how long members lag: enough for days. */
+  /** Number of (log index, time) samples kept to compute replication lag: enough for days. */
   lagMarks: 512,
   /** Bytes of the error with which a member refuses a forwarded batch. */
   refusalBytesMax: 65_536, // 64 KiB

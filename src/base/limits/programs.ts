@@ -1,45 +1,72 @@
-/** Everything around a server: `KvClient`, the protocols HTTP/2 and etcd, configuration, output and the command line. */
+/** Limits for `KvClient`, HTTP/2, the etcd API, configuration, log output and the command line. */
 export const programLimits = {
   /** Calls of one client connection that wait for their replies, and their bytes that are not sent yet.
    * Beyond that a call is refused: the caller sends faster than the server answers. */
   callsWaitingMax: 65_536,
   callBytesUnsentMax: 268_435_456, // 256 MiB
 
-  /** A server may be silent for a millisecond longer for each so many bytes that it was sent: a cluster brings a long value to
-   * a majority of its disks before it answers. */
+  /**
+   * The client extends its reply timeout by 1 ms for every this many bytes sent, because a cluster writes a
+   * large value to a majority of its disks before it replies.
+   */
   longBytesPerMs: 8_192, // 8 KiB
-  /** Operations of one KvClient that are not over, and their bytes: beyond that they are refused, before the process has
-   * no memory left. */
+  /**
+   * Number and total size of the pending operations of one KvClient. Further ones are rejected, so that the
+   * process does not run out of memory.
+   */
   clientOperationsMax: 65_536,
   clientBytesMax: 268_435_456, // 256 MiB
 
-  /** Streams that a client of etcd's API may have open on one connection: each is a call that is not answered yet, or a watch. */
+  /** Concurrent HTTP/2 streams on one etcd connection. Each is a pending call or a watch. */
   http2StreamsMax: 10_000,
-  /** Bytes that such a client may send ahead, on one stream and on all together: a largest request need not wait half-way. */
+  /**
+   * HTTP/2 flow control window, per stream and per connection: large enough that the largest request never
+   * stalls halfway.
+   */
   http2WindowBytes: 4_194_304, // 4 MiB
-  /** Bytes of one header with all its fields: far more than addresses and tokens take. */
+  /** Size of one HTTP/2 header block: far more than addresses and tokens need. */
   http2HeaderBytesMax: 65_536, // 64 KiB
-  /** Unsent bytes beyond which an HTTP/2 client is cut off. Bodies stop at outputHighWaterBytes, so the rest is what answers
-   * pings and settings, and the client reads none of it. */
+  /**
+   * Unsent bytes above which an HTTP/2 client is disconnected. Response bodies pause at
+   * `outputHighWaterBytes`, so the excess can only be PING and SETTINGS acknowledgments that the client is
+   * not reading.
+   */
   http2UnsentBytesMax: 8_388_608, // 8 MiB
 
-  /** A request of etcd's API that writes, as etcd's own --max-request-bytes; and any message, as etcd's gRPC. */
+  /**
+   * Size of an etcd write request (like --max-request-bytes in etcd), and of any gRPC message (also as in
+   * etcd).
+   */
   etcdRequestBytesMax: 1_572_864, // 1.5 MiB
   etcdMessageBytesMax: 2_097_152, // 2 MiB
   /** Operations in each list of an etcd transaction, as etcd's --max-txn-ops. Nested transactions share them with their parents. */
   etcdOperationsMax: 128,
-  /** Steps of one etcd transaction or delete: about two million keys read, in about a second. Members check this while they apply
-   * entries: change it only with a later engine version. */
+  /**
+   * Work budget in steps for one etcd transaction or delete: about two million keys read, or one second.
+   * Enforced while applying log entries, so a change needs a new engine version.
+   */
   etcdWorkMax: 1_000_000_000,
-  /** Bytes of a message to etcd's gateway: the largest one as JSON, whose base64 is a third longer, with room for names and spaces. */
+  /**
+   * Size of a request to the etcd JSON gateway: the largest message in base64, which is a third longer, plus
+   * field names and whitespace.
+   */
   etcdJsonBytesMax: 4_194_304, // 4 MiB
-  /** Bytes of requests whose rest has not come, on one connection: dozens of the largest ones that are sent side by side. */
+  /**
+   * Total size of the partially received requests on one etcd connection: dozens of the largest requests sent
+   * concurrently.
+   */
   etcdPartBytesMax: 67_108_864, // 64 MiB
-  /** Bytes of unfinished requests by gRPC or HTTP on a connection that has not logged in: enough for a name and a password. */
+  /**
+   * Total size of the partially received gRPC or HTTP requests on an unauthenticated connection: enough for a
+   * user name and password.
+   */
   strangerRequestBytesMax: 16_384, // 16 KiB
-  /** Open calls of such a connection. A client needs one to log in, and each holds a header of up to http2HeaderBytesMax. */
+  /**
+   * Open calls on an unauthenticated etcd connection. Logging in needs one, and each holds up to
+   * `http2HeaderBytesMax` of headers.
+   */
   strangerCallsMax: 16,
-  /** Clients for whom a node hashes its store at the same time: each takes a good part of the processor. */
+  /** Concurrent etcd requests to hash the store. Each uses a large share of the CPU. */
   etcdHashesMax: 4,
   /** Watches in one call: a proxy has one for each of its clients. */
   etcdWatchesMax: 100_000,
@@ -48,9 +75,9 @@ export const programLimits = {
   /** A buffer for requests or answers that has grown beyond this is not kept for the next one. */
   etcdSpareBytesMax: 4_194_304, // 4 MiB
 
-  /** Bytes of log lines and other output that wait to be written: hours of an ordinary log, seconds of a debug log. */
+  /** Bytes of buffered log and other output: hours of normal logging, or seconds of debug logging. */
   unprintedBytesMax: 1_048_576, // 1 MiB
-  /** Different log messages whose repetitions are counted: far more than a node in trouble writes. */
+  /** Distinct log messages whose repetitions are counted: far more than even a failing node writes. */
   logKindsMax: 200,
   /** A configuration file: far more than all settings take. */
   configBytesMax: 1_048_576, // 1 MiB
@@ -62,9 +89,11 @@ export const programLimits = {
   keepAliveMsMax: 32_767_000,
   /** Timeouts that may be configured: Node.js' timers count ms in 31 bits. */
   timeoutSecondsMax: 2_147_483,
-  /** Commands of a piped script that wait for their replies: enough to hide the way there and back. */
+  /**
+   * Pipelined commands in flight when the CLI reads commands from a pipe: enough to hide the round-trip time.
+   */
   scriptCallsMax: 1_000,
-  /** Callers of `kvorum bench`: beyond that they wait for its process, which is not what is measured. */
+  /** Concurrent clients in `kvorum bench`. With more, the benchmark process itself becomes the bottleneck. */
   benchCallersMax: 10_000,
   /** The longest run of `kvorum bench`: a day. */
   benchSecondsMax: 86_400,
@@ -74,6 +103,6 @@ export const programLimits = {
   historyLines: 1_000,
   /** Longer lines are not kept in the history. */
   historyLineCharactersMax: 4_096,
-  /** A larger history file is not ours, or broken, and is begun anew. */
+  /** A larger shell history file is assumed to be foreign or corrupt, and is started afresh. */
   historyBytesMax: 16_777_216, // 16 MiB
 } as const;

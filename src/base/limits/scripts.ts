@@ -11,8 +11,10 @@ export const scriptLimits = {
   /** Words of the native stack that a script may use for nested library calls (`pcall`, metamethods) and for argument lists. Redis allows
    * 200 such calls and 8,000 arguments. */
   scriptStackWordsMax: 67_000,
-  /** The native stack that a node needs: the words above, and room for V8 to compile a function at the deepest point. Node.js provides
-   * 984 KiB, or 864 KiB on Arm. */
+  /**
+   * The native stack size that a node needs: `scriptStackWordsMax`, plus space for V8 to compile a function
+   * at the deepest point. Node.js provides 984 KiB, or 864 KiB on Arm.
+   */
   stackBytesMin: 819_200, // 800 KiB
   /** Nesting of a JSON value, whatever `cjson.encode_max_depth` and `decode_max_depth` say. Redis runs out of Lua stack at 8,000. */
   scriptJsonDepthMax: 10_000,

@@ -1,12 +1,19 @@
-/** What a member writes to its disk and reads from there: snapshots, the log, backups, and files of Redis. */
+/** Limits for disk I/O: snapshots, the write-ahead log, backups and Redis RDB files. */
 export const storageLimits = {
-  /** The longest text in an RDB file or a DUMP payload: Redis' longest string. No memory is taken for more than that. */
+  /**
+   * The longest string in an RDB file or DUMP payload, the same as in Redis. No larger allocation is made.
+   */
   rdbTextBytesMax: 536_870_912, // 512 MiB
-  /** A longer text is written to an RDB file or a DUMP payload as it is: compressing this much takes about 5 ms. */
+  /**
+   * Longer strings are written to an RDB file or DUMP payload uncompressed. Compressing this much takes about
+   * 5 ms.
+   */
   rdbPackedBytesMax: 1_048_576, // 1 MiB
 
-  /** Elements, and bytes without compression, of a value that one DUMP writes or one RESTORE reads: some 250 ms, half of the
-   * shortest usual election timeout. Members check this while they apply a RESTORE: change it only with a later engine version. */
+  /**
+   * Elements and uncompressed bytes of a value in one DUMP or RESTORE: about 250 ms, half of the shortest
+   * default election timeout. Enforced while applying a RESTORE, so a change needs a new engine version.
+   */
   dumpElementsMax: 100_000,
   dumpBytesMax: 33_554_432, // 32 MiB
 
@@ -14,13 +21,18 @@ export const storageLimits = {
   chunkBytes: 131_072, // 128 KiB
   /** Bytes of a long record that are copied in one step while a snapshot is loaded: less than 1 ms into new memory. */
   copyBytesPerStep: 1_048_576, // 1 MiB
-  /** Records added to an image in one turn; each KiB of a record counts as one more. */
+  /** Records serialized for a snapshot per event loop iteration. Each KiB of a record counts as one more. */
   imageRecordsPerTurn: 2_000,
-  /** The image looks at the clock after so many, and ends its turn after this time: the first snapshot of a process runs in code that
-   * is not compiled yet, and takes ten times as long. */
+  /**
+   * Snapshot serialization checks the clock every `imageRecordsPerStep` records and yields after
+   * `imageMsPerTurn`. A process's first snapshot runs before JIT compilation, and is ten times slower.
+   */
   imageRecordsPerStep: 100,
   imageMsPerTurn: 1,
-  /** A snapshot is written no faster, unless a client or a shutdown waits for it: the log needs the disk more. */
+  /**
+   * Rate limit for writing a snapshot, so that the log has priority on the disk. Lifted when a client or a
+   * shutdown is waiting for the snapshot.
+   */
   snapshotBytesPerSecond: 67_108_864, // 64 MiB
   /** Wait after a failed snapshot before the next one, unless a client asks for it: a full disk stays full for a while. */
   snapshotRetryMs: 10_000,
@@ -28,54 +40,88 @@ export const storageLimits = {
   snapshotSyncBytes: 4_194_304, // 4 MiB
   /** Bytes read from a snapshot, or written to it, at a time: their checksum takes less than 1 ms. */
   snapshotReadBytes: 1_048_576, // 1 MiB
-  /** Bytes of one frame of a snapshot: room for the largest record with its header. */
+  /** Size of one snapshot frame: enough for the largest record with its header. */
   snapshotFrameBytesMax: 69_206_016, // 66 MiB
   /** Old versions of records that wait to be written to a snapshot, beyond which writes are held back. */
   imagePendingBytesMax: 268_435_456, // 256 MiB
 
-  /** Bytes of one log entry: room for the largest command and for others of the same turn. */
+  /**
+   * Size of one log entry: enough for the largest command plus others batched in the same event loop
+   * iteration.
+   */
   logPayloadBytesMax: 67_108_864, // 64 MiB
-  /** Bytes of entries that wait for the disk: as many as two of the largest entries have. Beyond that the log takes no more. */
+  /**
+   * Bytes of entries waiting to be written: two of the largest entries. Above this the log applies
+   * backpressure.
+   */
   logUnstableBytesMax: 134_217_728, // 128 MiB
   /** The newest entries, kept in memory for members that are a little behind. */
   logCacheBytesMax: 33_554_432, // 32 MiB
-  /** The first segment of a log, and the largest; each is twice as long as the one before. A young node takes
-   * little room, and of a large log 1 % is zeroed ahead. */
+  /**
+   * Size of the first and of the largest WAL segment; each is twice the size of the previous one. A new node
+   * thus uses little disk space, and a large log preallocates about 1% of its size.
+   */
   logSegmentBytesMin: 4_194_304, // 4 MiB
   logSegmentBytesMax: 67_108_864, // 64 MiB
   /** Bytes of one write to the log, unless a single record is larger: about 5 ms of a fast disk. */
   logGroupBytesMax: 8_388_608, // 8 MiB
-  /** Parts of one write: operating systems take 1024. */
+  /** Buffers in one vectored write. Operating systems accept 1024. */
   logGroupPartsMax: 1_000,
-  /** Room for headers and short payloads of one write. */
+  /** Size of the buffer into which the headers and short payloads of one log write are copied. */
   logStagingBytes: 1_048_576, // 1 MiB
-  /** Payloads up to this length are copied, which costs less than a part of their own. */
+  /**
+   * Payloads up to this size are copied into the staging buffer, which is cheaper than a separate buffer in
+   * the vectored write.
+   */
   logCopyBytesMax: 4_096,
   /** The log is read in pieces of this size, and of one record where that is larger. */
   logReadBytes: 1_048_576, // 1 MiB
-  /** Segments are zeroed in pieces of this size, each synced: the log's own writes get their turn. */
+  /** New segments are zero-filled and synced in chunks of this size, so that log writes can interleave. */
   logZeroBytes: 1_048_576, // 1 MiB
   /** Distance between known record positions in a segment: a read skips no more than this. Each position takes 16 bytes. */
   logMarkBytes: 65_536, // 64 KiB
-  /** Room that the log holds for the time when the volume is full: a least segment, for about a thousand deletions where each
-   * takes a block, and for a million where it does not; and a fifth for a snapshot that takes the place of the log. */
+  /**
+   * Disk space that the log reserves for when the volume is full. It covers one minimum-size segment, which
+   * holds about a thousand deletions if each takes a block and a million otherwise, plus a fifth for a
+   * snapshot that replaces the log.
+   */
   logBallastBytes: 5_242_880, // 5 MiB
-  /** The least that the ballast (logBallastBytes) shrinks at a time: room for some records and the file system's notes. */
+  /**
+   * Minimum step by which the reserved space (`logBallastBytes`) is released: enough for a few records and
+   * file system metadata.
+   */
   logBallastStepBytes: 65_536, // 64 KiB
-  /** How soon a leader with a full disk hands over again: with all disks full, more would only make writes wait. */
+  /**
+   * Minimum interval between leadership transfers caused by a full disk. If all disks are full, more
+   * transfers would only delay writes.
+   */
   fullLeaderRetryMs: 60_000,
-  /** Room in the log below which even writes that shrink the data are refused: a start needs some of it, too. */
+  /**
+   * Remaining log capacity below which even writes that shrink the data are rejected, because startup also
+   * needs some.
+   */
   logLastRoomBytes: 2_097_152, // 2 MiB
-  /** With fsync interval, what a crash of the machine can lose; Redis' everysec. */
+  /**
+   * The sync interval with `fsync: interval`, and so the most that a machine crash can lose. Like everysec in
+   * Redis.
+   */
   logSyncMs: 1_000,
-  /** Taking a free lock is a matter of milliseconds; a busy machine may need long to start the program that does it. */
+  /**
+   * Timeout for the flock program. Locking takes milliseconds, but a busy machine may be slow to start the
+   * program.
+   */
   flockMsMax: 30_000,
-  /** Nodes that start at the same time on one directory sort out within ms who stays; a busy machine takes longer. */
+  /**
+   * Timeout for nodes that start simultaneously on one directory to settle which gets the lock. It normally
+   * takes milliseconds, but longer on a busy machine.
+   */
   lockSocketMsMax: 2_000,
-  /** A call of the disk that fails for want of descriptors or memory is tried again for so long: as long as a client waits for
-   * its write. The log has nothing better to do, and goes on trying. */
+  /**
+   * How long a disk call is retried after failing for lack of file descriptors or memory: as long as a client
+   * waits for a write. Log writes are retried indefinitely.
+   */
   diskPatienceMsMax: 5_000,
-  /** Identity, term and vote, manifest: far more than they need. */
+  /** Size of a metadata file (identity, term and vote, snapshot manifest): far more than they need. */
   smallFileBytesMax: 65_536, // 64 KiB
 
   /** Backups that are read from a node at once: each keeps a snapshot on the disk. */
@@ -90,11 +136,17 @@ export const storageLimits = {
   restoreRevisionsMin: 1_000_000_000,
   /** A restore also raises the revision by this much per millisecond of the backup's age: more writes than a node can execute. */
   restoreRevisionsPerMs: 1_000,
-  /** In a restored store, a watch that starts this far in the future comes from another cluster: no member lags by so many writes. */
+  /**
+   * After a restore, a watch that starts this many revisions in the future must come from another cluster,
+   * since no member lags that much.
+   */
   watchAheadRevisionsMax: 10_000_000,
   /** A failed scheduled backup is retried after this time at the earliest: about one election and one read timeout. */
   backupRetryMsMin: 5_000,
-  /** After a failed write, the retry waits one more millisecond per so many stored bytes: retries write at most 20 MB/s. */
+  /**
+   * After a scheduled backup fails to write, the retry is delayed by 1 ms for every this many stored bytes,
+   * so retries write at most 20 MB/s.
+   */
   backupRetryBytesPerMs: 20_000,
   /** The longest wait before a retry, so that a large store has a backup within minutes of the repair. */
   backupRetryMsMax: 600_000,

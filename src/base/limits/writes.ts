@@ -1,11 +1,13 @@
-/** Writes on their way: sessions, waiting commands, batches and the entries that apply them. */
+/** Limits on the write path: client sessions, blocked commands, batches and applying log entries. */
 export const writeLimits = {
-  /** Open sessions: some for each client connection. All limits of sessions are a part of engine version 1, since members
-   * check them while they apply entries: change them only with a later version. */
+  /**
+   * Open sessions: a few per client connection. All session limits date from engine version 1 and are
+   * enforced while applying log entries, so a change needs a new engine version.
+   */
   sessionsMax: 32_768,
   /** The longest time to live of a session: a day. Its replies take memory for that time after its client is gone. */
   sessionTtlMsMax: 86_400_000,
-  /** Replies of one session that may still be asked for: a client sends no more writes ahead than that. */
+  /** Replies stored per session for retries. A client must not have more writes in flight than this. */
   sessionRepliesMax: 1_024,
   /** A longer reply is not kept: a client that repeats the write learns only that it was applied. */
   sessionReplyBytesMax: 1_048_576, // 1 MiB
@@ -13,22 +15,26 @@ export const writeLimits = {
   sessionBytesMax: 4_194_304, // 4 MiB
   sessionsBytesMax: 67_108_864, // 64 MiB
 
-  /** Commands that wait for a key, at all members: those of six nodes with as many clients as they take by default. Members check
-   * this and waiterBytesMax while they apply commands: change them only with a later engine version. */
+  /**
+   * Commands blocked on a key, across the cluster: six nodes at the default maxclients. This and
+   * `waiterBytesMax` are enforced while applying log entries, so a change needs a new engine version.
+   */
   waitersMax: 65_536,
-  /** Bytes of one command that waits: hundreds of keys. With waitersMax, they take 1 GiB on each member at most. */
+  /** Size of one blocked command: hundreds of keys. `waitersMax` such commands take 1 GiB on each member. */
   waiterBytesMax: 16_384, // 16 KiB
 
-  /** Expired keys removed by an entry of commands before them: under 1 ms. */
+  /** Expired keys removed before the commands of each log entry are executed: under 1 ms. */
   expiredPerEntry: 256,
-  /** Bytes of commands and reads of one entry, beyond which the next one is begun: larger entries win nothing.
-   * An entry is larger where its last command is. */
+  /**
+   * Bytes of commands and reads in one log entry after which a new entry is started, since larger ones bring
+   * no benefit. The last command may exceed it.
+   */
   batchBytesMax: 1_048_576, // 1 MiB
   /** Bytes of commands that were accepted and not applied yet, in all. Above this, new commands are held back and their
    * sockets are paused. */
   proposalBytesMax: 67_108_864, // 64 MiB
-  /** Time for which entries are applied before the other work of the event loop gets a turn. */
+  /** Time spent applying log entries per event loop iteration before yielding. */
   applyMsPerTurn: 5,
-  /** Bytes of the log that are read at a time, to be applied at the start. */
+  /** Bytes of the log read at a time during replay at startup. */
   replayBytes: 4_194_304, // 4 MiB
 } as const;

@@ -6,14 +6,14 @@ import { type Holder, isRunning, readNote, removeNote, writeNote } from "./lock-
 import { lockBySocket } from "./lock-socket.ts";
 
 /**
- * Locks a directory for this process, by means that the kernel gives to one process and takes back when that ends in any way:
+ * Locks a directory for this process, using kernel resources that are released however the process exits:
  *
- * - the lock of the directory itself (lock-flock.ts), which other containers see as well. Where Linux has no program for that,
- *   a socket in the directory (lock-socket.ts) does the same;
- * - a name derived from the directory (lock-name.ts), by which older releases exclude each other.
+ * - flock on the directory itself (lock-flock.ts), which is also visible to other containers. On Linux
+ *   without the `flock` program, a socket in the directory (lock-socket.ts) is used instead;
+ * - a socket name derived from the directory (lock-name.ts), which is the lock that older releases use.
  *
- * The file LOCK names the process for operators. It decides only if its writer could not lock the directory itself. A process
- * on another machine, or in a container with its own kernel, is not noticed.
+ * The LOCK file identifies the process for operators. It only acts as the lock if its writer could not lock
+ * the directory itself. A process on another machine, or in a container with its own kernel, is not detected.
  */
 export async function lockDirectory(
   directory: string,
@@ -57,7 +57,10 @@ async function lock(directory: string, isReadOnly: boolean): Promise<DiskLock> {
   }
 }
 
-/** A node that has the program `flock` looks for the sockets of those that have not. */
+/**
+ * Takes the socket lock if `isSeen`, and otherwise only checks for it. A node that has the `flock` program
+ * must still detect nodes that lack it.
+ */
 async function socketLock(directory: string, isSeen: boolean): Promise<KernelLock> {
   if (process.platform === "linux") return lockBySocket(directory, isSeen);
   return { state: "missing", reason: "sockets in a directory are used on Linux alone" };
@@ -66,7 +69,7 @@ async function socketLock(directory: string, isSeen: boolean): Promise<KernelLoc
 async function inUse(directory: string): Promise<KvorumError> {
   const holder = await readNote(directory);
   const who = holder === undefined ? "another process" : nameOf(holder);
-  // Without the start time of a process, its id may belong to another program by now.
+  // If the process start time is unknown, its PID may since have been reused by another program.
   const advice =
     holder?.started === "0" && !holder.hasDirectory
       ? "stop that process first; if it is another program, remove the file LOCK"
@@ -74,7 +77,10 @@ async function inUse(directory: string): Promise<KvorumError> {
   return new KvorumError("ERR", `${directory} is in use by ${who} (${advice})`);
 }
 
-/** Names the process. Its id means something only together with its host if it runs in another container. */
+/**
+ * Describes the lock holder. If it is not visible here, for example in another container, the host is
+ * included with the PID.
+ */
 function nameOf(holder: Holder): string {
   return isRunning(holder) ? `process ${holder.pid}` : `process ${holder.pid} on host ${holder.host}`;
 }

@@ -74,19 +74,20 @@ async function isDirectory(path: string): Promise<boolean> {
 }
 
 /**
- * Syncs a parent directory if this process may read it. If not, this process did not create the path either, and it is as
- * durable as its owner made it.
+ * Syncs a parent directory if this process may read it. Otherwise this process did not create the path, and
+ * its durability is up to its owner.
  */
 async function syncForeign(directory: string): Promise<void> {
   await syncDirectory(directory).catch(unless("EACCES", "EPERM"));
 }
 
 async function syncDirectory(path: string): Promise<void> {
-  // Windows can neither open a directory nor needs a sync of it.
+  // On Windows a directory cannot be opened, and does not need to be synced.
   if (process.platform === "win32") return;
   const directory = await openDirectory(path);
   try {
-    // EINVAL: the file system has no such call and keeps names durable by itself.
+    // EINVAL means that the file system does not support directory sync and makes directory entries durable
+    // by itself.
     await attempt("syncDirectory", path, directory.sync().catch(unless("EINVAL")));
   } finally {
     await directory.close();
@@ -94,7 +95,8 @@ async function syncDirectory(path: string): Promise<void> {
 }
 
 /**
- * Opens a directory. A passing error is reported as one of opening, since no sync was tried yet and the call can be repeated.
+ * Opens a directory for syncing. A transient error is attributed to "open", because no sync was attempted yet
+ * and the call can be retried.
  */
 async function openDirectory(path: string): Promise<promises.FileHandle> {
   try {
@@ -125,7 +127,7 @@ class SystemFile implements DiskFile {
   readonly #syncsEachWrite: boolean;
   #isOpen = true;
 
-  /** The rest of the write under way, and its offset. */
+  /** The unwritten remainder of the write in flight, and its file offset. */
   #parts: readonly Buffer[] = noParts;
   #bytesLeft = 0;
   #position = 0;
@@ -181,7 +183,7 @@ class SystemFile implements DiskFile {
     else this.#written(undefined);
   };
 
-  /** Writes the rest after the operating system took only a part: near the end of the disk, or of a very long write. */
+  /** Continues after a short write, which happens when the disk is nearly full or the write is very large. */
   #sendRest(count: number): void {
     if (count === 0) {
       this.#written(new DiskError("EIO", "write", this.path));
@@ -263,7 +265,7 @@ function diskError(error: unknown, call: DiskCall, path: string): DiskError {
   return new DiskError(code, call, path, { cause: error });
 }
 
-/** For `catch`: lets errors with one of these codes pass as undefined. */
+/** Returns a `catch` handler that ignores errors with one of these codes and rethrows all others. */
 function unless(...codes: readonly string[]): (error: NodeJS.ErrnoException) => undefined {
   return (error) => {
     if (!codes.includes(error.code ?? "")) throw error;

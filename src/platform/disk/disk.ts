@@ -1,17 +1,20 @@
 /**
- * Files that must survive a crash of the process or the machine. disk-system.ts implements this with the operating system. The
- * simulator's sim/disk/disk.ts loses, tears and refuses writes as real disks do. Both pass the same tests.
+ * File system interface for data that must survive a process or machine crash. disk-system.ts implements it
+ * on the operating system. The simulator's sim/disk/disk.ts loses, tears and rejects writes as real disks do.
+ * Both pass the same tests.
  *
- * Durable are: bytes of a file after `sync`, or after their write if the file was opened with `isSynchronous`; a new name, a
- * rename or a removal after `syncDirectory` of the directory (of both if a file moved). A crash of the machine may keep any
- * part of the rest, in any order, down to single sectors of 512 bytes. That includes writes of a process that died before its
- * sync: a process that finds them must sync before it relies on them.
+ * File contents are durable after `sync`, or after the write if the file was opened with `isSynchronous`. A
+ * create, rename or removal is durable after `syncDirectory` (of both directories if a file moved). A machine
+ * crash may preserve any subset of other changes, in any order, down to single 512-byte sectors. This
+ * includes writes by a process that died before syncing, so a process that finds them must sync before
+ * relying on them.
  *
- * Promises reject with DiskError, except that of `lock`.
+ * All promises reject with DiskError, except that of `lock`.
  */
 export interface Disk {
   /**
-   * Names in a directory, in no order and without those that isOfDisk names. Rejects with ENOENT if there is no such directory.
+   * Lists a directory in unspecified order, omitting the entries matched by `isSystemEntry`. Rejects with
+   * ENOENT if the directory does not exist.
    */
   list(directory: string): Promise<string[]>;
   /**
@@ -40,8 +43,8 @@ export interface Disk {
 }
 
 /**
- * Whether a name belongs to the system: folders in the root of a new volume (ext4 "lost+found"), and the files of `lock`. A
- * directory with nothing else in it counts as empty.
+ * Whether a directory entry is a system folder in the root of a new volume (such as "lost+found" on ext4) or
+ * a lock file. A directory that contains nothing else counts as empty.
  */
 export function isOfDisk(name: string): boolean {
   return /^LOCK(?:\.|$)/.test(name) || foldersOfVolumes.has(name);
@@ -80,23 +83,26 @@ export interface DiskFile {
    */
   read(into: Buffer, at: number, length: number, position: number): Promise<number>;
   /**
-   * Writes the parts one behind the other from `position` on. The file grows if it must, and skipped bytes read as zeros. The
-   * caller must not change the parts until `done` is called, which happens once, after `write` has returned. One write at a
-   * time. A callback in place of a promise, since this is the hot path of the log.
+   * Writes the buffers consecutively at `position`. The file grows as needed, and gaps read as zeros. The
+   * buffers must not be modified until `done` is called, which happens once, asynchronously. Only one write
+   * may be in flight. This takes a callback rather than returning a promise because it is the log's hot path.
    */
   write(parts: readonly Buffer[], position: number, done: DiskDone): void;
-  /** Makes all finished writes durable (fdatasync), but not one that is under way. One sync at a time; `done` as in `write`. */
+  /**
+   * Makes all completed writes durable (fdatasync), but not one still in flight. Only one sync may be in
+   * flight. `done` is called as for `write`.
+   */
   sync(done: DiskDone): void;
-  /** Cuts the file, or extends it with zeros; durable after `sync`. Not during a write. */
+  /** Truncates the file or extends it with zeros; durable after `sync`. Must not be called during a write. */
   truncate(size: number): Promise<void>;
   /** Closes the file without a sync. Not during a write or a sync. */
   close(): Promise<void>;
 }
 
-/** What can be read like a file of a disk, wherever it is. */
+/** A read-only file, which may be local or remote. */
 export type ReadableFile = Pick<DiskFile, "path" | "size" | "read" | "close">;
 
-/** Opens what can be read: a disk, or what stands for one. */
+/** Opens files for reading, from a disk or from another source such as S3. */
 export interface FileSource {
   open(path: string, options: { readonly mode: "read" }): Promise<ReadableFile>;
 }
@@ -109,7 +115,7 @@ export interface DiskLock {
   release(): Promise<void>;
 }
 
-/** The names of all calls. */
+/** The name of a Disk or DiskFile method, for error reporting. */
 export type DiskCall = keyof Disk | Exclude<keyof DiskFile, "path">;
 
 /** A call to the disk has failed. `code` is the operating system's: ENOENT, EEXIST, EIO, ENOSPC, EROFS, EACCES … */
@@ -128,8 +134,8 @@ export class DiskError extends Error {
   }
 
   /**
-   * Whether the same call may succeed soon, since the operating system was short of a resource for a moment or the call was
-   * interrupted. Never true for a sync, whose data may be lost.
+   * Whether the error is transient, so that a retry may succeed: the system was briefly short of a resource,
+   * or the call was interrupted. Never true for a sync, because its data may be lost.
    */
   get isPassing(): boolean {
     return passingCodes.includes(this.code) && this.call !== "sync" && this.call !== "syncDirectory";

@@ -16,8 +16,9 @@ export interface Files {
 }
 
 /**
- * The path that a setting means. Shells put the home directory in the place of `~`, but a settings file and most places where
- * variables are set do not; and some leave a space or a carriage return at the end. A path that exists as written is kept.
+ * Normalizes a path from a setting: expands a leading `~`, which settings files and most environment
+ * definitions do not do, and trims stray whitespace such as a carriage return. A path that exists as written
+ * is left unchanged.
  */
 export function pathMeant(written: string): string {
   if (existsSync(written)) return written;

@@ -3,7 +3,7 @@ import fs, { constants } from "node:fs";
 import { promisify } from "node:util";
 import { limits } from "../../base/limits.ts";
 
-/** The result of asking the kernel for a lock of a directory, which it takes back when the process ends in any way. */
+/** Result of requesting a kernel lock on a directory. The lock is released however the process exits. */
 export type KernelLock =
   | { readonly state: "held"; release(): Promise<void> }
   | { readonly state: "taken" }
@@ -17,7 +17,7 @@ export type KernelLock =
 export async function flockDirectory(directory: string): Promise<KernelLock> {
   if (process.platform === "linux") return flockByProgram(directory);
   if (hasLockingOpen.has(process.platform)) return flockByOpen(directory);
-  // On Windows the name of lock-name.ts is enough.
+  // On Windows the named pipe from lock-name.ts is sufficient.
   if (process.platform === "win32") return { state: "held", release: async () => {} };
   return { state: "missing", reason: `${process.platform} has no lock for directories` };
 }
@@ -43,8 +43,9 @@ const hasLockingOpen: ReadonlySet<string> = new Set(["darwin", "freebsd", "openb
 const exclusiveLock = 0x20;
 
 /**
- * Takes the lock on Linux, where Node.js has no call for it. The lock belongs to the open directory, not to the process that
- * asked for it. So the program `flock` takes it through an inherited descriptor, and ends.
+ * Takes the lock on Linux, where Node.js has no flock call. The lock belongs to the open file description
+ * rather than to the requesting process, so the `flock` program can take it on an inherited descriptor and
+ * exit.
  */
 async function flockByProgram(directory: string): Promise<KernelLock> {
   const descriptor = await open(directory, constants.O_RDONLY | constants.O_DIRECTORY);

@@ -2,9 +2,10 @@ import { stat } from "node:fs/promises";
 import net from "node:net";
 
 /**
- * Takes a socket name that the kernel gives to one process and takes back when that ends in any way. The name is derived from
- * device and inode, so every path and mount of the directory leads to it. Resolves with a function that gives it back, or with
- * undefined if another process has it. Containers with their own network do not see each other's names.
+ * Locks a directory by binding an abstract socket (Linux) or named pipe (Windows), which the kernel releases
+ * however the process exits. The name is derived from the device and inode, so it is the same for every path
+ * and mount. Resolves with a release function, or with undefined if another process holds the name.
+ * Containers in different network namespaces do not see each other's names.
  */
 export async function takeName(directory: string): Promise<(() => Promise<void>) | undefined> {
   const { dev, ino } = await stat(directory, { bigint: true });
@@ -25,7 +26,7 @@ export async function takeName(directory: string): Promise<(() => Promise<void>)
   });
 }
 
-/** The name; undefined on systems where such names are files, which outlive their process. */
+/** Returns the socket name, or undefined on systems where sockets are files that outlive their process. */
 function nameOf(id: string): string | undefined {
   if (process.platform === "win32") return `\\\\.\\pipe\\${id}`;
   if (process.platform !== "linux") return undefined;

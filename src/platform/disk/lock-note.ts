@@ -6,15 +6,15 @@ import { join } from "node:path";
 /** The process that is named in the LOCK file of a data directory. */
 export interface Holder {
   readonly pid: number;
-  /**
-   * Clock ticks from the machine's start to that of the process, which tell it from later ones with the same id; "0": not
-   * known.
-   */
+  /** Process start time in clock ticks since boot, which detects PID reuse; "0" if unknown. */
   readonly started: string;
-  /** Names the machine's start; "0": not known. */
+  /** The machine's boot ID; "0" if unknown. */
   readonly boot: string;
   readonly host: string;
-  /** The process held the kernel's lock of the directory. So it has ended if another process gets that lock. */
+  /**
+   * Whether the process held the kernel lock on the directory. If so, acquiring that lock proves that the
+   * process has exited.
+   */
   readonly hasDirectory: boolean;
 }
 
@@ -63,7 +63,8 @@ export function isRunning({ pid, started, boot }: Holder): boolean {
 /** When a process was started; undefined if it does not exist or has ended. */
 function startOf(pid: number): string | undefined {
   const text = readProc(`/proc/${pid}/stat`);
-  // The fields follow the program's name, which may contain any character: the third is the state, the 22nd the start.
+  // Skip the program name, which may contain any character. Field 3 is the state, and field 22 the start
+  // time.
   const fields = text.slice(text.lastIndexOf(")") + 2).split(" ");
   return /^[ZXx]$/.test(fields[0] ?? "") ? undefined : fields[19];
 }

@@ -10,17 +10,17 @@ import { systemRandom } from "../random.ts";
 import type { KernelLock } from "./lock-flock.ts";
 
 /**
- * Locks a directory on Linux where the program `flock` is missing. Each process listens on a socket in the directory itself,
- * which all containers see that mount it. While a process lives, others can connect to its socket; once it has ended in any
- * way, the kernel refuses them.
+ * Locks a directory on Linux when the `flock` program is missing. Each process listens on a Unix socket in
+ * the directory, which is visible to every container that mounts it. Connections to the socket succeed while
+ * the process is alive, and are refused once it has exited.
  *
- *     LOCK.6f3a….new ──listens──► LOCK.6f3a… ──no other socket answers──► held
+ *     LOCK.6f3a….new ──listen──► LOCK.6f3a… ──no other live socket──► held
  *
- * A socket has its final name only while it answers, and its process looks for others after that. So of two processes at least
- * one sees the other, and never both hold the lock. Names are random and not used again, so the socket of a process that has
- * ended can be removed at any time.
+ * A socket only gets its final name once it is listening, and its process checks for other sockets after
+ * that. Of two processes, at least one therefore sees the other, so both can never hold the lock. Names are
+ * random and never reused, so the socket of a dead process can be removed at any time.
  *
- * With `isSeen` false the process makes no socket, and only looks whether another one has the lock.
+ * If `createsSocket` is false, this only checks whether another process holds the lock.
  */
 export async function lockBySocket(directory: string, isSeen: boolean): Promise<KernelLock> {
   const handle = await open(directory, constants.O_RDONLY | constants.O_DIRECTORY);
@@ -53,9 +53,9 @@ export async function lockBySocket(directory: string, isSeen: boolean): Promise<
 function listen(path: string): Promise<net.Server> {
   const server = net.createServer((socket) => socket.destroy());
   return new Promise((resolve, reject) => {
-    // The listener takes later errors of single connections, too, which do not matter.
+    // This listener also absorbs later errors of individual connections, which are harmless.
     server.on("error", reject);
-    // Processes of other users must be able to connect, too. The directory itself keeps out those without a right.
+    // Processes of other users must be able to connect. The directory's permissions restrict access.
     server.listen({ path, exclusive: true, readableAll: true, writableAll: true }, () => {
       server.unref();
       resolve(server);
@@ -64,8 +64,8 @@ function listen(path: string): Promise<net.Server> {
 }
 
 /**
- * Whether no other process has a socket that answers. Of several that start at the same time, the one with the lowest name
- * waits until the others have given up.
+ * Whether no other process has a live socket. If several start simultaneously, the one with the lowest name
+ * waits for the others to give up.
  */
 async function isAlone(place: string, name: string): Promise<boolean> {
   const untilMs = systemClock.monotonicMs() + limits.lockSocketMsMax;
@@ -82,7 +82,7 @@ async function isAlone(place: string, name: string): Promise<boolean> {
   }
 }
 
-/** The names of other sockets that answer. Removes those that do not. */
+/** Returns the names of the other live sockets, and removes dead ones. */
 async function living(place: string, own: string): Promise<string[]> {
   const found: string[] = [];
   for (const name of await readdir(place)) {
@@ -99,7 +99,7 @@ function answers(path: string): Promise<boolean> {
       socket.destroy();
       resolve(true);
     });
-    // Any other error, such as a full queue of connections, comes from a process that lives.
+    // Any other error, such as a full accept queue, means that the process is alive.
     socket.on("error", ({ code }: NodeJS.ErrnoException) =>
       resolve(code !== "ECONNREFUSED" && code !== "ENOENT"),
     );

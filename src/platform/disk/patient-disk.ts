@@ -13,11 +13,11 @@ import {
 } from "./disk.ts";
 
 /**
- * A disk that repeats calls that failed for a passing reason: see `DiskError.isPassing`. Each call is repeated for a limited
- * time, or without end if `msMax` is Infinity.
+ * A Disk wrapper that retries calls after transient errors (see `DiskError.isTransient`). Each call is
+ * retried for up to `msMax` ms, which may be Infinity.
  *
- * A network file system may carry out a call and report it as interrupted all the same. Then the repetition of a create finds the
- * new file, and that of a rename or a removal misses the old name. Both count as done.
+ * A network file system may execute a call and still report it as interrupted. A retried create then finds
+ * the new file, and a retried rename or removal does not find the old name. Both cases count as success.
  */
 export class PatientDisk implements Disk {
   readonly #disk: Disk;
@@ -28,7 +28,7 @@ export class PatientDisk implements Disk {
     this.#patience = new Patience(clock, logger, msMax);
   }
 
-  /** Limits the time for all calls from now on. */
+  /** Caps the retry time at the default limit for all calls from now on. */
   limitPatience(): void {
     this.#patience.msMax = Math.min(this.#patience.msMax, limits.diskPatienceMsMax);
   }
@@ -88,7 +88,7 @@ class PatientFile implements DiskFile {
   readonly path: string;
   readonly #file: DiskFile;
   readonly #patience: Patience;
-  /** The write under way. It is kept in fields so that a write creates no object. */
+  /** State of the write in flight, kept in fields so that a write allocates nothing. */
   #parts: readonly Buffer[] = noParts;
   #position = 0;
   #done: DiskDone = () => {};
@@ -161,7 +161,8 @@ class Patience {
   }
 
   /**
-   * Calls `task` until it succeeds. `judge` takes the error of a repetition, which may mean that an earlier call was carried out.
+   * Calls `task`, and retries it after transient errors. `onRetryError` handles any final error from a retry,
+   * which may mean that an earlier attempt succeeded.
    */
   call<T>(
     task: () => Promise<T>,
@@ -176,17 +177,20 @@ class Patience {
     });
   }
 
-  /** Whether a call that failed with this error is repeated, after it has waited so long. */
+  /** Whether to retry a call that failed with `error` and has already waited `waitedMs`. */
   has(error: DiskError, waitedMs: number): boolean {
     if (!error.isPassing || waitedMs >= this.msMax) return false;
     reached("disk-call-tried-again");
-    // Logged once a call, and only after a while.
+    // Log once per call, and only after it has been retrying for a while.
     if (waitedMs >= tellMs && waitedMs < tellMs + pauseMsMax)
       this.#logger.error(`${error.message}: the system is short of a resource; trying again`);
     return true;
   }
 
-  /** Waits as long as all pauses before together, within bounds. Resolves with the new sum. */
+  /**
+   * Exponential backoff: waits as long as all previous delays combined, within limits. Resolves with the new
+   * total.
+   */
   async wait(waitedMs: number): Promise<number> {
     const ms = Math.min(pauseMsMax, Math.max(pauseMsMin, waitedMs));
     await pause(this.#clock, ms);

@@ -1,8 +1,8 @@
 import { limits } from "../../base/limits.ts";
 
 /**
- * Number of connections that a process accepts, given its limit of open files. Some descriptors are kept back, since the log
- * could take no more writes without one for its next file.
+ * Maximum number of accepted connections for a given open files limit. Some descriptors are reserved, because
+ * the log cannot accept writes if it cannot open its next segment.
  */
 export function acceptedMax(openFilesMax: number): number {
   return openFilesMax - Math.min(limits.filesKept, Math.ceil(openFilesMax / 2));
@@ -19,8 +19,8 @@ export class AcceptedConnections {
   readonly #over = new Set<Closable>();
 
   /**
-   * Whether another connection may be accepted, so that there are at most `max`. If there are too many, the oldest finished one
-   * is closed: it only waits for the client to close its side.
+   * Returns whether another connection fits within `max`. At the limit, it closes the oldest finished
+   * connection, if any, since that one is only waiting for the client to close its side.
    */
   makeRoom(max: number): boolean {
     if (this.#open.size < max) return true;

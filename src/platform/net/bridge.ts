@@ -1,7 +1,7 @@
 import { Duplex } from "node:stream";
 import type { Stream, StreamHandler } from "./net.ts";
 
-/** Gives a connection the form that Node.js' HTTP server wants: a stream of Node.js. */
+/** Adapts a connection to the Duplex stream that the Node.js HTTP server expects. */
 export class Bridge implements StreamHandler {
   readonly duplex: Duplex;
   #sent: (() => void) | undefined;
@@ -20,7 +20,7 @@ export class Bridge implements StreamHandler {
       },
       destroy: (_error, done) => {
         stream.destroy();
-        // A client that breaks off is no error of this program.
+        // A client that aborts the connection is not an error.
         done(null);
       },
     });

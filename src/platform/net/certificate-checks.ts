@@ -25,7 +25,10 @@ export function parseCertificates(pem: Buffer, where: string): X509Certificate[]
   );
 }
 
-/** OpenSSL itself accepts a key of another type than the certificate's, and then fails every handshake. */
+/**
+ * Whether the private key matches the certificate. OpenSSL itself accepts a key of a different type, and then
+ * fails every handshake.
+ */
 export function isKeyOf(certificate: X509Certificate, key: Buffer): boolean {
   return certificate.checkPrivateKey(createPrivateKey(key));
 }
@@ -35,7 +38,10 @@ export function lastExpiryMs(certificates: readonly X509Certificate[]): number {
   return Math.max(...certificates.map(({ validTo }) => Date.parse(validTo)));
 }
 
-/** When a chain stops being usable: its first certificate expires, or the last included certificate that signed that one. */
+/**
+ * When a chain expires, in ms since 1970: at the expiry of its leaf, or of the longest-lived included issuer
+ * of that leaf if that is earlier.
+ */
 export function chainExpiryMs([leaf, ...others]: readonly X509Certificate[]): number {
   const issuers = others.filter((issuer) => isSignedBy(leaf!, issuer));
   return Math.min(

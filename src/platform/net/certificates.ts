@@ -8,15 +8,21 @@ import { chainExpiryMs, isKeyOf, isSignedBy, lastExpiryMs, parseCertificates } f
 export interface CertificateFiles {
   readonly cert: string;
   readonly key: string;
-  /** Certificates of the authorities that sign those of clients and members; "": those that Node.js knows. */
+  /** Path of the CA bundle for verifying clients and members; "" to use the default CAs of Node.js. */
   readonly ca: string;
 }
 
-/** The certificate of this node and the authorities that it trusts. Follows its files, so that renewing them needs no restart. */
+/**
+ * This node's certificate and trusted CAs. The files are reloaded when they change, so renewal needs no
+ * restart.
+ */
 export class Certificates {
   /** For tls.createServer and tls.connect. */
   options: Required<Pick<SecureContextOptions, "cert" | "key">> & Pick<SecureContextOptions, "ca">;
-  /** When each file expires, in ms since 1970: the node's own with its certificate or that one's issuer, the CA file with its last certificate. */
+  /**
+   * Expiry time of each file in ms since 1970, by setting name. The node's certificate file expires with its
+   * leaf or that leaf's issuer, and the CA file with its longest-lived certificate.
+   */
   expiryMs: Readonly<Record<string, number>> = {};
   /** Whether the CA file can verify this node's own certificate. */
   isTrustedByOwnCa = false;
@@ -39,15 +45,15 @@ export class Certificates {
       );
   }
 
-  /** Calls `changed` whenever other certificates are in force. Returns a function that ends this. */
+  /** Calls `changed` whenever new certificates are loaded. Returns a function that removes the listener. */
   onChange(changed: () => void): () => void {
     this.#listeners.add(changed);
     return () => this.#listeners.delete(changed);
   }
 
   /**
-   * Reads the files again if they have changed. Returns whether it did. Throws KvorumError if they are wrong: then the old ones stay
-   * in force until the files change once more.
+   * Reloads the files if they have changed, and returns whether it did. Throws KvorumError if they are
+   * invalid; the old certificates then remain in use until the files change again.
    */
   refresh(): boolean {
     const version = this.#versionNow();

@@ -4,15 +4,18 @@ import { KvorumError } from "../../base/errors.ts";
 import { Glob } from "../../base/glob.ts";
 import type { Certificates } from "./certificates.ts";
 
-/** A correctly signed certificate does not have the name of a member. */
+/** Error for a correctly signed certificate whose name is not that of a cluster member. */
 export class NotAMemberError extends Error {}
 
-/** Tells the certificates of members from those of clients, which the same authority may have signed. */
+/** Distinguishes member certificates from client certificates, which may be signed by the same CA. */
 export class MemberNames {
   readonly #certificates: Certificates;
   readonly #patterns: readonly Glob[];
 
-  /** Without `patterns`, members have the name of this node's certificate. Throws KvorumError if that has none. */
+  /**
+   * If `patterns` is empty, members must have the same common name as this node's certificate. Throws
+   * KvorumError if it has none.
+   */
   constructor(certificates: Certificates, patterns: readonly string[]) {
     this.#certificates = certificates;
     this.#patterns = patterns.map((pattern) => new Glob(Buffer.from(pattern)));
@@ -23,7 +26,7 @@ export class MemberNames {
       );
   }
 
-  /** Why a certificate is not that of a member; undefined: it is. */
+  /** Returns an error if the certificate does not belong to a member, otherwise undefined. */
   refusalOf(certificate: PeerCertificate): Error | undefined {
     if (this.#isMember(certificate)) return undefined;
     const name = JSON.stringify(nameOf(certificate));

@@ -12,8 +12,8 @@ export interface Dialer {
 
 export interface DialledStream extends Stream {
   /**
-   * Bytes of the write under way that the system has not taken yet, by which a slow write can be told from a stuck one.
-   * `unsentBytes` counts that write as a whole until its end.
+   * Bytes of the write in flight that the kernel has not accepted yet, for distinguishing a slow write from a
+   * stuck one. `unsentBytes` counts the whole write until it completes.
    */
   readonly queuedBytes: number;
 }
@@ -102,7 +102,8 @@ class OutgoingStream implements DialledStream {
   }
 
   get queuedBytes(): number {
-    // An internal field, by which Node.js' own socket.setTimeout tells a slow write from a stuck one.
+    // An internal field, which socket.setTimeout in Node.js also uses to distinguish a slow write from a
+    // stuck one.
     const { _handle: handle } = this.#socket as unknown as { _handle: { writeQueueSize?: number } | null };
     return handle?.writeQueueSize ?? 0;
   }
@@ -142,8 +143,8 @@ class OutgoingStream implements DialledStream {
   }
 
   /**
-   * Closes a connection that TCP has made with itself. This happens if no program listens on the port and the system chose that
-   * very port for the outgoing connection. While it exists, the server that owns the port cannot start.
+   * Closes a TCP self-connection. This happens when nothing listens on the port and the kernel picks that
+   * same port as the source port. While the connection exists, the server that owns the port cannot start.
    */
   #refuseItself(): void {
     const error = new Error(`connect ECONNREFUSED ${this.remoteAddress}`);
@@ -160,8 +161,9 @@ class OutgoingStream implements DialledStream {
 }
 
 /**
- * Picks one error if all addresses of a host have failed; the common error of Node.js has no message. A refused connection is
- * reported only if no other address failed in another way, since it means that no program listens.
+ * Picks the most informative error when all addresses of a host have failed, because the AggregateError of
+ * Node.js has no message. ECONNREFUSED is only reported if no address failed in another way, since it implies
+ * that nothing is listening.
  */
 export function plainest(error: Error): Error {
   if (!(error instanceof AggregateError)) return error;
@@ -170,10 +172,10 @@ export function plainest(error: Error): Error {
   return telling.find(({ code }) => code !== "ECONNREFUSED") ?? telling[0] ?? errors[0] ?? error;
 }
 
-/** Errors that say that this machine has no network of that family. */
+/** Error codes meaning that this machine has no route for the address family. */
 const noWayThere: readonly string[] = ["ENETUNREACH", "EADDRNOTAVAIL", "EAFNOSUPPORT"];
 
-/** The server name for TLS. An IP address is none. */
+/** Returns the TLS server name (SNI) option for a host. IP addresses are not valid server names. */
 function namedAs(host: string): { servername?: string } {
   return net.isIP(host) === 0 ? { servername: host } : {};
 }

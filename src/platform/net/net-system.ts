@@ -80,7 +80,10 @@ function listenError(error: NodeJS.ErrnoException, options: ListenOptions): Kvor
 
 /** All accepted sockets read into this buffer: its bytes are handled before the next read. */
 const receiveBuffer = Buffer.allocUnsafeSlow(limits.receiveBytes);
-/** Longer writes fill most of a reply buffer, so a copy would save little. */
+/**
+ * TLS writes up to this size are copied. Longer writes fill most of a reply buffer, so copying would save
+ * little.
+ */
 const copiedBytesMax = 8_192;
 const nothing = Buffer.alloc(0);
 /** The handler of a stream that has none yet, or no longer. */
@@ -105,7 +108,9 @@ class SocketStream implements Stream {
     } else this.#socket = readIntoShared(socket, received);
   }
 
-  /** `first`: bytes that were read before. */
+  /**
+   * Starts delivering events to `handler`. `first` holds any bytes that were already read from the socket.
+   */
   start(handler: StreamHandler, first?: Buffer): void {
     this.#handler = handler;
     const socket = this.#socket;
@@ -129,7 +134,8 @@ class SocketStream implements Stream {
     const socket = this.#socket;
     if (!socket.writable) return true;
     if (socket instanceof TLSSocket && !this.#waitsForDrain && bytes.length <= copiedBytesMax) {
-      // A write with TLS never ends at once. Without a copy, each reply would cost the caller a whole new buffer.
+      // A TLS write never completes synchronously. Without a copy, the caller would need a whole new buffer
+      // for each reply.
       this.#waitsForDrain = true;
       socket.write(Buffer.from(bytes), this.#written);
       return true;
@@ -169,8 +175,9 @@ class SocketStream implements Stream {
   }
 
   /**
-   * Waits for the client to close its side, after everything was sent. If the socket were closed with unread bytes, the system
-   * would drop replies that are still on their way. So further input is ignored until the client closes or the time is over.
+   * Lingering close: waits for the client to close its side after everything was sent. Closing a socket with
+   * unread input would make the kernel drop replies still in transit, so input is discarded until the client
+   * closes or a timeout expires.
    */
   #linger(): void {
     const socket = this.#socket;
@@ -211,7 +218,7 @@ function readIntoShared(given: net.Socket, received: (length: number) => boolean
   const handle = holder._handle;
   if (handle === null || handle === undefined) return readAsUsual(given, received);
   holder._handle = null;
-  // A port with TLS has read the first byte already.
+  // A TLS-enabled port has already read the first byte, so stop that read.
   if (handle.reading) {
     handle.reading = false;
     handle.readStop();
@@ -224,8 +231,9 @@ function readIntoShared(given: net.Socket, received: (length: number) => boolean
 }
 
 /**
- * Does the same for a socket with TLS, which cannot be moved: it gets the two fields that `onread` would have set. If Node.js has no
- * such fields, or has decrypted something already, the usual events are used.
+ * Makes a TLS socket read into the shared buffer. Its handle cannot be moved, so this sets the two internal
+ * fields that `onread` would have set. Falls back to "data" events if the fields do not exist or data has
+ * already been decrypted.
  */
 function decryptIntoShared(socket: TLSSocket, received: (length: number) => boolean): net.Socket {
   const fields = Object.getOwnPropertySymbols(socket);
@@ -249,7 +257,9 @@ function readAsUsual(socket: net.Socket, received: (length: number) => boolean):
   return socket;
 }
 
-/** Hands over bytes by way of the shared buffer. Returns false if reading should pause. */
+/**
+ * Delivers bytes to `received` in chunks through the shared buffer. Returns false if reading should pause.
+ */
 function takeInParts(bytes: Buffer, received: (length: number) => boolean): boolean {
   let goesOn = true;
   for (let at = 0; at < bytes.length; at += receiveBuffer.length)

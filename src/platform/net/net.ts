@@ -1,6 +1,6 @@
 import type { TlsTerms } from "./tls-port.ts";
 
-/** Takes the events of a byte stream. */
+/** Receives the events of a byte stream. */
 export interface StreamHandler {
   /**
    * Bytes [0, length) of `buffer` arrived. All streams share the buffer, so the bytes are valid until this returns. Return
@@ -9,7 +9,7 @@ export interface StreamHandler {
   received(buffer: Buffer, length: number): boolean;
   /** All bytes given to `write` are sent. Called after a `write` that left `unsentBytes`. */
   drained(): void;
-  /** The other side sends no more, but it may still read. */
+  /** The peer has half-closed the connection: it sends no more data, but may still read. */
   ended(): void;
   /** The stream is closed, and no other call follows. `error` is undefined after an orderly close. */
   closed(error: Error | undefined): void;
@@ -18,14 +18,17 @@ export interface StreamHandler {
 export interface Stream {
   readonly remoteAddress: string;
   readonly localAddress: string;
-  /** The name in the certificate that the other side has shown, if it has and an authority known here has signed it. */
+  /** The common name in the peer's certificate, if it presented one signed by a trusted CA. */
   readonly certifiedName?: string | undefined;
   /**
    * Sends bytes. True: they are sent or copied, and the caller may reuse the buffer. False: the stream keeps the buffer
    * until it is sent.
    */
   write(bytes: Buffer): boolean;
-  /** Sends several buffers one behind the other, in one system call if possible. Returns the same as `write`. */
+  /**
+   * Sends several buffers in order, in one system call if possible. The result has the same meaning as for
+   * `write`.
+   */
   writeAll(parts: readonly Buffer[]): boolean;
   /** Bytes taken by `write` and not sent yet. */
   readonly unsentBytes: number;
@@ -40,7 +43,7 @@ export interface Stream {
 export interface Listener {
   /** The port; if 0 was asked for, the one that the system chose. */
   readonly port: number;
-  /** Accepts no more connections. Those that exist go on. */
+  /** Stops accepting connections. Existing connections stay open. */
   close(): Promise<void>;
 }
 
@@ -53,9 +56,9 @@ export interface ListenOptions {
   readonly flag?: string;
   /** Takes connections with TLS as well; absent: only plain ones. */
   readonly tls?: TlsTerms | undefined;
-  /** What the port speaks, by the names of TLS' ALPN, the preferred one first; absent: none is agreed on. */
+  /** ALPN protocol names in order of preference. If absent, no protocol is negotiated. */
   readonly protocols?: readonly string[];
-  /** Answers health checks that come without TLS where the port needs it. */
+  /** Replies to plaintext health checks on a port that requires TLS. */
   readonly answerProbe?: TlsTerms["answerProbe"];
   /** Returns the handler for a new stream. */
   accept(stream: Stream): StreamHandler;

@@ -5,28 +5,36 @@ import { systemClock } from "../clock.ts";
 import { verificationFailure } from "./certificate-checks.ts";
 import type { Certificates } from "./certificates.ts";
 
-/** How a port takes connections with TLS. */
+/** TLS settings of a listening port. */
 export interface TlsTerms {
   readonly certificates: Certificates;
-  /** Whether clients must show a certificate of a known authority; "optional": one that is shown must be right. */
+  /**
+   * Whether clients must present a certificate from a trusted CA. With "optional", a certificate is not
+   * required but must be valid if presented.
+   */
   readonly clients: "no" | "optional" | "yes";
   /** Who may still connect without TLS: all, clients on this machine, or none. */
   readonly plain: "yes" | "local" | "no";
-  /** Time for the first byte, and again for the handshake. */
+  /** Timeout for the first byte, and separately for the handshake. */
   readonly handshakeMsMax: number;
-  /** Connections from one host whose first byte or handshake is awaited; 0: any number. */
+  /**
+   * Maximum connections per host that are still waiting for their first byte or handshake; 0 for no limit.
+   */
   readonly openingPerHostMax: number;
   /** Names for ALPN, the preferred one first. */
   readonly protocols?: readonly string[] | undefined;
-  /** Present on the port for members, where a rejected peer is told the reason. */
+  /** Only set on the peer port, where a rejected peer is told the reason. */
   readonly members?: MemberTerms;
-  /** The answer to the first bytes of a connection that lacks TLS and needs it, if they ask for nothing secret. It is closed then. */
+  /**
+   * Given the first bytes of a plaintext connection to a port that requires TLS, returns a reply if they are
+   * a harmless health check. The connection is then closed.
+   */
   readonly answerProbe?: ((first: Buffer) => string | undefined) | undefined;
-  /** Where the port counts whom it turns away. */
+  /** Counters of rejected connections, which the port increments. */
   readonly refusals?: TlsRefusals;
 }
 
-/** The additional checks and reports of the port for members. */
+/** Additional certificate checks and reporting callbacks for the peer port. */
 export interface MemberTerms {
   /** Why a correctly signed certificate is not accepted; undefined if it is. */
   refusalOf(certificate: PeerCertificate): Error | undefined;
@@ -36,23 +44,26 @@ export interface MemberTerms {
   handshakeFailed(address: string, error: NodeJS.ErrnoException): void;
 }
 
-/** Connections that were turned away: their handshake failed, they had no TLS, or their host was opening too many. */
+/**
+ * Counts of rejected connections by reason: failed handshake, no TLS, or too many pending connections from
+ * one host.
+ */
 export type TlsRefusals = Record<"handshake" | "plain" | "address", number>;
 
-/** What monitoring tells about the TLS of a node. */
+/** The TLS state that a node exposes to monitoring. */
 export type TlsFacts = Pick<TlsTerms, "certificates" | "refusals">;
 
-/** The first byte of a connection with TLS. No command of Redis, no line of text and no request of HTTP begins with it. */
+/** The first byte of a TLS connection. No Redis command, text line or HTTP request starts with it. */
 const handshakeByte = 0x16;
 
 /**
- * Takes connections with and without TLS on one port, as their first byte tells. So clients that learn addresses from the cluster
- * need no second one.
+ * Accepts TLS and plaintext connections on the same port, distinguished by their first byte. Clients that
+ * discover addresses from the cluster therefore need no second port.
  */
 export class TlsPort {
   readonly #terms: TlsTerms;
   readonly #server: Server;
-  /** The ports of connections whose first byte or handshake is awaited, by host. */
+  /** Remote ports of the connections still waiting for their first byte or handshake, by remote host. */
   readonly #opening = new Map<string, Set<number>>();
   readonly #stop: () => void;
   readonly #secured: (socket: TLSSocket) => void;
@@ -112,7 +123,8 @@ export class TlsPort {
       if (mayBePlain || first[0] === handshakeByte) handOver(first);
       else socket.end(this.#terms.answerProbe?.(first) ?? this.#refusePlain());
     };
-    // A client of TLS speaks at once. A silent client is a plain one, to which the bounds of its port apply from then on.
+    // A TLS client sends its hello immediately. A silent client is treated as plaintext, and the port's
+    // normal limits apply from then on.
     const timer = systemClock.after(this.#terms.handshakeMsMax, () =>
       mayBePlain && !socket.destroyed ? handOver(Buffer.alloc(0)) : drop(),
     );
@@ -129,7 +141,7 @@ export class TlsPort {
     socket.destroy();
   }
 
-  /** Counts a connection without TLS, and returns the error for it in the protocol of the port. */
+  /** Counts a rejected plaintext connection, and returns the error reply in the port's protocol. */
   #refusePlain(): string {
     const { refusals, protocols } = this.#terms;
     if (refusals !== undefined) refusals.plain++;
@@ -137,7 +149,7 @@ export class TlsPort {
     return protocols?.includes("http/1.1") ? lastHttpAnswer(400, `${reason}\n`) : `-ERR ${reason}\r\n`;
   }
 
-  /** Counts a connection as opening. Returns false if its host has too many of them. */
+  /** Registers a connection whose handshake is pending. Returns false if its host already has too many. */
   #count(socket: Socket): boolean {
     const { openingPerHostMax } = this.#terms;
     if (openingPerHostMax === 0) return true;
@@ -201,13 +213,13 @@ function addressOf(socket: TLSSocket): string {
   return remoteAddress === undefined ? "a peer" : formatSocketEnd(remoteAddress, remotePort);
 }
 
-/** A whole answer of HTTP, behind which the connection closes. */
+/** Builds a complete HTTP response that closes the connection. */
 export function lastHttpAnswer(status: number, text: string): string {
   const head = "Content-Type: text/plain; charset=utf-8\r\nConnection: close";
   return `HTTP/1.1 ${status} ${status === 200 ? "OK" : "Refused"}\r\n${head}\r\nContent-Length: ${Buffer.byteLength(text)}\r\n\r\n${text}`;
 }
 
-/** Both ends of each accepted connection with TLS. */
+/** The "remote local" address pairs of all accepted TLS connections. */
 const encrypted = new Set<string>();
 
 /** Whether an accepted connection has TLS. */

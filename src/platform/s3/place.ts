@@ -1,16 +1,16 @@
-/** A bucket of S3, and the key of an object in it, or what the keys of several begin with. */
+/** An S3 location: a bucket, and an object key or key prefix. */
 export interface S3Place {
   readonly bucket: string;
   readonly key: string;
 }
 
-/** How a bucket is reached. */
+/** Credentials and endpoint for accessing a bucket. */
 export interface S3Access {
   readonly keyId: string;
   readonly secret: string;
-  /** Part of temporary credentials; "": none. */
+  /** Session token of temporary credentials; "" if none. */
   readonly sessionToken: string;
-  /** Address of the server, as https://minio.example:9000; "": the server of AWS for the region. */
+  /** Server URL, such as https://minio.example:9000; "" for the AWS endpoint of the region. */
   readonly endpoint: string;
   readonly region: string;
 }
@@ -19,18 +19,18 @@ export function isS3(text: string): boolean {
   return /^s3:/i.test(text);
 }
 
-/** Reads "s3://bucket/folder/name"; undefined: it is not written like that. */
+/** Parses "s3://bucket/folder/name". Returns undefined if the text does not have that form. */
 export function s3PlaceOf(text: string): S3Place | undefined {
   const [, bucket, key = ""] = /^s3:\/\/([a-z0-9][a-z0-9.-]{1,61}[a-z0-9])(?:\/(.*))?$/.exec(text) ?? [];
-  // "." and ".." would be taken for steps in the address of the request.
+  // "." and ".." would be interpreted as relative segments in the request URL.
   const isMisread = key.split("/").some((folder) => folder === "." || folder === "..");
   return bucket === undefined || isMisread ? undefined : { bucket, key };
 }
 
 export const s3KeysMissing =
-  "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, by which the server of s3:// knows you";
+  "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY to authenticate to the S3 server";
 
-/** Reads the variables that all tools for S3 know; undefined: there are no keys. */
+/** Reads the standard AWS environment variables. Returns undefined if the credentials are not set. */
 export function s3AccessOf(environment: Readonly<Record<string, string | undefined>>): S3Access | undefined {
   const first = (...names: readonly string[]): string =>
     names.map((name) => environment[name]?.trim()).find((value) => value) ?? "";

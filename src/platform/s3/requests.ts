@@ -11,7 +11,7 @@ import { valuesOf } from "./xml.ts";
 
 export interface S3Request {
   readonly method: "GET" | "PUT" | "POST" | "DELETE";
-  /** Absent: the bucket itself. */
+  /** The object key. If absent, the request addresses the bucket itself. */
   readonly key?: string;
   readonly query?: Readonly<Record<string, string>>;
   readonly headers?: Readonly<Record<string, string>>;
@@ -34,7 +34,7 @@ export class S3Requests {
     this.#access = access;
     this.#clock = clock;
     const { endpoint, region } = access;
-    // A certificate for *.s3.… does not cover a name with dots.
+    // Use path-style URLs for a bucket name with dots, which the AWS wildcard certificate does not cover.
     const isInHost = endpoint === "" && !bucket.includes(".");
     const at = endpoint || `https://${isInHost ? `${bucket}.` : ""}s3.${region}.amazonaws.com`;
     if (!/^https?:/.test(at) || !URL.canParse(at))
@@ -93,7 +93,10 @@ export class S3Requests {
     throw this.#refusal(status, await text(response).finally(() => outgoing.destroy()));
   }
 
-  /** Waits, or until `close`. No socket is open meanwhile that would keep a command's process alive. */
+  /**
+   * Waits `ms` milliseconds, or until `close`. Keeps the process alive meanwhile, since no socket is open to
+   * do so.
+   */
   async #pause(ms: number): Promise<void> {
     const awake = stayAwake();
     const { signal } = this.#closing;
