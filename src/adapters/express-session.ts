@@ -6,11 +6,17 @@ import { lifeOf } from "./lives.ts";
 import { checkOptions } from "./options.ts";
 
 export interface KvorumSessionOptions {
-  /** A client, or a part of its keys such as `client.prefix("session:")`. The rest of a key is the session's id. */
+  /**
+   * A client, or a prefixed keyspace such as `client.prefix("session:")`. The rest of each key is the session
+   * ID.
+   */
   readonly keys: Keyspace;
-  /** Ms that a session lives if its cookie does not expire; a day by default, 0: for ever. */
+  /**
+   * The TTL in milliseconds for sessions whose cookie does not expire. Defaults to one day; 0 means no
+   * expiry.
+   */
   readonly ttl?: number;
-  /** True: a request that does not change its session does not prolong it. */
+  /** If true, a request that does not change its session does not extend the session's TTL. */
   readonly disableTouch?: boolean;
 }
 
@@ -38,7 +44,7 @@ const takes = {
  */
 export class KvorumStore extends Store {
   readonly #keys: Keyspace;
-  /** Ms that a session lives if its cookie does not expire. */
+  /** The TTL for sessions whose cookie does not expire. */
   readonly #ttlMs: number;
   readonly #disableTouch: boolean;
 
@@ -108,7 +114,7 @@ export class KvorumStore extends Store {
   async #all(): Promise<StoredSession[]> {
     const ids = await allOf(this.#keys);
     const sessions = await resultsOf(ids, valuesAtOnce, (id) => this.#get(id));
-    // A null session has expired since its id was found.
+    // A null session has expired since the scan found its ID.
     return sessions.flatMap((session, i) => (session === null ? [] : [{ ...session, id: ids[i]! }]));
   }
 
@@ -116,30 +122,33 @@ export class KvorumStore extends Store {
     return (await allOf(this.#keys)).length;
   }
 
-  /** Ms until the session expires; 0 or less: it has expired. */
+  /** Returns the milliseconds until the session expires; 0 or less if it has already expired. */
   #msLeft(session: SessionData): number {
     const end = endOf(session);
     return Number.isNaN(end) ? this.#ttlMs : end - Date.now();
   }
 }
 
-/** Whether a ttl in ms was probably meant in seconds, as in connect-redis: whole hours in seconds, but no whole minutes in ms. */
+/**
+ * Whether a TTL in milliseconds was probably meant as seconds, as in connect-redis: it is a whole number of
+ * hours if read as seconds, but not a whole number of minutes as milliseconds.
+ */
 function looksLikeSeconds(ttlMs: number): boolean {
   return ttlMs % 3_600 === 0 && ttlMs % 60_000 !== 0;
 }
 
-/** When the cookie of a session expires, in ms since 1970; NaN if it does not expire. */
+/** Returns the expiry time of a session's cookie in Unix milliseconds, or NaN if it does not expire. */
 function endOf({ cookie }: SessionData): number {
   // `expires` is text in a session that was read from a store.
   return cookie?.expires ? new Date(cookie.expires).getTime() : Number.NaN;
 }
 
-/** Times that differ by less are taken for equal, since commands take some time on their way. */
+/** Expiry times that differ by less than this are treated as equal, to allow for network latency. */
 const wayMs = 100;
 
 /**
- * Sets the cookie of a loaded session to the time when the session really expires. `touch` changes that time only in the cluster, not
- * in the stored cookie. With the old time, which may have passed, saving the session would delete it.
+ * Updates the cookie of a loaded session to the session's actual expiry time. `touch` extends only the key's
+ * TTL, not the stored cookie. Saving a session with the old time, which may have passed, would delete it.
  */
 function moveEnd(session: SessionData, end: number): void {
   const { cookie } = session;
@@ -147,7 +156,10 @@ function moveEnd(session: SessionData, end: number): void {
   Object.assign(cookie, { expires: new Date(end).toISOString() });
 }
 
-/** Calls the callback in a new turn, so that an error that it throws does not end up in the promise. */
+/**
+ * Passes a promise's result to a Node.js-style callback. Uses `process.nextTick`, so that an error thrown by
+ * the callback does not become a promise rejection.
+ */
 function tell<T>(promise: Promise<T>, callback: ((error: unknown, value?: T) => void) | undefined): void {
   promise.then(
     (value) => process.nextTick(() => callback?.(null, value)),

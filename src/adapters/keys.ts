@@ -1,11 +1,12 @@
 import type { Keyspace } from "../client/api/keyspace.ts";
 
-/** The most keys in one command. Larger numbers of keys are split into several commands. */
+/** The maximum number of keys per command. Longer lists are split across several commands. */
 const batchKeys = 500;
 
 /**
- * Limits for operations at the same time, and for the characters of their values, which may take three bytes each. They stay below
- * `limits.clientOperationsMax` and `limits.clientBytesMax`, above which the client refuses operations.
+ * The limits on concurrent operations and on the total characters in their values (up to three bytes each).
+ * They stay below `limits.clientOperationsMax` and `limits.clientBytesMax`, beyond which the client rejects
+ * operations.
  */
 const operationsAtOnce = 1_000;
 const charactersAtOnce = 16_000_000;
@@ -21,14 +22,17 @@ export async function* inBatches(keys: AsyncIterable<string>): AsyncGenerator<st
   if (batch.length > 0) yield batch;
 }
 
-/** All keys of a keyspace, each of them once, though a scan may return a key several times. */
+/** Returns all keys of a keyspace, without the duplicates that a scan can produce. */
 export async function allOf(keys: Keyspace): Promise<string[]> {
   const names = new Set<string>();
   for await (const name of keys.scan({ count: batchKeys })) names.add(name);
   return [...names];
 }
 
-/** Reads at the same time. Replies with this many of the largest values stay below the server's `limits.outputBytesMax`. */
+/**
+ * The number of concurrent reads. Even this many maximum-size values stay below the server's
+ * `limits.outputBytesMax`.
+ */
 export const valuesAtOnce = 16;
 
 /** The values of any number of keys. Each is read by its own command, since together they may be too long for one reply. */
@@ -53,7 +57,7 @@ export async function resultsOf<T>(
   return results;
 }
 
-/** An item to store, with the option for the client's `set` that says how long it lives. */
+/** An item to store, with the TTL option for the client's `set`. */
 export interface Item {
   readonly name: string;
   readonly value: string;
@@ -84,7 +88,7 @@ export async function deleteNamed(keys: Keyspace, names: readonly string[]): Pro
   return count;
 }
 
-/** Deletes all keys that exist at the beginning. Keys that are set meanwhile may remain. */
+/** Deletes all keys that exist when the call starts. Keys that are set concurrently may remain. */
 export async function deleteAll(keys: Keyspace): Promise<void> {
   for await (const batch of inBatches(keys.scan({ count: batchKeys }))) await keys.deleteMany(batch);
 }

@@ -9,17 +9,18 @@ import { isKeyspace } from "./options.ts";
 type Entries<Value> = AsyncGenerator<[string, Awaited<Value> | undefined], void>;
 
 /**
- * A Keyv store that uses a client, or the part of its keys with a prefix:
+ * A Keyv store backed by a client or a prefixed keyspace:
  *
  *     const client = new KvClient(["127.0.0.1:6379"]);
  *     const cache = new Keyv({ store: new KvorumKeyv(client.prefix("cache:")), namespace: "users" });
  *
- * Methods reject with KvClientError. Keyv's option `throwOnErrors` decides whether a program sees that. Keys with a ttl expire by the
- * cluster's clock.
+ * Methods reject with `KvClientError`; Keyv's `throwOnErrors` option decides whether the application sees
+ * that. Keys with a TTL expire by the cluster's clock.
  *
- * Key "1" of the namespace "users" is stored as `users:1`: Keyv adds the namespace. With `useKeyPrefix: false` the store adds it, and
- * the key is `:users::1`. Keyv does not tell a store who calls. So a store that serves several namespaces takes `clear` and keys without
- * their namespace for those of the last Keyv, with a warning. It rejects the `iterator` of the others.
+ * Key "1" in the namespace "users" is stored as `users:1`, because Keyv adds the namespace. With
+ * `useKeyPrefix: false` the store adds it instead, and the key is `:users::1`. Keyv does not tell a store
+ * which instance is calling. So if several namespaces share a store, `clear` and keys without a namespace
+ * apply to the most recently created Keyv, with a warning, and `iterator` rejects for the others.
  */
 export class KvorumKeyv extends EventEmitter implements KeyvStoreAdapter {
   /** Keyv can iterate only over stores with certain dialects. "redis" fits, since keys are found in the same way. */
@@ -28,7 +29,7 @@ export class KvorumKeyv extends EventEmitter implements KeyvStoreAdapter {
   #namespace: string | undefined;
   /** The namespaces of all Keyv instances that share this store; "" stands for none. */
   readonly #namespaces = new Set<string>();
-  /** How many more misses are checked for a key that release 0.1.0 has stored without its namespace. */
+  /** How many more cache misses trigger a check for a key that release 0.1.0 stored without its namespace. */
   #looksLeft = 100;
   #hasWarned = false;
 
@@ -53,7 +54,8 @@ export class KvorumKeyv extends EventEmitter implements KeyvStoreAdapter {
   }
 
   set namespace(namespace: string | undefined) {
-    // Each Keyv adds one listener for errors. With a single one, older namespaces are no longer in use.
+    // Each Keyv instance adds one error listener. If there is only one, earlier namespaces are no longer in
+    // use.
     if (this.listenerCount("error") <= 1) this.#namespaces.clear();
     this.#namespaces.add(namespace ?? "");
     this.#namespace = namespace;
@@ -107,13 +109,19 @@ export class KvorumKeyv extends EventEmitter implements KeyvStoreAdapter {
     for (const { prefix } of placesOf(this.namespace)) await deleteAll(this.#keys.prefix(prefix));
   }
 
-  /** Keyv takes this function once, right after it has set its namespace. So the function knows which Keyv calls it. */
+  /**
+   * Keyv reads this property once, right after setting its namespace. The returned function captures that
+   * namespace to identify its caller.
+   */
   get iterator(): <Value>(namespace?: string) => Entries<Value> {
     const ofCaller = this.#namespace;
     return (namespace) => this.#entries(namespace, ofCaller);
   }
 
-  /** Keyv asks for the namespace that was set last, which may be that of another Keyv. */
+  /**
+   * Iterates over a namespace. Keyv passes the namespace that was set last, which may belong to another
+   * instance than the caller, `ofCaller`.
+   */
   async *#entries<Value>(namespace: string | undefined, ofCaller: string | undefined): Entries<Value> {
     if (ofCaller !== this.#namespace && this.#namespaces.size > 1) throw new Error(ambiguous("iterator()"));
     for (const { prefix, prefixInKeyv } of placesOf(namespace)) {
@@ -128,7 +136,10 @@ export class KvorumKeyv extends EventEmitter implements KeyvStoreAdapter {
     }
   }
 
-  /** The stored name of a key. It is the same if Keyv has added the namespace or has none; otherwise the store adds the namespace. */
+  /**
+   * Returns the stored name of a key: the key itself if Keyv has added the namespace or there is none,
+   * otherwise the key with the store's own namespace prefix.
+   */
   #nameOf(key: string): string {
     if (!this.#namespace || this.#namespaces.has("")) return key;
     for (let end = key.indexOf(":"); end >= 0; end = key.indexOf(":", end + 1))
@@ -137,7 +148,10 @@ export class KvorumKeyv extends EventEmitter implements KeyvStoreAdapter {
     return ownPrefixOf(this.#namespace) + key;
   }
 
-  /** Programs whose last Keyv is the one that calls work as they are, so this is no error. */
+  /**
+   * Warns once if several namespaces share this store. It is not an error, because the call is correct if it
+   * comes from the most recent Keyv instance.
+   */
   #warnIfShared(what: string): void {
     if (this.#namespaces.size <= 1 || this.#hasWarned) return;
     this.#hasWarned = true;
@@ -149,8 +163,8 @@ export class KvorumKeyv extends EventEmitter implements KeyvStoreAdapter {
   }
 
   /**
-   * With `useKeyPrefix: false`, release 0.1.0 stored keys without their namespace. If a missing key exists in that form, warns once:
-   * otherwise the program would take its data for lost.
+   * With `useKeyPrefix: false`, release 0.1.0 stored keys without their namespace. Warns once if a missing
+   * key exists in that form, so that the data does not appear to be lost.
    */
   async #lookForBare(key: string): Promise<void> {
     this.#looksLeft--;
@@ -173,7 +187,10 @@ export class KvorumKeyv extends EventEmitter implements KeyvStoreAdapter {
   }
 }
 
-/** The prefix for keys that come without their namespace. No key to which Keyv adds the namespace begins like this. */
+/**
+ * Returns the prefix for keys that arrive without their namespace. It cannot collide with a key that Keyv has
+ * prefixed.
+ */
 function ownPrefixOf(namespace: string): string {
   return `:${namespace}::`;
 }
@@ -195,7 +212,7 @@ function serialized(value: unknown): string {
   );
 }
 
-/** A stored value for Keyv, which parses it itself. */
+/** Casts a stored value for Keyv, which deserializes it. */
 function stored<Value>(value: string | null): StoredData<Value> {
   return (value ?? undefined) as StoredData<Value>;
 }

@@ -1,9 +1,12 @@
-/** An item that should live longer than this gets no deadline: half of the latest one that a server accepts, 140,000 years. */
+/**
+ * A longer TTL is treated as no expiry. This is half the latest expiry time that a server accepts, about
+ * 140,000 years.
+ */
 const foreverMs = Number.MAX_SAFE_INTEGER / 2;
 
 /**
- * Converts a ttl in units of `unitMs` into the option for the client's `set`. Programs often take the ttl from their settings, so it
- * may be text; 0 or no value means that the item does not expire. Throws TypeError for anything that is no number.
+ * Converts a TTL in units of `unitMs` to the option for the client's `set`. The TTL may be a string, since it
+ * often comes from configuration; 0 or no value means no expiry. Throws `TypeError` if it is not numeric.
  */
 export function lifeOf(ttl: unknown, unitMs: number): { ttl?: number } {
   if (ttl === undefined || ttl === null || ttl === false || ttl === "") return {};

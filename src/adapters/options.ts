@@ -1,8 +1,9 @@
 import type { Keyspace } from "../client/api/keyspace.ts";
 
 /**
- * Throws TypeError for an unknown option, and if `keys` is missing or no Keyspace. `takes` has the meaning of each option, for the
- * error: programs often still have the options of an adapter for Redis.
+ * Throws `TypeError` for an unknown option, or if `keys` is missing or not a `Keyspace`. `takes` describes
+ * each valid option for the error message, since applications often still pass the options of a Redis
+ * adapter.
  */
 export function checkOptions(
   taker: string,
@@ -18,7 +19,7 @@ export function checkOptions(
     throw new TypeError(`${taker} needs the option \`keys\`: ${takes.keys}`);
 }
 
-/** Whether the value is a client of this package, or a part of its keys. Clients for Redis have no function `prefix`. */
+/** Whether the value is a kvorum client or a prefixed keyspace. Redis clients have no `prefix` method. */
 export function isKeyspace(keys: unknown): keys is Keyspace {
   return typeof (keys as Keyspace | undefined)?.prefix === "function";
 }

@@ -7,9 +7,9 @@ import { lifeOf } from "./lives.ts";
 import { checkOptions } from "./options.ts";
 
 export interface KvorumDriverOptions {
-  /** A client, or a part of its keys such as `client.prefix("app:")`. The storage does not close it. */
+  /** A client, or a prefixed keyspace such as `client.prefix("app:")`. The storage does not close it. */
   readonly keys: Keyspace;
-  /** Seconds after which an item without its own `ttl` expires; absent or 0: never. */
+  /** The default TTL in seconds for items without their own `ttl`. Absent or 0 means no expiry. */
   readonly ttl?: number;
 }
 
@@ -30,7 +30,10 @@ export function kvorumDriver(options: KvorumDriverOptions): Driver<KvorumDriverO
   checkOptions("kvorumDriver", options, takes);
   const { keys } = options;
   const usualLife = lifeOf(options.ttl, 1_000);
-  /** `own` is the item's `ttl` in seconds. 0 lets the item live for ever, even if the driver has a `ttl`. */
+  /**
+   * Returns the TTL option for an item whose own `ttl` is `own` seconds. 0 disables expiry even if the driver
+   * has a `ttl`.
+   */
   const lifeOfItem = (own: unknown): { ttl?: number } => (own == null ? usualLife : lifeOf(own, 1_000));
   return {
     name: "kvorum",

@@ -1,7 +1,7 @@
 import { type Applied, appliedBy, type ErrorCode } from "../base/errors.ts";
 import { ReplyError } from "../protocol/reply.ts";
 
-/** Reasons why a call got no reply. An error that the server answers is a reply. */
+/** The reasons why a call can fail without a reply. Error replies from the server are not among them. */
 export const connectionErrorCodes = {
   UNREACHABLE: "no connection could be opened",
   REFUSED: "the server refused the connection",
@@ -27,14 +27,14 @@ export class ConnectionError extends Error {
 }
 
 /**
- * The `code` of a KvClientError: a code of the server, a code of the connection, or ABORTED if the caller's signal ended the
- * operation. A server that is not kvorum may answer other codes.
+ * The `code` of a `KvClientError`: a server error code, a connection error code, or ABORTED if the caller's
+ * signal aborted the operation. Servers other than kvorum may return other codes.
  */
 export type KvClientErrorCode = ErrorCode | ConnectionErrorCode | "ABORTED" | (string & {});
 
 /**
- * An operation of KvClient has failed. Programs should look at `code`, since messages may change. `applied` tells whether a write
- * was applied: "no", "maybe" or "yes".
+ * The error with which a `KvClient` operation fails. Check `code` rather than the message, which may change.
+ * `applied` says whether a write was applied: "no", "maybe" or "yes".
  */
 export class KvClientError extends Error {
   override readonly name = "KvClientError";
@@ -48,14 +48,20 @@ export class KvClientError extends Error {
   }
 }
 
-/** The error for an error reply. `isInDoubt`: another copy of the write was sent before, and may have been applied. */
+/**
+ * Converts an error reply to a `KvClientError`. `isInDoubt` means that an earlier attempt at the write may
+ * have been applied.
+ */
 export function answeredError({ code, message }: ReplyError, isInDoubt: boolean): KvClientError {
   const applied = appliedBy(code) ?? "no";
   const isProven = !isInDoubt || applied === "yes" || definite.test(message);
   return new KvClientError(code, message, isProven ? applied : "maybe");
 }
 
-/** The error for a server that refused the connection. `isInDoubt`: another copy of the write may have been applied. */
+/**
+ * Converts a rejected connection to a `KvClientError`. `isInDoubt` means that an earlier attempt at the write
+ * may have been applied.
+ */
 export function refusedError(error: ConnectionError, isInDoubt: boolean): KvClientError {
   const { message } = error;
   const { code } = new ReplyError(message);
@@ -63,13 +69,14 @@ export function refusedError(error: ConnectionError, isInDoubt: boolean): KvClie
 }
 
 /**
- * Errors of a command that was carried out and changed nothing: they hold for every copy of the write. Any other ERR may come from
- * one node that refused its copy, for example because it does not know the command yet.
+ * Matches errors from a command that was executed and changed nothing, which therefore hold for every attempt
+ * at the write. Any other ERR may be specific to one node, for example one that does not support the command
+ * yet.
  */
 const definite =
   /^WRONGTYPE |^ERR (?:(?:hash )?value is not an? |resulting score is not |(?:increment or )?decrement would overflow|increment would produce |string exceeds |no such key)/;
 
-/** Returns the error with this value of `applied`: a copy if it had another one. */
+/** Returns `error` with the given `applied` value, copying it if necessary. */
 export function withApplied(error: ConnectionError, applied: Applied): ConnectionError {
   if (error.applied === applied) return error;
   return new ConnectionError(error.code, error.message, applied, { cause: error });

@@ -8,7 +8,10 @@ import { KvClientError } from "../errors.ts";
 import type { OperationKind } from "../operations/operation.ts";
 import { type Command, numberOr0, revisionSeen } from "./commands.ts";
 
-/** Any command, whose reply is not converted. Throws KvClientError ERR for a command that needs its own connection. */
+/**
+ * Builds an arbitrary command whose reply is returned unconverted. Throws `KvClientError` ERR for a command
+ * that needs a dedicated connection.
+ */
 export function anyCommand(words: readonly RequestArgument[], bulkForm: BulkForm): Command<Reply> {
   if (words.length === 0) throw new KvClientError("ERR", "a command has at least its name");
   if (changesConnection(words)) {
@@ -29,13 +32,16 @@ export function anyCommand(words: readonly RequestArgument[], bulkForm: BulkForm
   };
 }
 
-/** Reads the revision from the replies that have one. SET answers it only with IFREV, as its only reply that is a number. */
+/**
+ * Functions that extract the revision from a reply, by command name. SET returns a revision only with IFREV,
+ * and that is its only numeric reply.
+ */
 const tellers: ReadonlyMap<string, (reply: Reply) => number> = new Map([
   ["getrev", revisionSeen],
   ["set", numberOr0],
 ]);
 
-/** Whether a command only reads or writes keys, so that any node can carry it out. */
+/** Whether a command only reads or writes keys, so that any node can execute it. */
 export function isAboutKeys(words: readonly RequestArgument[]): boolean {
   return !changesConnection(words) && kindOf(words) !== "plain";
 }
@@ -45,14 +51,14 @@ export function isRead(words: readonly RequestArgument[]): boolean {
   return isAboutKeys(words) && kindOf(words) === "read";
 }
 
-/** The kind of a command. An unknown one may write, so it is never sent again after an unclear outcome. */
+/** Classifies a command. An unknown command may write, so it is never retried after an unknown outcome. */
 function kindOf(words: readonly RequestArgument[]): OperationKind {
   const row = rowOf(words);
   if (row?.route === "read") return "read";
   return row?.route === "write" && mayBeNumbered(row) ? "write" : "plain";
 }
 
-/** Commands that change the state of the connection, or have not exactly one reply. */
+/** Commands that change the connection's state or do not produce exactly one reply. */
 const changing: ReadonlySet<string> = new Set(
   (
     "multi exec discard watch unwatch select auth hello reset quit monitor readonly readwrite asking " +
@@ -65,18 +71,18 @@ const changingParts: ReadonlySet<string> = new Set(
   ),
 );
 
-/** Whether a command blocks its connection until something happens: all commands behind it would wait. */
+/** Whether a command can block its connection, which would delay all commands pipelined after it. */
 export function blocks(words: readonly RequestArgument[]): boolean {
   const row = rowOf(words);
   if (row === undefined) return false;
   const { name, flags, waitsWith, keysBehind, carriesAt } = row;
   if (carriesAt !== undefined) return blocks(words.slice(carriesAt));
-  // Redis gives WAIT and WAITAOF no flag for it.
+  // Redis does not flag WAIT and WAITAOF as blocking.
   if (waitsWith === undefined) return flags.includes("blocking") || name === "wait" || name === "waitaof";
   const keysWord = keysBehind?.word.toLowerCase();
   for (let i = 1; i < words.length && lower(words[i]) !== keysWord; i++) {
     if (lower(words[i]) === waitsWith) return true;
-    // A group and its consumer may have any names.
+    // Skip the group and consumer names, which could be mistaken for keywords.
     if (lower(words[i]) === "group") i += 2;
   }
   return false;

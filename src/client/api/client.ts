@@ -49,8 +49,8 @@ export class KvClient extends Keyspace {
   readonly #core: ClientCore;
 
   /**
-   * Takes the addresses of some or all members ("HOST:PORT"), options, or both. Throws KvClientError ERR for an option that is wrong
-   * or unknown.
+   * Takes the addresses ("HOST:PORT") of some or all members, options, or both. Throws `KvClientError` ERR
+   * for an invalid or unknown option.
    */
   constructor(options?: Addresses | KvClientOptions);
   constructor(addresses: Addresses, options?: KvClientOptions);
@@ -62,9 +62,9 @@ export class KvClient extends Keyspace {
   }
 
   /**
-   * Resolves when the cluster can be used and the pool has its `min` connections. Calling this is optional: it shows a wrong address
-   * or password at once. Rejects with KvClientError: UNREACHABLE, CLOSED, or the server's code if it refuses the client (WRONGPASS,
-   * NOAUTH).
+   * Resolves when the cluster is usable and the pool has its `min` connections. Calling this is optional, but
+   * reveals a wrong address or password immediately. Rejects with `KvClientError`: UNREACHABLE, CLOSED, or
+   * the server's error code if it rejects the client (WRONGPASS, NOAUTH).
    */
   connect(): Promise<void> {
     return this.#core.connect();
@@ -84,23 +84,25 @@ export class KvClient extends Keyspace {
   }
 
   /**
-   * A connection to the leader, or to the node in the options, that only the caller uses until it is released. Rejects with
-   * KvClientError: BUSY if all `pool.maxOpen` connections stay in use for too long, UNREACHABLE if no node can be reached, TIMEOUT or
-   * ABORTED by the options, CLOSED if the client is closed, or the server's code if it refuses the client.
+   * Acquires a dedicated connection to the leader, or to the node given in the options. The caller must
+   * release it. Rejects with `KvClientError`: BUSY if all `pool.maxOpen` connections stay in use for too
+   * long, UNREACHABLE if no node can be reached, TIMEOUT or ABORTED according to the options, CLOSED if the
+   * client is closed, or the server's error code if it rejects the client.
    */
   acquire(options?: AcquireOptions): Promise<Lease> {
     return this.#core.acquire(options);
   }
 
   /**
-   * Goes through the changes of all keys that begin with `prefix`, for as long as the loop runs:
+   * Iterates over the changes to all keys that start with `prefix`, until the loop is exited:
    *
    *     for await (const change of client.watch("flags/")) console.log(change.key, change.value);
    *
-   * It begins at once; `ready` resolves when it tells all that changes from then on.
+   * The watch starts immediately. Every change made after `ready` resolves is delivered.
    *
-   * It goes on through failures without a gap. If that is not possible, since the server has forgotten the changes meanwhile, it fails
-   * with COMPACTED; with `initial` it tells the present keys first, and after a gap what has become different.
+   * After a failure, the watch resumes without missing changes. If the server has compacted them in the
+   * meantime, it fails with COMPACTED. With `initial`, it first delivers the existing keys, and after such a
+   * gap it delivers the differences instead of failing.
    */
   watch(prefix: string, options: WatchOptions & { readonly as: "bytes" }): KeyWatch<Buffer>;
   watch(prefix: string, options?: WatchOptions): KeyWatch;
@@ -110,12 +112,13 @@ export class KvClient extends Keyspace {
   }
 
   /**
-   * Hears what is published to a channel, or to several, at whatever member:
+   * Subscribes to one or more Pub/Sub channels. Messages published on any member are delivered:
    *
    *     for await (const { channel, message } of client.subscribe("news")) console.log(message);
    *
-   * It begins at once; `ready` resolves when the client has subscribed. When its member fails, it goes on at another one. Messages are
-   * not kept: those of that moment are lost. Use `watch` where nothing may be missed.
+   * The subscription starts immediately, and `ready` resolves once it is active. If its member fails, it
+   * moves to another one. Messages are not stored, so those published during the switch are lost. Use `watch`
+   * if nothing may be missed.
    */
   subscribe(
     channels: string | readonly string[],
@@ -135,15 +138,15 @@ export class KvClient extends Keyspace {
   }
 
   /**
-   * Works on the entries of a stream together with all programs that name the same group: each entry goes to one of them.
+   * Consumes a stream as a member of a consumer group. Each entry goes to one consumer in the group:
    *
    *     for await (const mail of client.consume<Mail>("mails", "senders")) {
    *       await send(mail.fields);
    *       await mail.done();
    *     }
    *
-   * An entry whose program has died comes again at another one. So it may come twice, and is never lost. The group begins with the first
-   * entry of the stream.
+   * Delivery is at least once: if a consumer dies, its unfinished entries are redelivered to another. A new
+   * group starts at the first entry of the stream.
    */
   consume<T extends { readonly [F in keyof T]: Value } = AnyFields>(
     stream: string,
@@ -155,18 +158,22 @@ export class KvClient extends Keyspace {
     return new Consumer<T>(this.#core, stream, group, name, options).tasks();
   }
 
-  /** Sends a message to the subscribers of a channel at all members. Resolves with how many subscriptions it reaches. */
+  /**
+   * Publishes a message to a channel's subscribers on all members. Resolves with the number of subscriptions
+   * reached.
+   */
   publish(channel: string, message: Value, options?: OperationOptions): Promise<number> {
     return this.#core.run({ kind: "plain", words: ["PUBLISH", channel, message], convert: Number }, options);
   }
 
   /**
-   * Goes through the keys that begin with `prefix`, in the order of their bytes, and fetches them page by page:
+   * Iterates over the keys that start with `prefix` in bytewise order, fetching them page by page:
    *
    *     for await (const { key, value } of client.range("users/")) …
    *
-   * All pages show one revision. In a database that nobody has watched yet, the loop fails with COMPACTED if keys change before their page
-   * is fetched: see the options `history` and `at`.
+   * All pages are read at the same revision. A database keeps no history until it is first watched; without
+   * history, the loop fails with COMPACTED if keys change before their page is fetched. See the `history` and
+   * `at` options.
    */
   range(prefix: string, options: KeyRangeOptions & { readonly as: "bytes" }): KeyListing<Buffer>;
   range(prefix: string, options?: KeyRangeOptions): KeyListing;
@@ -176,12 +183,12 @@ export class KvClient extends Keyspace {
   }
 
   /**
-   * Begins to own keys that are deleted when this program dies:
+   * Creates a lease, whose keys are deleted if this process dies:
    *
    *     await using lease = await client.lease({ ttl: 10_000 });
    *     await lease.set("workers/7", "busy");
    *
-   * The client renews the lease by itself. `lease.signal` is aborted if it is lost.
+   * The client renews the lease automatically. `lease.signal` is aborted if the lease is lost.
    */
   lease(options: LeaseOptions = {}): Promise<KeyLease> {
     optionsOfKeyLease.check(options);
@@ -189,13 +196,13 @@ export class KvClient extends Keyspace {
   }
 
   /**
-   * Waits until no other program holds the lock of this name, and takes it:
+   * Acquires the distributed lock `name`, waiting until it is free:
    *
    *     await using lock = await client.lock("report");
    *     await writeReport({ fence: lock.token, signal: lock.signal });
    *
-   * With `wait` it resolves with null if the lock is not free within so many ms. A lock ends by itself `ttl` ms after its program has
-   * died.
+   * With the `wait` option, resolves with null if the lock is not free within `wait` milliseconds. A lock
+   * expires `ttl` milliseconds after its holder dies.
    */
   lock(name: string, options?: QueueOptions & { readonly wait?: undefined }): Promise<Turn>;
   lock(name: string, options: QueueOptions): Promise<Turn | null>;
@@ -204,18 +211,18 @@ export class KvClient extends Keyspace {
     return takeTurn(this.#core, name, "", options);
   }
 
-  /** The election in which one of many programs becomes the leader: `await client.election("scheduler").campaign("host-7")`. */
+  /** Returns the leader election with this name: `await client.election("scheduler").campaign("host-7")`. */
   election(name: string): Election {
     return new Election(this.#core, name);
   }
 
-  /** The running instances of a service, which programs register and others follow. */
+  /** Returns the service discovery registry with this name, for registering and watching instances. */
   service<T extends Instance = Instance>(name: string): Service<T> {
     return new Service(this.#core, name);
   }
 
   /**
-   * Reads the configuration below a prefix, and keeps it up to date:
+   * Loads the configuration stored under a key prefix and keeps it up to date:
    *
    *     const config = await client.config("app/", { schema });
    *     config.current.limits.burst;
@@ -248,7 +255,7 @@ export class KvClient extends Keyspace {
     return this.#core.nodes;
   }
 
-  /** Accepts no more operations, waits until the others are finished, and closes all connections. */
+  /** Stops accepting operations, waits for pending ones to finish, and closes all connections. */
   close(): Promise<void> {
     return this.#core.close();
   }

@@ -7,19 +7,19 @@ import { type Command, type Key, list, whole } from "./commands.ts";
 import type { OperationOptions, ReadOptions, Runner, ScanOptions } from "./keyspace.ts";
 import { Pages, scan } from "./pages.ts";
 
-/** How values come out: as text, or as Buffers. */
+/** Whether values are returned as strings or as Buffers. */
 export type Form = "text" | "bytes";
 
-/** Options of operations that give values. With `as: "bytes"` the values are Buffers. */
+/** Options for operations that return values. With `as: "bytes"`, the values are Buffers. */
 export interface FormOptions<A extends Form> extends OperationOptions {
-  /** "text" by default. Use "bytes" for values that are not UTF-8, which text would damage. */
+  /** Defaults to "text". Use "bytes" for values that are not valid UTF-8, which decoding would corrupt. */
   readonly as?: A;
 }
 
 /** Options of `scan`. */
 export interface MatchOptions<A extends Form> extends FormOptions<A>, Pick<ScanOptions, "match" | "count"> {}
 
-/** What comes out for a value that went in as a `V`. Numbers come out as text. */
+/** The type in which a value written as `V` is read back. Numbers are read back as strings. */
 export type Stored<V, A extends Form> = A extends "bytes"
   ? Buffer
   : V extends string
@@ -28,7 +28,7 @@ export type Stored<V, A extends Form> = A extends "bytes"
       ? never
       : string;
 
-/** The collection at one key: what hashes, lists, sets and sorted sets have in common. */
+/** The base class for a hash, list, set, sorted set or stream stored at one key. */
 export abstract class Collection {
   readonly #runner: Runner;
   readonly #key: Key;
@@ -38,7 +38,7 @@ export abstract class Collection {
     this.#key = key;
   }
 
-  /** Sends a command on this key. The calling method declares as `T` what `convert` returns. */
+  /** Sends a command on this key. The caller specifies the return type of `convert` as `T`. */
   protected run<T>(
     kind: "read" | "write",
     name: string,
@@ -57,7 +57,10 @@ export abstract class Collection {
     return this.#runner.run(command, options);
   }
 
-  /** Sends a write of one or several elements, which answers a number. Without elements there is nothing to do. */
+  /**
+   * Sends a write command that takes one or more elements and returns a count. Resolves with 0 if there are
+   * no elements.
+   */
   protected writeEach(
     name: string,
     given: RequestArgument | readonly RequestArgument[],
@@ -68,7 +71,7 @@ export abstract class Collection {
     return this.run("write", name, elements, whole, options);
   }
 
-  /** Goes through the elements with HSCAN or SSCAN. */
+  /** Iterates over the elements with HSCAN or SSCAN. */
   protected scanBy<T>(name: string, options: ScanOptions, convert: (reply: Reply) => unknown): Pages<T> {
     const convertPage = convert as (reply: Reply) => readonly T[];
     return new Pages(() => scan(this.#runner, [name, this.#key], options, convertPage));
@@ -79,7 +82,7 @@ export function severalOf<T extends RequestArgument>(given: T | readonly T[]): r
   return Array.isArray(given) ? given : [given as T];
 }
 
-/** Names with their values, from an object, a Map or a list of pairs. */
+/** Returns the name-value pairs of an object, a Map or a list of pairs. */
 export function entriesOf(given: object): readonly (readonly RequestArgument[])[] {
   if (typeof given !== "object" || given === null)
     throw new KvClientError("ERR", `expected an object such as { name: value }, got ${String(given)}`);
@@ -91,7 +94,7 @@ export function elements(reply: Reply): readonly Reply[] {
   return reply instanceof Set ? [...reply] : list(reply);
 }
 
-/** Reads pairs: a map, an array of pairs, or one in which the two of a pair follow each other. */
+/** Reads pairs from a map, an array of pairs, or a flat array of alternating names and values. */
 export function pairs(reply: Reply): readonly (readonly Reply[])[] {
   if (reply instanceof Map) return [...reply];
   const all = list(reply);

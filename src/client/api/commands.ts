@@ -20,11 +20,14 @@ export interface Command<T> {
   readonly convert: (reply: Reply) => T;
   /** Reads the revision that the reply contains; 0 if there is none. */
   readonly revisionIn?: (reply: Reply) => number;
-  /** Options of the command's method. Absent: the common ones for this kind of operation. */
+  /**
+   * The option names that the command's method accepts. Defaults to the common ones for this kind of
+   * operation.
+   */
   readonly takes?: OptionNames;
 }
 
-/** Conditions on the key, without which a write is not carried out. At most one can be given. */
+/** Preconditions on the key for a write. At most one can be given. */
 export interface Conditions {
   /** Only if the key's last write had this revision (see `getWithRevision`); 0: only if the key does not exist. */
   readonly ifRevision?: number;
@@ -37,9 +40,9 @@ export interface SetConditions extends Conditions, RedisSetOptions {
   readonly ifAbsent?: boolean;
   /** Only if the key exists. */
   readonly ifPresent?: boolean;
-  /** Milliseconds after which the key expires: 60_000 is a minute. Without it, the key does not expire. */
+  /** The key's TTL in milliseconds: 60_000 is one minute. By default, the key does not expire. */
   readonly ttl?: number;
-  /** The key still expires when it would have without this write. */
+  /** Keeps the key's existing TTL. */
   readonly keepTtl?: boolean;
 }
 
@@ -75,7 +78,7 @@ export function set(key: Key, value: Value, options: SetConditions): Command<boo
   return { kind: "write", words, takes, convert: revisionOrNull, revisionIn: numberOr0 };
 }
 
-/** SET without options: the most frequent call, so it takes a shorter way. */
+/** Builds a SET without options. This is the most frequent call, so it has a fast path. */
 export function setPlain(key: Key, value: Value): Command<boolean> {
   return { kind: "write", words: ["SET", key, value], convert: isDone };
 }
@@ -133,7 +136,10 @@ export function results(reply: Reply, commands: readonly Command<unknown>[]): un
   );
 }
 
-/** Converts Buffers to text: if one command of a transaction wants bytes, the replies to all of them come as bytes. */
+/**
+ * Recursively converts Buffers to strings. If any command in a transaction asks for bytes, all its replies
+ * are decoded as bytes.
+ */
 function inText(reply: Reply): Reply {
   if (Buffer.isBuffer(reply)) return reply.toString();
   if (reply instanceof Map) return new Map([...reply].map(([key, value]) => [inText(key), inText(value)]));
@@ -177,7 +183,10 @@ export function whole(reply: Reply): number {
   throw unexpected(reply);
 }
 
-/** A counter's new value. Throws if it is too large for a JavaScript number, though the counter was changed. */
+/**
+ * Converts a counter's new value. Throws if it is too large for a JavaScript number, even though the counter
+ * has been changed.
+ */
 export function counted(reply: Reply): number {
   if (typeof reply !== "bigint") return whole(reply);
   throw new KvClientError("ERR", `the counter is ${reply}, which is more than a number holds exactly`, "yes");

@@ -6,25 +6,31 @@ import type { OperationOptions, Runner } from "./keyspace.ts";
 import type { Transaction } from "./transaction.ts";
 
 /**
- * What a condition looks at:
+ * The key attribute that a condition compares:
  *
- *     version   how often the key was written since it was created; 0: it is absent
- *     revision  the revision of its last write, as `getWithRevision` gives it
+ *     version   the number of writes since the key was created; 0 if it does not exist
+ *     revision  the revision of its last write, as returned by `getWithRevision`
  *     created   the revision that created it
- *     lease     the lease with which it ends; 0: none
+ *     lease     the ID of the lease it is attached to; 0 if none
  */
 export type KeyFact = "version" | "revision" | "created" | "lease";
 export type Comparison = "=" | "!=" | "<" | "<=" | ">" | ">=";
 
-/** What a transaction with conditions did: `held` tells whether they held, so which of its two lists the results belong to. */
+/**
+ * The result of a conditional transaction. `held` says whether the conditions held, and so whether `results`
+ * belongs to the `do` or the `else` branch.
+ */
 export type Decision<Then extends readonly unknown[], Else extends readonly unknown[]> =
   | { readonly held: true; readonly results: Then }
   | { readonly held: false; readonly results: Else };
 
-/** Makes an empty transaction whose commands go to a list. */
+/** Creates an empty transaction that appends its commands to `commands`. */
 type Begin = (commands: Command<unknown>[]) => Transaction;
 
-/** The conditions of a transaction, all of which have to hold. `do` says what is carried out then. */
+/**
+ * The conditions of a transaction, all of which must hold. `do` specifies the commands to execute in that
+ * case.
+ */
 export class IfConditions {
   readonly #runner: Runner;
   readonly #name: (key: Key) => Key;
@@ -37,7 +43,7 @@ export class IfConditions {
     this.#begin = begin;
   }
 
-  /** One more condition, as `if` takes it. */
+  /** Adds another condition. Takes the same arguments as `Transaction.if`. */
   and(key: Key, state: "present" | "absent"): this;
   and(key: Key, fact: "value", comparison: Comparison, value: Value): this;
   and(key: Key, fact: KeyFact, comparison: Comparison, number: number | bigint): this;
@@ -52,7 +58,10 @@ export class IfConditions {
     return this;
   }
 
-  /** What is carried out if all conditions hold: `.do((tx) => tx.increment("sold").increment("stock", -1))`. */
+  /**
+   * Specifies the commands to execute if all conditions hold: `.do((tx) =>
+   * tx.increment("sold").increment("stock", -1))`.
+   */
   do<Then extends readonly unknown[]>(
     operations: (tx: Transaction) => Transaction<Then>,
   ): ConditionalTransaction<Then> {
@@ -62,16 +71,16 @@ export class IfConditions {
   }
 }
 
-/** A transaction that carries out one of two lists of commands. */
+/** A transaction that executes one of two branches, depending on its conditions. */
 export class ConditionalTransaction<
   Then extends readonly unknown[],
   Else extends readonly unknown[] = readonly [],
 > {
   readonly #runner: Runner;
   readonly #begin: Begin;
-  /** IF with the commands behind it, then ELSE with those behind it, if there are some. */
+  /** IF followed by the `do` commands, then optionally ELSE followed by the `else` commands. */
   readonly #commands: Command<unknown>[];
-  /** Position of ELSE. */
+  /** The index of ELSE in `#commands`. */
   readonly #turn: number;
 
   constructor(
@@ -87,7 +96,7 @@ export class ConditionalTransaction<
     this.#turn = commands.length;
   }
 
-  /** What is carried out if a condition does not hold. Nothing, if this is left out. */
+  /** Specifies the commands to execute if a condition does not hold. By default, there are none. */
   else<Other extends readonly unknown[]>(
     operations: (tx: Transaction) => Transaction<Other>,
   ): ConditionalTransaction<Then, Other> {
@@ -98,8 +107,8 @@ export class ConditionalTransaction<
   }
 
   /**
-   * Carries the transaction out, once however often it has to be sent. `results` has one result for each command of the list that was
-   * carried out. Rejects with KvClientError like `commit` of a transaction without conditions.
+   * Executes the transaction exactly once, even if it has to be resent. `results` has one result per command
+   * of the branch that was executed. Rejects with `KvClientError` like `Transaction.commit`.
    */
   async commit(options?: OperationOptions): Promise<Decision<Then, Else>> {
     const all = await this.#runner.runAll([...this.#commands], options);
@@ -121,7 +130,10 @@ export class ConditionalTransaction<
   }
 }
 
-/** The reply to a command that was passed over is null, which not every command can convert. So `commit` converts those it needs. */
+/**
+ * Defers the conversion of a command's reply. Commands in the skipped branch reply with null, which not every
+ * converter accepts, so `commit` converts only the executed branch.
+ */
 function convertedLater(command: Command<unknown>): Command<() => unknown> {
   return { ...command, convert: (reply: Reply) => () => command.convert(reply) };
 }

@@ -32,7 +32,7 @@ import { type AcquireOptions, Lease } from "./lease.ts";
 
 /** How long `close` waits for the server to confirm the end of the session. */
 const goodbyeMs = 500;
-/** Limits for how long `connect` waits to find out which members can be reached. */
+/** The minimum and maximum time that `connect` waits to learn which members are reachable. */
 const meetMsMin = 100;
 const meetMsMax = 1_000;
 
@@ -43,7 +43,7 @@ export class ClientCore implements Coordinator, Listening {
   readonly #settings: Settings;
   readonly #outside: ClientEnvironment;
   readonly #chance: () => number;
-  /** Copies of what was read; undefined: none are kept. */
+  /** The client-side read cache, or undefined if caching is disabled. */
   readonly #cache: ReadCache | undefined;
   readonly #cluster: ClientCluster;
   readonly #dispatcher: Dispatcher;
@@ -189,8 +189,8 @@ export class ClientCore implements Coordinator, Listening {
   }
 
   /**
-   * Finds out who the members are and which of them can be reached from here. Waits for them four times as long as the first answer
-   * took, and no longer: behind NAT, the addresses that servers report may never answer.
+   * Discovers the members and which of them are reachable. Waits at most four times as long as the first
+   * reply took, because behind NAT the addresses that servers report may never respond.
    */
   async #meet(): Promise<void> {
     const { clock } = this.#outside;
@@ -203,7 +203,7 @@ export class ClientCore implements Coordinator, Listening {
     this.#refuseIfClosed();
   }
 
-  /** Opens a connection for what a member pushes, to any of them. */
+  /** Opens a connection for push messages to a randomly chosen member. */
   async listen(listener: Listener, closed: (error?: ConnectionError) => void): Promise<Connection> {
     this.#refuseIfClosed();
     if (this.#cluster.healthy.length === 0) await this.#meet();
@@ -255,7 +255,10 @@ export class ClientCore implements Coordinator, Listening {
     this.#cluster.destroy(new ConnectionError("CLOSED", message));
   }
 
-  /** Throws if the node refuses this client. A server that does not know HELLO refuses only the first command, so sends a PING. */
+  /**
+   * Throws if the node rejects this client. Also sends a PING, because a server without HELLO does not reject
+   * a client until its first command.
+   */
   async #enter(node: ClientNode): Promise<void> {
     const lane = node.lane(asConfigured);
     const error = await lane.open();
@@ -276,7 +279,7 @@ export class ClientCore implements Coordinator, Listening {
     await this.#cluster.close();
   }
 
-  /** Ends the session on the server, which would otherwise keep it until it expires. */
+  /** Closes the write session on the server, which would otherwise keep it until it expires. */
   async #sayGoodbye(): Promise<void> {
     const id = this.#dispatcher.sessionId;
     const node = this.#cluster.leader;
@@ -296,7 +299,7 @@ export class ClientCore implements Coordinator, Listening {
     this.#dispatcher.start(operation, options?.timeout ?? this.#settings.timeoutMs, options?.signal);
   }
 
-  /** The consistency of one call. Options that the call leaves out come from the client. */
+  /** Returns the consistency for one call. Options that the call omits default to the client's. */
   #consistencyOf(kind: OperationKind, options: ConsistencyOptions | undefined): Consistency {
     const isRead = kind === "read";
     const own = isRead ? this.#readConsistency : this.#writeConsistency;
@@ -333,14 +336,16 @@ export class ClientCore implements Coordinator, Listening {
   }
 }
 
-/** Throws a connection's error again as the KvClientError that callers expect. */
+/** Rethrows a `ConnectionError` as the `KvClientError` that callers expect. */
 function rethrown(error: unknown): never {
   if (!(error instanceof ConnectionError)) throw error;
   if (error.code === "REFUSED" && !isPassing(error.message)) throw refusedError(error, false);
   throw new KvClientError(error.code, error.message, error.applied, { cause: error });
 }
 
-/** Turns the error of a server that does not know sessions into undefined. Throws any other error again. */
+/**
+ * Returns undefined if the error means that the server does not support sessions. Rethrows any other error.
+ */
 function noneWhereUnknown(error: unknown): undefined {
   if (error instanceof KvClientError && /^ERR unknown command/i.test(error.message)) return;
   throw error;

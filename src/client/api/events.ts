@@ -24,7 +24,10 @@ type AnyListener<E extends KvClientEvent> = (event: KvClientEvents[E]) => unknow
 /** Type of the process warnings that the client emits. */
 const type = "KvClientWarning";
 
-/** Names that `on` accepts. `error` is never emitted, but programs written for other clients listen to it. */
+/**
+ * The event names that `on` accepts. `error` is never emitted, but code written for other clients listens for
+ * it.
+ */
 const names: readonly string[] = Object.keys({
   connect: 0,
   disconnect: 0,
@@ -34,8 +37,8 @@ const names: readonly string[] = Object.keys({
 } satisfies Record<KvClientEvent | "error", 0>);
 
 /**
- * The listeners of a client. No event needs a listener, since failures reject the operations that they concern. An error in a
- * listener becomes a warning of the process, and does not disturb the client.
+ * A client's event emitter. Listeners are optional, because failures reject the affected operations. An error
+ * thrown by a listener becomes a process warning and does not affect the client.
  */
 export class Events {
   readonly #listeners = new Map<KvClientEvent, Set<Listener<never>>>();

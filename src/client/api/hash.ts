@@ -26,19 +26,19 @@ export type FieldsOf<T, A extends Form> = string extends keyof T
 
 export type EntryOf<T, A extends Form> = [field: keyof T & string, value: Stored<T[keyof T], A>];
 
-/** Conditions on the fields, and when they expire. */
+/** Conditions and TTL options for writing hash fields. */
 export interface FieldConditions {
   /** Only if none of the fields exists. */
   readonly ifAbsent?: boolean;
   /** Only if all of the fields exist. */
   readonly ifPresent?: boolean;
-  /** Milliseconds after which the fields expire: 60_000 is a minute. Without it, they do not expire. */
+  /** The fields' TTL in milliseconds: 60_000 is one minute. By default, they do not expire. */
   readonly ttl?: number;
-  /** The fields still expire when they would have without this write. */
+  /** Keeps the fields' existing TTLs. */
   readonly keepTtl?: boolean;
 }
 
-/** The hash at a key: fields with a value each. `T` says which fields there are. */
+/** The hash stored at a key. `T` describes its fields. */
 export class Hash<T> extends Collection {
   /** Reads a field. Resolves with null if it does not exist. */
   get<F extends keyof T & string, A extends Form = "text">(
@@ -48,7 +48,10 @@ export class Hash<T> extends Collection {
     return this.run("read", "HGET", [field], bulk, options);
   }
 
-  /** Reads several fields at one moment. Resolves with their values in the same order, with null for fields that do not exist. */
+  /**
+   * Reads several fields atomically. Resolves with their values in the same order, with null for fields that
+   * do not exist.
+   */
   getMany<F extends keyof T & string, A extends Form = "text">(
     fields: readonly F[],
     options?: FormOptions<A>,
@@ -72,7 +75,10 @@ export class Hash<T> extends Collection {
     return this.run("read", "HLEN", [], whole, options);
   }
 
-  /** Sets the given fields, and leaves the others. Resolves with true, or with false if a condition did not hold. */
+  /**
+   * Sets the given fields and leaves the others unchanged. Resolves with true, or with false if a condition
+   * did not hold.
+   */
   set(fields: Readonly<Partial<T>>, options: OperationOptions & FieldConditions = {}): Promise<boolean> {
     const given = entriesOf(fields).flat();
     if (given.length === 0) return Promise.resolve(true);
@@ -91,27 +97,32 @@ export class Hash<T> extends Collection {
     return this.writeEach("HDEL", fields, options);
   }
 
-  /** Adds `by` to the whole number in a field, or to 0 if the field does not exist. Resolves with the sum. */
+  /** Adds `by` to the integer in a field, treating a missing field as 0. Resolves with the new value. */
   increment(field: CounterOf<T>, by: number | bigint = 1, options?: OperationOptions): Promise<number> {
     return this.run("write", "HINCRBY", [field, by], counted, options);
   }
 
-  /** Lets a field expire after so many milliseconds: 60_000 is a minute. Resolves with false if the field does not exist. */
+  /** Sets a field's TTL to `ttlMs` milliseconds. Resolves with false if the field does not exist. */
   expire(field: keyof T & string, ttlMs: number, options?: OperationOptions): Promise<boolean> {
     return this.run("write", "HPEXPIRE", [ttlMs, "FIELDS", 1, field], only(isSome), options);
   }
 
-  /** Ms until a field expires. Infinity if it does not expire, null if it does not exist. */
+  /**
+   * Resolves with a field's remaining TTL in milliseconds: Infinity if it has none, null if the field does
+   * not exist.
+   */
   ttl(field: keyof T & string, options?: OperationOptions): Promise<number | null> {
     return this.run("read", "HPTTL", ["FIELDS", 1, field], only(remaining), options);
   }
 
-  /** Lets a field live for ever. Resolves with true if it would have expired. */
+  /** Removes a field's TTL. Resolves with true if it had one. */
   persist(field: keyof T & string, options?: OperationOptions): Promise<boolean> {
     return this.run("write", "HPERSIST", ["FIELDS", 1, field], only(isSome), options);
   }
 
-  /** Goes through the fields with their values, in no particular order. `match` is a pattern for the names of fields. */
+  /**
+   * Iterates over the fields and their values, in no particular order. `match` is a pattern for field names.
+   */
   scan<A extends Form = "text">(options: MatchOptions<A> = {}): Pages<EntryOf<T, A>> {
     return this.scanBy("HSCAN", options, (reply) =>
       pairs(reply).map(([field, value]) => [String(field), value]),
@@ -123,7 +134,10 @@ export class Hash<T> extends Collection {
   }
 }
 
-/** Reads the reply to a command on a list of fields that was given one field. */
+/**
+ * Adapts `convert` to a multi-field command that was called with one field, and so replies with a one-element
+ * array.
+ */
 function only<T>(convert: (reply: Reply) => T): (reply: Reply) => T {
   return (reply) => convert(list(reply)[0]!);
 }

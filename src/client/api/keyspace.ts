@@ -14,21 +14,24 @@ import { SortedSet } from "./sorted-set.ts";
 import { type AnyFields, Stream } from "./stream.ts";
 import { Transaction } from "./transaction.ts";
 
-/** Options of every operation. Those that are left out come from the client's options. */
+/** Options accepted by every operation. Omitted options default to the client's. */
 export interface OperationOptions extends ConsistencyOptions {
-  /** Limit in ms for the operation with all its retries; 0: none. */
+  /** The timeout in milliseconds for the operation including its retries, or 0 for none. */
   readonly timeout?: number;
-  /** Ends the operation, which then rejects with ABORTED. A write that was already sent may still be applied. */
+  /**
+   * Aborts the operation, which then rejects with ABORTED. A write that was already sent may still be
+   * applied.
+   */
   readonly signal?: AbortSignal;
 }
 
-/** Option for reads whose values should come as Buffers. */
+/** The option that makes a read return Buffers. */
 export interface AsBytes {
   readonly as: "bytes";
 }
 
 export interface As {
-  /** "text" by default. Use "bytes" for values that are not UTF-8, which text would damage. */
+  /** Defaults to "text". Use "bytes" for values that are not valid UTF-8, which decoding would corrupt. */
   readonly as?: "text" | "bytes";
 }
 
@@ -45,15 +48,15 @@ export interface DeleteOptions extends OperationOptions, Conditions {}
 export interface ScanOptions extends ReadOptions {
   /** A pattern with `*`, `?`, `[a-z]` and `\`; all keys by default. */
   readonly match?: string;
-  /** About how many keys the server looks at in one step; 100 by default. */
+  /** Roughly how many keys the server examines per call. Defaults to 100. */
   readonly count?: number;
-  /** @deprecated `match` is the name here. */
+  /** @deprecated Use `match` instead. */
   readonly MATCH?: string;
-  /** @deprecated `count` is the name here. */
+  /** @deprecated Use `count` instead. */
   readonly COUNT?: number;
 }
 
-/** Carries out the commands of a Keyspace or a Transaction. */
+/** Executes the commands of a `Keyspace` or a `Transaction`. */
 export interface Runner {
   run<T>(command: Command<T>, options: OperationOptions | undefined): Promise<T>;
   runAll(list: readonly Command<unknown>[], options: OperationOptions | undefined): Promise<unknown[]>;
@@ -75,7 +78,7 @@ export class Keyspace {
     this.#prefix = prefix;
   }
 
-  /** The keys that begin with `prefix`, which is left out of their names: `client.prefix("app:").get("a")` reads "app:a". */
+  /** Returns a view that prepends `prefix` to every key: `client.prefix("app:").get("a")` reads "app:a". */
   prefix(prefix: string): Keyspace {
     return new Keyspace(this.#runner, this.#prefix + prefix);
   }
@@ -94,7 +97,10 @@ export class Keyspace {
     return this.#runner.run(commands.getWithRevision(this.#key(key), formOf(options)), options);
   }
 
-  /** Reads several values at one moment. Resolves with them in the order of the keys, with null for keys that do not exist. */
+  /**
+   * Reads several values atomically. Resolves with them in the order of the keys, with null for keys that do
+   * not exist.
+   */
   getMany(keys: readonly Key[], options: ReadOptions & AsBytes): Promise<(Buffer | null)[]>;
   getMany(keys: readonly Key[], options?: ReadOptions): Promise<(string | null)[]>;
   getMany(keys: readonly Key[], options?: ReadOptions): Promise<(Bulk | null)[]> {
@@ -108,8 +114,9 @@ export class Keyspace {
   }
 
   /**
-   * Sets a value. Resolves with true, or with false if a condition did not hold. With `ifRevision` it resolves with the new revision,
-   * or with null if the condition did not hold. Options can also be given in Redis' words: `"EX", 60, "NX"`.
+   * Sets a value. Resolves with true, or with false if a condition did not hold. With `ifRevision` it
+   * resolves with the new revision, or with null if the condition did not hold. Options can also be given as
+   * Redis arguments: `"EX", 60, "NX"`.
    */
   set(key: Key, value: Value, options: SetOptions & { readonly ifRevision: number }): Promise<number | null>;
   set(key: Key, value: Value, options?: SetOptions & Unrevised): Promise<boolean>;
@@ -150,8 +157,8 @@ export class Keyspace {
   }
 
   /**
-   * Adds `by` to the whole number that a key holds, or to 0 if the key does not exist. Resolves with the sum. Rejects with ERR if the
-   * value is no whole number, or the sum is too large for a JavaScript number.
+   * Adds `by` to the integer in a key, treating a missing key as 0. Resolves with the new value. Rejects with
+   * ERR if the value is not an integer, or the result is too large for a JavaScript number.
    */
   increment(key: Key, by: number | bigint = 1, options?: OperationOptions): Promise<number> {
     return this.#runner.run(commands.increment(this.#key(key), by), options);
@@ -163,19 +170,22 @@ export class Keyspace {
   }
 
   /**
-   * Lets a key expire after so many milliseconds: 60_000 is a minute. (Redis and its clients count seconds here.) Resolves with
-   * false if the key does not exist.
+   * Sets a key's TTL to `ttlMs` milliseconds. (Redis and its clients use seconds here.) Resolves with false
+   * if the key does not exist.
    */
   expire(key: Key, ttlMs: number, options?: OperationOptions): Promise<boolean> {
     return this.#runner.run(commands.expire(this.#key(key), ttlMs), options);
   }
 
-  /** Ms until a key expires. Infinity if it does not expire, null if it does not exist. */
+  /**
+   * Resolves with a key's remaining TTL in milliseconds: Infinity if it has none, null if the key does not
+   * exist.
+   */
   ttl(key: Key, options?: OperationOptions): Promise<number | null> {
     return this.#runner.run(commands.ttl(this.#key(key)), options);
   }
 
-  /** Lets a key live for ever. Resolves with true if it would have expired. */
+  /** Removes a key's TTL. Resolves with true if it had one. */
   persist(key: Key, options?: OperationOptions): Promise<boolean> {
     return this.#runner.run(commands.persist(this.#key(key)), options);
   }
@@ -201,7 +211,7 @@ export class Keyspace {
   }
 
   /**
-   * Begins a transaction. Its commands are carried out together, all or none, when `commit` is called:
+   * Starts a transaction. Its commands are executed atomically when `commit` is called:
    *
    *     const [, left] = await client.transaction().set("a", 1).increment("left", -1).commit();
    */
@@ -229,17 +239,23 @@ export class Keyspace {
     return new List(this.#runner, this.#key(key));
   }
 
-  /** The set at a key: different members, in no order. (`set` sets the value of a key.) */
+  /**
+   * The set at a key: unique members in no particular order. It is not called `set`, because that method sets
+   * a key's value.
+   */
   setOf<T extends Value = Value>(key: Key): MemberSet<T> {
     return new MemberSet(this.#runner, this.#key(key));
   }
 
-  /** The sorted set at a key: different members, in the order of their scores. */
+  /** The sorted set at a key: unique members ordered by score. */
   sortedSet<T extends Value = Value>(key: Key): SortedSet<T> {
     return new SortedSet(this.#runner, this.#key(key));
   }
 
-  /** The stream at a key: entries with fields, in the order in which they were added. `KvClient.consume` shares them among programs. */
+  /**
+   * The stream at a key: entries with fields, in insertion order. `KvClient.consume` distributes them among
+   * consumers.
+   */
   stream<T extends { readonly [F in keyof T]: Value } = AnyFields>(key: Key): Stream<T> {
     return new Stream(this.#runner, this.#key(key));
   }
@@ -249,7 +265,7 @@ export class Keyspace {
   }
 
   #keys(keys: readonly Key[]): readonly Key[] {
-    // A program without types may pass a single key. Do not take its characters for keys.
+    // An untyped caller may pass a single key. Do not treat its characters as separate keys.
     if (typeof keys === "string" || keys instanceof Uint8Array) return [this.#key(keys)];
     return this.#prefix === "" ? keys : keys.map((key) => this.#key(key));
   }

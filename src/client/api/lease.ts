@@ -10,19 +10,23 @@ import type { ReadOptions } from "./keyspace.ts";
 
 export interface AcquireOptions {
   /**
-   * "HOST:PORT" of the node to connect to, as it is reached from here. By default the leader, or any node while no leader is known.
-   * Rejects with UNREACHABLE at once if the node could not be reached a moment ago.
+   * The "HOST:PORT" of the node to connect to, as seen from this client. Defaults to the leader, or any node
+   * while no leader is known. `acquire` rejects immediately with UNREACHABLE if a recent attempt to reach the
+   * node failed.
    */
   readonly node?: string;
-  /** Limit in ms for getting the connection. 0, the default: only `connectTimeout` and `pool.acquireTimeout` apply. */
+  /**
+   * The timeout in milliseconds for getting the connection. With the default of 0, only `connectTimeout` and
+   * `pool.acquireTimeout` apply.
+   */
   readonly timeout?: number;
-  /** Ends the wait for the connection. It does not end calls on the connection. */
+  /** Aborts the wait for the connection. It does not abort calls on the connection. */
   readonly signal?: AbortSignal;
 }
 
 /**
- * A connection to one node that only the caller of `acquire()` uses, until `release()`. It is meant for WATCH, MULTI and other
- * commands that change their connection. Failed commands are not retried.
+ * A dedicated connection to one node, held from `acquire()` until `release()`. Use it for WATCH, MULTI and
+ * other commands that change connection state. Failed commands are not retried.
  */
 export class Lease {
   readonly #pool: ConnectionPool;
@@ -32,7 +36,10 @@ export class Lease {
   #isSpoilt = false;
   #isReleased = false;
 
-  /** `timeoutMs`: default limit for calls; 0: none. `wrote` is called after each write that was applied. */
+  /**
+   * `timeoutMs` is the default timeout for calls, or 0 for none. `wrote` is called after each write that was
+   * applied.
+   */
   constructor(pool: ConnectionPool, connection: Connection, timeoutMs: number, wrote: () => void) {
     this.#wrote = wrote;
     this.#pool = pool;
@@ -50,7 +57,9 @@ export class Lease {
     return !this.#isReleased && this.#connection.isOpen;
   }
 
-  /** Sends one command and resolves with its reply. Rejects with KvClientError, also if the server answers an error. */
+  /**
+   * Sends one command and resolves with its reply. Rejects with `KvClientError`, including for error replies.
+   */
   call(...words: readonly RequestArgument[]): Promise<Reply> {
     return this.send(words);
   }
@@ -68,19 +77,22 @@ export class Lease {
     const reply = await this.#connection
       .call(words, { deadlineMs: timeout, bulkForm: as, signal })
       .catch((error: unknown) => {
-        // The connection still owes a reply, so it cannot be used again.
+        // A reply is still outstanding, so the connection cannot be reused.
         this.#isSpoilt = true;
         if (!(error instanceof ConnectionError)) throw error;
         throw new KvClientError(error.code, error.message, error.applied, { cause: error });
       });
     const error = reply instanceof ReplyError ? answeredError(reply, false) : undefined;
-    // Take every other command for a write, such as EXEC. If it was none, that only costs one question to the node.
+    // Treat every other command, such as EXEC, as a write. A wrong guess only costs one extra revision query
+    // before the next stale read.
     if (!isRead(words) && (error === undefined || error.applied === "yes")) this.#wrote();
     if (error !== undefined) throw error;
     return reply;
   }
 
-  /** Gives the connection back to the pool. It is closed if a command has changed it (SELECT, WATCH, …). */
+  /**
+   * Returns the connection to the pool, or closes it if a command has changed its state (SELECT, WATCH, …).
+   */
   release(): void {
     if (this.#isReleased) return;
     this.#isReleased = true;

@@ -3,25 +3,25 @@ import { bulk, list, type Value, whole } from "./commands.ts";
 import type { OperationOptions } from "./keyspace.ts";
 import { Pages, pageSize } from "./pages.ts";
 
-/** The list at a key. Its methods are named as those of arrays. */
+/** The list stored at a key. Its methods are named after those of JavaScript arrays. */
 export class List<T extends Value> extends Collection {
   /** Adds one or several elements at the end. Resolves with the new length. */
   push(elements: T | readonly T[], options?: OperationOptions): Promise<number> {
     return this.#add("RPUSH", severalOf(elements), options);
   }
 
-  /** Adds one or several elements at the front, where they stand in the given order. Resolves with the new length. */
+  /** Prepends one or more elements, keeping their order. Resolves with the new length. */
   unshift(elements: T | readonly T[], options?: OperationOptions): Promise<number> {
     // LPUSH puts each element in front of the one before.
     return this.#add("LPUSH", severalOf(elements).toReversed(), options);
   }
 
-  /** Takes the last element. Resolves with null if there is none. */
+  /** Removes and returns the last element. Resolves with null if the list is empty. */
   pop<A extends Form = "text">(options?: FormOptions<A>): Promise<Stored<T, A> | null> {
     return this.run("write", "RPOP", [], bulk, options);
   }
 
-  /** Takes the first element. Resolves with null if there is none. */
+  /** Removes and returns the first element. Resolves with null if the list is empty. */
   shift<A extends Form = "text">(options?: FormOptions<A>): Promise<Stored<T, A> | null> {
     return this.run("write", "LPOP", [], bulk, options);
   }
@@ -41,7 +41,10 @@ export class List<T extends Value> extends Collection {
     return this.run("write", "LREM", [0, element], whole, options);
   }
 
-  /** Goes through the elements from first to last. If the front changes meanwhile, elements may come twice or be left out. */
+  /**
+   * Iterates from the first element to the last. If the head of the list changes meanwhile, elements may be
+   * repeated or skipped.
+   */
   scan<A extends Form = "text">(options?: FormOptions<A>): Pages<Stored<T, A>> {
     return new Pages(() => this.#pages(options));
   }
@@ -55,7 +58,7 @@ export class List<T extends Value> extends Collection {
     return this.run("read", "LLEN", [], whole, options);
   }
 
-  /** Without elements there is nothing to do. */
+  /** Pushes elements with the command `name`. With no elements, only reads the length. */
   #add(name: string, elements: readonly T[], options: OperationOptions | undefined): Promise<number> {
     return elements.length === 0 ? this.size(options) : this.run("write", name, elements, whole, options);
   }

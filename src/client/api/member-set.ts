@@ -10,7 +10,7 @@ import { bulk, isSome, type Value, whole } from "./commands.ts";
 import type { OperationOptions } from "./keyspace.ts";
 import type { Pages } from "./pages.ts";
 
-/** The set at a key: different members, in no order. */
+/** The set stored at a key: unique members in no particular order. */
 export class MemberSet<T extends Value> extends Collection {
   /** Adds one or several members. Resolves with the number of those that are new. */
   add(members: T | readonly T[], options?: OperationOptions): Promise<number> {
@@ -32,7 +32,7 @@ export class MemberSet<T extends Value> extends Collection {
     return this.run("read", "SMEMBERS", [], elements, options);
   }
 
-  /** Takes a member at random. Resolves with null if there is none. */
+  /** Removes and returns a random member. Resolves with null if the set is empty. */
   pop<A extends Form = "text">(options?: FormOptions<A>): Promise<Stored<T, A> | null> {
     return this.run("write", "SPOP", [], bulk, options);
   }
@@ -42,7 +42,7 @@ export class MemberSet<T extends Value> extends Collection {
     return this.run("read", "SCARD", [], whole, options);
   }
 
-  /** Goes through the members, in no particular order. */
+  /** Iterates over the members, in no particular order. */
   scan<A extends Form = "text">(options: MatchOptions<A> = {}): Pages<Stored<T, A>> {
     return this.scanBy("SSCAN", options, elements);
   }

@@ -4,10 +4,10 @@ import { optionsOfScan } from "../options/operation-options.ts";
 import { list } from "./commands.ts";
 import type { Runner, ScanOptions } from "./keyspace.ts";
 
-/** Elements that are fetched at a time, where the caller does not say how many. */
+/** The default number of elements per page. */
 export const pageSize = 100;
 
-/** Elements that are fetched page by page, while a program goes through them with `for await`. */
+/** An async iterable that fetches its elements page by page. */
 export class Pages<T> implements AsyncIterable<T> {
   readonly #fetch: () => AsyncIterable<readonly T[]>;
 
@@ -27,7 +27,10 @@ export class Pages<T> implements AsyncIterable<T> {
   }
 }
 
-/** Fetches what SCAN, or HSCAN or SSCAN with a key, finds. `words` are the command up to its cursor. */
+/**
+ * Yields the result pages of SCAN, HSCAN or SSCAN. `words` holds the command name and any arguments before
+ * the cursor.
+ */
 export async function* scan<T>(
   runner: Runner,
   words: readonly RequestArgument[],

@@ -7,7 +7,7 @@ import { type Key, list, prefixed, type Value, whole } from "./commands.ts";
 import type { OperationOptions, ReadOptions } from "./keyspace.ts";
 import { Pages, pageSize } from "./pages.ts";
 
-/** Conditions on each member, without which its score is not set. */
+/** Conditions that are checked for each member before its score is set. */
 export interface ScoreConditions {
   /** Only members that are new. */
   readonly ifAbsent?: boolean;
@@ -19,26 +19,29 @@ export interface ScoreConditions {
   readonly ifLess?: boolean;
 }
 
-/** A part of a sorted set. `min` and `max` are included. */
+/** A range within a sorted set. `min` and `max` are inclusive. */
 export interface RangeOptions<Bound> {
   readonly min?: Bound;
   readonly max?: Bound;
-  /** From the highest to the lowest. */
+  /** Iterates from highest to lowest. */
   readonly reverse?: boolean;
-  /** How many members are left out at the beginning. */
+  /** The number of members to skip. */
   readonly offset?: number;
-  /** The most members that come. */
+  /** The maximum number of members to return. */
   readonly limit?: number;
 }
 
-/** A score; `"(5"` leaves out those that are exactly 5. */
+/** A score bound. A leading parenthesis, as in `"(5"`, makes it exclusive. */
 export type ScoreBound = number | `(${number}`;
 
 export type Scored<T, A extends Form> = [member: Stored<T, A>, score: number];
 
-/** The sorted set at a key: different members, in the order of their scores. Where scores are equal, in that of their bytes. */
+/** The sorted set stored at a key: unique members ordered by score, and bytewise for equal scores. */
 export class SortedSet<T extends Value> extends Collection {
-  /** Sets the scores of members: `add({ Ada: 90 })`. Resolves with the number of members that are new or have another score. */
+  /**
+   * Sets the scores of members: `add({ Ada: 90 })`. Resolves with the number of members that were added or
+   * changed.
+   */
   add(
     scores: { readonly [M in Extract<T, string>]?: number } | Iterable<readonly [member: T, score: number]>,
     options: OperationOptions & ScoreConditions = {},
@@ -52,7 +55,7 @@ export class SortedSet<T extends Value> extends Collection {
     return this.run("write", "ZADD", words, whole, options, optionsOfScores);
   }
 
-  /** Adds `by` to the score of a member, or to 0 if it does not exist. Resolves with the sum. */
+  /** Adds `by` to a member's score, treating a missing member as 0. Resolves with the new score. */
   increment(member: T, by: number = 1, options?: OperationOptions): Promise<number> {
     return this.run("write", "ZINCRBY", [by, member], scoreIn, options);
   }
@@ -67,7 +70,10 @@ export class SortedSet<T extends Value> extends Collection {
     return this.run("read", "ZSCORE", [member], scoreIn, options);
   }
 
-  /** The place of a member, 0 for the lowest score, or with `reverse` for the highest; null if it does not exist. */
+  /**
+   * Resolves with a member's rank, or null if it does not exist. Rank 0 is the lowest score, or the highest
+   * with `reverse`.
+   */
   rank(
     member: T,
     options: OperationOptions & Pick<RangeOptions<never>, "reverse"> = {},
@@ -81,19 +87,19 @@ export class SortedSet<T extends Value> extends Collection {
     return this.run("read", "ZCARD", [], whole, options);
   }
 
-  /** Takes the member with the lowest score. Resolves with null if there is none. */
+  /** Removes and returns the member with the lowest score. Resolves with null if the set is empty. */
   popMin<A extends Form = "text">(options?: FormOptions<A>): Promise<Scored<T, A> | null> {
     return this.run("write", "ZPOPMIN", [], (reply) => scored(reply)[0] ?? null, options);
   }
 
-  /** Takes the member with the highest score. Resolves with null if there is none. */
+  /** Removes and returns the member with the highest score. Resolves with null if the set is empty. */
   popMax<A extends Form = "text">(options?: FormOptions<A>): Promise<Scored<T, A> | null> {
     return this.run("write", "ZPOPMAX", [], (reply) => scored(reply)[0] ?? null, options);
   }
 
   /**
-   * Goes through members with their scores, from the lowest or with `reverse` from the highest. Members may be removed meanwhile. One
-   * that gets another score may come twice or be left out.
+   * Iterates over members and their scores in ascending order, or descending with `reverse`. It is safe to
+   * remove members while iterating. A member whose score changes may be repeated or skipped.
    *
    *     for await (const [name, score] of client.sortedSet("scores").range({ reverse: true, limit: 10 })) …
    */
@@ -103,7 +109,10 @@ export class SortedSet<T extends Value> extends Collection {
     return new Pages(() => this.#byScore(options));
   }
 
-  /** Goes through members in the order of their bytes, where all have the same score: `{ min: "a", max: "b" }`. */
+  /**
+   * Iterates over members in bytewise order, for sets in which all scores are equal: `{ min: "a", max: "b"
+   * }`.
+   */
   rangeByMember<A extends Form = "text">(
     options: FormOptions<A> & RangeOptions<Key> = {},
   ): Pages<Stored<T, A>> {
@@ -114,7 +123,10 @@ export class SortedSet<T extends Value> extends Collection {
     return this.range()[Symbol.asyncIterator]();
   }
 
-  /** Each page begins with the last member of the page before, if that is still there. */
+  /**
+   * Pages through a score range. Each request overlaps the previous page by one member, to detect removals
+   * that shift the offsets.
+   */
   async *#byScore<A extends Form>(
     options: FormOptions<A> & RangeOptions<ScoreBound>,
   ): AsyncGenerator<Scored<T, A>[], void, undefined> {
@@ -130,21 +142,21 @@ export class SortedSet<T extends Value> extends Collection {
       const found: readonly Place[] = await this.#range(words, scored, options);
       const isTooFar = found.length === 0 || (last !== undefined && isBehind(found[0]!, last));
       if (last !== undefined && isTooFar && offset > 0) {
-        // Members in front of the page were removed, so that others have moved there.
+        // Earlier members were removed, so this offset skips unread members. Step back and retry.
         offset = Math.max(0, offset - pageSize);
         continue;
       }
       const page = found.filter((place) => last === undefined || isBehind(place, last));
-      // If the last member of the page before is gone, one more has come in its place.
+      // If the overlapping member was removed, the page has one extra member. Trim it to the limit.
       if (left >= 0) page.splice(left);
       yield page.map(([member, score]) => [inForm(member, options), score]);
       left -= page.length;
-      // A negative limit is none, as in Redis: then the first page has all.
+      // As in Redis, a negative limit means no limit. The first page then contains everything.
       if (found.length < count || left <= 0) return;
       last = page.at(-1) ?? last;
       const score = found.at(-1)![1];
       const first = found.findIndex((place) => place[1] === score);
-      // Where scores are equal, only the number of members leads on.
+      // Resume from the last score. Among members with equal scores, only the offset can advance.
       if (first > 0) from = score;
       offset = found.length - 1 - first + (first > 0 ? 0 : offset);
     }
@@ -170,7 +182,10 @@ export class SortedSet<T extends Value> extends Collection {
     }
   }
 
-  /** Reads members as bytes, since text that is not UTF-8 would not lead to the next page. */
+  /**
+   * Sends ZRANGE and reads members as bytes, because a member that is not valid UTF-8 could not serve as a
+   * cursor after decoding.
+   */
   #range<P>(
     words: readonly RequestArgument[],
     convert: (reply: Reply) => unknown,

@@ -6,25 +6,25 @@ import type { FieldsOf } from "./hash.ts";
 import type { OperationOptions } from "./keyspace.ts";
 import { Pages, pageSize } from "./pages.ts";
 
-/** An entry of a stream. Ids grow with each entry, and begin with the time in ms since 1970. */
+/** A stream entry. IDs increase with each entry and start with a timestamp in Unix milliseconds. */
 export interface StreamEntry<T, A extends Form = "text"> {
   readonly id: string;
   readonly fields: FieldsOf<T, A>;
 }
 
 export interface AddOptions extends OperationOptions {
-  /** Keeps about so many entries, and removes the oldest ones beyond that. */
+  /** Trims the stream to approximately this many entries by removing the oldest. */
   readonly maxLength?: number;
 }
 
 export interface StreamRangeOptions<A extends Form> extends FormOptions<A> {
-  /** The first id, or a time in ms since 1970. */
+  /** The first ID to return, or a timestamp in Unix milliseconds. */
   readonly from?: string | number;
-  /** The last id, or a time in ms since 1970. */
+  /** The last ID to return, or a timestamp in Unix milliseconds. */
   readonly to?: string | number;
-  /** From the last entry to the first one. */
+  /** Iterates from newest to oldest. */
   readonly reverse?: boolean;
-  /** At most so many entries. */
+  /** The maximum number of entries to return. */
   readonly limit?: number;
 }
 
@@ -38,7 +38,7 @@ export class Stream<T> extends Collection {
     return this.run("write", "XADD", words, String, options, optionsOfStream);
   }
 
-  /** Goes through the entries, and fetches them page by page. */
+  /** Iterates over the entries, fetching them page by page. */
   range<A extends Form = "text">(options: StreamRangeOptions<A> = {}): Pages<StreamEntry<T, A>> {
     optionsOfStreamRange.check(options);
     return new Pages(() => this.#pages(options));
@@ -53,7 +53,7 @@ export class Stream<T> extends Collection {
     return this.writeEach("XDEL", ids, options);
   }
 
-  /** Keeps the last entries, at most so many. Resolves with the number of those that were removed. */
+  /** Trims the stream to its newest `maxLength` entries. Resolves with the number of entries removed. */
   trim(maxLength: number, options?: OperationOptions): Promise<number> {
     return this.run("write", "XTRIM", ["MAXLEN", maxLength], whole, options);
   }
@@ -75,7 +75,7 @@ export class Stream<T> extends Collection {
       yield page;
       if (page.length < count) return;
       left -= count;
-      // Behind the last entry of this page.
+      // Continue after the last entry of this page.
       start = `(${page.at(-1)!.id}`;
     }
   }
@@ -90,5 +90,5 @@ export function readEntries<T, A extends Form>(reply: Reply): StreamEntry<T, A>[
   });
 }
 
-/** What the entries of a stream are made of, where a program does not say it. */
+/** The default field type of stream entries. */
 export type AnyFields = Record<string, Value>;

@@ -7,8 +7,8 @@ import { type Comparison, IfConditions, type KeyFact } from "./conditional.ts";
 import type { As, AsBytes, Keyspace, OperationOptions, Runner, Unrevised } from "./keyspace.ts";
 
 /**
- * Commands that are carried out together, with no command of another client between them. Each method adds one command. A condition
- * concerns only its own command: if it does not hold, the others are still carried out.
+ * Commands that are executed atomically, with no other client's command in between. Each method adds one
+ * command. A condition applies only to its own command: if it does not hold, the others are still executed.
  */
 export class Transaction<R extends readonly unknown[] = []> {
   readonly #runner: Runner;
@@ -17,8 +17,8 @@ export class Transaction<R extends readonly unknown[] = []> {
   readonly #commands: Command<unknown>[];
 
   /**
-   * `name` adds the prefix to a key; `inside` makes a keyspace with the same prefix whose commands go to a runner. The transaction adds
-   * its commands to `list`.
+   * `name` adds the key prefix. `inside` creates a keyspace with the same prefix that sends its commands to
+   * the given runner. The transaction appends its commands to `list`.
    */
   constructor(
     runner: Runner,
@@ -33,7 +33,7 @@ export class Transaction<R extends readonly unknown[] = []> {
   }
 
   /**
-   * Begins a transaction that looks at keys, and then carries out one of two lists of commands:
+   * Starts a conditional transaction, which checks keys and then executes one of two branches:
    *
    *     const { held, results } = await client
    *       .transaction()
@@ -42,8 +42,8 @@ export class Transaction<R extends readonly unknown[] = []> {
    *       .else((tx) => tx.get("next-delivery"))
    *       .commit();
    *
-   * A value is compared as a number if the operand is a number, and an absent key then counts as 0. Else it is compared byte by byte,
-   * and an absent key fulfils no condition. Further conditions follow with `and`.
+   * If the operand is a number, the value is compared numerically and a missing key counts as 0. Otherwise it
+   * is compared bytewise, and a missing key fails every comparison. Add more conditions with `and`.
    */
   if(this: Transaction, key: Key, state: "present" | "absent"): IfConditions;
   if(this: Transaction, key: Key, fact: "value", comparison: Comparison, value: Value): IfConditions;
@@ -118,7 +118,7 @@ export class Transaction<R extends readonly unknown[] = []> {
     return this.#add(commands.append(this.#name(key), value), none[0]);
   }
 
-  /** Lets a key expire after so many milliseconds: 60_000 is a minute. */
+  /** Sets a key's TTL to `ttlMs` milliseconds. */
   expire(key: Key, ttlMs: number, ...none: readonly never[]): Transaction<[...R, boolean]> {
     return this.#add(commands.expire(this.#name(key), ttlMs), none[0]);
   }
@@ -137,7 +137,7 @@ export class Transaction<R extends readonly unknown[] = []> {
     const { length } = this.#commands;
     const run = (command: Command<unknown>, options: OperationOptions | undefined): Promise<never> => {
       this.#add(command, options);
-      // The result comes from `commit`.
+      // This promise never settles. The result is returned by `commit`.
       added = new Promise(() => {});
       return added;
     };
@@ -151,15 +151,19 @@ export class Transaction<R extends readonly unknown[] = []> {
   }
 
   /**
-   * Carries out the commands, and resolves with one result for each. Rejects with KvClientError. `applied` is "no" if none was carried
-   * out, and "yes" if one of them failed (such as an increment of text) and the others were carried out.
+   * Executes the commands and resolves with one result per command. Rejects with `KvClientError`, whose
+   * `applied` is "no" if no command was executed, and "yes" if one failed (such as incrementing a non-numeric
+   * value) and the others were executed.
    */
   commit(options?: OperationOptions): Promise<R> {
     if (this.#commands.length === 0) return Promise.resolve([] as unknown as R);
     return this.#runner.runAll([...this.#commands], options) as unknown as Promise<R>;
   }
 
-  /** Adds a command. Checks `options` even for methods that have none: a program without types may pass some. */
+  /**
+   * Adds a command. Validates `options` even for methods that take none, because an untyped caller may pass
+   * some.
+   */
   #add<T>(command: Command<T>, options: object = {}): Transaction<[...R, T]> {
     (command.takes ?? optionsOfKind[command.kind]).check(options);
     if ((options as OperationOptions).w !== undefined)

@@ -10,21 +10,29 @@ import { nameOf, type Settings } from "../options/options.ts";
 import { ClientNode, type NodeParts } from "./node.ts";
 import { isStranger, reportIn, Topology } from "./topology.ts";
 
-/** How often the client looks for nodes to try again, for a missing leader and for unused connections. */
+/**
+ * The interval of the maintenance tick, which retries failed nodes, looks for a missing leader and closes
+ * idle connections.
+ */
 const lookMs = 200;
-/** Least time between two refreshes, randomly up to a half more or less. It doubles after each refresh that found no leader. */
+/**
+ * The minimum time between two topology refreshes, with ±50% jitter. It doubles after each refresh that finds
+ * no leader.
+ */
 const refreshGapMsMin = 100;
 const refreshGapMsMax = 1_600;
-/** Unused connections are closed at every 300th look: once a minute. */
+/** Idle connections are closed every 300 ticks, which is once a minute. */
 const sweepLooks = 300;
-/** Number of nodes that are asked at the same time if the leader does not answer. */
+/** The number of nodes queried concurrently if the leader does not respond. */
 const askedMax = 8;
-/** A separate connection for the client's own questions, which would otherwise wait behind operations. */
+/**
+ * A separate connection for the client's internal queries, so that they do not queue behind user operations.
+ */
 const questions: Consistency = { key: "questions", isStale: false, setup: [] };
 
 /**
- * All nodes of the cluster, and what the client knows about them. Keeps that up to date by refreshes, of which there is only one at a
- * time, with a pause between two.
+ * The client's view of the cluster and its nodes. Topology refreshes keep it up to date; they run one at a
+ * time and are rate-limited.
  */
 export class ClientCluster {
   readonly #settings: Settings;
@@ -44,7 +52,7 @@ export class ClientCluster {
   #isClosed = false;
   /** Cached result of `healthy`; undefined: compute it again. */
   #healthy: readonly ClientNode[] | undefined;
-  /** Resolves when all attempts of `seek` are over. */
+  /** Resolves when all connection attempts of `probeMembers` have finished. */
   #sought: Promise<unknown> | undefined;
 
   constructor(settings: Settings, outside: ClientEnvironment, chance: () => number, events: Events) {
@@ -93,7 +101,7 @@ export class ClientCluster {
     return this.#healthy;
   }
 
-  /** Whether the client still has to find out if it can reach the leader. */
+  /** Whether a leader is known but its reachability from this client has not been tested yet. */
   get isMeetingLeader(): boolean {
     const { leader } = this;
     return leader?.breaker.isClosed === true && !this.#isReached(leader);
@@ -106,8 +114,8 @@ export class ClientCluster {
   }
 
   /**
-   * Finds out which members can be reached from here, by connecting to those that have not answered yet. Resolves when all attempts
-   * are over.
+   * Finds out which members are reachable by connecting to those that have never responded. Resolves when all
+   * attempts have finished.
    */
   seek(): Promise<unknown> {
     this.#sought ??= this.#seek();
@@ -120,7 +128,7 @@ export class ClientCluster {
     return Promise.all(unknown.map((node) => this.#probe(node)));
   }
 
-  /** Nodes to try if none is healthy: those that are not resting after a failure. */
+  /** The nodes to try if none is healthy: those that are not backing off after a failure. */
   get triable(): readonly ClientNode[] {
     return this.#all().filter(({ isResting }) => !isResting);
   }
@@ -135,14 +143,14 @@ export class ClientCluster {
     return node;
   }
 
-  /** The node that a server has named as the leader. Also starts a refresh, which finds out whether that is true. */
+  /** Returns the node that a redirect names as the leader, and starts a refresh to verify that. */
   hinted(address: Address): ClientNode | undefined {
     void this.refresh();
     const name = this.#topology.hinted(address);
     return name === undefined ? undefined : this.node(name);
   }
 
-  /** Asks the nodes for the leader and the members. Resolves when the answers are processed. */
+  /** Queries the nodes for the current leader and members. Resolves when the replies have been processed. */
   refresh(): Promise<void> {
     this.#refreshing ??= this.#refresh().finally(() => {
       this.#refreshing = undefined;
@@ -167,7 +175,7 @@ export class ClientCluster {
     for (const node of this.#nodes.values()) node.destroy(error);
   }
 
-  /** The members and the addresses from the options. */
+  /** Returns the member nodes and the seed nodes from the options. */
   #all(): ClientNode[] {
     return [...new Set([...this.nodes, ...this.#seeds.map((seed) => this.node(seed))])];
   }
@@ -193,7 +201,10 @@ export class ClientCluster {
     this.#refreshGapMs = isLed ? refreshGapMsMin : Math.min(refreshGapMsMax, 2 * this.#refreshGapMs);
   }
 
-  /** Asks a node for the leader and the members. Resolves with true if a leader is known then that has not been lost. */
+  /**
+   * Queries one node for the topology. Resolves with true if a leader is then known whose circuit breaker is
+   * closed.
+   */
   async #question(node: ClientNode): Promise<boolean> {
     const { clock } = this.#outside;
     const lane = node.lane(node.inFlight === 0 ? asConfigured : questions);
@@ -213,7 +224,7 @@ export class ClientCluster {
       if (this.#topology.learn(report, node.name, isLed)) this.#changed();
       return this.leader?.breaker.isClosed === true;
     } catch {
-      // The node has noted the failure. Another node is asked.
+      // The node has already recorded the failure, and the caller tries other nodes.
       return false;
     }
   }
@@ -222,13 +233,14 @@ export class ClientCluster {
     this.#healthy = undefined;
     this.#sought = undefined;
     this.#dropStrangers();
-    // Connect to a new leader at once, since writes go there. Other members are connected to at the first read.
+    // Connect to a new leader immediately, since writes go there. Other members are connected on the first
+    // read.
     if (this.leader !== undefined && !this.#isReached(this.leader)) void this.#probe(this.leader);
     const { term, leader, members } = this.#topology.view;
     this.#events.emit("topology", { term, leader, members: [...members.values()] });
   }
 
-  /** Closes nodes that are neither members nor in the options, once they are no longer in use. */
+  /** Closes nodes that are neither members nor seeds, once they are no longer in use. */
   #dropStrangers(): void {
     const known = new Set(this.#all());
     for (const [name, node] of this.#nodes) {
@@ -248,11 +260,11 @@ export class ClientCluster {
     this.#events.emit("unreachable", { address: node.name, error });
   }
 
-  /** A connection was lost. That is often the first sign of a failed node. */
+  /** Handles a closed connection, which is often the first sign of a failed node. */
   #lost(node: ClientNode, error: ConnectionError | undefined): void {
     this.#events.emit("disconnect", { address: node.name, error });
     if (error === undefined || this.#isClosed) return;
-    // A node that did not answer rests for a while. A node that closed the connection may accept a new one at once.
+    // Back off only after a timeout. A node that closed the connection may accept a new one immediately.
     if (error.code === "TIMEOUT") node.breaker.failed(this.#outside.clock.monotonicMs());
     this.#healthy = undefined;
     if (node === this.leader) void this.refresh();
@@ -274,14 +286,16 @@ export class ClientCluster {
     return node.hasAnswered || this.#seeds.includes(node.name);
   }
 
-  /** Tries to connect to a node that has rested after a failure, or was never connected to. */
+  /** Tries to connect to a node whose backoff has elapsed, or that has never been connected. */
   async #probe(node: ClientNode): Promise<void> {
     await node.probe(node.hasAnswered ? questions : asConfigured);
     this.#healthy = undefined;
   }
 }
 
-/** The report for a server that is not kvorum: it is alone and leads itself. */
+/**
+ * Builds the status report for a server that is not kvorum, treating it as a single node and its own leader.
+ */
 function aloneAt(node: ClientNode): NonNullable<ReturnType<typeof reportIn>> {
   return {
     id: node.name,
@@ -301,7 +315,7 @@ function some<T>(all: readonly T[], most: number, chance: () => number): T[] {
   return picked;
 }
 
-/** Resolves when one of the promises gives true, or all have given false. */
+/** Resolves as soon as one promise yields true, or when all have yielded false. */
 async function firstTrue(promises: readonly Promise<boolean>[]): Promise<void> {
   const wanted = promises.map(async (promise) => {
     if (!(await promise)) throw new Error("not this one");

@@ -3,18 +3,20 @@ import { ask } from "../operations/ask.ts";
 import { type Consistency, linearizable } from "../options/consistency.ts";
 import type { ClientNode } from "./node.ts";
 
-/** The longest time that a node gets to catch up with a revision. */
+/** The maximum time to wait for a node to catch up to a revision. */
 const awaitMsMax = 1_000;
-/** A separate connection for CONSISTENCY AWAIT, which blocks: no operation waits behind it. */
+/**
+ * A separate connection for the blocking CONSISTENCY AWAIT command, so that no operation queues behind it.
+ */
 const waitingRoom: Consistency = { key: "await", isStale: false, setup: [] };
 
 /**
- * Knows which nodes have applied all writes of this client, and all revisions that it has seen. Stale reads go only to these nodes,
- * so that the client always sees its own writes.
+ * Provides read-your-writes consistency for stale reads. It tracks which nodes have applied all of this
+ * client's writes and all revisions that it has seen, and stale reads go only to those nodes.
  *
- * Before a stale read, the client asks the nodes that have acknowledged its writes for their revision, then waits in the background
- * until other nodes have reached it. A client without stale reads pays nothing. A read waits only for writes that were acknowledged
- * before it began.
+ * Before a stale read, the client fetches the current revision from the nodes that acknowledged its writes,
+ * then waits in the background for other nodes to reach it. A client that makes no stale reads pays nothing.
+ * A read waits only for writes that were acknowledged before it started.
  */
 export class Freshness {
   readonly #awaitMs: number;
@@ -24,14 +26,20 @@ export class Freshness {
   #covered = 0;
   /** Number of acknowledged writes. */
   #writes = 0;
-  /** Nodes that have acknowledged writes which `#floor` does not include, each with the number of its last one. */
+  /**
+   * The nodes that acknowledged writes not yet covered by `#floor`, each with the sequence number of its last
+   * such write.
+   */
   readonly #tellers = new Map<ClientNode, number>();
   #learning: Promise<void> | undefined;
   readonly #catchingUp = new Set<ClientNode>();
-  /** While `#doubt` runs: the highest revision seen since it began. Undefined at other times. */
+  /** The highest revision seen while `#checkRevisionReset` is running; undefined otherwise. */
   #toldInDoubt: number | undefined;
 
-  /** `silenceMs`: a connection that is silent for this long is closed, so no node may be asked to wait that long. */
+  /**
+   * A connection is closed after `silenceMs` without data, so the time that a node is asked to wait must be
+   * shorter.
+   */
   constructor(silenceMs: number) {
     this.#awaitMs = Math.min(awaitMsMax, Math.ceil(silenceMs / 2));
   }
@@ -40,18 +48,21 @@ export class Freshness {
     return this.#writes;
   }
 
-  /** A node has acknowledged a write, and so has applied it. */
+  /** Records that a node has acknowledged, and therefore applied, a write. */
   wrote(node: ClientNode): void {
     this.#tellers.set(node, ++this.#writes);
   }
 
-  /** A node has applied the first `writes` writes. Nodes that have acknowledged only those need not be asked any more. */
+  /**
+   * Records that `node` has applied this client's first `writes` writes. Nodes that acknowledged only those
+   * no longer need to be queried.
+   */
   sawAll(node: ClientNode, writes: number): void {
     for (const [teller, last] of this.#tellers) if (last <= writes) this.#tellers.delete(teller);
     this.#tellers.set(node, Math.max(writes, this.#tellers.get(node) ?? 0));
   }
 
-  /** A reply contained this revision. */
+  /** Records a revision seen in a reply. */
   saw(revision: number): void {
     this.#told(revision);
   }
@@ -61,7 +72,10 @@ export class Freshness {
     return this.#covered >= writes;
   }
 
-  /** Asks for the revision of all writes so far. If a question is already under way, waits for that one. Rejects if a node fails. */
+  /**
+   * Fetches the revision that covers all writes so far, or joins a query already in flight. Rejects if a node
+   * fails.
+   */
   learn(): Promise<void> {
     this.#learning ??= this.#learn().finally(() => {
       this.#learning = undefined;
@@ -69,7 +83,10 @@ export class Freshness {
     return this.#learning;
   }
 
-  /** Whether a stale read from this node sees all own writes. If not, waits in the background until the node has caught up. */
+  /**
+   * Whether a stale read on this node sees all of this client's writes. If not, starts waiting in the
+   * background for the node to catch up.
+   */
   has(node: ClientNode): boolean {
     if (node.appliedRevision >= this.#floor) return true;
     if (!this.#catchingUp.has(node)) void this.#catchUp(node);
@@ -104,15 +121,16 @@ export class Freshness {
   }
 
   /**
-   * A node has not reached the revision in time. Either it lags, or revisions have begun at 0 again, because the cluster was replaced
-   * by a new one or kept its data in memory. A linearizable read shows the present revision, and `#floor` is lowered to it.
+   * Handles a node that has not reached `floor` in time. Either it lags, or revisions have restarted from 0
+   * because the cluster was replaced or kept its data only in memory. A linearizable read reveals the current
+   * revision; if that is lower, `#floor` is lowered to it.
    */
   async #doubt(node: ClientNode, floor: number): Promise<void> {
     if (this.#toldInDoubt !== undefined) return;
     this.#toldInDoubt = 0;
     try {
       const lane = node.lane(linearizable);
-      // Both commands are sent in one turn, so the second is carried out right after the first.
+      // The commands are pipelined, so the second executes right after the first.
       const [read, revision] = await Promise.all([
         ask(lane, ["EXISTS", ""]),
         ask(lane, ["CONSISTENCY", "AWAIT", 0, 1]),

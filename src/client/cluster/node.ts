@@ -30,13 +30,16 @@ export class ClientNode {
   readonly pool: ConnectionPool;
   /** Number of operations that were sent to the node and are not answered. */
   inFlight = 0;
-  /** Time that the node takes to answer a small question, smoothed; 0: not known. */
+  /** The smoothed round-trip time of status queries, or 0 if unknown. */
   latencyMs = 0;
   /** The node is known to have applied all writes up to this revision. */
   appliedRevision = 0;
   /** A connection was opened at least once, so the address can be reached from here. */
   hasAnswered = false;
-  /** Counts how often the node may have restarted. A restarted node may have applied less than before. */
+  /**
+   * Incremented whenever the node may have restarted. A restarted node may have applied fewer writes than
+   * before.
+   */
   lives = 0;
   readonly #parts: NodeParts;
   /** Number of open connections. */
@@ -75,19 +78,22 @@ export class ClientNode {
     return lane;
   }
 
-  /** Opens a connection for what the node pushes. It is tested often, since silence is usual there. */
+  /**
+   * Opens a connection for push messages. It is pinged frequently, because otherwise silence would not
+   * indicate a failure.
+   */
   listen(listener: Listener, closed: (error?: ConnectionError) => void): Promise<Connection> {
     return this.#opener(listener.consistency ?? linearizable, false, listener)(closed);
   }
 
-  /** Tries to connect to the node, if it is not resting after a failure. */
+  /** Tries to connect to the node, unless it is backing off after a failure. */
   async probe(consistency: Consistency): Promise<void> {
     const { clock } = this.#parts.outside;
     if (!this.breaker.tries(clock.monotonicMs())) return;
     this.#isProbing = true;
     try {
       const lane = this.lane(consistency);
-      // The failure was noted when the connection could not be opened.
+      // If opening fails, the failure has already been recorded in the breaker.
       if ((await lane.open()) !== undefined) return;
       await ask(lane, ["PING"]);
       this.breaker.succeeded();
@@ -98,7 +104,7 @@ export class ClientNode {
     }
   }
 
-  /** Notes how long the node took to answer a question. */
+  /** Adds a round-trip time to the moving average `latencyMs`. */
   answeredIn(ms: number): void {
     this.latencyMs = this.latencyMs === 0 ? ms : this.latencyMs * 0.8 + ms * 0.2;
   }
@@ -112,7 +118,7 @@ export class ClientNode {
     }
   }
 
-  /** Closes all connections when their replies have come. Gives up those that are being opened. */
+  /** Closes all connections once their pending replies have arrived, and aborts those still being opened. */
   async close(): Promise<void> {
     this.#endOpening(this.#closed());
     await Promise.all([this.pool.close(), ...[...this.#lanes.values()].map((lane) => lane.close())]);
@@ -124,7 +130,7 @@ export class ClientNode {
     for (const lane of this.#lanes.values()) lane.destroy(error);
   }
 
-  /** A function that opens connections with this consistency, unless the breaker forbids it. */
+  /** Returns a function that opens connections with this consistency, unless the circuit breaker is open. */
   #opener(consistency: Consistency, isPatient: boolean, listener?: Listener): Open {
     const { settings, outside, onConnected, onUnreachable, onLost } = this.#parts;
     const { username, password, name, database, tls, connectMs, silenceMs, heartbeatMs } = settings;
@@ -197,7 +203,10 @@ export class ClientNode {
     );
   }
 
-  /** A lost connection may mean a restarted node that has applied less. Without any connection, a restart would go unnoticed. */
+  /**
+   * Forgets the applied revision if the node may have restarted: after a connection error, or when the last
+   * connection closes and a restart would go unnoticed.
+   */
   #lost(error: ConnectionError | undefined): void {
     this.#connections--;
     if (error === undefined && this.#connections > 0) return;
@@ -209,7 +218,10 @@ export class ClientNode {
     return new ConnectionError("CLOSED", `the client has closed its connections to ${this.name}`);
   }
 
-  /** Notes a failed attempt to connect. A server that refuses a password or an option is healthy, so it does not rest. */
+  /**
+   * Records a failed connection attempt. A server that rejects a password or an option is healthy, so that
+   * causes no backoff.
+   */
   #failed(error: ConnectionError, nowMs: number): void {
     this.#failure = error;
     if (error.code === "REFUSED" && !isPassing(error.message)) this.breaker.succeeded();
@@ -217,10 +229,10 @@ export class ClientNode {
   }
 }
 
-/** How long a connection that only listens may be silent before a PING tests it. */
+/** The idle time after which a push connection is checked with PING. */
 const listenerTestMs = 1_000;
 
-/** Whether a refusal is temporary, so that another attempt may succeed soon. */
+/** Whether a server's rejection is transient, so that a retry may succeed soon. */
 export function isPassing(message: string): boolean {
   return /^(?:LOADING|BUSY|CLUSTERDOWN|MASTERDOWN|ERR max number of clients)/.test(message);
 }

@@ -4,7 +4,7 @@ import type { ClientCluster } from "./cluster.ts";
 import type { Freshness } from "./freshness.ts";
 import type { ClientNode } from "./node.ts";
 
-/** Chooses the node for an operation. Any node accepts any operation; the right one only answers sooner. */
+/** Chooses the node for an operation. Any node accepts any operation, so the choice affects only latency. */
 export class Router {
   readonly #cluster: ClientCluster;
   readonly #freshness: Freshness;
@@ -19,13 +19,19 @@ export class Router {
     this.#chance = chance;
   }
 
-  /** The node for an operation, if possible another one than at the last try. Undefined if all nodes are resting after failures. */
+  /**
+   * Picks a node for an operation, preferring a different one than on the last attempt. Returns undefined if
+   * all nodes are backing off.
+   */
   pick(operation: Operation): ClientNode | undefined {
     const { healthy } = this.#cluster;
     return this.#pickOf(healthy.length > 0 ? healthy : this.#cluster.triable, operation);
   }
 
-  /** The node for a stale read: one that has applied all own writes. Undefined if there is none. */
+  /**
+   * Picks a node for a stale read among those that have applied all of this client's writes. Returns
+   * undefined if there is none.
+   */
   pickFresh(operation: Operation): ClientNode | undefined {
     const fresh = this.#cluster.healthy.filter((node) => this.#freshness.has(node));
     return this.#pickOf(fresh, operation);
@@ -54,7 +60,9 @@ export class Router {
     return best;
   }
 
-  /** Index of the node to begin with. It changes each time, so that equally good nodes get equally many operations. */
+  /**
+   * Returns the index of the first candidate. It rotates, so that equally good nodes share the load evenly.
+   */
   #first(count: number): number {
     this.#turn = (this.#turn + 1) | 0;
     return this.#policy === "random" ? Math.floor(this.#chance() * count) : (this.#turn >>> 0) % count;

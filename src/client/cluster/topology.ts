@@ -13,7 +13,7 @@ export interface Report {
   readonly members: readonly { readonly id: string; readonly client: Address | undefined }[];
 }
 
-/** Reads the answer to KVORUM STATUS. Undefined if it has another form. */
+/** Parses the reply to KVORUM STATUS. Returns undefined if it has an unexpected shape. */
 export function reportIn(reply: Reply): Report | undefined {
   if (!(reply instanceof Map)) return undefined;
   const id = textIn(reply, "id");
@@ -32,7 +32,10 @@ export function reportIn(reply: Reply): Report | undefined {
   };
 }
 
-/** Whether the server does not know KVORUM STATUS or forbids it. It is treated as a single server then. */
+/**
+ * Whether the server does not support or does not permit KVORUM STATUS. It is then treated as a standalone
+ * server.
+ */
 export function isStranger(reply: Reply): boolean {
   return reply instanceof ReplyError && /^(?:ERR unknown|NOPERM)/i.test(reply.message);
 }
@@ -53,14 +56,17 @@ export interface View {
 }
 
 /**
- * What the client knows about the cluster, from the reports of its nodes. A report with a lower term never replaces one with a higher
- * term, since a node that was cut off still believes in an old leader. If a new cluster was founded at the same addresses, terms
- * begin again, and everything known before is dropped.
+ * The client's view of the cluster, built from node reports. A report with a lower term never replaces one
+ * with a higher term, because a partitioned node may still believe in an old leader. If a new cluster is
+ * bootstrapped at the same addresses, terms restart and the old view is discarded.
  */
 export class Topology {
   view: View = { cluster: "", term: 0, leaderId: undefined, leader: undefined, members: new Map() };
   readonly #translate: (address: string) => string;
-  /** Addresses from the options, by the id of the node that answered there. They are preferred, since they can be reached. */
+  /**
+   * Seed addresses from the options, by the ID of the node that responded there. They are preferred because
+   * they are known to be reachable.
+   */
   readonly #given = new Map<string, string>();
   readonly #seeds: ReadonlySet<string>;
   /** Ids of the members, by the addresses that servers report. */
@@ -72,8 +78,9 @@ export class Topology {
   }
 
   /**
-   * Processes the report of the node at `from`. Returns true if the leader or the members have changed. `isLed`: the known leader can
-   * be reached, so a report about another cluster is ignored, unless it comes from that leader's address.
+   * Processes a report from the node at `from`, and returns whether the leader or the members changed.
+   * `isLeaderReachable` means that a report about a different cluster is ignored, unless it comes from the
+   * known leader's address.
    */
   learn(report: Report, from: string, isLed: boolean = false): boolean {
     const isOther = report.cluster !== "" && this.view.cluster !== "" && report.cluster !== this.view.cluster;

@@ -17,19 +17,24 @@ export interface ConnectionOptions extends Credentials {
   readonly port: number;
   /** Whether bulk strings come as text or as Buffers. */
   readonly bulkForm: BulkForm;
-  /** Limit for connecting and the handshake together. */
+  /** The timeout for connecting, including the handshake. */
   readonly connectMs: number;
-  /** Default time limit for calls; 0: none. */
+  /** The default timeout for calls, or 0 for none. */
   readonly callMs: number;
-  /** The connection is closed if it owes replies and nothing comes for this long; absent: never. */
+  /**
+   * The connection is closed if replies are pending and no data arrives for this long. Disabled if absent.
+   */
   readonly silenceMs?: number;
-  /** Silence counts only while a PING waits, since callers of this connection may use commands that block. */
+  /**
+   * Applies `silenceMs` only while a heartbeat PING or an abandoned call is first in line, because this
+   * connection's callers may use blocking commands.
+   */
   readonly isPatient?: boolean;
-  /** After this long without use, a PING tests the connection; absent: never. */
+  /** The idle time after which the connection is checked with PING. Disabled if absent. */
   readonly heartbeatMs?: number;
   /** Options for TLS; absent: no TLS. */
   readonly tls?: TlsOptions | undefined;
-  /** Called for push messages, which are no replies. */
+  /** Called for RESP3 push messages. */
   readonly onPush?: (items: readonly Reply[]) => void;
   /** Called once when the connection, after its handshake, is closed. `error` is undefined after close(). */
   readonly onClosed?: (error: ConnectionError | undefined) => void;
@@ -38,9 +43,12 @@ export interface ConnectionOptions extends Credentials {
 export interface CallOptions {
   /** Whether bulk strings of this reply come as text or as Buffers; absent: as on the whole connection. */
   readonly bulkForm?: BulkForm | undefined;
-  /** Time limit for the call; 0: none. */
+  /** The timeout for this call, or 0 for none. */
   readonly deadlineMs?: number;
-  /** Ends the call, which then rejects with KvClientError ABORTED. The server may still carry the command out. */
+  /**
+   * Aborts the call, which then rejects with `KvClientError` ABORTED. The server may still execute the
+   * command.
+   */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -62,8 +70,9 @@ export async function connect(options: ConnectionOptions, outside: ClientEnviron
 }
 
 /**
- * Begins to open a connection. The caller has to call `introduce`, and may destroy the connection meanwhile. Throws ConnectionError
- * for options with which it cannot even be tried, such as an invalid TLS key.
+ * Starts opening a connection. The caller must then call `introduce` to perform the handshake, and may
+ * destroy the connection at any time. Throws `ConnectionError` for unusable options, such as an invalid TLS
+ * key.
  */
 export function dialled(options: ConnectionOptions, outside: ClientEnvironment): Connection {
   try {
@@ -76,11 +85,11 @@ export function dialled(options: ConnectionOptions, outside: ClientEnvironment):
 export type { Connection };
 
 /**
- * One connection to one server. Commands are pipelined: those of one turn are sent in one write, and the replies come in the order
- * of the commands. Each waiter gets every reply that it expects (an error is a reply too), or one ConnectionError that says whether
- * its commands may have been carried out.
+ * One connection to one server. Commands are pipelined: those issued in the same tick go out in one write,
+ * and replies arrive in command order. Each waiter receives either all its replies (including error replies)
+ * or one `ConnectionError` that says whether its commands may have been executed.
  *
- *     send() ─┬─► #output ── end of the turn ──► stream ──► server
+ *     send() ─┬─► #output ── microtask ──► stream ──► server
  *             └─► #waiting ── its reply ──► answered
  */
 class Connection {
@@ -88,14 +97,20 @@ class Connection {
   readonly address: string;
   /** The version of RESP: 2 if the server does not know HELLO. */
   protocol: 2 | 3 = 3;
-  /** A caller of `acquire` uses the connection. No PING is sent then, since it could get between the caller's MULTI and EXEC. */
+  /**
+   * Whether the connection is lent to a caller of `acquire`. No heartbeat PING is sent then, since it could
+   * land between the caller's MULTI and EXEC.
+   */
   isLent = false;
 
   readonly #options: ConnectionOptions;
   readonly #clock: Clock;
   readonly #stream: DialledStream;
   readonly #decoder: ReplyDecoder;
-  /** The state only goes forward. Commands are accepted until "closing", and answered until "closed". */
+  /**
+   * The state only moves forward. Commands are accepted until "closing", and replies are delivered until
+   * "closed".
+   */
   #state: "connecting" | "open" | "closing" | "closed" = "connecting";
   /** The handshake is done. Before that, a failure rejects `introduce` and `onClosed` is not called. */
   #isIntroduced = false;
@@ -108,10 +123,13 @@ class Connection {
   #unsent = 0;
   readonly #deadlines: Deadlines;
   #watch: Timer | undefined;
-  /** Checks since the connection last made progress: it received or sent bytes, or got its first waiting command. */
+  /**
+   * The number of liveness checks since the connection last made progress: it received or sent bytes, or its
+   * queue became non-empty.
+   */
   #quietLooks = 0;
   #queuedBytes = 0;
-  /** Time beyond `silenceMs` that the server may take for long commands, whose replies are owed. */
+  /** Extra time allowed beyond `silenceMs` while the replies to very large commands are pending. */
   #longMs = 0;
   readonly #gone: Promise<void>;
   #settleGone!: () => void;
@@ -139,7 +157,7 @@ class Connection {
       this.#isIntroduced = true;
       this.#watch = this.#clock.every(watchMs, () => this.#look());
     } catch (error) {
-      // Only the handshake was sent. No command of a caller can have been carried out.
+      // Only the handshake was sent, so no caller's command can have been executed.
       const failure = withApplied(error as ConnectionError, "no");
       this.destroy(failure);
       throw failure;
@@ -159,8 +177,8 @@ class Connection {
   }
 
   /**
-   * Sends the commands that the waiter encodes. Returns an error if they were not accepted; the waiter is not told then. Throws what
-   * `encode` throws.
+   * Sends the commands that the waiter encodes. If they are not accepted, returns an error without notifying
+   * the waiter. Propagates errors thrown by `encode`.
    */
   send(waiter: Waiter): ConnectionError | undefined {
     if (this.#state === "closing" || this.#state === "closed") {
@@ -273,10 +291,10 @@ class Connection {
     if (this.#state === "closing" && this.#waiting.every(({ isOver }) => isOver)) this.#stream.end();
   }
 
-  /** Checks for a server that has disappeared: closes the connection after a long silence, sends PING if it is idle. */
+  /** Detects a dead server: closes the connection after a long silence, and sends PING if it is idle. */
   #look(): void {
     this.#endWhenIdle();
-    // A long value that is still being sent over a slow link is no silence.
+    // Progress in sending a large value over a slow link counts as activity.
     const { queuedBytes } = this.#stream;
     if (queuedBytes < this.#queuedBytes) this.#quietLooks = 0;
     this.#queuedBytes = queuedBytes;
@@ -287,7 +305,8 @@ class Connection {
       if (this.#options.isPatient === true && !this.#waiting.peek()!.isOver) return;
       if (quietMs >= silenceMs + this.#longMs) this.destroy(this.#timeout(silenceMs, "no"));
     } else if (quietMs >= heartbeatMs && this.#state === "open" && !this.isLent)
-      // A message that comes meanwhile is read in the form of the waiting command.
+      // Use the connection's bulk form, because a push message is decoded with that of the first waiting
+      // command.
       this.send({ ...heartbeat, bulkForm: this.#options.bulkForm });
   }
 
@@ -307,7 +326,7 @@ class Connection {
       );
   }
 
-  /** Enters the state "closed". All ways of closing pass here. */
+  /** Enters the "closed" state. Every way of closing goes through here. */
   #leave(error: ConnectionError | undefined): void {
     if (this.#state === "closed") return;
     this.#state = "closed";
@@ -327,7 +346,7 @@ class Connection {
     let last: Waiter | undefined;
     for (let i = 0; i < size; i++) {
       const waiter = this.#waiting.shift()!;
-      // Replies for the same waiter are next to each other. Tell it only once.
+      // A waiter's queue entries are adjacent. Notify it only once.
       if (waiter !== last) waiter.failed(i < sent ? ofSent : ofUnsent);
       last = waiter;
     }

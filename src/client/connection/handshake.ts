@@ -14,7 +14,10 @@ export interface Credentials {
 
 type Ask = (args: readonly RequestArgument[]) => Promise<Reply>;
 
-/** Logs in and sets the connection up: with HELLO 3, or with the commands of RESP2 if the server does not know HELLO. */
+/**
+ * Authenticates and configures a connection with HELLO 3, falling back to RESP2 commands if the server does
+ * not support it. Resolves with the protocol version.
+ */
 export async function handshake(ask: Ask, who: Credentials): Promise<2 | 3> {
   const protocol = await introduce(ask, who);
   for (const reply of await Promise.all((who.setup ?? []).map(ask))) {

@@ -6,8 +6,8 @@ import type { Connection } from "./connection.ts";
 export type Open = (onClosed: (error: ConnectionError | undefined) => void) => Promise<Connection>;
 
 /**
- * A connection to one node that all operations with the same consistency share. The first operation opens it; others that come
- * meanwhile wait for it too.
+ * A connection to one node, shared by all operations with the same consistency. The first operation opens it,
+ * and operations that arrive in the meantime are queued.
  */
 export class Lane {
   readonly #open: Open;
@@ -50,7 +50,7 @@ export class Lane {
     return this.#opening;
   }
 
-  /** Whether the connection was not used since the last call. */
+  /** Whether the connection has been unused since the previous call to this method. */
   isIdle(): boolean {
     const isIdle = !this.#wasUsed && this.#opening === undefined && (this.#connection?.inFlight ?? 0) === 0;
     this.#wasUsed = false;

@@ -12,7 +12,10 @@ export interface PoolOptions {
   readonly max?: number;
   /** Connections that can be open at a time; 100 by default. Further callers wait. */
   readonly maxOpen?: number;
-  /** Ms after which an idle connection is closed, if more than `min` are open; a minute by default. */
+  /**
+   * The milliseconds after which an idle connection is closed, if more than `min` are open. Defaults to one
+   * minute.
+   */
   readonly idleTimeout?: number;
   /** Callers that may wait for a connection; 1,000 by default. */
   readonly maxWaiting?: number;
@@ -40,10 +43,11 @@ interface Asker {
 const sweepMs = 1_000;
 
 /**
- * Connections to one node, each lent to one caller at a time. A connection is in one of these places:
+ * A pool of connections to one node, each lent to one caller at a time. A connection is in one of these
+ * states:
  *
- *     opening ──► lent ⇄ #idle (the last that came back goes out first)
- *                  └── closed: it broke, or `max` are kept already
+ *     opening ──► lent ⇄ #idle (last in, first out)
+ *                  └── closed: it broke, or `max` are already idle
  */
 export class ConnectionPool {
   readonly #options: Required<PoolOptions>;
@@ -103,7 +107,10 @@ export class ConnectionPool {
     return this.#wait();
   }
 
-  /** Gives a connection back. `isSpoilt`: it cannot be used again, and is closed. */
+  /**
+   * Returns a connection to the pool. If `isSpoilt` is set, the connection cannot be reused and is closed
+   * instead.
+   */
   release(connection: Connection, isSpoilt: boolean = false): void {
     if (!this.#lent.delete(connection)) return;
     if (!connection.isOpen || isSpoilt || this.#isClosed) {
@@ -163,7 +170,9 @@ export class ConnectionPool {
     this.#sweep ??= this.#clock.every(sweepMs, () => this.#keepToBounds());
   }
 
-  /** Removes a connection that was lost while it was idle. A lent one is given back by its caller. */
+  /**
+   * Removes a connection that was lost while idle. A lent connection is removed when its caller releases it.
+   */
   #lost(connection: Connection | undefined): void {
     const at = this.#idle.findIndex((one) => one.connection === connection);
     if (at >= 0) this.#idle.splice(at, 1);
@@ -192,7 +201,7 @@ export class ConnectionPool {
       const asker: Asker = { resolve, reject, timer: undefined, isOver: false };
       asker.timer = this.#clock.after(acquireTimeout, () => {
         this.#settled(asker);
-        // All callers wait equally long, so those that have given up are at the front.
+        // All callers have the same timeout, so those that have timed out are at the front of the queue.
         while (this.#askers.peek()?.isOver) this.#askers.shift();
         reject(new KvClientError("BUSY", `all ${maxOpen} connections were in use for ${acquireTimeout} ms`));
       });

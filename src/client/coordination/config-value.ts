@@ -1,6 +1,6 @@
 /**
- * What the value of a key means in a configuration: JSON, or else the text itself. A number that JavaScript would write differently stays a
- * text, since it may be a version (1.10) or an id with more digits than a number holds.
+ * Parses a configuration value as JSON, falling back to the raw string. A number that would not round-trip
+ * stays a string, because it may be a version (1.10) or an ID with too many digits for a JavaScript number.
  */
 export function configValue(text: string): unknown {
   const value = parsed(text);
@@ -8,7 +8,10 @@ export function configValue(text: string): unknown {
   return typeof value === "object" && /\d{16}/.test(text) ? parsed(withLongNumbersQuoted(text)) : value;
 }
 
-/** The number that a value such as 0.50 or 1e3 spells. Undefined if it is none, or a number cannot hold its digits. */
+/**
+ * Parses a number in any JSON notation, such as 0.50 or 1e3. Returns undefined if it is not a number or is an
+ * unsafe integer.
+ */
 export function spelledNumber(text: string): number | undefined {
   const value = parsed(text);
   return typeof value === "number" && !isTooLong(text.trim()) ? value : undefined;

@@ -5,24 +5,30 @@ import type { KvClientError } from "../errors.ts";
 import { type Coordinator, either } from "./keys.ts";
 
 export interface ConsumeOptions {
-  /** How many entries are fetched at a time; 10 by default. Others cannot have them meanwhile. */
+  /**
+   * The number of entries fetched at a time. Defaults to 10. Other consumers cannot receive fetched entries.
+   */
   readonly count?: number;
   /**
-   * An entry that was not done after so many ms is given to another consumer of the group, since its program may have died: 60_000, a
-   * minute, by default. Choose more than the work on `count` entries takes.
+   * The milliseconds after which an unacknowledged entry is reassigned to another consumer in the group,
+   * because its consumer may have died. Defaults to 60_000. Set it higher than the time needed to process
+   * `count` entries.
    */
   readonly takeOver?: number;
   /** Ends the loop without an error. */
   readonly signal?: AbortSignal;
 }
 
-/** An entry that this program has to work on. */
+/** A stream entry that has been delivered to this consumer for processing. */
 export interface Task<T> extends StreamEntry<T> {
-  /** Says that the work is done. Until then the entry belongs to this program, and after `takeOver` ms to another one. */
+  /**
+   * Acknowledges the entry. If that does not happen within `takeOver` milliseconds, it is reassigned to
+   * another consumer.
+   */
   done(): Promise<void>;
 }
 
-/** One program among those that share the entries of a stream, as `KvClient.consume` describes it. */
+/** One consumer in a stream's consumer group. See `KvClient.consume`. */
 export class Consumer<T> {
   readonly #client: Coordinator;
   readonly #stream: string;
@@ -31,13 +37,15 @@ export class Consumer<T> {
   readonly #count: number;
   readonly #takeOverMs: number;
   readonly #signal: AbortSignal;
-  /** The group is not known to exist. */
+  /** Whether the group may still have to be created. */
   #lacksGroup = true;
-  /** When to look next for entries that other consumers have not finished in time, and behind which id. */
+  /**
+   * When to next scan for other consumers' overdue entries. `#cursor` is the ID at which that scan resumes.
+   */
   #nextLookMs = 0;
   #cursor = "0-0";
 
-  /** `name` is that of no other consumer. */
+  /** `name` must be unique among the group's consumers. */
   constructor(client: Coordinator, stream: string, group: string, name: string, options: ConsumeOptions) {
     const { count = 10, takeOver = 60_000, signal } = options;
     this.#client = client;
@@ -61,7 +69,7 @@ export class Consumer<T> {
     }
   }
 
-  /** Fetches entries to work on, and tries again until a member answers. */
+  /** Fetches the next entries, retrying transient errors until a member responds. */
   async #fetch(): Promise<readonly StreamEntry<T>[]> {
     for (let failures = 0; !this.#signal.aborted; failures++) {
       try {
@@ -79,7 +87,7 @@ export class Consumer<T> {
     return [];
   }
 
-  /** Makes the group, which begins with the first entry of the stream. Another program may have done that before. */
+  /** Creates the group, starting at the stream's first entry, unless it already exists. */
   async #makeGroup(): Promise<void> {
     await this.#write("XGROUP", "CREATE", this.#stream, this.#group, "0", "MKSTREAM").catch(
       (error: KvClientError) => {
@@ -97,12 +105,12 @@ export class Consumer<T> {
       undefined,
     );
     this.#cursor = String(cursor);
-    // All were looked at: begin again a while later.
+    // The scan is complete. Schedule the next one.
     if (this.#cursor === "0-0") this.#nextLookMs = this.#client.monotonicMs() + this.#takeOverMs / 2;
     return readEntries<T, "text">(entries!);
   }
 
-  /** Waits for new entries on a connection that nothing else uses meanwhile. */
+  /** Blocks for new entries on a dedicated connection. */
   async #newEntries(): Promise<readonly StreamEntry<T>[]> {
     const signal = this.#signal;
     const connection = await this.#client.acquire({ signal });
@@ -119,8 +127,8 @@ export class Consumer<T> {
   }
 
   /**
-   * Takes the consumer out of its group, unless entries belong to it: another one will take them over. In one step, since a read that this
-   * program has given up may still bring the consumer an entry.
+   * Removes this consumer from its group, unless it has pending entries for another consumer to claim. A
+   * script makes this atomic, because an abandoned read may still assign it an entry.
    */
   async #leave(): Promise<void> {
     const words = ["EVAL", removal, 1, this.#stream, this.#group, this.#name];
@@ -136,10 +144,10 @@ const removal = `
 if #redis.call('XPENDING', KEYS[1], ARGV[1], '-', '+', 1, ARGV[2]) > 0 then return 0 end
 return redis.call('XGROUP', 'DELCONSUMER', KEYS[1], ARGV[1], ARGV[2])`;
 
-/** A member without new entries answers after this long, so that a member that has vanished is noticed soon after. */
+/** The BLOCK timeout of each read. It bounds how long an unresponsive member goes unnoticed. */
 const quietMs = 5_000;
 const patienceMs = 2_000;
-/** Errors after which another member, or the same one a little later, may answer. */
+/** Transient error codes: a retry on another member, or later on the same one, may succeed. */
 const passing: ReadonlySet<string> = new Set(
   "UNREACHABLE CLOSED TIMEOUT BROKEN BUSY REFUSED CLUSTERDOWN LOADING MASTERDOWN TRYAGAIN".split(" "),
 );

@@ -4,7 +4,7 @@ import type { Coordinator } from "./keys.ts";
 import { type QueueOptions, readQueue, type Turn, takeTurn } from "./queue.ts";
 import { KeyWatch } from "./watch.ts";
 
-/** Lets one of many programs lead: see `KvClient.election`. */
+/** A leader election among application processes. See `KvClient.election`. */
 export class Election {
   readonly #client: Coordinator;
   readonly #name: string;
@@ -14,20 +14,23 @@ export class Election {
     this.#name = name;
   }
 
-  /** Waits until this program leads. `value` says who it is, such as its address. With `wait` it may resolve with null. */
+  /**
+   * Waits until this process is the leader. `value` identifies it, for example by its address. With `wait`,
+   * resolves with null on timeout.
+   */
   campaign(value: Value, options?: QueueOptions & { readonly wait?: undefined }): Promise<Turn>;
   campaign(value: Value, options: QueueOptions): Promise<Turn | null>;
   campaign(value: Value, options: QueueOptions = {}): Promise<Turn | null> {
     return takeTurn(this.#client, this.#name, value, options);
   }
 
-  /** What the present leader has announced; null: there is none. */
+  /** Resolves with the current leader's value, or null if there is no leader. */
   async leader(): Promise<string | null> {
     const { entries } = await readQueue(this.#client, `${this.#name}/`);
     return entries[0]?.value ?? null;
   }
 
-  /** Goes through the leaders: the present one first, then each new one; null while there is none. */
+  /** Yields the current leader's value and then that of each new leader, or null while there is none. */
   async *leaders(signal?: AbortSignal): AsyncGenerator<string | null, void, undefined> {
     const prefix = `${this.#name}/`;
     if (!(await awaitHistoryUnlessEnded(this.#client, prefix, signal))) return;

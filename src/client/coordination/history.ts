@@ -2,8 +2,9 @@ import { type Coordinator, either } from "./keys.ts";
 import { isPassing } from "./shared-watches.ts";
 
 /**
- * Makes the database keep its changes, which it does from its first watch on. Whoever goes on from the revision of a reading calls this
- * before the reading. Resolves with a revision behind which changes are known.
+ * Makes the database start recording its change history, which it does from its first watch onward. Call this
+ * before a read whose revision will be used to resume a watch. Resolves with a revision after which all
+ * changes are recorded.
  */
 export async function beginHistory(
   client: Coordinator,
@@ -14,7 +15,10 @@ export async function beginHistory(
   return feed.begunAt;
 }
 
-/** Begins the history also while the cluster elects a leader. Rejects if no member has answered after some seconds. */
+/**
+ * Like `beginHistory`, but retries transient errors such as an election. Rejects if no member responds within
+ * about nine seconds.
+ */
 export async function awaitHistory(client: Coordinator, prefix: string, ended?: AbortSignal): Promise<void> {
   const signal = either(client.signal, ended);
   for (let failures = 0; ; failures++) {
@@ -28,7 +32,7 @@ export async function awaitHistory(client: Coordinator, prefix: string, ended?: 
   }
 }
 
-/** Does the same for a loop that `ended` ends without an error. Resolves with false if it has. */
+/** Like `awaitHistory`, but resolves with false instead of rejecting if `ended` is aborted. */
 export async function awaitHistoryUnlessEnded(
   client: Coordinator,
   prefix: string,
@@ -40,7 +44,7 @@ export async function awaitHistoryUnlessEnded(
   return ended?.aborted !== true;
 }
 
-/** Waits before a watch is tried again, longer after each failure. */
+/** Waits before retrying a watch, with exponential backoff. */
 export function pauseAfter(client: Coordinator, failures: number, signal: AbortSignal): Promise<void> {
   return client.pause(Math.min(50 * 2 ** failures, 2_000), signal);
 }

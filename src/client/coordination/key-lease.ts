@@ -5,22 +5,28 @@ import { type Abortable, aborts } from "../operations/aborts.ts";
 import type { Coordinator } from "./keys.ts";
 
 export interface LeaseOptions {
-  /** Ms after which the keys of a program that has died are deleted; 10_000 by default. */
+  /**
+   * The lease's TTL in milliseconds: its keys are deleted this long after the process dies. Defaults to
+   * 10_000.
+   */
   readonly ttl?: number;
 }
 
 /**
- * Owns keys that are deleted when this program dies: see `KvClient.lease`. The client renews the lease by itself, and `signal` is
- * aborted when it is lost.
+ * A lease whose keys are deleted if this process dies. See `KvClient.lease`. The client renews it
+ * automatically, and aborts `signal` if it is lost.
  */
 export class KeyLease implements AsyncDisposable {
-  /** The number by which the server knows the lease. etcd's clients see the same one. */
+  /** The lease ID. etcd clients see the same ID. */
   readonly id: number;
   readonly ttl: number;
   readonly #client: Coordinator;
   readonly #end = new AbortController();
   readonly #closing: Abortable = { abort: () => this.#lose("the client was closed") };
-  /** Until then the server surely keeps the keys: counted from before each renewal was sent. */
+  /**
+   * The time until which the lease is guaranteed to be valid, measured from just before the last successful
+   * renewal was sent.
+   */
   #safeUntilMs: number;
 
   constructor(client: Coordinator, id: number, ttl: number, grantedMs: number) {
@@ -33,14 +39,17 @@ export class KeyLease implements AsyncDisposable {
     void this.#guard();
   }
 
-  /** Aborted when the lease is lost or released: what the program does in its name must stop. Its reason is a KvClientError. */
+  /**
+   * Aborted when the lease is lost or released. Work that depends on the lease must then stop. The reason is
+   * a `KvClientError`.
+   */
   get signal(): AbortSignal {
     return this.#end.signal;
   }
 
   /**
-   * Sets a key that ends with the lease. Resolves with the revision that created the key: of several owners, one after the other, a
-   * later one has a higher revision. With `ifAbsent` it resolves with null if the key exists.
+   * Sets a key that is attached to the lease. Resolves with the key's create revision, which is higher for
+   * each successive owner. With `ifAbsent`, resolves with null if the key exists.
    */
   async set(key: Key, value: Value): Promise<number>;
   async set(key: Key, value: Value, options: { readonly ifAbsent: true }): Promise<number | null>;
@@ -49,7 +58,7 @@ export class KeyLease implements AsyncDisposable {
     return this.#client.run({ kind: "write", words, convert: (reply) => reply as number | null }, undefined);
   }
 
-  /** Ends the lease now and deletes its keys. */
+  /** Revokes the lease and deletes its keys. */
   async release(): Promise<void> {
     if (this.signal.aborted) return;
     this.#lose("the lease was released");
@@ -61,7 +70,9 @@ export class KeyLease implements AsyncDisposable {
     return this.release();
   }
 
-  /** Renews after each third of the life. A renewal that has failed is repeated soon, while the lease can still be saved. */
+  /**
+   * Renews the lease every third of its TTL. A failed renewal is retried sooner, before the lease expires.
+   */
   async #renew(grantedMs: number): Promise<void> {
     const { signal } = this;
     let nextMs = grantedMs + this.ttl / 3;
@@ -80,7 +91,7 @@ export class KeyLease implements AsyncDisposable {
     }
   }
 
-  /** Tells the program in time that the lease may be lost, whatever the renewals do meanwhile. */
+  /** Aborts `signal` as soon as the lease may have expired, even if a renewal is still in flight. */
   async #guard(): Promise<void> {
     while (!this.signal.aborted) {
       if (this.#client.monotonicMs() >= this.#safeUntilMs)
@@ -95,12 +106,15 @@ export class KeyLease implements AsyncDisposable {
   }
 }
 
-/** For how much of its life a lease surely lasts by this program's clock, since the cluster's time may run a little faster. */
+/**
+ * Returns the part of a TTL that is guaranteed by the local clock, since cluster time may run slightly
+ * faster.
+ */
 function surely(ttl: number): number {
   return ttl / (1 + limits.clusterTimeSlew);
 }
 
-/** Begins a lease. */
+/** Grants a new lease. */
 export async function grantLease(client: Coordinator, options: LeaseOptions = {}): Promise<KeyLease> {
   const { ttl = ttlByDefault } = options;
   if (!Number.isInteger(ttl) || ttl < ttlMin)
@@ -115,5 +129,5 @@ export async function grantLease(client: Coordinator, options: LeaseOptions = {}
 }
 
 const ttlByDefault = 10_000;
-/** Shorter lives would be lost in a change of the leader. */
+/** The minimum TTL. A shorter lease would not survive a leader change. */
 const ttlMin = 500;

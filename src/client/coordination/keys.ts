@@ -6,13 +6,13 @@ import type { ReadOptions, Runner } from "../api/keyspace.ts";
 import type { AcquireOptions, Lease } from "../api/lease.ts";
 import type { SharedWatches } from "./shared-watches.ts";
 
-/** What the classes of this folder need of the client. */
+/** The part of the client that locks, leases, watches and the other coordination classes depend on. */
 export interface Coordinator extends Runner {
   acquire(options?: AcquireOptions): Promise<Lease>;
   readonly watches: SharedWatches;
   /** Aborted when the client is closed. */
   readonly signal: AbortSignal;
-  /** Resolves after so many ms, or when the signal is aborted. The process stays alive meanwhile. */
+  /** Resolves after `ms` milliseconds or when the signal aborts. Keeps the process alive meanwhile. */
   pause(ms: number, signal?: AbortSignal): Promise<void>;
   /** Resolves at a time of `monotonicMs`, or when the signal is aborted. Does not keep the process alive. */
   until(timeMs: number, signal: AbortSignal): Promise<void>;
@@ -32,27 +32,27 @@ export interface KeyEntry<V = string> extends NamedKey {
   readonly value: V;
   /** The type of a key that holds a collection. Its `value` is empty. */
   readonly collection?: CollectionType;
-  /** The revision that created the key. It grows with each new owner of a key. */
+  /** The revision that created the key. It increases each time the key is recreated. */
   readonly created: number;
   /** The revision that set the present value. */
   readonly revision: number;
-  /** The number of the lease with which the key ends. */
+  /** The ID of the lease that the key is attached to. */
   readonly lease?: number | bigint | undefined;
 }
 
-/** The keys of a range at one revision, in the order of their bytes. */
+/** The keys of a range at one revision, in bytewise order. */
 export interface Reading<V> {
   readonly revision: number;
   readonly entries: readonly KeyEntry<V>[];
-  /** Whether the range has more keys behind the last one. */
+  /** Whether the range has more keys after the last one returned. */
   readonly hasMore: boolean;
-  /** The last key as it is on the server. */
+  /** The raw bytes of the last key returned. */
   readonly last: Buffer | undefined;
-  /** The number of keys in the whole range, where the page `counts`. */
+  /** The number of keys in the whole range. Present only if the request set `counts`. */
   readonly total?: number | undefined;
 }
 
-/** The keys from `from` up to, and without, `to`. Undefined: all behind `from`. */
+/** A key range from `from` (inclusive) to `to` (exclusive). An undefined `to` means no upper bound. */
 export interface Bounds {
   readonly from: Buffer;
   readonly to: Buffer | undefined;
@@ -93,14 +93,14 @@ function readingOf<V extends Bulk>(reply: Reply, as: "text" | "bytes"): Reading<
   return { revision, entries, hasMore: hasMore === 1, last: keys.at(-1)?.[0], total };
 }
 
-/** Type, value, created and modified revision, version, lease. */
+/** A key's state as sent by the server: type, value, create revision, mod revision, version and lease ID. */
 export type KeyFacts = readonly [Buffer, Buffer, number, number, number, number | bigint];
 
 export function entryOf<V extends Bulk>(key: Buffer, facts: KeyFacts, as: "text" | "bytes"): KeyEntry<V> {
   const [type, , created, revision, , lease] = facts;
   const entry = namedKey(key) as { -readonly [Field in keyof KeyEntry<V>]: KeyEntry<V>[Field] };
   entry.value = valueIn<V>(facts, as);
-  // A collection has no value here, so most keys need no look at their type.
+  // Collections have an empty value, so the type only needs decoding for empty values.
   const collection = facts[1].length === 0 ? type.toString() : "string";
   if (collection !== "string") entry.collection = collection as CollectionType;
   entry.created = created;
@@ -115,11 +115,14 @@ export function valueIn<V extends Bulk>([, value]: KeyFacts, as: "text" | "bytes
 
 export function namedKey(bytes: Buffer): NamedKey {
   const key = bytes.toString();
-  // Bytes that are no UTF-8 are decoded to the replacement character.
+  // Invalid UTF-8 decodes to the replacement character, so only such keys need the full check.
   return key.includes("\ufffd") && !isUtf8(bytes) ? { key, keyBytes: bytes } : { key };
 }
 
-/** A text for each key, also for keys that `key` does not tell apart. No UTF-8 decodes to half of a surrogate pair. */
+/**
+ * Returns a string that uniquely identifies a key, even if it is not valid UTF-8. The separator is a lone
+ * surrogate, which decoding UTF-8 never produces.
+ */
 export function identityOf({ key, keyBytes }: NamedKey): string {
   return keyBytes === undefined ? key : `${key}\ud800${keyBytes.toString("hex")}`;
 }

@@ -7,23 +7,29 @@ import { awaitHistory } from "./history.ts";
 import { type Bounds, type Coordinator, type KeyEntry, type Reading, readKeys } from "./keys.ts";
 
 export interface KeyRangeOptions extends ReadOptions {
-  /** Only keys from this one on. It is a whole key, with the prefix. */
+  /** The inclusive lower bound. It is a full key, including the prefix. */
   readonly from?: Key;
-  /** Only keys in front of this one. */
+  /** The exclusive upper bound. */
   readonly to?: Key;
-  /** From the last key to the first one. */
+  /** Iterates in descending order. */
   readonly reverse?: boolean;
-  /** At most so many keys. */
+  /** The maximum number of keys to return. */
   readonly limit?: number;
-  /** The revision at which all pages are read; by default that of the first page. With "latest" each page is as it is when it is fetched. */
+  /**
+   * The revision at which all pages are read. Defaults to that of the first page. With "latest", each page
+   * shows the state at the time it is fetched.
+   */
   readonly at?: number | "latest";
-  /** First makes the database keep its changes, as a watch does. Then keys may change during the listing, and a watch can go on from it. */
+  /**
+   * Makes the database record its change history first, as a watch does. Keys can then change during the
+   * listing, and a watch can resume from its revision.
+   */
   readonly history?: boolean;
 }
 
 /** Keys in the order of their bytes, as they were at one revision: see `KvClient.range`. */
 export class KeyListing<V extends Bulk = string> extends Pages<KeyEntry<V>> {
-  /** The revision of the last loop or count; undefined before the first one. */
+  /** The revision of the most recent iteration or `count`. Undefined before the first one. */
   revision: number | undefined;
   readonly #client: Coordinator;
   readonly #prefix: string;
@@ -36,7 +42,7 @@ export class KeyListing<V extends Bulk = string> extends Pages<KeyEntry<V>> {
     this.#options = options;
   }
 
-  /** The number of keys, whatever the `limit`. They are not fetched for that. */
+  /** Counts the keys without fetching them. Ignores `limit`. */
   async count(): Promise<number> {
     for await (const { total } of this.#read({ ...this.#options, reverse: false, limit: 1 }, true))
       return total!;
@@ -59,7 +65,10 @@ export class KeyListing<V extends Bulk = string> extends Pages<KeyEntry<V>> {
 
 type PageOptions = Omit<KeyRangeOptions, "from" | "to" | "history">;
 
-/** Reads all keys of a prefix or a range at one revision, in pages, so that the member serves others in between. */
+/**
+ * Reads all keys of a prefix or range at one revision. Uses pages, so that the member can serve other clients
+ * in between.
+ */
 export async function readAllKeys<V extends Bulk>(
   runner: Runner,
   keys: string | Bounds,
@@ -71,7 +80,7 @@ export async function readAllKeys<V extends Bulk>(
   return { ...pages.at(-1)!, entries: pages.flatMap(({ entries }) => entries) };
 }
 
-/** Fetches each page when the program comes to it. With `counts`, the first page has its `total` in any case. */
+/** Fetches pages lazily. If `counts` is set, the first page always includes `total`. */
 async function* pagesOfKeys<V extends Bulk>(
   runner: Runner,
   bounds: Bounds,
@@ -121,14 +130,17 @@ interface PageAt {
   readonly counts?: boolean;
 }
 
-/** A member reads earlier revisions only forwards. So for a page in reverse, the present keys tell where it begins. */
+/**
+ * Reads one page at a past revision. A member can only read past revisions in ascending order, so for a
+ * reverse page the current keys determine where it starts.
+ */
 async function pageAt<V extends Bulk>(
   runner: Runner,
   rest: Bounds,
   given: ReadOptions,
   page: PageAt,
 ): Promise<Reading<V>> {
-  // After a stale read, the next member may not have come to the revision yet.
+  // Read linearizably, because with a stale read another member may not have reached the revision yet.
   const options = { ...given, consistency: "linearizable" } as const;
   if (!page.reverse) return readKeys(runner, rest, options, page);
   const { hasMore, last } = await readKeys(runner, rest, options, { reverse: true, limit: page.limit });
@@ -137,7 +149,10 @@ async function pageAt<V extends Bulk>(
   return { revision: page.at, entries: entries.toReversed(), hasMore, last };
 }
 
-/** Without a history the present keys will do, as long as those that are still to come have not changed. */
+/**
+ * Reads a subsequent page at the first page's revision. If there is no history, falls back to the current
+ * keys, provided that the remaining ones have not changed.
+ */
 async function laterPage<V extends Bulk>(
   runner: Runner,
   rest: Bounds,
@@ -164,7 +179,7 @@ async function laterPage<V extends Bulk>(
   );
 }
 
-/** The keys with a prefix that also lie between `from` and `to`. */
+/** Returns the intersection of a prefix with the range from `from` to `to`. */
 function boundsOf(prefix: string, from: Key = prefix, to?: Key): Bounds {
   const first = Buffer.from(prefix);
   const ends = [prefixEnd(first), to === undefined ? undefined : Buffer.from(to)];

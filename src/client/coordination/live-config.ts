@@ -28,24 +28,27 @@ type SchemaResult<Output> =
     };
 
 export interface ConfigOptions<T> extends Pick<WatchOptions, "onInterrupted"> {
-  /** Checks and converts the configuration. Without it, values are taken as they are. */
+  /** Validates and converts the configuration. Without a schema, values are used as parsed. */
   readonly schema?: StandardSchema<T>;
-  /** Called when a change makes a configuration that the schema refuses. The program goes on with the last good one. */
+  /**
+   * Called when a change results in a configuration that fails validation. The last valid configuration stays
+   * in effect.
+   */
   readonly onRefused?: (error: KvClientError) => void;
 }
 
 /**
- * The configuration of a program that follows the keys below a prefix: see `KvClient.config`. The key "app/limits/burst" is the field
- * `burst` in `limits` of the prefix "app/". A value that is JSON is read as such; any other one is a text, and so is a number
- * that would lose digits.
+ * A configuration object that tracks the keys under a prefix. See `KvClient.config`. With the prefix "app/",
+ * the key "app/limits/burst" becomes the field `limits.burst`. Values are parsed as JSON; anything else stays
+ * a string, as does a number that would lose digits.
  */
 export class LiveConfig<T> implements AsyncDisposable {
-  /** The configuration now. Each write or transaction makes a new object. */
+  /** The current configuration. Each write or transaction produces a new object. */
   current: T;
   readonly #end = new AbortController();
   readonly #waiting = new Set<() => void>();
   readonly #done: Promise<void>;
-  /** Why the configuration is not followed any more. */
+  /** The error that stopped the watch, if any. */
   #failure: Error | undefined;
 
   private constructor(client: Coordinator, prefix: string, first: Read<T>, options: ConfigOptions<T>) {
@@ -61,7 +64,7 @@ export class LiveConfig<T> implements AsyncDisposable {
   }
 
   static async open<T>(client: Coordinator, name: string, options: ConfigOptions<T>): Promise<LiveConfig<T>> {
-    // "app" means "app/", and not "apple" as well. "app:" has a separator of its own.
+    // Append "/" so that "app" does not also match "apple". A name like "app:" already ends in a separator.
     const prefix = /[\p{L}\p{N}]$/u.test(name) ? `${name}/` : name;
     await awaitHistory(client, prefix);
     const reading = await readAllKeys<string>(client, prefix);
@@ -69,7 +72,7 @@ export class LiveConfig<T> implements AsyncDisposable {
     return new LiveConfig(client, prefix, { reading, value }, options);
   }
 
-  /** Goes through the configurations to come. A program that is slow sees only the last one. */
+  /** Yields each new configuration. A slow consumer skips to the latest one. */
   async *changes(): AsyncGenerator<T, void, undefined> {
     let told = this.current;
     while (!this.#end.signal.aborted) {
@@ -81,7 +84,7 @@ export class LiveConfig<T> implements AsyncDisposable {
     }
   }
 
-  /** Stops to follow the keys. */
+  /** Stops watching the keys. */
   async close(): Promise<void> {
     this.#stop();
     await this.#done;
@@ -144,7 +147,8 @@ async function configOf<T>(
 ): Promise<T> {
   if (schema === undefined) return fieldsOf(prefix, entries) as T;
   let result = await schema["~standard"].validate(fieldsOf(prefix, entries));
-  // "0.50" is a text at first, since it may be a version. Where the schema refuses that, it gets the number.
+  // A value like "0.50" is first kept as a string, since it may be a version. If the schema rejects that,
+  // retry with the number.
   const refused = new Set(result.issues?.map(({ path }) => pathOf(path)));
   if (
     entries.some(
@@ -157,7 +161,10 @@ async function configOf<T>(
   throw new KvClientError("ERR", `the configuration below ${prefix} is refused: ${issues.join("; ")}`);
 }
 
-/** `numbers` are the paths whose values count as numbers however they are spelled. */
+/**
+ * Builds the nested configuration object. Values at the paths in `numbers` are parsed as numbers regardless
+ * of notation.
+ */
 function fieldsOf(prefix: string, entries: readonly Setting[], numbers?: ReadonlySet<string>): Fields {
   const root: Fields = Object.create(null);
   for (const { key, value, collection } of entries) {
@@ -172,7 +179,7 @@ interface Fields {
   [name: string]: unknown;
 }
 
-/** Puts a value where its path leads. Of a key and keys below it, the ones below count. */
+/** Stores a value at a nested path. If a key conflicts with keys nested under it, the nested keys win. */
 function put(root: Fields, path: readonly string[], value: unknown): void {
   let fields = root;
   for (const name of path.slice(0, -1)) {
@@ -183,12 +190,15 @@ function put(root: Fields, path: readonly string[], value: unknown): void {
   if (!hasObject(fields, last)) define(fields, last, value);
 }
 
-/** Objects from JSON inherit `__proto__`, which leads to what all objects of the program share: only own fields count. */
+/**
+ * Whether an own property holds an object. Inherited properties are ignored, because following `__proto__`
+ * would pollute `Object.prototype`.
+ */
 function hasObject(fields: Fields, name: string): boolean {
   return Object.hasOwn(fields, name) && typeof fields[name] === "object" && fields[name] !== null;
 }
 
-/** Makes a field of any name. An assignment to `__proto__` would replace the prototype. */
+/** Defines a property with any name. A plain assignment to `__proto__` would replace the prototype. */
 function define(fields: Fields, name: string, value: unknown): void {
   Object.defineProperty(fields, name, { value, enumerable: true, writable: true, configurable: true });
 }

@@ -6,26 +6,27 @@ import { type Coordinator, either, type Reading, readKeys } from "./keys.ts";
 import { KeyWatch } from "./watch.ts";
 
 export interface QueueOptions extends LeaseOptions {
-  /** Ms to wait for one's turn. By default as long as it takes; 0: not at all. */
+  /** The maximum wait in milliseconds. Unlimited by default; 0 means do not wait. */
   readonly wait?: number;
-  /** Ends the wait. */
+  /** Aborts the wait. */
   readonly signal?: AbortSignal;
 }
 
 /**
- * A place in a queue of programs, of which the first one has its turn: the holder of a lock, or the leader. Each has a key below the
- * name, which ends with its lease. The oldest key is the first. `etcdctl lock` and `etcdctl elect` make the same keys, so they take
- * part in the same queues.
+ * A held lock or won election. Contenders form a queue: each creates a leased key under the name, and the one
+ * with the oldest key is the holder. `etcdctl lock` and `etcdctl elect` create the same keys, so they join
+ * the same queues.
  */
 export class Turn implements AsyncDisposable {
   /**
-   * Grows with each holder. Send it along with everything that is done in the lock's name, and let the receiver refuse a lower one than
-   * it has seen: then a holder that was suspended and has lost the lock can do no harm.
+   * The fencing token, which increases with each holder. Send it with every request made under the lock, and
+   * have the receiver reject tokens lower than one it has seen. A paused process that has lost the lock can
+   * then do no harm.
    */
   readonly token: number;
   /**
-   * The key of this turn. A transaction that begins with `.if(lock.key, "created", "=", lock.token)` does nothing any more when the turn
-   * is over.
+   * The holder's key. A transaction that starts with `.if(lock.key, "created", "=", lock.token)` has no
+   * effect once the lock is lost.
    */
   readonly key: string;
   readonly #client: Coordinator;
@@ -42,12 +43,15 @@ export class Turn implements AsyncDisposable {
     void this.#guardKey();
   }
 
-  /** Aborted when the turn is over: what the program does in its name must stop. A deleted key is noticed within about a second. */
+  /**
+   * Aborted when the lock or leadership is lost or released. Work that depends on it must then stop. A
+   * deleted key is detected within about a second.
+   */
   get signal(): AbortSignal {
     return this.#end.signal;
   }
 
-  /** Changes the value that others see. Rejects with NOLEASE if the turn is over. */
+  /** Changes the value that others see. Rejects with NOLEASE if the lock or leadership has been lost. */
   async announce(value: Value): Promise<void> {
     const { key, token, signal } = this;
     const { id } = this.#lease;
@@ -68,7 +72,7 @@ export class Turn implements AsyncDisposable {
     throw signal.reason;
   }
 
-  /** Gives the turn to the next one. */
+  /** Releases the lock or leadership to the next waiter. */
   release(): Promise<void> {
     return this.#lease.release();
   }
@@ -77,7 +81,10 @@ export class Turn implements AsyncDisposable {
     return this.release();
   }
 
-  /** Reads the key again and again. A watch would make the database keep a history, also where nobody waits for a lock. */
+  /**
+   * Polls the key to detect its deletion. A watch would make the database record history even for uncontended
+   * locks.
+   */
   async #guardKey(): Promise<void> {
     const { key, token, signal } = this;
     const client = this.#client;
@@ -100,7 +107,10 @@ export class Turn implements AsyncDisposable {
   }
 }
 
-/** Waits for one's turn. Resolves with null if it does not come within `wait`. */
+/**
+ * Joins the queue for `name` and waits until it is at the head. Resolves with null if that takes longer than
+ * `wait`.
+ */
 export async function takeTurn(
   client: Coordinator,
   name: string,
@@ -115,14 +125,14 @@ export async function takeTurn(
   const key = prefix + lease.id.toString(16);
   try {
     const token = await lease.set(key, value, { ifAbsent: true });
-    // A key that is overwritten keeps its age, and would stand in front of the holder.
+    // Never overwrite an existing key: it would keep its old create revision and jump ahead of the holder.
     if (token === null)
       throw new KvClientError(
         "ERR",
         `the key ${key} holds other data: choose a name below which no keys lie`,
       );
     const isFirst = await comesFirst(client, prefix, key, untilMs, either(signal, lease.signal));
-    // The program was suspended or cut off for longer than the lease lasts: others are in front again.
+    // The lease expired while this process was paused or partitioned, so it has lost its position.
     if (lease.signal.aborted) throw lease.signal.reason;
     if (isFirst) return new Turn(client, lease, key, token);
     if (signal?.aborted === true) throw new KvClientError("ABORTED", `the wait for ${name} was ended`);
@@ -135,8 +145,8 @@ export async function takeTurn(
 }
 
 /**
- * Reads who waits in a queue, the first program in front. Other keys may lie below the same prefix: a place in the queue has the number of
- * its lease as name.
+ * Reads the contenders in a queue, oldest first. Other keys under the prefix are ignored: a contender's key
+ * is named after its lease ID.
  */
 export async function readQueue(client: Coordinator, prefix: string): Promise<Reading<string>> {
   const reading = await readKeys<string>(client, prefix);
@@ -146,7 +156,9 @@ export async function readQueue(client: Coordinator, prefix: string): Promise<Re
   return { ...reading, entries };
 }
 
-/** Waits until a key is the first one of a queue. Returns false if that takes longer than until `untilMs`. */
+/**
+ * Waits until `key` is at the head of the queue. Resolves with false if that has not happened by `untilMs`.
+ */
 async function comesFirst(
   client: Coordinator,
   prefix: string,
@@ -166,7 +178,10 @@ async function comesFirst(
   return false;
 }
 
-/** Waits only for the one in front, so that not all who wait wake up with each change. */
+/**
+ * Waits for `key` to be deleted. Each waiter watches only its predecessor, which avoids waking all of them on
+ * each change.
+ */
 async function isDeleted(
   client: Coordinator,
   key: string,
@@ -182,7 +197,7 @@ async function isDeleted(
       if (change.type === "delete" && change.key === key) return true;
     return false;
   } catch (error) {
-    // The changes since then are forgotten: read the queue anew.
+    // The history has been compacted, so make the caller read the queue again.
     if ((error as KvClientError).code === "COMPACTED") return true;
     throw error;
   } finally {

@@ -6,7 +6,7 @@ import { type Coordinator, identityOf, readKeys } from "./keys.ts";
 import { readAllKeys } from "./listing.ts";
 import { KeyWatch } from "./watch.ts";
 
-/** What an instance of a service tells about itself: any object that JSON can hold. */
+/** The description of a service instance: any JSON-serializable object with an address. */
 export interface Instance {
   /** Where clients reach the instance, such as "10.0.0.5:8080". */
   readonly address: string;
@@ -21,13 +21,14 @@ export class Service<T extends Instance = Instance> {
   constructor(client: Coordinator, name: string) {
     if (name === "") throw new KvClientError("ERR", "name: expected a text that is not empty");
     this.#client = client;
-    // A slash in the name would make this service a part of another one.
+    // Escape slashes, which would nest this service under another one.
     this.#prefix = `services/${name.replace(/[%/]/g, encodeURIComponent)}/`;
   }
 
   /**
-   * Adds an instance to the list. It leaves the list when the registration is closed, or `ttl` ms after its program has died. If the
-   * program was cut off for longer, or the key was deleted, the instance is registered anew.
+   * Registers an instance. It is removed when the registration is closed, or `ttl` milliseconds after its
+   * process dies. If the process was disconnected for longer than that, or the key is deleted, the instance
+   * is registered again.
    */
   async register(instance: T, options: LeaseOptions = {}): Promise<Registration> {
     const registration = new Registration(this.#client, this.#prefix + instance.address, instance, options);
@@ -35,13 +36,16 @@ export class Service<T extends Instance = Instance> {
     return registration;
   }
 
-  /** The instances that are there now, in the order of their addresses. Keys that hold no instance are left out. */
+  /**
+   * Returns the currently registered instances, ordered by address. Keys that do not hold a valid instance
+   * are skipped.
+   */
   async list(): Promise<readonly T[]> {
     const { entries } = await readKeys<string>(this.#client, this.#prefix);
     return entries.flatMap(({ value }) => instanceIn<T>(value));
   }
 
-  /** Goes through the list as it changes: the present one first. */
+  /** Yields the current list of instances, and then the new list after each change. */
   async *instances(signal?: AbortSignal): AsyncGenerator<readonly T[], void, undefined> {
     if (!(await awaitHistoryUnlessEnded(this.#client, this.#prefix, signal))) return;
     const begin = await readAllKeys<string>(this.#client, this.#prefix);
@@ -65,7 +69,10 @@ function listOf<T>(present: ReadonlyMap<string, string>): readonly T[] {
   return [...present].sort(([a], [b]) => (a < b ? -1 : 1)).flatMap(([, value]) => instanceIn<T>(value));
 }
 
-/** The instance that a value describes, or none. Anybody may write a key below the prefix, and that must not hide the others. */
+/**
+ * Parses a value into zero or one instances. Invalid values are skipped, so that a stray key under the prefix
+ * does not break the list.
+ */
 function instanceIn<T>(value: string): T[] {
   try {
     const instance = JSON.parse(value) as Partial<Instance> | null;
@@ -75,7 +82,7 @@ function instanceIn<T>(value: string): T[] {
   }
 }
 
-/** An instance in the list of a service, for as long as its program runs. */
+/** Keeps an instance registered for as long as this process runs. */
 export class Registration implements AsyncDisposable {
   readonly #client: Coordinator;
   readonly #key: string;
@@ -108,7 +115,10 @@ export class Registration implements AsyncDisposable {
     void this.#guardKey(lease);
   }
 
-  /** Sets the key again when it is gone: somebody has deleted it, or a later registration of the same address has ended. */
+  /**
+   * Periodically restores the key if it is missing: it may have been deleted, or removed when a later
+   * registration of the same address ended.
+   */
   async #guardKey(lease: KeyLease): Promise<void> {
     const { signal, ttl } = lease;
     const client = this.#client;
@@ -124,7 +134,7 @@ export class Registration implements AsyncDisposable {
     }
   }
 
-  /** The lease was lost: the program was suspended or cut off. It is there again, so it belongs into the list. */
+  /** Registers again after the lease was lost, for example because this process was paused or partitioned. */
   async #beginAgain(): Promise<void> {
     const { signal } = this.#client;
     while (!this.#isClosed && !signal.aborted) {
@@ -137,7 +147,7 @@ export class Registration implements AsyncDisposable {
     }
   }
 
-  /** Takes the instance out of the list. */
+  /** Unregisters the instance. */
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.#lease?.release();

@@ -16,7 +16,7 @@ export type RawChange = readonly [
   before: KeyFacts | null,
 ];
 
-/** Changes of whole revisions, and the revision behind which a watch goes on. */
+/** A batch of changes that contains only complete revisions. A watch resumes after `revision`. */
 export interface PushedChanges {
   readonly revision: number;
   readonly changes: readonly RawChange[];
@@ -34,8 +34,9 @@ export class SharedWatches {
   }
 
   /**
-   * Resolves when a member tells the changes behind a revision, or from now on. The database keeps a history by then. Rejects if the
-   * member refuses or fails, or the signal is aborted.
+   * Starts a watch for the changes after revision `since`, or from now if that is undefined. Once it
+   * resolves, the database is recording history. Rejects if the member rejects the watch or fails, or if the
+   * signal aborts.
    */
   async open(prefix: string, since: number | undefined, signal: AbortSignal): Promise<ChangeFeed> {
     if (this.#line === undefined || this.#line.isClosed) this.#line = new WatchLine(this.#client);
@@ -50,11 +51,11 @@ export class SharedWatches {
   }
 }
 
-/** The changes that a member has pushed for one watch, until its loop takes them. */
+/** Buffers the changes pushed for one watch until its consumer reads them. */
 class ChangeFeed implements Disposable {
-  /** The number by which the member knows the watch; 0: it has not answered yet. */
+  /** The watch ID assigned by the member, or 0 until the member has replied. */
   id = 0;
-  /** The member tells the changes behind this revision. */
+  /** The revision after which the member sends changes. */
   begunAt = 0;
   readonly #line: WatchLine;
   readonly #signal: AbortSignal;
@@ -75,7 +76,10 @@ class ChangeFeed implements Disposable {
     return this.#isOver;
   }
 
-  /** Undefined: the feed was aborted, or has ended since its loop is slow. Rejects, after the last changes, if the member has failed. */
+  /**
+   * Resolves with the next batch, or with undefined if the feed was aborted or ended because its consumer was
+   * too slow. If the member failed, rejects after the buffered batches.
+   */
   async next(): Promise<PushedChanges | undefined> {
     while (this.#unread.size === 0 && !this.#isOver)
       await new Promise<void>((resolve) => {
@@ -87,7 +91,10 @@ class ChangeFeed implements Disposable {
     return batch;
   }
 
-  /** A slow loop must not hold up the connection. Its feed ends, and it gets the rest from the member's history with a new one. */
+  /**
+   * Buffers a batch. A slow consumer must not stall the shared connection, so its feed ends instead, and a
+   * new feed catches up from the member's history.
+   */
   take(batch: PushedChanges): void {
     if (this.#unreadBytes > limits.outputHighWaterBytes) this.end();
     else {
@@ -115,7 +122,7 @@ class ChangeFeed implements Disposable {
   }
 }
 
-/** One connection with its watches. When it fails they all do, and begin again on a new one. */
+/** One connection and the watches on it. If it fails, all of them fail and restart on a new connection. */
 class WatchLine implements Listener {
   readonly bulkForm = "bytes";
   readonly consistency: Consistency = asConfigured;
@@ -158,7 +165,7 @@ class WatchLine implements Listener {
     else feed.take({ revision: rest[0] as number, changes: rest[1] as unknown as readonly RawChange[] });
   }
 
-  /** The client is closed. */
+  /** Called when the client is closed or the connection has been idle. */
   abort(): void {
     this.#close(new KvClientError("CLOSED", "the client is closed"));
   }
@@ -171,7 +178,10 @@ class WatchLine implements Listener {
     else void this.#closeWhenIdle();
   }
 
-  /** The reply is taken at once and not by a promise, since the first changes may stand right behind it. */
+  /**
+   * Sends WATCHKEYS. The reply is handled synchronously rather than with a promise, because the first changes
+   * may arrive directly after it.
+   */
   #send(feed: ChangeFeed, words: readonly RequestArgument[]): void {
     const failed = ({ code, message }: ConnectionError): void => feed.end(new KvClientError(code, message));
     const refusal = this.#connection!.send({
@@ -199,7 +209,10 @@ class WatchLine implements Listener {
     feed.take({ revision, changes: [] });
   }
 
-  /** A member that cannot serve one watch at present cannot serve the others either. */
+  /**
+   * Handles a rejected watch. A transient error closes the whole connection, because the member cannot serve
+   * the other watches either.
+   */
   #refused(feed: ChangeFeed, reply: ReplyError): void {
     const error = answeredError(reply, false);
     if (isPassing(error)) this.#close(error);
@@ -227,7 +240,7 @@ class WatchLine implements Listener {
   }
 }
 
-/** Whether another member, or the same one a little later, may answer after this error. */
+/** Whether an error is transient: a retry on another member, or later on the same one, may succeed. */
 export function isPassing(error: unknown): boolean {
   return passing.has((error as KvClientError).code);
 }
@@ -247,7 +260,7 @@ function bytesOf({ changes }: PushedChanges): number {
   return bytes;
 }
 
-/** About what the arrays and Buffers of a change take, beside their contents. */
+/** The approximate memory overhead of a change's arrays and Buffers, excluding their contents. */
 const bytesOfObjects = 256;
-/** The connection stays open this long without a watch, since waits for locks often follow each other. */
+/** How long the connection stays open without a watch. Lock waits often come in quick succession. */
 const idleMs = 5_000;

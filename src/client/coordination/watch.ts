@@ -20,20 +20,27 @@ import { readAllKeys } from "./listing.ts";
 import { isPassing, type RawChange } from "./shared-watches.ts";
 
 export interface WatchOptions extends As {
-  /** Tells the changes behind this revision, such as the `bookmark` of a change. By default, those from `ready` on. */
+  /**
+   * Delivers the changes after this revision, such as a change's `bookmark`. By default, delivers those made
+   * after `ready` resolves.
+   */
   readonly since?: number;
   /**
-   * First tells the keys that are there, and after a gap in the changes what has become different. So a program that follows along
-   * always comes to the present state, and the watch never fails with COMPACTED.
+   * First delivers the existing keys, and after a gap in the history delivers the differences. A consumer
+   * that applies all changes therefore always converges to the current state, and the watch never fails with
+   * COMPACTED.
    */
   readonly initial?: boolean;
   /** Ends the watch: the loop over it ends without an error. */
   readonly signal?: AbortSignal | undefined;
-  /** Called once when the watch has lost its member, or that member its leader. The watch goes on by itself when a member answers. */
+  /**
+   * Called once per interruption, when the watch loses its member or that member loses its leader. The watch
+   * resumes automatically.
+   */
   readonly onInterrupted?: ((error: KvClientError) => void) | undefined;
 }
 
-/** What has happened to a key. */
+/** A change to one key. */
 export interface KeyChange<V = string> extends NamedKey {
   readonly type: "set" | "delete";
   /** The new value; null after "delete". */
@@ -45,18 +52,21 @@ export interface KeyChange<V = string> extends NamedKey {
   /** The revision of the change. All changes of one transaction have the same one. */
   readonly revision: number;
   /**
-   * Set on the last change of a transaction, and on the last key that `initial` tells: the program now knows a state that the store has
-   * had. Keep the latest bookmark to go on from there with `since`.
+   * Set on the last change of a transaction and on the last key delivered by `initial`. At that point the
+   * consumer has seen a consistent state. Pass the latest bookmark as `since` to resume from there.
    */
   readonly bookmark?: number;
 }
 
 /**
- * The changes of keys: see `KvClient.watch`. It begins when it is made. With `begin`, the program knows the keys of that reading
- * already.
+ * An async iterator over key changes. See `KvClient.watch`. It starts when constructed. `begin` is a set of
+ * keys that the caller has already read; the watch continues from its revision.
  */
 export class KeyWatch<V extends Bulk = string> implements AsyncIterableIterator<KeyChange<V>, void> {
-  /** Resolves when the watch tells all that changes from then on. Rejects if the server refuses the watch. */
+  /**
+   * Resolves when the watch is active, so that all later changes are delivered. Rejects if the server rejects
+   * the watch.
+   */
   readonly ready: Promise<void>;
   readonly #end = new AbortController();
   readonly #changes: AsyncGenerator<KeyChange<V>, void, undefined>;
@@ -75,7 +85,7 @@ export class KeyWatch<V extends Bulk = string> implements AsyncIterableIterator<
     return this.#changes.next();
   }
 
-  /** Ends the watch. A loop that is left calls this by itself. */
+  /** Ends the watch. Exiting a `for await` loop calls this automatically. */
   return(): Promise<IteratorResult<KeyChange<V>, void>> {
     this.#end.abort();
     return this.#changes.return();
@@ -102,8 +112,9 @@ async function* oneByOne<V>(
 }
 
 /**
- * Listens at any member that answers, and goes on at another one behind the last change that was told, so nothing is missed or told
- * twice. The first batch, which may be empty, comes as soon as no later change can be missed.
+ * Watches on any reachable member. After a failure it resumes on another one after the last delivered change,
+ * so nothing is missed or repeated. The first batch, which may be empty, is yielded as soon as no later
+ * change can be missed.
  */
 async function* batchesOf<V extends Bulk>(
   client: Coordinator,
@@ -114,7 +125,7 @@ async function* batchesOf<V extends Bulk>(
 ): Batches<V> {
   const { as = "text", initial = false, onInterrupted } = options;
   const isOver = (): boolean => signal.aborted;
-  /** The keys that were told, where the program follows along. */
+  /** The keys delivered so far. With `initial`, they are used to compute the differences after a gap. */
   const known = new Map(begin?.entries.map((entry) => [identityOf(entry), entry]));
   let since = begin?.revision ?? options.since;
   let failures = 0;
@@ -126,14 +137,14 @@ async function* batchesOf<V extends Bulk>(
         const reading = await (initial
           ? readAllKeys<V>(client, prefix, { as, signal })
           : readKeys<V>(client, prefix, { as, signal }, { limit: 1 }));
-        // A stale reading may be older than the history.
+        // A stale read may return a revision from before the start of the history.
         since = initial ? reading.revision : Math.max(reading.revision, keptSince);
         if (initial) yield endingAt(since, [...differences(known, reading)]);
       }
       using feed = await client.watches.open(prefix, since, signal);
       openedMs = client.monotonicMs();
       yield [];
-      // The signal is slow to ask, and a feed is over once it is aborted.
+      // Reading `signal.aborted` is slow, so check it only once the feed is over, which an abort also causes.
       for (let batch = await feed.next(); batch && !(feed.isOver && isOver()); batch = await feed.next()) {
         const changes = batch.changes.map((change) => changeOf<V>(change, as));
         failures = 0;
@@ -143,7 +154,8 @@ async function* batchesOf<V extends Bulk>(
       }
     } catch (error) {
       if (isOver()) return;
-      // A member without a leader accepts a watch, and ends it soon: that is still the same interruption.
+      // A member without a leader accepts a watch and soon ends it. Only a watch that lasted longer than that
+      // ends the current interruption.
       if (client.monotonicMs() - openedMs > 2 * limits.watchAloneMsMax) failures = 0;
       if (initial && (error as KvClientError).code === "COMPACTED") since = undefined;
       else if (!isPassing(error)) throw error;
@@ -183,7 +195,7 @@ function withBookmarks<V>(changes: readonly Told<V>[]): KeyChange<V>[] {
   );
 }
 
-/** Marks the last of some changes that lead to the state of a revision only together. */
+/** Sets `bookmark` on the last of a group of changes that are only consistent together. */
 function endingAt<V>(bookmark: number, changes: readonly KeyChange<V>[]): KeyChange<V>[] {
   return changes.map((change, i) => (i === changes.length - 1 ? { ...change, bookmark } : change));
 }
@@ -195,7 +207,7 @@ function remember<V>(known: Map<string, KeyEntry<V>>, changes: readonly Told<V>[
   }
 }
 
-/** What a program that knows some keys has to be told, so that it knows those of a reading. */
+/** Yields the changes that turn the `known` keys into those of a new read, and updates `known` to match. */
 function* differences<V>(
   known: Map<string, KeyEntry<V>>,
   { entries, revision }: Reading<V>,

@@ -1,9 +1,12 @@
-/** Something that an AbortSignal can end. */
+/** An operation that an `AbortSignal` can abort. */
 export interface Abortable {
   abort(): void;
 }
 
-/** Everything that one signal ends. They share one listener, since Node.js warns of a leak from the eleventh listener on. */
+/**
+ * All operations that one signal aborts. They share one listener, because Node.js warns of a leak above ten
+ * listeners.
+ */
 class SignalListener {
   readonly members = new Set<Abortable>();
 
@@ -35,5 +38,5 @@ class Aborts {
   }
 }
 
-/** The signals of all operations, leases and waits, of calls on acquired connections, and of callers that wait for a connection. */
+/** The shared registry that connects abort signals to operations, leases, timers, calls and pool waiters. */
 export const aborts: Aborts = new Aborts();

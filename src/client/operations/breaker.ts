@@ -1,13 +1,14 @@
-/** The first rest after a failure, and the longest. Each failure doubles the rest. */
+/** The initial and maximum backoff. Each consecutive failure doubles it. */
 const restMsMin = 50;
 const restMsMax = 4_000;
 
 /**
- * A circuit breaker: after a failure, a node is not tried for a while (it rests). The rest is longer with each failure, and partly
- * random, so that clients that lost a node together do not come back together. After the rest, one attempt is made first.
+ * A circuit breaker for one node. After a failure, the node is not tried for a backoff period that grows
+ * exponentially. Jitter keeps clients that lost the node together from reconnecting together. After the
+ * backoff, a single probe is allowed.
  *
- *     closed ── failed ──► resting ── time ──► half-open ── succeeded ──► closed
- *                             ▲────── failed ──────┘
+ *     closed ── failed ──► open ── backoff ──► half-open ── succeeded ──► closed
+ *                           ▲─────── failed ───────┘
  */
 export class Breaker {
   readonly #chance: () => number;
@@ -15,7 +16,7 @@ export class Breaker {
   #restsUntilMs = 0;
   #isProbing = false;
 
-  /** `chance` gives numbers in [0, 1). */
+  /** `random` returns numbers in [0, 1). */
   constructor(chance: () => number) {
     this.#chance = chance;
   }

@@ -1,12 +1,12 @@
 import type { Clock, Timer } from "../../platform/clock.ts";
 
-/** Something that expires at a deadline. Only `Deadlines` uses the fields, which link the items to a list. */
+/** An item with a deadline. The fields form an intrusive linked list and are used only by `Deadlines`. */
 export abstract class Expirable {
   /** The deadline, in monotonic ms. */
   deadlineMs = 0;
   before: Expirable | undefined;
   after: Expirable | undefined;
-  /** The list that contains it. */
+  /** The list that contains this item, if any. */
   line: Line | undefined;
 
   /** Called when the deadline has passed, after removal from the list. */
@@ -22,13 +22,15 @@ interface Line {
 const tickMs = 20;
 
 /**
- * Watches many deadlines with one timer, which runs only while there are any. Items with the same time to live are in one list, in the
- * order of their deadlines, so that only the first of each list is checked. An item that is finished can be removed from any place.
+ * Tracks many deadlines with one timer, which runs only while there are any. Items with the same timeout
+ * share a list in deadline order, so only the head of each list is checked. A finished item can be removed
+ * from anywhere in its list.
  *
  *     1000 ms   first ⇄ … ⇄ last
  *     5000 ms   first ⇄ … ⇄ last
  *
- * Times to live are rounded up by less than a sixteenth, so that there are few lists even if callers compute their times.
+ * Timeouts are rounded up by less than 1/16, which keeps the number of lists small even if callers compute
+ * their timeouts.
  */
 export class Deadlines {
   readonly #clock: Clock;
@@ -100,7 +102,8 @@ export class Deadlines {
   }
 
   /**
-   * Checks the deadlines after the next I/O: if the process was busy, a reply may have come in time and is still unread.
+   * Defers the deadline check until after the next I/O poll. If the process was busy, a reply may have
+   * arrived in time but still be unread.
    */
   #tick(): void {
     const nowMs = this.#clock.monotonicMs();

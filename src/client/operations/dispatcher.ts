@@ -27,18 +27,18 @@ export interface DispatcherParts {
   readonly openSession: OpenSession;
 }
 
-/** The first tries follow each other at once. Later ones wait, twice as long each time. */
+/** The number of attempts made without delay. Later attempts use exponential backoff. */
 const promptTries = 3;
 const delayMsMin = 20;
 const delayMsMax = 500;
 
 /**
- * Carries operations out, and retries them on other nodes and connections if necessary:
+ * Executes operations, retrying them on other nodes and connections if necessary:
  *
  *     start ──► number (writes) ──► try: route ──► lane ──► answered ──► over
- *                                    ▲                        │ not done, or not known and repeatable
- *                                    └── at once, or later ◄──┤
- *                                                             └─► failed: says whether it may have been done
+ *                                    ▲                        │ not applied, or unknown but safe to retry
+ *                                    └── now, or later ◄──────┤
+ *                                                             └─► failed: says whether it may have been applied
  */
 export class Dispatcher implements Owner {
   readonly #freshness: Freshness;
@@ -77,7 +77,10 @@ export class Dispatcher implements Owner {
     return this.#sessions.current?.id;
   }
 
-  /** Begins an operation. A refusal, too, is reported to the operation. */
+  /**
+   * Starts an operation. If it is rejected, for example because the client is closed, the operation fails
+   * rather than this method throwing.
+   */
   start(operation: Operation, timeoutMs: number, signal: AbortSignal | undefined): void {
     const bytes = bytesOf(operation.words);
     operation.bytes = Math.max(bytes, 0);
@@ -98,12 +101,12 @@ export class Dispatcher implements Owner {
     this.#begin(operation);
   }
 
-  /** A node has acknowledged a write that was sent over an acquired connection. */
+  /** Records that a node has acknowledged a write sent over an acquired connection. */
   wrote(node: ClientNode): void {
     this.#freshness.wrote(node);
   }
 
-  /** Accepts no more operations. Resolves when all others are finished. */
+  /** Stops accepting operations. Resolves when all pending ones have finished. */
   close(): Promise<void> {
     this.#isClosing = true;
     if (this.#count === 0) return Promise.resolve();
@@ -129,7 +132,7 @@ export class Dispatcher implements Owner {
       return;
     }
     if (operation.sentUnder.isStale && operation.life !== operation.node!.lives) {
-      // The node may have restarted since it was chosen, and have applied less than this read must see.
+      // The node may have restarted since it was chosen, and may lack writes that this read must see.
       this.#again(operation);
       return;
     }
@@ -181,7 +184,7 @@ export class Dispatcher implements Owner {
     return new KvClientError("BUSY", "too many operations wait already: call again later");
   }
 
-  /** Gets a number for a write, if it needs one, then sends the operation. */
+  /** Assigns a session sequence number if the operation is a write that needs one, then sends it. */
   #begin(operation: Operation): void {
     if (operation.isOver) return;
     const isNumbered = operation.kind === "write" && this.#parts.settings.exactlyOnce;
@@ -209,12 +212,15 @@ export class Dispatcher implements Owner {
     else this.#sendTo(operation, node);
   }
 
-  /** If no node is known to have all own writes, sends a stale read as a linearizable one. */
+  /**
+   * Sends a stale read as a linearizable read. Used when no node is known to have all of this client's
+   * writes.
+   */
   #sendToAny(operation: Operation): void {
     if (!operation.isOver) this.#sendTo(operation, this.#router.pick(operation), linearizable);
   }
 
-  /** Notes which writes the node has applied, now that it has answered. */
+  /** Records which of this client's writes the node is known to have applied, based on its reply. */
   #noteSeen(operation: Operation): void {
     const node = operation.node!;
     if (!operation.changesNothing) this.#freshness.wrote(node);
@@ -236,7 +242,7 @@ export class Dispatcher implements Owner {
     node.lane(consistency).send(operation);
   }
 
-  /** The operation was answered or has failed: no copy of it is on its way any more. */
+  /** Marks the operation as no longer in flight, after a reply or a connection failure. */
   #left(operation: Operation): void {
     operation.isSent = false;
     this.#leave(operation);
@@ -274,15 +280,15 @@ export class Dispatcher implements Owner {
   }
 
   #redirect(operation: Operation, node: ClientNode | undefined): void {
-    // Do not follow a redirection of a stale read: that node may not have all own writes.
+    // Do not follow a redirect for a stale read: the target may not have all of this client's writes.
     const isOpen = !operation.sentUnder.isStale && operation.attempts <= promptTries;
     if (node === undefined || !isOpen || node.isResting) this.#again(operation);
     else this.#sendTo(operation, node, operation.sentUnder);
   }
 
   /**
-   * The server does not know the session of a write any more. If only one copy was sent, it was not applied, and the write is sent again
-   * with a new number. If there were several copies, the first may have been applied before the session was forgotten.
+   * Handles NOSESSION. If the write was sent only once, it was not applied and is resent in a new session. If
+   * it was sent more than once, an earlier attempt may have been applied before the session expired.
    */
   #newNumber(operation: Operation): void {
     const { number } = operation;
@@ -295,7 +301,7 @@ export class Dispatcher implements Owner {
     this.#sessions.number(operation);
   }
 
-  /** Tries an operation again: the first times at once, then after a delay. */
+  /** Retries an operation: immediately for the first attempts, then with backoff. */
   #again(operation: Operation, mayBePrompt: boolean = true): void {
     if (operation.isOver) return;
     const { attempts } = operation;
@@ -311,7 +317,10 @@ export class Dispatcher implements Owner {
     if (!operation.isInDoubt) this.#giveNumberBack(operation);
   }
 
-  /** Releases the number of a write that was certainly not applied: an unused number would hold up those of other writes. */
+  /**
+   * Releases the sequence number of a write that was definitely not applied. An outstanding number would hold
+   * back the session's window for other writes.
+   */
   #giveNumberBack(operation: Operation): void {
     const { number } = operation;
     if (number === undefined) return;

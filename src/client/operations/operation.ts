@@ -10,12 +10,15 @@ import type { NumberedWrite, WriteNumber } from "./session.ts";
 import type { Waiter } from "./waiter.ts";
 
 /**
- * Decides where an operation is sent, and whether it may be sent again. "read": to any node; "write": to the leader, with a number;
- * "plain": to the leader, without a number; "harmless": like "plain", but it may be sent any number of times.
+ * Determines where an operation is sent and whether it can be retried:
+ * - "read": to any node.
+ * - "write": to the leader, with a session sequence number that makes retries safe.
+ * - "plain": to the leader, without a sequence number.
+ * - "harmless": like "plain", but safe to send any number of times.
  */
 export type OperationKind = "read" | "write" | "plain" | "harmless";
 
-/** Carries operations out, and is told what happens to them. */
+/** The dispatcher of an operation, which is notified of its replies, failures, timeout and completion. */
 export interface Owner {
   answered(operation: Operation, reply: Reply): void;
   failed(operation: Operation, error: ConnectionError): void;
@@ -24,29 +27,35 @@ export interface Owner {
 }
 
 /**
- * One call of a client's method: a command, sent again if necessary, with the promise for its caller. It is in one place at a time
- * (the queue for a number, a connection, or the queue of retries), and ends exactly once, in `#end`.
+ * One call of a client method: a command, its retry state, and the caller's promise. It is in one place at a
+ * time (the queue for a sequence number, a connection, or the retry queue) and finishes exactly once, in
+ * `#end`.
  */
 export class Operation extends Expirable implements Waiter, NumberedWrite {
   readonly consistency: Consistency;
   isOver = false;
   number: WriteNumber | undefined;
   isInLine = false;
-  /** The node to which it was sent last. */
+  /** The node of the most recent attempt. */
   node: ClientNode | undefined;
-  /** Number of this client's writes that were acknowledged before it began. A stale read must see them. */
+  /**
+   * The number of this client's writes acknowledged before the operation started. A stale read must see them.
+   */
   writesBefore = 0;
-  /** `node.lives` when it was sent. If that has changed, the node may have restarted with older data. */
+  /**
+   * The value of `node.incarnation` when the operation was sent. If that has changed, the node may have
+   * restarted with older data.
+   */
   life = 0;
-  /** The consistency of the last try: `consistency`, or a stronger one. */
+  /** The consistency of the most recent attempt: `consistency` or a stronger one. */
   sentUnder: Consistency;
   /** Number of tries. */
   attempts = 0;
-  /** A copy was sent whose outcome is unknown, so the write may have been applied. */
+  /** Whether an attempt has an unknown outcome, so that the write may have been applied. */
   isInDoubt = false;
   /** The operation is counted in `node.inFlight`. */
   isAssigned = false;
-  /** A copy was given to a connection and is not answered. */
+  /** Whether an attempt has been written to a connection and awaits its reply. */
   isSent = false;
   /** Why the last try failed. */
   lastError: KvClientError | undefined;
@@ -87,7 +96,7 @@ export class Operation extends Expirable implements Waiter, NumberedWrite {
     return this.#command.kind;
   }
 
-  /** The command with its arguments. For a transaction, the words of all its commands. */
+  /** The command name and arguments. For a transaction, those of all its commands, concatenated. */
   get words(): readonly RequestArgument[] {
     return this.#command.words;
   }
@@ -96,7 +105,7 @@ export class Operation extends Expirable implements Waiter, NumberedWrite {
     return this.#command.bulkForm ?? "text";
   }
 
-  /** Whether it may be sent again although an earlier copy may have been applied. */
+  /** Whether the operation can be retried even if an earlier attempt may have been applied. */
   get isRepeatable(): boolean {
     return this.changesNothing || this.number !== undefined;
   }
@@ -161,7 +170,7 @@ export class Operation extends Expirable implements Waiter, NumberedWrite {
     );
   }
 
-  /** Writes `SESSION ID id sequence low`, which comes before a numbered command of `count` words. */
+  /** Writes the `SESSION ID id sequence low` prefix for a numbered command with `count` arguments. */
   protected beginNumbered(writer: RequestWriter, count: number): void {
     const { session, sequence } = this.number!;
     writer.begin(5 + count);
@@ -181,7 +190,10 @@ export class Operation extends Expirable implements Waiter, NumberedWrite {
 export class TransactionOperation extends Operation {
   readonly #commands: readonly (readonly RequestArgument[])[];
   #missing = 0;
-  /** The error of the first command that was not queued. The error of EXEC does not contain the reason. */
+  /**
+   * The error of the first command that failed to queue. It is kept because the EXECABORT error does not
+   * include the reason.
+   */
   #refusal: ReplyError | undefined;
 
   constructor(

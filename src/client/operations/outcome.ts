@@ -3,15 +3,17 @@ import type { ReplyError } from "../../protocol/reply.ts";
 
 /** What an error reply means for the operation. */
 export type Outcome =
-  /** The command was not carried out, and belongs to another node. */
+  /** The command was not executed and must be sent to another node. */
   | { readonly type: "elsewhere"; readonly leader: Address | undefined }
-  /** The command was not carried out, and may succeed later. */
+  /** The command was not executed, but may succeed later. */
   | { readonly type: "refused" }
-  /** The command may have been carried out, so only a numbered write can be sent again. */
+  /**
+   * The command may have been executed, so a write can be retried only if it has a session sequence number.
+   */
   | { readonly type: "unknown" }
   /** The server does not know the session of the write. */
   | { readonly type: "noSession" }
-  /** The error is the answer for the caller. */
+  /** The error is final and is returned to the caller. */
   | { readonly type: "final" };
 
 const elsewhere: Outcome = { type: "elsewhere", leader: undefined };
@@ -24,7 +26,7 @@ const byCode: ReadonlyMap<string, Outcome> = new Map<string, Outcome>([
   ["LOADING", refused],
   ["BUSY", refused],
   ["MISCONF", refused],
-  // Codes that only Redis answers.
+  // Error codes that only Redis returns.
   ["TRYAGAIN", refused],
   ["MASTERDOWN", refused],
   ["READONLY", elsewhere],

@@ -4,17 +4,17 @@ import { aborts } from "./aborts.ts";
 
 export interface Patience {
   readonly clock: Clock;
-  /** Time limit; 0: none. */
+  /** The timeout in milliseconds, or 0 for none. */
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
 }
 
-/** The longest delay of a timer of Node.js, about 25 days. Longer limits count as none. */
+/** The maximum delay of a Node.js timer, about 25 days. Longer timeouts are treated as none. */
 const longestMs = 2 ** 31 - 1;
 
 /**
- * Waits for a connection. Rejects with KvClientError TIMEOUT or ABORTED if it does not come in time. `late` gets a connection that
- * comes after that, to give it back.
+ * Waits for a pending connection. Rejects with `KvClientError` TIMEOUT or ABORTED if it does not arrive in
+ * time. A connection that arrives after that is passed to `late`, which must release it.
  */
 export function inTime<T>(coming: Promise<T>, patience: Patience, late: (value: T) => void): Promise<T> {
   const { clock, timeoutMs, signal } = patience;

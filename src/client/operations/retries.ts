@@ -3,7 +3,10 @@ import type { Clock, Timer } from "../../platform/clock.ts";
 /** Precision of the delays. */
 const slotMs = 20;
 
-/** Calls back for many items after their delays, with one timer, which runs only while there are any. */
+/**
+ * Schedules a callback for many items, each with its own delay. It uses one timer, which runs only while
+ * items are pending.
+ */
 export class Retries<T> {
   readonly #clock: Clock;
   readonly #due: (item: T) => void;
@@ -27,7 +30,7 @@ export class Retries<T> {
     else items.push(item);
   }
 
-  /** Forgets everything. */
+  /** Drops all pending items and stops the timer. */
   clear(): void {
     this.#slots.clear();
     this.#timer?.cancel();

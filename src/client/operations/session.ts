@@ -2,26 +2,30 @@ import { Fifo } from "../../base/fifo.ts";
 import { limits } from "../../base/limits.ts";
 import { RequestWriter } from "../../protocol/request-encoder.ts";
 
-/** The number of a write. All copies of the write have the same one, so that the server applies only one of them. */
+/**
+ * A write's session and sequence number. All attempts at a write use the same one, so that the server applies
+ * it only once.
+ */
 export interface WriteNumber {
   readonly session: WriteSession;
   readonly sequence: number;
 }
 
 /**
- * The client's side of a session (docs/guides/sessions.md): knows which numbers are outstanding.
+ * The client side of a write session (docs/guides/sessions.md). It tracks which sequence numbers are
+ * outstanding.
  *
  *     low              next
  *      ▼                ▼
- *      5  6* 7  8* 9* 10         * is over; 5 and 7 are outstanding, and `low` waits for 5
+ *      5  6* 7  8* 9* 10         * finished; 5 and 7 are outstanding, and `low` waits for 5
  */
 export class WriteSession {
   readonly id: number | bigint;
-  /** The encoded words `SESSION ID id`, which come before each write of the session. */
+  /** The encoded arguments `SESSION ID id`, which prefix each write in the session. */
   readonly words: Buffer;
   #next = 1;
   #low = 1;
-  /** Whether the write with a number between low and next is over. Index: the number modulo the length. */
+  /** A ring buffer, indexed by sequence number, that flags the finished writes between `low` and `next`. */
   readonly #isOver = new Uint8Array(limits.sessionRepliesMax);
   #lastUseMs: number;
 
@@ -42,12 +46,15 @@ export class WriteSession {
     return this.#low === this.#next;
   }
 
-  /** Whether the session may expire before a write that begins now is over. */
+  /** Whether the session has been idle for so long that it could expire before a new write finishes. */
   isOld(nowMs: number): boolean {
     return this.isAtRest && nowMs - this.#lastUseMs > sessionTtlMs / 2;
   }
 
-  /** Takes the next number. Undefined if as many are outstanding as the server keeps replies for. */
+  /**
+   * Allocates the next sequence number. Returns undefined if the window is full, since the server keeps only
+   * a limited number of replies.
+   */
   take(nowMs: number): WriteNumber | undefined {
     if (this.#next - this.#low >= this.#isOver.length) return undefined;
     this.#lastUseMs = nowMs;
@@ -56,7 +63,7 @@ export class WriteSession {
     return { session: this, sequence };
   }
 
-  /** The write with this number is over, and will not be sent again. */
+  /** Marks a write as finished. It will not be sent again. */
   release(sequence: number): void {
     this.#isOver[sequence % this.#isOver.length] = 1;
     while (this.#low < this.#next && this.#isOver[this.#low % this.#isOver.length] === 1) this.#low++;
@@ -66,9 +73,12 @@ export class WriteSession {
 /** An unused session expires after this time, which is longer than a write is usually retried. */
 export const sessionTtlMs = 300_000;
 
-/** A session that is being opened. This has no time limit, since the writes that wait for it have their own. */
+/** A session that is being opened. There is no timeout, because the waiting writes have their own. */
 export interface Opening {
-  /** Undefined if the server does not support sessions. Rejects if that cannot be found out, or after `giveUp`. */
+  /**
+   * The session ID, or undefined if the server does not support sessions. Rejects if opening fails, or after
+   * `giveUp`.
+   */
   readonly id: Promise<number | bigint | undefined>;
   /** Why the last attempt to open the session failed. */
   readonly lastError: Error | undefined;
@@ -76,17 +86,17 @@ export interface Opening {
 }
 export type OpenSession = () => Opening;
 
-/** A write that gets a number. */
+/** A write that needs a sequence number. */
 export interface NumberedWrite {
   number: WriteNumber | undefined;
-  /** The write waits in the queue for a number. */
+  /** Whether the write is queued for a sequence number. */
   isInLine: boolean;
 }
 
 /**
- * Gives writes their numbers. The first write opens the session, and so does the next one after the server has forgotten it. Writes
- * wait in a queue while the session is being opened or too many numbers are outstanding. `limits.clientOperationsMax` bounds the queue.
- * If all waiting writes end, the opening is given up.
+ * Assigns sequence numbers to writes. The first write opens a session, as does the next write after the
+ * server has lost it. Writes are queued while a session is being opened or its window is full;
+ * `limits.clientOperationsMax` bounds that queue. Opening is abandoned if all waiting writes finish first.
  */
 export class WriteNumbering<W extends NumberedWrite> {
   readonly #open: OpenSession;
@@ -95,7 +105,10 @@ export class WriteNumbering<W extends NumberedWrite> {
   readonly #ready: (write: W) => void;
   /** Called when no number can be given. */
   readonly #failed: (write: W, error: Error) => void;
-  /** The queue of writes without a number. It may contain some that have left it, at most as many as are waiting. */
+  /**
+   * The writes waiting for a number. Cancelled writes are removed lazily, and never outnumber the waiting
+   * ones.
+   */
   #line = new Fifo<W>();
   /** Number of writes in the queue that are still waiting. */
   #waiting = 0;
@@ -120,7 +133,7 @@ export class WriteNumbering<W extends NumberedWrite> {
     return this.#session;
   }
 
-  /** Gives a write its number and calls `ready`: at once if possible, otherwise later. */
+  /** Assigns a sequence number to a write and calls `ready`, synchronously if possible. */
   number(write: W): void {
     if (this.#waiting === 0 && this.#assign(write)) {
       this.#ready(write);
@@ -144,18 +157,18 @@ export class WriteNumbering<W extends NumberedWrite> {
     if (this.#line.size > 2 * this.#waiting) this.#closeUp();
   }
 
-  /** The write with this number is over. */
+  /** Marks the write with this number as finished, and serves any queued writes. */
   release({ session, sequence }: WriteNumber): void {
     session.release(sequence);
     if (this.#line.size > 0) this.#serve();
   }
 
-  /** The server has forgotten the session. */
+  /** Discards a session that the server no longer knows. */
   lost(session: WriteSession): void {
     if (session === this.#session) this.#session = undefined;
   }
 
-  /** Gives a write its number. False: it has to wait. */
+  /** Tries to assign a sequence number. Returns false if the write has to wait. */
   #assign(write: W): boolean {
     if (this.#areUnknown) return true;
     const nowMs = this.#nowMs();
@@ -209,7 +222,7 @@ export class WriteNumbering<W extends NumberedWrite> {
       this.#line.shift();
       if (!write.isInLine) continue;
       this.#left(write);
-      // The write may end within this call and release its number, which calls #serve again.
+      // The write may finish within this call and release its number, which re-enters #serve.
       this.#ready(write);
     }
   }
@@ -219,7 +232,7 @@ export class WriteNumbering<W extends NumberedWrite> {
     this.#waiting--;
   }
 
-  /** Removes the writes from the queue that have left it. */
+  /** Removes cancelled writes from the queue. */
   #closeUp(): void {
     const line = this.#line;
     this.#line = new Fifo();

@@ -7,7 +7,7 @@ import type { Operation } from "./operation.ts";
 
 /** Counters of a client since it was created. */
 export interface KvClientStats {
-  /** Number of operations that were begun. */
+  /** The number of operations started. */
   readonly operations: number;
   /** Number of operations that failed. */
   readonly errors: number;
@@ -21,7 +21,7 @@ export interface KvClientStats {
 export interface OperationMessage {
   /** Name of the command, such as "SET". For a transaction "MULTI", or "MULTI SET" if all its commands are SET. */
   readonly command: string;
-  /** "HOST:PORT" of the node that got it last; undefined if it was not sent. */
+  /** The "HOST:PORT" of the node of the last attempt. Undefined if the operation was never sent. */
   readonly address: string | undefined;
   readonly durationMs: number;
   readonly attempts: number;
@@ -68,7 +68,7 @@ export class Telemetry {
 
   ended(operation: Operation): void {
     if (operation.error !== undefined) this.errors++;
-    // A subscriber that came after this operation began gets only later ones.
+    // An operation that started before the first subscriber has no start time and is not reported.
     if (!this.#isWanted || operation.startMs === 0) return;
     const { name: command, node, attempts, error } = operation;
     const durationMs = this.#clock.monotonicMs() - operation.startMs;
@@ -90,7 +90,10 @@ export class Telemetry {
   }
 }
 
-/** Reports operations to OpenTelemetry. Undefined if the program does not use it, or it has an unexpected form. */
+/**
+ * Returns a function that reports operations to OpenTelemetry, or undefined if its API is not registered or
+ * has an unexpected shape.
+ */
 function meterRecord(database: number): Record | undefined {
   try {
     const api = (
@@ -125,7 +128,10 @@ function meterRecord(database: number): Record | undefined {
   }
 }
 
-/** Whether a server has answered this error: its message begins with the code. A transaction's error has such an error as cause. */
+/**
+ * Whether an error is a server reply, whose message starts with its code. A transaction error has such an
+ * error as its cause.
+ */
 function isAnswer(error: unknown): error is KvClientError {
   if (!(error instanceof KvClientError)) return false;
   return error.message.startsWith(`${error.code} `) || isAnswer(error.cause);

@@ -5,7 +5,7 @@ import { type ConnectionError, KvClientError } from "../errors.ts";
 import { aborts } from "./aborts.ts";
 import { type Deadlines, Expirable } from "./deadlines.ts";
 
-/** Something that sends commands over a connection and waits for the replies. */
+/** A request that sends commands over a connection and waits for their replies. */
 export interface Waiter {
   /** Whether bulk strings in its replies come as text or as Buffers. */
   readonly bulkForm: BulkForm;
@@ -43,14 +43,14 @@ export class Call extends Expirable implements Waiter {
     this.#reject = reject;
   }
 
-  /** Sets a time limit, after which the call rejects with the error that `late` returns. */
+  /** Sets a timeout, after which the call rejects with the error that `late` returns. */
   expiresAfter(ms: number, deadlines: Deadlines, late: () => ConnectionError): void {
     this.#deadlines = deadlines;
     this.#late = late;
     deadlines.add(this, ms);
   }
 
-  /** Lets the signal end the call. */
+  /** Makes `signal` abort the call. */
   heeds(signal: AbortSignal): void {
     this.#signal = signal;
     aborts.add(this, signal);
@@ -91,7 +91,7 @@ export class Call extends Expirable implements Waiter {
   }
 }
 
-/** A PING that tests the connection. Any reply shows that the server is there. */
+/** A heartbeat PING. Any reply shows that the server is alive. */
 export const heartbeat: Waiter = {
   bulkForm: "text",
   isOver: true,

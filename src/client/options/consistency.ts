@@ -1,23 +1,26 @@
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
 
-/** How consistent reads and writes are. Options that are left out are as the server is configured. */
+/** The consistency of reads and writes. Omitted options default to the server's configuration. */
 export interface ConsistencyOptions {
   /**
    * What a read sees. "linearizable": every write that was acknowledged before the read began. "quorum": the same, without asking
    * the leader. "stale": what one node has, which is at least everything that this client has written.
    */
   readonly consistency?: "linearizable" | "quorum" | "stale";
-  /** Voters that a "quorum" read asks: between a majority, which is the default, and all of them. */
+  /** The number of voters that a "quorum" read consults: from a majority (the default) to all of them. */
   readonly r?: number;
-  /** The most ms by which a "stale" read may be behind. */
+  /** The maximum staleness of a "stale" read, in milliseconds. */
   readonly maxLag?: number;
-  /** Voters that must hold a write before it is answered: between a majority, which is the default, and all of them. */
+  /**
+   * The number of voters that must store a write before it is acknowledged: from a majority (the default) to
+   * all of them.
+   */
   readonly w?: number;
 }
 
 /**
- * The consistency of a connection. It is set by the CONSISTENCY command when the connection is opened, so that operations need not
- * set it. If the server refuses it, no operation was sent yet.
+ * The consistency of a connection. It is set once with the CONSISTENCY command when the connection opens, so
+ * a rejected setting fails before any operation is sent.
  */
 export interface Consistency {
   readonly key: string;
@@ -27,7 +30,10 @@ export interface Consistency {
 
 export const asConfigured: Consistency = { key: "", isStale: false, setup: [] };
 
-/** Reads have their own connection: replies come in order, so behind a write they would wait for its disks. */
+/**
+ * Reads use their own connection. Replies arrive in order, so a read queued after a write would wait for that
+ * write to reach disk.
+ */
 const readsAsConfigured: Consistency = { key: "reads", isStale: false, setup: [] };
 
 /** The consistency of reads with these options. */

@@ -61,12 +61,18 @@ const ofKeyLease: NamesOf<LeaseOptions> = { ttl: 0 };
 const ofQueue: NamesOf<QueueOptions> = { ttl: 0, wait: 0, signal: 0 };
 const ofConfig: NamesOf<ConfigOptions<unknown>> = { schema: 0, onRefused: 0, onInterrupted: 0 };
 
-/** `idle`: names that are accepted and have no effect in this call. */
+/**
+ * Builds the validator for the options in `own`. Names in `ignored` are accepted but have no effect in this
+ * call.
+ */
 function options(own: object, idle: Iterable<string> = []): OptionNames {
   return new OptionNames(Object.keys(own), idle);
 }
 
-/** Writes to collections refuse a number in the place of their options: it may be an element, as in `push(1, 2)`. */
+/**
+ * Builds the validator for a collection write. It rejects a number in place of the options, since that may be
+ * meant as an element, as in `push(1, 2)`.
+ */
 function ofCollection(own: object): OptionNames {
   return new OptionNames(Object.keys({ ...common, ...own }), ["as"], false);
 }
@@ -74,8 +80,8 @@ function ofCollection(own: object): OptionNames {
 const setNames = Object.keys(ofSet);
 
 /**
- * The options of operations without special ones. Programs may use one object for several operations, so a read ignores the options
- * of writes, and a write ignores `as`.
+ * The default option validators by operation kind. Callers may reuse one options object, so a read ignores
+ * write options and a write ignores `as`.
  */
 export const optionsOfKind: Readonly<Record<OperationKind, OptionNames>> = {
   read: options(ofRead, setNames),

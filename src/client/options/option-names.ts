@@ -3,8 +3,8 @@ import { KvClientError } from "../errors.ts";
 import { instead } from "./other-clients.ts";
 
 /**
- * The options that a call accepts. An unknown option is an error, also in programs without types: otherwise it would have no effect,
- * and the program would not notice.
+ * Validates the option names of a call at run time. An unknown option is an error, because in untyped code it
+ * would otherwise be silently ignored.
  */
 export class OptionNames {
   readonly #documented: readonly string[];
@@ -12,8 +12,8 @@ export class OptionNames {
   readonly #takesNumber: boolean;
 
   /**
-   * `others` are accepted but not suggested in errors: other spellings, and options without effect in this call. `takesNumber`:
-   * a number in the place of the options is ignored.
+   * `others` are accepted but not suggested in errors: alternative spellings, and options that have no effect
+   * in this call. If `takesNumber` is set, a number in place of the options is ignored.
    */
   constructor(documented: readonly string[], others: Iterable<string> = [], takesNumber: boolean = true) {
     this.#documented = documented;
@@ -36,7 +36,10 @@ export class OptionNames {
     return this.#taken.has(name);
   }
 
-  /** Throws KvClientError ERR only for a name that looks misspelt. Any other may be an option of Node.js, which gets it next. */
+  /**
+   * Throws `KvClientError` ERR only for a name that looks like a misspelling. Other unknown names are passed
+   * on to Node.js, which may support them.
+   */
   checkSpelling(options: object): void {
     for (const name in options)
       if (!this.has(name) && nearestName(name, this.#documented) !== undefined) throw this.unknown(name);
@@ -56,7 +59,9 @@ export class OptionNames {
     );
   }
 
-  /** Names what stands in the place of the options, and what a user of other clients may have meant by it. */
+  /**
+   * Describes an invalid options argument, with a hint about what a user of another client may have intended.
+   */
   #meant(given: unknown): string {
     const text = String(given);
     if (typeof given === "function") return "a callback: the call returns a promise";

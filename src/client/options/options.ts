@@ -28,11 +28,14 @@ export interface OwnOptions extends ConsistencyOptions {
   readonly database?: number;
   /** True for TLS, or options of Node.js' tls.connect (ca, cert, key, servername …). */
   readonly tls?: boolean | TlsOptions;
-  /** Limit for an operation with all its retries; 10 s by default, 0: none. */
+  /** The timeout for an operation including its retries. Defaults to 10 s; 0 disables it. */
   readonly timeout?: number;
-  /** Limit for opening a connection, with its handshake; 3 s by default. */
+  /** The timeout for opening a connection, including the handshake. Defaults to 3 s. */
   readonly connectTimeout?: number;
-  /** A connection that owes replies and is silent for this long is closed, and its operations are sent again; 2 s by default. */
+  /**
+   * If replies are pending and no data arrives for this long, the connection is closed and its operations are
+   * retried. Defaults to 2 s.
+   */
   readonly silence?: number;
   /** An unused connection is tested with PING after this long; 5 s by default. */
   readonly heartbeat?: number;
@@ -40,13 +43,14 @@ export interface OwnOptions extends ConsistencyOptions {
   readonly readFrom?: ReadPolicy;
   /** For NAT and containers: returns the address at which this client reaches a member, given the one that the member reports. */
   readonly translateAddress?: (address: string) => string;
-  /** How often the client asks for the members and the leader if there is no other reason to; 15 s by default. */
+  /** The interval of routine topology refreshes. Defaults to 15 s. */
   readonly refreshInterval?: number;
   /** Whether writes are numbered, so that a write that is sent again is applied only once; true by default. */
   readonly exactlyOnce?: boolean;
   /**
-   * Keep copies of what is read, until the server tells that it has changed; false by default. Reads of one key, such as `get`, then
-   * mostly take no time. They see what other clients write some ms later, and always what this client has written.
+   * Enables client-side caching, with invalidation by the server. Defaults to false. Single-key reads such as
+   * `get` are then mostly served locally. They see other clients' writes after a few milliseconds, and this
+   * client's writes immediately.
    */
   readonly cache?: boolean;
   /** Connect at the first operation instead of at once; false by default. */
@@ -57,7 +61,7 @@ export interface OwnOptions extends ConsistencyOptions {
 
 const defaultAddress = "127.0.0.1:6379";
 
-/** The checked options, with the defaults for those that were left out. */
+/** The validated options, with defaults filled in. */
 export interface Settings {
   readonly seeds: readonly Address[];
   readonly username: string | undefined;
@@ -141,7 +145,9 @@ export function settingsOf(
   };
 }
 
-/** The highest number that is accepted here. The server refuses a database that it does not have. */
+/**
+ * The highest database number that the client accepts. The server rejects any database that it does not have.
+ */
 const databaseMax = 65_535;
 /** Node.js' timers count ms in 31 bits. */
 const longestMs = 2 ** 31 - 1;
@@ -161,7 +167,7 @@ function translatorOf({ translateAddress = (address) => address }: OwnOptions): 
   };
 }
 
-/** Reads the address in an option. Throws KvClientError ERR if it is none. */
+/** Parses the address in an option. Throws `KvClientError` ERR if it is invalid. */
 export function addressIn(option: string, text: string): Address {
   const trimmed = String(text).trim();
   const address = parseAddress(trimmed) ?? parseAddress(`${trimmed}:6379`);

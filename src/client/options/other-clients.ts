@@ -1,18 +1,18 @@
 import type { OwnOptions } from "./options.ts";
 
-/** Names that ioredis and node-redis have for options of KvClient, each with KvClient's own name. */
+/** Maps option names from ioredis and node-redis to their `KvClient` equivalents. */
 export const sameAs = {
-  /** @deprecated `addresses` is the name here. */
+  /** @deprecated Use `addresses` instead. */
   address: "addresses",
-  /** @deprecated `addresses` is the name here, and takes URLs too. */
+  /** @deprecated Use `addresses` instead, which also accepts URLs. */
   url: "addresses",
-  /** @deprecated `username` is the name here. */
+  /** @deprecated Use `username` instead. */
   user: "username",
-  /** @deprecated `database` is the name here. */
+  /** @deprecated Use `database` instead. */
   db: "database",
-  /** @deprecated `name` is the name here. */
+  /** @deprecated Use `name` instead. */
   connectionName: "name",
-  /** @deprecated `timeout` is the name here. */
+  /** @deprecated Use `timeout` instead. */
   commandTimeout: "timeout",
 } as const;
 
@@ -53,19 +53,19 @@ export const instead: Readonly<Record<string, string>> = {
 type SameAs = typeof sameAs;
 
 /**
- * Options of KvClient under their names in ioredis and node-redis, for programs that move to KvClient. They are marked as deprecated,
- * so that editors suggest KvClient's own names first.
+ * Aliases for `KvClient` options from ioredis and node-redis, to ease migration. They are marked as
+ * deprecated, so that editors suggest the native names first.
  */
 export type OtherClientsOptions = {
   readonly [Name in keyof SameAs]?: OwnOptions[SameAs[Name]];
 } & Place & {
-    /** @deprecated `addresses`, `tls` and `connectTimeout` are the names here. */
+    /** @deprecated Use `addresses`, `tls` and `connectTimeout` instead. */
     readonly socket?: Place & { readonly tls?: boolean; readonly connectTimeout?: number };
   };
 
 export interface Place {
-  /** @deprecated `addresses` is the name here. */
+  /** @deprecated Use `addresses` instead. */
   readonly host?: string;
-  /** @deprecated `addresses` is the name here. */
+  /** @deprecated Use `addresses` instead. */
   readonly port?: number | string;
 }

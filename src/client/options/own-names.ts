@@ -6,7 +6,10 @@ import { type Place, sameAs } from "./other-clients.ts";
 import { optionsOfTls } from "./tls-options.ts";
 
 type Options = Record<string, unknown> & { addresses?: unknown; tls?: unknown };
-/** Options under KvClient's own names. Only the addresses are checked so far: HOST:PORT or HOST each. */
+/**
+ * Options translated to `KvClient`'s native names. Only the addresses have been normalized so far, each to
+ * HOST:PORT or HOST.
+ */
 export type Renamed = Omit<OwnOptions, "addresses"> & { readonly addresses?: readonly string[] };
 type Add = (name: string, value: unknown) => void;
 
@@ -24,7 +27,7 @@ export function inOwnNames(given: readonly object[], names: readonly string[]): 
   };
   const known = new OptionNames(names);
   for (const options of given) {
-    // Read the options by name: a loop would miss getters that an object has from its class.
+    // Read the options by name, because `for…in` would miss getters inherited from a class.
     for (const name of names) add(name, (options as Options)[name]);
     const { host, port, socket, ...others } = options as Place & { socket?: SocketOptions } & Options;
     addPlace({ host, port }, add);
@@ -89,7 +92,7 @@ function plainAddress(address: unknown, own: Options, add: Add): unknown {
   return `${url.hostname || "127.0.0.1"}:${url.port || 6379}`;
 }
 
-/** Decodes percent codes. Text with a percent sign that begins no code stays as it is. */
+/** Decodes percent-encoding. Text with an invalid escape is returned unchanged. */
 function decoded(text: string): string {
   try {
     return decodeURIComponent(text);

@@ -1,40 +1,43 @@
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
 
 /**
- * Options of `set` under their names in Redis and its other clients, for programs that move to KvClient. They are marked as
- * deprecated, so that editors suggest KvClient's own names first.
+ * Aliases for `set` options from Redis and its other clients, to ease migration. They are marked as
+ * deprecated, so that editors suggest the native names first.
  */
 export interface RedisSetOptions {
-  /** @deprecated `ttl` is the name here; this one counts in seconds. */
+  /** @deprecated Use `ttl` instead. This option is in seconds. */
   readonly EX?: number;
-  /** @deprecated `ttl` is the name here. */
+  /** @deprecated Use `ttl` instead. */
   readonly PX?: number;
-  /** @deprecated `ttl` is the name here; this is a time, in seconds since 1970. */
+  /** @deprecated Use `ttl` instead. This option is an expiry time in Unix seconds. */
   readonly EXAT?: number;
-  /** @deprecated `ttl` is the name here; this is a time, in milliseconds since 1970. */
+  /** @deprecated Use `ttl` instead. This option is an expiry time in Unix milliseconds. */
   readonly PXAT?: number;
-  /** @deprecated `keepTtl` is the name here. */
+  /** @deprecated Use `keepTtl` instead. */
   readonly KEEPTTL?: boolean;
-  /** @deprecated `ifAbsent` is the name here. */
+  /** @deprecated Use `ifAbsent` instead. */
   readonly NX?: boolean;
-  /** @deprecated `ifPresent` is the name here. */
+  /** @deprecated Use `ifPresent` instead. */
   readonly XX?: boolean;
-  /** @deprecated `ifValue` is the name here. */
+  /** @deprecated Use `ifValue` instead. */
   readonly IFEQ?: string | Uint8Array | number | bigint;
-  /** @deprecated `ttl` and `keepTtl` are the names here. */
+  /** @deprecated Use `ttl` or `keepTtl` instead. */
   readonly expiration?:
     | "KEEPTTL"
     | { readonly type: "EX" | "PX" | "EXAT" | "PXAT" | "KEEPTTL"; readonly value?: number };
-  /** @deprecated `ifAbsent`, `ifPresent` and `ifValue` are the names here. */
+  /** @deprecated Use `ifAbsent`, `ifPresent` or `ifValue` instead. */
   readonly condition?: "NX" | "XX" | "IFEQ";
-  /** @deprecated `ifValue` is the name here. */
+  /** @deprecated Use `ifValue` instead. */
   readonly matchValue?: string | Uint8Array | number | bigint;
 }
 
-/** Redis' words as separate arguments: `set(key, value, "EX", 60, "NX")`. */
+/** A Redis keyword passed as a separate argument: `set(key, value, "EX", 60, "NX")`. */
 export type RedisSetWord = "EX" | "PX" | "EXAT" | "PXAT" | "KEEPTTL" | "NX" | "XX";
 
-/** Redis' word for each option of a write. Redis' own words are options too, in upper or lower case. */
+/**
+ * Maps each write option to its Redis keyword. The keywords themselves are also accepted as options, in upper
+ * or lower case.
+ */
 type Words = ReadonlyMap<string, string>;
 
 const flags: ReadonlySet<string> = new Set(["NX", "XX", "KEEPTTL", "FNX", "FXX", "GT", "LT"]);
@@ -79,8 +82,8 @@ function spelled(pairs: readonly (readonly [option: string, word: string])[]): W
 }
 
 /**
- * Appends Redis' words for the options to a command. Returns true if the write has `ifRevision`, so that its reply is the new
- * revision.
+ * Appends the Redis arguments for `options` to a command. Returns true if `ifRevision` is set, in which case
+ * the reply is the new revision.
  */
 export function appendOptions(command: RequestArgument[], options: object, words: Words): boolean {
   let isRevised = false;
@@ -96,8 +99,9 @@ export function appendOptions(command: RequestArgument[], options: object, words
 }
 
 /**
- * Reads the arguments of `set` behind key and value as one object. `"EX", 60, "NX"` becomes `{ EX: 60, NX: true }`, and node-redis'
- * `expiration` and `condition` become plain options. Objects may stand among the words.
+ * Merges the arguments of `set` after the key and value into one options object. `"EX", 60, "NX"` becomes `{
+ * EX: 60, NX: true }`, and node-redis' `expiration` and `condition` become plain options. Objects and
+ * keywords can be mixed.
  */
 export function setOptionsIn<O extends object>(first: unknown, more: readonly unknown[]): O {
   if (more.length === 0 && typeof first !== "string" && typeof first !== "number") {
@@ -113,7 +117,7 @@ export function setOptionsIn<O extends object>(first: unknown, more: readonly un
       continue;
     }
     const word = String(given[i]);
-    // If the value of a word is missing, send an empty one: the server's error names the problem.
+    // If a keyword's value is missing, send an empty one, so that the server's error explains the problem.
     options[word] = setWords.has(word) && !flags.has(word.toUpperCase()) ? (given[++i] ?? "") : true;
   }
   return options as O;

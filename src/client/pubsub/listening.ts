@@ -5,7 +5,7 @@ import type { Connection } from "../connection/connection.ts";
 import { answeredError, ConnectionError, type KvClientError } from "../errors.ts";
 import type { Consistency } from "../options/consistency.ts";
 
-/** Who hears what a member pushes over a connection of its own. */
+/** Receives the push messages of a dedicated connection. */
 export interface Listener {
   /** Whether bulk strings come as text or as Buffers. */
   readonly bulkForm: BulkForm;
@@ -14,16 +14,17 @@ export interface Listener {
   pushed(items: readonly Reply[]): void;
 }
 
-/** What a listener needs of the client. */
+/** The part of the client that a push listener depends on. */
 export interface Listening {
-  /** Opens a connection to a member that answers. `closed` is called when it is closed. */
+  /** Opens a connection to a reachable member. `closed` is called when it closes. */
   listen(listener: Listener, closed: (error?: ConnectionError) => void): Promise<Connection>;
   pause(ms: number, signal?: AbortSignal): Promise<void>;
 }
 
 /**
- * Listens at one member after the other, until the signal is aborted. `begin` is called with each new connection, and `broken` when it is
- * closed. Rejects with an error that trying again would not mend, such as a wrong password.
+ * Keeps a push connection open until the signal aborts, reconnecting to any member after a failure. `begin`
+ * is called with each new connection and `broken` when it closes. Rejects on an error that retrying cannot
+ * fix, such as a wrong password.
  */
 export async function keepListening(
   client: Listening,
@@ -69,8 +70,8 @@ async function listenOnce(
 }
 
 /**
- * Sends SUBSCRIBE or its like, which is answered with push messages, and with a reply only if it is refused. So a PING follows, whose
- * reply shows that the client has subscribed.
+ * Sends SUBSCRIBE or a similar command. It is confirmed only by push messages and gets a regular reply only
+ * on error, so a PING follows it: that reply shows that the subscription is active.
  */
 export function subscribe(
   connection: Connection,
@@ -93,7 +94,7 @@ export function subscribe(
   });
 }
 
-/** Errors after which another member, or the same one a little later, may answer. */
+/** Transient error codes: a retry on another member, or later on the same one, may succeed. */
 const passing: ReadonlySet<string> = new Set(
   "UNREACHABLE CLOSED TIMEOUT BROKEN BUSY CLUSTERDOWN LOADING MASTERDOWN TRYAGAIN".split(" "),
 );

@@ -8,27 +8,27 @@ import type { Connection } from "../connection/connection.ts";
 import { ConnectionError } from "../errors.ts";
 import { keepListening, type Listening } from "./listening.ts";
 
-/** The replies to reads of one key, by their words. */
+/** The cached replies for one key, indexed by command name and remaining arguments. */
 type Copies = Map<string, string | number | null>;
 
 /**
- * Keeps copies of what the client reads, until the server tells that a key has changed (CLIENT TRACKING). All reads that are kept go over
- * one connection, which also brings those messages, so a message always comes behind the reply that it concerns. Without that
- * connection nothing is kept, and reads go their usual way.
+ * A client-side read cache that the server invalidates (CLIENT TRACKING). All cached reads use the connection
+ * that also receives the invalidations, so an invalidation always arrives after the reply that it affects.
+ * While that connection is down, nothing is cached and reads take the normal path.
  *
- * A read may only leave its reply in the `Copies` that were there when it began. Whatever changes a key takes them away, so a reply
- * that was on its way meanwhile is not kept.
+ * A read may store its reply only in the `CachedReplies` map that existed when it started. Any change to the
+ * key discards that map, so a reply that was in flight during the change is not cached.
  */
 export class ReadCache {
   readonly #client: Listening;
   readonly #signal: AbortSignal;
-  /** By key. The one that was made first comes first. */
+  /** The cached replies by key, oldest first. */
   readonly #keys: Map<string, Copies> = new Map();
   #bytes = 0;
   #connection: Connection | undefined;
   #isRunning = false;
   readonly #clock: Pick<Clock, "nextTurn">;
-  /** Reads that were answered from copies in this turn of the event loop. */
+  /** The number of cache hits in this event loop iteration. */
   #answered = 0;
 
   constructor(client: Listening, signal: AbortSignal, clock: Pick<Clock, "nextTurn">) {
@@ -37,14 +37,17 @@ export class ReadCache {
     this.#clock = clock;
   }
 
-  /** The reply to a read from a copy, or from the server; undefined if the read has to go its usual way. */
+  /**
+   * Serves a read from the cache, or fetches and caches it. Resolves with undefined if the read must take the
+   * normal path.
+   */
   async read(command: Command<unknown>, options: OperationOptions = {}): Promise<Reply | undefined> {
     const { words, bulkForm } = command;
     const { consistency, r, maxLag, signal, timeout } = options;
     this.#start();
     const [name, key, ...others] = words;
     const isPlain = consistency === undefined && r === undefined && maxLag === undefined && !signal?.aborted;
-    // Bytes that are not UTF-8 would be told as other text than they were asked for.
+    // Do not cache keys that are not valid Unicode: their invalidations would decode to a different string.
     const isText = typeof key === "string" && !/\p{Surrogate}/u.test(key) && bulkForm !== "bytes";
     const connection = this.#connection;
     if (connection === undefined || !isPlain || !isText || !kept.has(String(name).toUpperCase()))
@@ -54,8 +57,8 @@ export class ReadCache {
     const copies = this.#copiesOf(key);
     const copy = copies.get(asked);
     if (copy !== undefined) {
-      // A loop that reads a copy until it changes would never let the event loop bring the message of the change. So after many
-      // copies in one turn, reads wait for the next one.
+      // A loop that polls a cached value would starve the event loop and never receive the invalidation. So
+      // after many hits in one iteration, reads wait for the next one.
       if (this.#answered++ === 0)
         this.#clock.nextTurn(() => {
           this.#answered = 0;
@@ -69,7 +72,7 @@ export class ReadCache {
         signal,
         ...(timeout !== undefined && { deadlineMs: timeout }),
       });
-      // The usual way knows what to do about an error.
+      // Leave error handling to the normal path.
       if (reply instanceof ReplyError) return undefined;
       if (this.#keys.get(key) === copies && isSimple(reply)) this.#keep(copies, asked, reply);
       return reply;
@@ -79,7 +82,9 @@ export class ReadCache {
     }
   }
 
-  /** The client has sent a write, which may have been carried out: its next read sees that. */
+  /**
+   * Invalidates the keys that this client's own write may have changed, so that its next read sees the write.
+   */
   wrote({ kind, words }: Command<unknown>): void {
     const name = String(words[0]);
     if (/^s?publish$/i.test(name)) return;
@@ -92,7 +97,7 @@ export class ReadCache {
     this.#bytes = 0;
   }
 
-  /** Begins to listen at the first read. */
+  /** Opens the tracking connection on the first read. */
   #start(): void {
     if (this.#isRunning) return;
     this.#isRunning = true;
@@ -105,7 +110,7 @@ export class ReadCache {
       },
       begin: async (connection) => {
         const reply = await connection.call(["CLIENT", "TRACKING", "ON"]);
-        // A server without tracking: nothing is kept.
+        // If the server does not support tracking, caching stays off.
         if (!(reply instanceof ReplyError) && connection.protocol === 3) this.#connection = connection;
       },
       broken: () => {
@@ -113,7 +118,8 @@ export class ReadCache {
         this.clear();
       },
     }).catch(() => {
-      // The server refuses this client, which the usual reads tell their callers. The next read tries again.
+      // The server has rejected this client. Normal reads report that to their callers, and the next read
+      // retries.
       this.#isRunning = false;
     });
   }
@@ -145,12 +151,12 @@ export class ReadCache {
   }
 }
 
-/** Reads of one key whose replies are short and change only with the key. */
+/** The cacheable commands: single-key reads with short replies that change only when the key does. */
 const kept: ReadonlySet<string> = new Set(
   "GET EXISTS STRLEN HGET HEXISTS HLEN LLEN LINDEX SCARD SISMEMBER ZCARD ZSCORE ZRANK".split(" "),
 );
 
-/** Writes that may change keys which they do not name. */
+/** Matches writes that may change keys other than those in their arguments. */
 const changesOthers = /^(?:eval|fcall|flush|swapdb|lease|lock|etcd|if)/i;
 
 function isSimple(reply: Reply): reply is string | number | null {
@@ -165,5 +171,5 @@ function textOf(word: RequestArgument): string {
   return word instanceof Uint8Array ? Buffer.from(word).toString() : String(word);
 }
 
-/** Memory of a copy beside its text. */
+/** The estimated memory overhead of a cache entry. */
 const copyBytes = 200;

@@ -9,13 +9,13 @@ import { KvClientError } from "../errors.ts";
 import { keepListening, type Listening, subscribe } from "./listening.ts";
 
 export interface SubscribeOptions extends As {
-  /** The names are patterns, such as "news.*". */
+  /** Treats the channel names as patterns, such as "news.*". */
   readonly pattern?: boolean;
   /** Ends the subscription: the loop over it ends without an error. */
   readonly signal?: AbortSignal;
 }
 
-/** What a client has published. */
+/** A Pub/Sub message. */
 export interface Message<V = string> {
   readonly channel: string;
   readonly message: V;
@@ -29,11 +29,15 @@ interface Taker<V> {
 }
 
 /**
- * The messages of some channels. It begins when it is made, and goes on at another member when the connection breaks; messages of that
- * moment are lost. Messages wait here until the loop takes them.
+ * An async iterator over the messages of one or more channels. It subscribes when constructed, and
+ * resubscribes on another member if the connection breaks; messages published in between are lost. Messages
+ * are buffered until they are consumed.
  */
 export class Subscription<V extends Bulk = string> implements AsyncIterableIterator<Message<V>, undefined> {
-  /** Resolves when the client has subscribed: it hears what is published from then on. Rejects if the server refuses that. */
+  /**
+   * Resolves when the subscription is active, so that later messages are received. Rejects if the server
+   * rejects it.
+   */
   readonly ready: Promise<void>;
   readonly #client: Listening;
   readonly #words: readonly RequestArgument[];
@@ -74,7 +78,7 @@ export class Subscription<V extends Bulk = string> implements AsyncIterableItera
     });
   }
 
-  /** Ends the subscription. A loop that is left calls this by itself. */
+  /** Ends the subscription. Exiting a `for await` loop calls this automatically. */
   return(): Promise<Next<V>> {
     this.#end.abort();
     return Promise.resolve({ done: true, value: undefined });
@@ -116,7 +120,10 @@ export class Subscription<V extends Bulk = string> implements AsyncIterableItera
     this.#settle();
   }
 
-  /** Gives messages to those who wait for them, then the end. */
+  /**
+   * Resolves pending `next` calls with buffered messages, and then with the error or the end of the
+   * iteration.
+   */
   #settle(): void {
     while (this.#takers.size > 0) {
       const value = this.#waiting.shift();
