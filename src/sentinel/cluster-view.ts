@@ -3,7 +3,7 @@ import { type MemberStanding, standingOf } from "../server/cluster/standing.ts";
 import type { ServerContext } from "../server/context.ts";
 import type { Instance, Sight } from "./events.ts";
 
-/** The members of the cluster as Sentinel names them: a master with replicas, and other Sentinels. */
+/** The cluster in Sentinel's terms: a master, its replicas, and the other Sentinels. */
 export class ClusterView {
   readonly #server: ServerContext;
   readonly #isUp: (id: string) => boolean;
@@ -13,7 +13,7 @@ export class ClusterView {
     this.#isUp = isUp;
   }
 
-  /** The name of this member's Sentinel, as of all: that of the member in a Redis Cluster. */
+  /** The ID of this member's Sentinel. Every Sentinel uses its member's Redis Cluster node ID. */
   get ownName(): string {
     return standingOf(this.#server)?.self.name ?? this.#server.parts.runId;
   }
@@ -22,7 +22,7 @@ export class ClusterView {
     return standingOf(this.#server)?.term ?? 0;
   }
 
-  /** Voters that are a majority. */
+  /** The number of voters in a majority. */
   get quorum(): number {
     const voters = standingOf(this.#server)?.members.filter(({ isVoter }) => isVoter).length ?? 1;
     return Math.floor(voters / 2) + 1;
@@ -33,7 +33,7 @@ export class ClusterView {
     return standingOf(this.#server)?.members.find(({ name }) => name === runId)?.index ?? 0;
   }
 
-  /** Members that do not lead, as far as their address for clients is known. */
+  /** The followers whose client address is known. */
   get replicas(): Instance[] {
     const standing = standingOf(this.#server);
     const followers = standing?.members.filter((member) => member !== standing.leader) ?? [];

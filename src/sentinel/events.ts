@@ -1,27 +1,30 @@
 import type { Address } from "../base/address.ts";
 
-/** A member that follows, or a Sentinel port of one. */
+/** A follower, or the Sentinel port of a member. */
 export interface Instance extends Address {
   readonly runId: string;
-  /** Whether this member reaches it. */
+  /** Whether this member can reach the instance. */
   readonly isUp: boolean;
 }
 
-/** What a member knows at one moment, from which it tells events. */
+/**
+ * A sample of what this member knows about the cluster. Events are derived from the difference between two
+ * samples.
+ */
 export interface Sight {
-  /** The present leader; undefined while none is known. */
+  /** The current leader; undefined while none is known. */
   readonly leader: Address | undefined;
-  /** The present leader, or the last one that was known. */
+  /** The current leader, or else the last known one. */
   readonly lastLeader: Address | undefined;
   readonly replicas: readonly Instance[];
   readonly sentinels: readonly Instance[];
-  /** Voters that are a majority. */
+  /** The number of voters in a majority. */
   readonly quorum: number;
 }
 
 export type SentinelEvent = readonly [channel: string, message: string];
 
-/** The events between two moments, in the words and the order of Redis' Sentinel. */
+/** The events between two samples, with the names and order that Redis Sentinel uses. */
 export function eventsBetween(master: string, before: Sight, now: Sight): SentinelEvent[] {
   const events: SentinelEvent[] = [];
   const { lastLeader: former } = before;
@@ -37,7 +40,7 @@ export function eventsBetween(master: string, before: Sight, now: Sight): Sentin
   }
   if (hasMoved) events.push(["+switch-master", `${master} ${wordsOf(former)} ${wordsOf(now.lastLeader)}`]);
   const behind = `@ ${master} ${wordsOf(now.lastLeader)}`;
-  // After a switch Sentinel knows no replica any more, and finds them anew.
+  // After a failover, Redis Sentinel forgets all replicas and discovers them again.
   const replicasBefore = hasMoved ? [] : before.replicas;
   events.push(
     ...changesOf("slave", replicasBefore, now.replicas, behind, (one) => `${one.host}:${one.port}`),
@@ -46,7 +49,7 @@ export function eventsBetween(master: string, before: Sight, now: Sight): Sentin
   return events;
 }
 
-/** Instances that have come, and those that cannot be reached any more, or again. */
+/** The events for instances that are new, or have become unreachable or reachable. */
 function changesOf(
   type: "slave" | "sentinel",
   before: readonly Instance[],

@@ -4,19 +4,19 @@ import { catchUp } from "../replica/caller.ts";
 import { type MemberStanding, standingOf } from "../server/cluster/standing.ts";
 import type { ServerContext } from "../server/context.ts";
 
-/** A leader whose address for clients is known. */
+/** A leader whose client address is known. */
 export type Leader = MemberStanding & { readonly client: Address };
 
 /**
- * Finds out who leads now. A member that was cut off may still know an old leader, so each answer rests on a read that a majority
- * has just confirmed. Several questions share one read.
+ * Determines the current leader. A partitioned member may still know an old leader, so each result is based
+ * on a read that a majority has just confirmed. Concurrent requests share one read.
  */
 export class Leadership {
   readonly #server: ServerContext;
   readonly #waiting = new Set<(leader: Leader | undefined) => void>();
-  /** A read is offered, and not answered yet. */
+  /** A read is in flight. */
   #isAsking = false;
-  /** When the last read was answered, in monotonic ms. */
+  /** The monotonic time of the last successful read, in ms. */
   #provenMs = Number.NEGATIVE_INFINITY;
 
   constructor(server: ServerContext) {
@@ -60,8 +60,8 @@ export class Leadership {
   }
 }
 
-/** How long a leader is named without a new proof that it still leads. */
+/** How long a confirmed leader is reported without another read. */
 const freshMs = 50;
-/** Longer than an election usually takes. */
+/** How long a request waits for a leader. Longer than a typical election. */
 const patienceMs = 800;
 const againMs = 20;

@@ -3,10 +3,10 @@ import type { ClusterView } from "./cluster-view.ts";
 import type { Instance } from "./events.ts";
 import type { Leader } from "./leadership.ts";
 
-/** What Sentinel tells about an instance: names with values, all of them texts. */
+/** The fields that Sentinel reports for an instance. All values are sent as strings. */
 export type Fields = readonly (readonly [name: string, value: string | number])[];
 
-/** Writes fields as a map, which RESP2 has as a flat array. */
+/** Writes fields as a map, which is a flat array in RESP2. */
 export function writeFields(out: ReplyWriter, fields: Fields): void {
   out.map(fields.length);
   for (const [name, value] of fields) {
@@ -15,7 +15,7 @@ export function writeFields(out: ReplyWriter, fields: Fields): void {
   }
 }
 
-/** Facts that Sentinel has about each instance. `downMs`: an instance that is silent for so long counts as down. */
+/** The fields common to all instances. `downMs` is the silence after which an instance counts as down. */
 function common({ host, port, runId, isUp }: Instance, type: string, downMs: number): Fields {
   return [
     ["ip", host],
@@ -32,7 +32,10 @@ function common({ host, port, runId, isUp }: Instance, type: string, downMs: num
   ];
 }
 
-/** The leader as the master. While none is known, it has no address and counts as down, by which clients ask elsewhere. */
+/**
+ * The fields of the master. While no leader is known it has no address and is flagged as down, so clients ask
+ * another Sentinel.
+ */
 export function masterFields(
   name: string,
   leader: Leader | undefined,

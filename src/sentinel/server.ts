@@ -18,13 +18,13 @@ import { Leadership } from "./leadership.ts";
 export interface SentinelOptions {
   /** The name by which clients ask for the master. */
   readonly name: string;
-  /** After so long without a leader the others elect one, in ms. */
+  /** The time without a leader after which the members start an election, in ms. */
   readonly electionTimeoutMs: number;
-  /** Whether this node reaches another member. */
+  /** Whether this node can reach the member with this ID. */
   readonly isUp: (id: string) => boolean;
 }
 
-/** Tells clients of Redis' Sentinel who leads, on a port of its own. */
+/** Serves the Sentinel port, where Redis Sentinel clients discover the leader. */
 export class SentinelServer implements SentinelHost {
   readonly server: Server;
   readonly name: string;
@@ -32,20 +32,23 @@ export class SentinelServer implements SentinelHost {
   readonly view: ClusterView;
   readonly leadership: Leadership;
   readonly hub: MessageHub;
-  /** Where clients reach this port; undefined until it listens, or if nobody else could connect there. */
+  /**
+   * The address at which clients reach this port; undefined before `listen`, or for a wildcard address that
+   * was not announced.
+   */
   address: Address | undefined;
 
   readonly #connections = new Set<Connection>();
   /**
-   * Hosts from which clients have asked for the master, with the time when that was last told: their connections to a member end when
-   * it loses the lead.
+   * The hosts whose clients have asked for the master, with the time of the last announcement. A member
+   * closes their connections when it loses leadership.
    */
   readonly #askers = new Map<string, number>();
   readonly #guard: PortGuard;
   readonly #port: Port;
   readonly #looks: Timer;
   #listener: Listener | undefined;
-  /** Since when a leader is known of whom no event has told yet. */
+  /** When a new leader became known that has not been published as an event yet. */
   #newLeaderMs: number | undefined;
   #seen: Sight | undefined;
   #led = false;
@@ -58,7 +61,7 @@ export class SentinelServer implements SentinelHost {
     this.downMs = electionTimeoutMs;
     this.view = new ClusterView(server, isUp);
     this.leadership = new Leadership(server);
-    // Events stay at this member, and keys have no part in them.
+    // Sentinel events are local to this member, and there are no keyspace notifications.
     this.hub = new MessageHub({
       clock: server.clock,
       relay: undefined,
@@ -104,7 +107,7 @@ export class SentinelServer implements SentinelHost {
     for (const connection of this.#connections) connection.closeWhenSent();
   }
 
-  /** Tells all members, since the one that leads has to know. */
+  /** Announces the client's host to all members, since the leader needs to know it. */
   noteAsker(remoteAddress: string): void {
     const host = hostOf(remoteAddress);
     if (this.server.clock.monotonicMs() - (this.#askers.get(host) ?? Number.NEGATIVE_INFINITY) < toldAgainMs)
@@ -131,7 +134,7 @@ export class SentinelServer implements SentinelHost {
     return connection;
   }
 
-  /** Disconnects clients that have not logged in in time, and those whose user was removed. */
+  /** Disconnects clients that have not authenticated in time, and those whose user was removed. */
   #enforce(): void {
     this.#guard.enforce();
     const { users } = this.server.access;
@@ -141,7 +144,7 @@ export class SentinelServer implements SentinelHost {
       if (!users.has(connection.state.user)) connection.closeWhenSent();
   }
 
-  /** Looks what has changed, and tells it. */
+  /** Samples the cluster and publishes what has changed. */
   #look(): void {
     this.#enforce();
     const { leads } = this.server.replica;
@@ -157,8 +160,8 @@ export class SentinelServer implements SentinelHost {
   }
 
   /**
-   * Whether another leader is known for so short a time that clients are still asking for it. ioredis with `failoverDetector` gives up
-   * for good if it hears of a new master while it waits for the answer.
+   * Whether the new leader is so recent that clients may still be asking for it. ioredis with
+   * `failoverDetector` gives up permanently if it receives +switch-master while it waits for that reply.
    */
   #isTooNew(before: Sight | undefined, { lastLeader }: Sight): boolean {
     const former = before?.lastLeader;
@@ -176,8 +179,8 @@ export class SentinelServer implements SentinelHost {
   }
 
   /**
-   * Called when the member has lost the lead. Clients of Sentinel rely on their connection being closed then, and ask anew for the master. What
-   * they have sent is answered first.
+   * Closes client connections after this member has lost leadership, once their pending commands are
+   * answered. Sentinel clients rely on the disconnect to look up the master again.
    */
   #sendAway(): void {
     for (const client of this.server.clients.values())
@@ -185,12 +188,15 @@ export class SentinelServer implements SentinelHost {
   }
 }
 
-/** On this channel members tell each other from which hosts clients have asked for the master. Redis' Sentinels use it, too. */
+/**
+ * The channel on which members announce the hosts that have asked for the master. Redis Sentinel uses the
+ * same name.
+ */
 const askedChannel = "__sentinel__:hello";
-/** Members that have started since then do not know a host yet. */
+/** A host is announced again after this time, for members that have started since. */
 const toldAgainMs = 1_000;
 
-/** How often this member looks for news. */
+/** The interval for sampling the cluster. */
 const lookMs = 25;
-/** Clients that ask for a new leader have their answer by then. */
+/** The delay before a new leader is published. Clients that were asking for it have their reply by then. */
 const tellAfterMs = 1_000;

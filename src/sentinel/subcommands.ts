@@ -14,7 +14,7 @@ interface Subcommand {
   readonly run: (host: SentinelHost, client: ClientContext, args: Arguments) => void;
 }
 
-/** SENTINEL: each subcommand with what HELP says about it. */
+/** The SENTINEL subcommands, with their help texts. */
 export const subcommands: ReadonlyMap<string, Subcommand> = new Map<string, Subcommand>([
   [
     "get-master-addr-by-name",
@@ -53,7 +53,7 @@ export const subcommands: ReadonlyMap<string, Subcommand> = new Map<string, Subc
     {
       arity: 3,
       syntax: "<pattern>",
-      summary: "Give the number of masters whose name matches; there is nothing to forget",
+      summary: "Return the number of masters whose name matches; there is no state to reset",
       run: ({ name }, { out }, args) => {
         const bytes = Buffer.from(name);
         out.integer(new Glob(args.copyOf(2)).matches(bytes, 0, bytes.length) ? 1 : 0);
@@ -83,13 +83,13 @@ export const subcommands: ReadonlyMap<string, Subcommand> = new Map<string, Subc
     {
       arity: 2,
       syntax: "",
-      summary: "Does nothing: what Sentinel tells comes from the cluster itself",
+      summary: "Do nothing: Sentinel's state comes from the cluster itself",
       run: (_host, { out }) => out.ok(),
     },
   ],
   ...["monitor", "remove", "set", "config", "failover"].map((name): [string, Subcommand] => [
     name,
-    { arity: -2, syntax: "...", summary: "Refused: kvorum member and kvorum transfer do that", run: refuse },
+    { arity: -2, syntax: "...", summary: "Not supported: use kvorum member or kvorum transfer", run: refuse },
   ]),
   ["help", { arity: 2, syntax: "", summary: "Print this help", run: help }],
 ]);

@@ -28,7 +28,7 @@ export class Backups {
     this.#clock = clock;
   }
 
-  /** Why a connection cannot begin a backup now, as an error for the client; "" if it can. */
+  /** The error if the connection cannot start a backup now; "" if it can. */
   refusal(connection: ClientContext): string {
     if (this.#byConnection.has(connection))
       return "ERR a backup is under way on this connection: end it with BACKUP END first";

@@ -29,50 +29,54 @@ import type { SlowLog } from "./stats/slowlog.ts";
 import type { Stats } from "./stats/stats.ts";
 
 /**
- * A client, as the handlers of local commands see it: PING, HELLO, CLIENT, INFO … A handler writes its reply to `out`, or
- * answers later with `late`. The connection takes care of everything else: reading, the order of replies, back pressure.
+ * A client as seen by the handlers of local commands (PING, HELLO, CLIENT, INFO …). A handler writes its
+ * reply to `out`, or replies later through `late`. The connection handles reading, reply order and back
+ * pressure.
  */
 export interface ClientContext {
   readonly out: ReplyWriter;
-  /** What the client has told its connection. */
+  /** Per-connection state: database, name, user, MULTI queue. */
   readonly state: ClientState;
-  /** Read mode and quorums that the next commands of this client use. */
+  /** The read mode and quorums for this client's next commands. */
   readonly request: Request;
   readonly late: LateAnswer;
-  /** False within EXEC: a handler must answer at once, since the reply to EXEC is being written. */
+  /** False inside EXEC, where a handler must reply at once because the reply to EXEC is being written. */
   readonly mayAnswerLater: boolean;
   readonly server: ServerContext;
 
-  /** Sends a message that answers no command: behind the replies so far, and never within one. */
+  /** Sends a push message after the replies written so far, never inside one. */
   push(message: PushMessage): void;
   /** Closes the connection at once, and logs the reason. */
   disconnect(reason: string): void;
-  /** Sends a line that answers no command, in the same way: MONITOR. */
+  /** Sends a MONITOR line, ordered like a push message. */
   tell(line: string): void;
-  /** The running command is a part of a transaction that may still be undone. */
+  /** The running command is part of a transaction that may still be rolled back. */
   readonly mayBeUndone: boolean;
-  /** Calls `action` when that transaction is carried out, and not at all if it is undone. */
+  /** Calls `action` when the running transaction commits, and never if it is rolled back. */
   whenCommitted(action: () => void): void;
-  /** Carries out no more commands, and closes when the replies so far are sent. */
+  /** Executes no more commands, and closes once the pending replies are sent. */
   closeWhenSent(): void;
   /** Answers the commands that were received, then closes. */
   closeWhenAnswered(): void;
-  /** Closes at once, without sending what waits. */
+  /** Closes at once and discards pending replies. */
   kill(): void;
 
   /** The connection is closed: a reply would reach no client. */
   readonly isGone: boolean;
 
-  // The rest is what CLIENT LIST, INFO and MEMORY show.
-  /** The client waits in BLPOP, WAIT or another command that blocks. */
+  // The remaining members are reported by CLIENT LIST, INFO and MEMORY.
+  /** The client is blocked in BLPOP, WAIT or another blocking command, or is held by a pause. */
   readonly isBlocked: boolean;
-  /** The client has sent BLPOP or its like, which is not answered yet: the command waits, or is on its way through the log. */
+  /**
+   * The client has an unanswered command such as BLPOP, which is either blocked or still passing through the
+   * log.
+   */
   readonly mayWait: boolean;
   readonly isClosing: boolean;
   readonly memory: Readonly<HeldMemory>;
 }
 
-/** The node, as the handlers of local commands see it. */
+/** The node as seen by the handlers of local commands. */
 export interface ServerContext {
   readonly replica: Replica;
   readonly clock: Clock;
@@ -102,18 +106,21 @@ export interface ServerContext {
   readonly host: string;
   readonly port: number;
 
-  /** Bytes in use: by the empty process, the store and the clients. */
+  /** Bytes used by the empty process, the store and the clients together. */
   usedBytes(): number;
-  /** How many keys that clients read existed (hits), and how many did not (misses). */
+  /** The number of key lookups by clients that found a key (hits) and that did not (misses). */
   keyReads(): { readonly hits: number; readonly misses: number };
   resetStats(): void;
   mustAuthenticate(state: ClientState): boolean;
-  /** Takes a client, as the ports do. Other front ends bring theirs in here, with the rights and bounds of all clients. */
+  /**
+   * Accepts a client like the Redis port does. Other front ends use this to get the same permissions and
+   * limits for their clients.
+   */
   accept(stream: Stream): StreamHandler;
 }
 
 export interface BackupState {
-  /** When the last backup was made, in ms since 1970; 0: never, or not known yet. */
+  /** The Unix time of the last backup in ms; 0 if there is none or it is not known yet. */
   readonly lastMs: number;
   /** The last attempt succeeded, and no backup is overdue by more than one interval. */
   readonly isOk: boolean;
@@ -126,31 +133,34 @@ export interface HealthView {
   isConnected(id: string): boolean;
 }
 
-/** What the server needs from the node around it. */
+/** The server's dependencies on the rest of the node. */
 export interface ServerParts {
   readonly replica: Replica;
   readonly clock: Clock;
   readonly net: Net;
   readonly logger: Logger;
-  /** Carries what clients publish to the other members; undefined for a node that can have none. */
+  /** Relays published messages to the other members; undefined for a node that cannot have any. */
   readonly relay: Relay | undefined;
   readonly nodeId: string;
   /** Id of the cluster; "" if there is none, or this node does not know it yet. */
   readonly clusterId: () => string;
-  /** Voters that must hold a write before it is answered, unless the client sets its own number; 0: a majority. */
+  /**
+   * The number of voters that must have a write before it is acknowledged, unless the client sets its own; 0
+   * means a majority.
+   */
   readonly writeQuorum: number;
   /** Random for each start of the node: 40 hexadecimal digits. */
   readonly runId: string;
   readonly process: HostProcess;
-  /** The backups that the node makes by itself; undefined: it makes none. */
+  /** The state of scheduled backups; undefined if none are configured. */
   readonly scheduledBackups?: BackupState | undefined;
   /** Undefined for a server that is not part of a complete node, as in the simulator. */
   readonly health?: HealthView | undefined;
   /** Undefined without a certificate. */
   readonly tls?: TlsFacts | undefined;
-  /** Called by SHUTDOWN. `saves`: take a last snapshot, if there is a disk. */
+  /** Called by SHUTDOWN. With `saves`, a node with a data directory takes a final snapshot. */
   readonly requestShutdown: (how: { readonly saves: boolean }) => void;
 }
 
-/** The handler of a local command: one that the connection carries out by itself, without the replica. */
+/** The handler of a local command, which the connection executes itself, without the replica. */
 export type LocalHandler = (client: ClientContext, args: Arguments, command: Command) => void;

@@ -5,11 +5,11 @@ import type { ClientState } from "./connection/client-state.ts";
 import type { ClientContext } from "./context.ts";
 import { isSecret } from "./stats/slowlog.ts";
 
-/** Clients that have sent MONITOR: they are shown each command that this node carries out for its clients. */
+/** The clients that have sent MONITOR. They receive every command that this node executes for its clients. */
 export class Monitors {
   readonly #clients = new Set<ClientContext>();
 
-  /** Whether somebody watches. */
+  /** Whether any client is monitoring. */
   get areThere(): boolean {
     return this.#clients.size > 0;
   }
@@ -24,7 +24,7 @@ export class Monitors {
     client.state.isMonitor = false;
   }
 
-  /** Shows a command of a client or of a script. Those of administrators stay hidden, as in Redis. */
+  /** Sends a command of a client or a script to all monitors. Admin commands are omitted, as in Redis. */
   show(
     { flags, secret }: Command,
     args: Arguments,
@@ -37,7 +37,7 @@ export class Monitors {
   }
 }
 
-/** The words of a command in quotes. Of a long command the end is missing, and the last word says how much. */
+/** Formats the arguments in quotes. A long command is truncated, with a note on how much is missing. */
 function wordsOf(args: Arguments, secret: Command["secret"]): string {
   const words: string[] = [];
   let room = limits.monitorLineBytes;
@@ -56,7 +56,7 @@ function wordsOf(args: Arguments, secret: Command["secret"]): string {
   return words.join(" ");
 }
 
-/** Text of latin1 as Redis quotes it: with \n, \x00 and the like. */
+/** Quotes latin1 text as Redis does, with escapes such as \n and \x00. */
 function quoted(text: string): string {
   return `"${text.replace(/["\\]|[^ -~]/g, (sign) => escapes[sign] ?? hex(sign))}"`;
 }

@@ -46,7 +46,7 @@ export class Pause {
     return this.#kind !== undefined;
   }
 
-  /** Whether a command has to wait. `client` is told when the pause ends. */
+  /** Whether a command has to wait. If so, `client` is notified when the pause ends. */
   holds(client: Waiter, mayWrite: boolean): boolean {
     if (this.#kind === undefined) return false;
     if (this.#kind === "write" && !mayWrite) return false;
@@ -72,7 +72,10 @@ export class Pause {
   }
 }
 
-/** Whether other clients may see what a command does. A script that is only loaded changes no key, and Redis lets it pass. */
+/**
+ * Whether a command can have an effect that other clients see. SCRIPT LOAD changes no key, and Redis does not
+ * pause it.
+ */
 export function isSeenByOthers(store: Store, command: Command, args: Arguments): boolean {
   const { fullName, isWrite, publishes, pausesAsWrite } = command;
   if (fullName === "script|load" || store.isReadOnlyScript(command, args)) return false;

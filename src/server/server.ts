@@ -37,12 +37,15 @@ import { LatencyMonitor } from "./stats/latency.ts";
 import { SlowLog } from "./stats/slowlog.ts";
 import { Stats } from "./stats/stats.ts";
 
-/** How often `coarseMs` is updated and idle clients are looked for. Idle times need no more precision. */
+/** The interval for updating `coarseMs` and checking for idle clients. Idle times need no more precision. */
 const coarseTickMs = 100;
-/** Of so many small fast commands one is timed. A prime: a client that repeats the same few commands has each of them timed. */
+/**
+ * One in this many small, fast commands is timed. It is prime, so that each command of a short repeating
+ * sequence gets sampled.
+ */
 const commandsPerTiming = 251;
 
-/** All client connections of a node, and what they share. */
+/** The client connections of a node and their shared state. */
 export class Server implements ServerContext {
   readonly replica: Replica;
   readonly clock: Clock;
@@ -65,16 +68,19 @@ export class Server implements ServerContext {
   host = "";
   port = 0;
 
-  /** Tells clients which keys change. */
+  /** Notifies clients of key changes. */
   readonly watches: WatchHub;
   readonly messages: MessageHub;
-  /** Tells clients which of the keys that they keep copies of have changed. */
+  /** Sends invalidation messages for client-side caching. */
   readonly tracking: Tracking;
   readonly access: AccessControl;
   readonly monitors: Monitors = new Monitors();
   readonly pause: Pause;
   readonly admission: Admission;
-  /** Clients for which much waits: their time above the soft limit runs out without another reply. */
+  /**
+   * Clients above the soft output buffer limit. They are checked on each tick, since the limit can expire
+   * without another reply.
+   */
   readonly slowClients: Set<Connection> = new Set();
   readonly #history: HistoryUpkeep;
   readonly #newcomers: Newcomers<Connection>;
@@ -82,9 +88,12 @@ export class Server implements ServerContext {
   readonly evictor: Evictor;
   readonly #memoryLimit = new MemoryLimit(() => this.budget.roomBytes());
   readonly #toFlush: Connection[] = [];
-  /** Subscribers with messages to send. A message for all of them takes several turns, so that others are answered in between. */
+  /**
+   * Subscribers with pending messages. A large fan-out is spread over several event loop iterations, so that
+   * other clients are served.
+   */
   readonly #toTell: Connection[] = [];
-  /** Small fast commands since one was timed. */
+  /** The number of small, fast commands since the last timed one. */
   #untimed = 0;
   readonly #ticks: Timer;
   #listener: Listener | undefined;
@@ -161,13 +170,13 @@ export class Server implements ServerContext {
     this.host = host;
     this.port = this.#listener.port;
     this.address = formatAddress(this);
-    // No client waited during the start, so its pauses do not count.
+    // No client was waiting during startup, so its event loop delays do not count.
     this.loop.reset();
   }
 
   /**
-   * Takes no more clients, answers the commands that were received, then closes all connections. Those that take longer than
-   * `limits.shutdownMsMax` are cut off.
+   * Stops accepting clients, answers the commands already received, then closes all connections. Connections
+   * still open after `limits.shutdownMsMax` are destroyed.
    */
   async close(): Promise<void> {
     if (!this.#isOpen) return;
@@ -192,7 +201,10 @@ export class Server implements ServerContext {
     return connection;
   }
 
-  /** Takes a client. `excess` says where there are too many; "": nowhere but perhaps in all. */
+  /**
+   * Accepts a client. A non-empty `excess` rejects it, and names the exceeded limit in the error.
+   * `maxclients` is checked here.
+   */
   accept(stream: Stream, excess: string = ""): Connection {
     const connection = this.connect(redisPort, stream);
     this.stats.acceptedClients++;
@@ -200,7 +212,8 @@ export class Server implements ServerContext {
       this.stats.rejectedClients++;
       connection.out.error(`ERR max number of clients${excess} reached`);
       connection.closeWhenSent();
-      // Close at once: many may come in one turn, and few file descriptors are left for them.
+      // Close at once: many may arrive in one event loop iteration, and few file descriptors are left for
+      // them.
       connection.flush();
       return connection;
     }
@@ -214,7 +227,7 @@ export class Server implements ServerContext {
     return new Connection(this, port, stream, this.#nextId++);
   }
 
-  /** Carries out a local command at once. */
+  /** Executes a local command at once. */
   perform(connection: Connection, command: Command, args: Arguments): void {
     const handler = handlersById[command.id];
     if (handler === undefined) connection.out.error(`ERR ${command.fullName} is not available here`);
@@ -222,24 +235,25 @@ export class Server implements ServerContext {
   }
 
   /**
-   * Whether a local command may be carried out while replies to the commands before it are still to come. Not while somebody
-   * monitors, who sees commands in their order, each with its database.
+   * Whether a local command may run while replies to earlier commands are outstanding. Never while MONITOR is
+   * active, since monitors must see commands in order, each with its database.
    */
   isPrompt({ fullName }: Command): boolean {
     return promptHandlers[fullName] !== undefined && !this.monitors.areThere;
   }
 
   /**
-   * Whether a local command has to see what the client has written before it, and answers at once. Behind writes it waits in the
-   * replica's queue, so that a pipeline which mixes both does not stop for each.
+   * Whether a local command must see the client's earlier writes but replies at once. It can then wait in the
+   * replica's queue after those writes, so that a mixed pipeline does not stall at each one.
    */
   mayQueue({ publishes }: Command): boolean {
     return publishes !== undefined;
   }
 
   /**
-   * For how many commands the time of this one stands; 0: the clock is not read around it. Reading the clock takes longer than
-   * a small part of small fast commands, so one of them is timed for all, unless the slow log or LATENCY wants each.
+   * Returns the number of commands that this command's duration represents; 0 means that it is not timed.
+   * Reading the clock is a noticeable part of a small, fast command, so these are sampled unless the slow log
+   * or LATENCY needs each of them.
    */
   timingOf(command: Command, args: Arguments): number {
     if (!isQuick(command) || this.settings.timesFastCommands) return 1;
@@ -249,7 +263,10 @@ export class Server implements ServerContext {
     return commandsPerTiming;
   }
 
-  /** A command took `spentMs`, and `times` commands like it: counts that for INFO, the slow log and LATENCY. */
+  /**
+   * Records that a command took `spentMs`, for INFO, the slow log and LATENCY. The sample represents `times`
+   * commands.
+   */
   noteTime(connection: Connection, command: Command, args: Arguments, spentMs: number, times: number): void {
     const { settings, clock } = this;
     connection.spent(spentMs);
@@ -267,12 +284,12 @@ export class Server implements ServerContext {
     return this.access.isStranger(state);
   }
 
-  /** Bytes in use, for INFO: by the empty process, the store and the clients. */
+  /** Bytes used by the empty process, the store and the clients together. */
   usedBytes(): number {
     return this.budget.countedBytes + this.clientMemory.bytes;
   }
 
-  /** How many keys that clients read existed (hits), and how many did not (misses). */
+  /** The number of key lookups by clients that found a key (hits) and that did not (misses). */
   keyReads(): { readonly hits: number; readonly misses: number } {
     let { hitsBefore: hits, missesBefore: misses } = this.stats;
     for (const { out } of this.clients.values()) {
@@ -290,13 +307,13 @@ export class Server implements ServerContext {
     }
   }
 
-  /** Calls `flush` of a connection at the end of this turn. */
+  /** Flushes a connection at the end of this event loop iteration. */
   flushSoon(connection: Connection): void {
     if (this.#toFlush.length + this.#toTell.length === 0) this.clock.nextTurn(() => this.#flushAll());
     (connection.state.isSubscribed ? this.#toTell : this.#toFlush).push(connection);
   }
 
-  /** Forgets a closed connection, and ends its backup. */
+  /** Releases everything that a closed connection held. */
   forget(connection: Connection, error: Error | undefined): void {
     this.replica.waiting.leave(connection);
     this.clientMemory.release(connection);
@@ -315,7 +332,7 @@ export class Server implements ServerContext {
     if (error !== undefined) this.logger.debug(`client ${connection.state.remoteAddress}: ${error.message}`);
   }
 
-  /** Closes a connection at once, without sending what waits. */
+  /** Closes a connection at once and discards its pending replies. */
   cutOff(connection: Connection, reason: string): void {
     this.clientMemory.release(connection);
     this.logger.info(`client ${connection.state.remoteAddress} is cut off: ${reason}`);

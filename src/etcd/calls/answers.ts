@@ -3,7 +3,7 @@ import { ProtobufWriter } from "../../base/protobuf.ts";
 import { encode } from "../messages/codec.ts";
 import type { Draft, MessageName } from "../messages/schema.ts";
 
-/** Names the cluster and the member that answers, as each answer of etcd does. */
+/** The cluster ID, member ID and term in the header of every etcd response. */
 export interface Identity {
   readonly clusterId: bigint;
   readonly memberId: bigint;
@@ -11,8 +11,8 @@ export interface Identity {
 }
 
 /**
- * Builds answers: a frame of gRPC with a message that begins with etcd's header. All answers are built in the same place, so each
- * has to be sent before the next one is built.
+ * Encodes responses as gRPC frames whose message starts with etcd's header. All responses share one buffer,
+ * so each must be sent before the next is encoded.
  */
 export class Answers {
   identity: Identity = { clusterId: 0n, memberId: 0n, term: 0 };
@@ -20,7 +20,7 @@ export class Answers {
   #who = none;
   #term = none;
 
-  /** Takes a new identity, or a new term. */
+  /** Sets the identity and term for subsequent headers. */
   identify(identity: Identity): void {
     const { clusterId, memberId, term } = this.identity;
     if (identity.clusterId === clusterId && identity.memberId === memberId && identity.term === term) return;
@@ -29,7 +29,10 @@ export class Answers {
     this.#term = bytesOf({ raft_term: BigInt(identity.term) });
   }
 
-  /** An answer whose other fields are bytes[from, to). Its frame is buffer[0, length). */
+  /**
+   * Encodes a response whose fields after the header are bytes[from, to). The frame is buffer[0, length) of
+   * the result.
+   */
   frame(revision: number, bytes: Buffer, from: number, to: number): ProtobufWriter {
     const out = this.#begin();
     this.#header(revision);
@@ -37,7 +40,7 @@ export class Answers {
     return finished(out);
   }
 
-  /** An answer made of a draft, whose own header is left out. */
+  /** Encodes a response from a message object that has no header. */
   frameOf<Name extends MessageName>(name: Name, revision: number, message: Draft<Name>): ProtobufWriter {
     const out = this.#begin();
     this.#header(revision);
@@ -74,5 +77,5 @@ function bytesOf(header: Draft<"ResponseHeader">): Buffer {
 }
 
 const none: Buffer = Buffer.alloc(0);
-/** Not compressed, and room for the length. */
+/** The gRPC frame prefix: the "not compressed" flag and space for the length. */
 const frameHead: Buffer = Buffer.alloc(5);

@@ -7,60 +7,70 @@ import type { Pass } from "./pass.ts";
 import type { EtcdError } from "./status.ts";
 
 /**
- * One call of a client, by gRPC or through the gateway. As an Asker it can be given to a lane: the reply is the answer.
+ * One call of a client, over gRPC or the JSON gateway. It can be passed to a lane directly: the store's reply
+ * becomes its response.
  *
- * Messages to the client are framed as in gRPC: a zero, the length in four bytes, then the message.
+ * Messages to the client are framed as in gRPC: a zero byte, a four-byte length, then the message.
  */
 export interface Call extends Asker {
   readonly client: Client;
   readonly pass: Pass;
-  /** The client wants no answer from a member without a leader. */
+  /** The client requires the member to have a leader. */
   readonly needsLeader: boolean;
-  /** Whether the call is answered, or the client has given it up. */
+  /** Whether the call has finished or the client has canceled it. */
   readonly isOver: boolean;
-  /** Sends framed messages, frames[from, to). `isLasting`: nobody changes them. Returns false if some wait for the client. */
+  /**
+   * Sends the framed messages in frames[from, to). `isLasting` promises that the bytes will not change.
+   * Returns false if output is buffered for the client.
+   */
   send(frames: Buffer, from: number, to: number, isLasting: boolean): boolean;
-  /** Ends the call, behind what was sent. */
+  /** Ends the call after the messages sent so far. */
   end(): void;
   refused(error: EtcdError): void;
-  /** Called when the client has taken everything that waited after a `send` that returned false. */
+  /** Called when the client has read all buffered output, after `send` returned false. */
   onDrained: () => void;
-  /** Called when the call is over, in whatever way. */
+  /** Called when the call ends for any reason. */
   onOver: () => void;
 }
 
 /** What the calls of a node share. */
 export interface CallHost {
   readonly answers: Answers;
-  /** Calls that do not end by themselves, which the node ends when it stops. */
+  /** Calls that do not end by themselves. The node ends them when it stops. */
   readonly longCalls: Set<Call>;
-  /** Finds the method that a pass names, and notes the caller's rights there. Throws EtcdError if there is none, or the client may not use it. */
+  /**
+   * Looks up the method in `pass` and stores the caller's permissions there. Throws EtcdError if the method
+   * is unknown or not allowed.
+   */
   admit(client: Client, pass: Pass, needsLeader: boolean): Method;
-  /** Ends a call whose user has lost rights since it was admitted. */
+  /** Ends a call whose user has lost permissions since it was admitted. */
   review(call: Call): void;
   readonly clock: Clock;
-  /** Counts a call that is answered. `method` is undefined if it was not admitted. */
+  /** Records a finished call in the metrics. `method` is undefined if the call was not admitted. */
   answered(pass: Pass, method: Method | undefined, startMs: number, isFailed: boolean): void;
 }
 
-/** Takes the messages of a client that may send many. */
+/** Receives the messages of a client-streaming call. */
 export interface Inbox {
-  /** A message is bytes[from, to), which are valid until this returns. */
+  /** Handles the message in bytes[from, to), which are valid only until this returns. */
   message(bytes: Buffer, from: number, to: number): void;
-  /** The client sends no more. */
+  /** The client has closed its side of the stream. */
   ended(): void;
 }
 
 export interface Method {
   readonly request: MessageName;
   readonly response: MessageName;
-  /** The client may get many responses. */
+  /** The method streams responses. */
   readonly isMany?: true;
-  /** The answer may take as long as the client likes to wait. */
+  /** The method may block for as long as the client waits. */
   readonly isLong?: true;
-  /** A user needs no role for it. */
+  /** Any user may call the method, without a role. */
   readonly isForAllUsers?: true;
-  /** Answers a request, bytes[from, to), which are valid until this returns. Absent: the client may send many. */
+  /**
+   * Handles the request in bytes[from, to), which are valid only until this returns. Absent for
+   * client-streaming methods, which have `open`.
+   */
   readonly answer?: (call: Call, bytes: Buffer, from: number, to: number) => void;
   readonly open?: (call: Call) => Inbox;
 }

@@ -8,7 +8,7 @@ import type { Draft, Message } from "../messages/schema.ts";
 import { type Asker, RequestLane, type Store } from "./lane.ts";
 import type { EtcdError } from "./status.ts";
 
-/** The store's commands for etcd's requests, each with its request and its response. */
+/** The ETCD subcommands, each with its request and response type. */
 const commandsOfEtcd = {
   range: ["RangeRequest", "RangeResponse"],
   put: ["PutRequest", "PutResponse"],
@@ -38,18 +38,18 @@ export interface Replied<W extends Word> {
 export class Client {
   /** Undefined for the node's own requests. */
   readonly stream: Stream | undefined;
-  /** No call of this connection has shown a user yet. */
+  /** No call on this connection has authenticated yet. */
   isStranger = true;
   /** The connection speaks HTTP/1.1. */
   usesGateway = false;
-  /** Logins that are not answered yet, and the end of the last one. */
+  /** The number of pending logins. `lastLogin` settles when the last one ends. */
   loginsWaiting = 0;
   lastLogin: Promise<unknown> = Promise.resolve();
-  /** The token that was last found to be right, with its password, so that it is not checked for each call. */
+  /** The last verified token together with `requirepass`, cached so that it is not verified on every call. */
   proven = "";
-  /** The users of that time. */
+  /** The user table against which the cached token was verified. */
   provenBy: unknown;
-  /** Bytes of requests whose rest has not come. */
+  /** Bytes of partially received requests. */
   partBytes = 0;
   readonly #writes: RequestLane;
   /** Lease keep-alives, which must not queue behind writes that a pause holds. */
@@ -65,7 +65,10 @@ export class Client {
     this.#staleReads = new RequestLane(store, "stale", pool);
   }
 
-  /** Gives the store a request as the client sent it: bytes[from, to). `isStale`: this member's own data will do for a read. */
+  /**
+   * Submits the encoded request in bytes[from, to) to the store. With `isStale`, a read may use this member's
+   * local state.
+   */
   ask(word: Word, bytes: Buffer, from: number, to: number, asker: Asker, isStale: boolean = false): void {
     const command = commandOf(word);
     const writes = command.ignoresPause ? this.#keepAlives : this.#writes;
@@ -73,7 +76,7 @@ export class Client {
     lane.ask(command, bytes, from, to, asker);
   }
 
-  /** Gives the store a request of this program. Rejects with EtcdError. */
+  /** Encodes a request, submits it and decodes the response. Rejects with EtcdError. */
   request<W extends Word>(word: W, request: RequestOf<W>, isStale: boolean = false): Promise<Replied<W>> {
     const [requestName, responseName] = commandsOfEtcd[word];
     encode(requestName, request as Draft<typeof requestName>, drafts);
@@ -88,7 +91,7 @@ export class Client {
     });
   }
 
-  /** The client is gone. */
+  /** Called when the client has disconnected. */
   close(): void {
     for (const lane of [this.#writes, this.#keepAlives, this.#reads, this.#staleReads]) lane.close();
   }

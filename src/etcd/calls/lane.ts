@@ -10,11 +10,14 @@ import { ADMIT, HOLD } from "../../server/admission.ts";
 import type { ServerContext } from "../../server/context.ts";
 import { type EtcdError, etcdError, stopped, tooManyRequests } from "./status.ts";
 
-/** Takes the reply to a request. It must not ask again before it returns. */
+/** Receives the reply to a request. Its methods must not submit another request synchronously. */
 export interface Asker {
   /** The client has canceled the call: a request that is still held is dropped. */
   readonly isOver?: boolean;
-  /** The reply is bytes[from, to), an answer of etcd without its header, as of a revision. Valid until this returns. */
+  /**
+   * Receives an etcd response without its header in bytes[from, to), as of `revision`. The bytes are valid
+   * only until this returns.
+   */
   replied(revision: number, bytes: Buffer, from: number, to: number): void;
   refused(error: EtcdError): void;
 }
@@ -30,10 +33,10 @@ interface Held {
 }
 
 /**
- * Offers requests of one client to the replica, which answers them in their order. So that no read waits for a write, each client
- * has several lanes.
+ * Submits one client's requests to the replica, which answers them in order. Each client has several lanes,
+ * so that reads do not wait for writes.
  *
- *     ask ─► [held] ─► admission ─► replica ─► [taken] ─► asker
+ *   submit ─► [held] ─► admission ─► replica ─► [taken] ─► receiver
  */
 export class RequestLane implements Origin {
   readonly out: ReplyWriter;
@@ -59,7 +62,7 @@ export class RequestLane implements Origin {
     };
   }
 
-  /** Offers a command with one argument, bytes[from, to). */
+  /** Submits a command whose only argument is bytes[from, to). */
   ask(command: Command, bytes: Buffer, from: number, to: number, asker: Asker): void {
     if (this.#held.size > 0 || !this.#offer(command, bytes, from, to, asker)) {
       if (this.#heldBytes > limits.etcdHeldBytesMax) {
@@ -90,7 +93,10 @@ export class RequestLane implements Origin {
     }
   }
 
-  /** The client is gone. What the replica has not taken is dropped, and nobody hears of the rest. */
+  /**
+   * Called when the client has disconnected. Held requests are dropped, and replies to submitted ones are
+   * discarded.
+   */
   close(): void {
     this.isGone = true;
     this.#store.pause.forget(this);
@@ -120,7 +126,7 @@ export class RequestLane implements Origin {
     return true;
   }
 
-  /** Hands over the reply that is in `out`. */
+  /** Passes the reply in `out` to its receiver. */
   #deliver(asker: Asker): void {
     const { buffer, length, overflowed } = this.out;
     if (overflowed || length === 0) asker.refused(stopped);
@@ -136,7 +142,10 @@ export class RequestLane implements Origin {
   }
 }
 
-/** Builds the command in `args`: *3 ETCD PUT body. The replica copies what it keeps, so all lanes use the same bytes. */
+/**
+ * Encodes the command (ETCD PUT body) into `args`. The replica copies what it keeps, so all lanes share one
+ * buffer.
+ */
 function encode(command: Command, bytes: Buffer, from: number, to: number): void {
   const head = headOf(command);
   const size = to - from;
@@ -162,7 +171,7 @@ function encode(command: Command, bytes: Buffer, from: number, to: number): void
 
 const heads = new Map<Command, Buffer>();
 
-/** The command up to the length of its argument. */
+/** The encoded command up to the length of its last argument. */
 function headOf(command: Command): Buffer {
   let head = heads.get(command);
   if (head === undefined) {
@@ -179,10 +188,10 @@ args.count = 3;
 const bulk = 0x24;
 const carriageReturn = 13;
 const lineFeed = 10;
-/** The revision in front of a reply. */
+/** The size of the revision at the start of a reply. */
 const revisionBytes = 6;
-/** The first word, behind "*3\r\n$4\r\n". */
+/** The offset of the command name, after "*3\r\n$4\r\n". */
 const wordsAt = 8;
-/** What a held request takes beside its bytes. */
+/** The memory of a held request, besides its body. */
 const heldOverhead = 200;
 const isDone = (): boolean => true;

@@ -1,12 +1,12 @@
 import type { Rights } from "./rights.ts";
 
-/** By what a call was let in, so that it can be checked again when users change. */
+/** The credentials and permissions of a call, kept so that it can be checked again when users change. */
 export class Pass {
   /** The method, such as /etcdserverpb.KV/Put. */
   path = "";
   token = "";
-  /** What the user may do; undefined: everything. */
+  /** The user's permissions; undefined means unrestricted. */
   rights: Rights | undefined;
-  /** The count of changes of users at the last check. */
+  /** The value of the users' change counter at the last check. */
   checkedAt = -1;
 }

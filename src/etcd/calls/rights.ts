@@ -4,20 +4,19 @@ import { rangeOf } from "../watch/key-watch.ts";
 const READ = 1;
 const WRITE = 2;
 
-/** Keys that a role opens, and what for: READ, WRITE or both. */
+/** A key range that a role grants, with its access: READ, WRITE or both. */
 interface Opened {
   readonly range: KeyRange;
   readonly rights: number;
 }
 
-/** What a user without the role "root" may do. */
+/** The key permissions of a user without the role "root". */
 export class Rights {
   readonly user: string;
   readonly roles: readonly string[];
   readonly #readable: readonly KeyRange[];
   readonly #writable: readonly KeyRange[];
 
-  /** `user` is the name of the user, and `roles` are its roles. */
   constructor(user: string, roles: readonly string[], opened: readonly Opened[]) {
     this.user = user;
     this.roles = roles;
@@ -28,7 +27,7 @@ export class Rights {
     this.#writable = rangesFor(WRITE);
   }
 
-  /** Whether these rights open all keys that others do. */
+  /** Whether these permissions cover every key that `others` do. */
   include(others: Rights): boolean {
     return (
       others.#readable.every((range) => covers(this.#readable, range)) &&
@@ -45,7 +44,7 @@ export class Rights {
   }
 }
 
-/** Whether ranges, in the order of their beginnings, have all keys of another one between them. */
+/** Whether the union of `ranges`, which are sorted by start, covers `wanted`. */
 function covers(ranges: readonly KeyRange[], wanted: KeyRange | undefined): boolean {
   if (wanted === undefined) return true;
   let covered = wanted.from;
@@ -60,5 +59,5 @@ function covers(ranges: readonly KeyRange[], wanted: KeyRange | undefined): bool
 
 const none: Buffer = Buffer.alloc(0);
 
-/** The rights of a caller that has not logged in. */
+/** The permissions of an unauthenticated caller. */
 export const noRights: Rights = new Rights("", [], []);

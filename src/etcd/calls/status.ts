@@ -1,7 +1,7 @@
 import { KvorumError } from "../../base/errors.ts";
 import { ProtobufError } from "../../base/protobuf.ts";
 
-/** gRPC's status codes, as far as etcd answers them. */
+/** The gRPC status codes that etcd uses. */
 export const codes = {
   ok: 0,
   canceled: 1,
@@ -19,7 +19,7 @@ export const codes = {
   unauthenticated: 16,
 } as const;
 
-/** An error for a client of etcd. Clients compare the text, so it must be etcd's to the letter. */
+/** An error for an etcd client. Clients compare the text, so it must match etcd's exactly. */
 export class EtcdError extends Error {
   override readonly name = "EtcdError";
   readonly code: number;
@@ -37,10 +37,10 @@ export const tooManyRequests: EtcdError = new EtcdError(
   "etcdserver: too many requests",
 );
 const noSpace = new EtcdError(codes.resourceExhausted, "etcdserver: mvcc: database space exceeded");
-/** The write may have been applied, or not. */
+/** The write may or may not have been applied. */
 const timedOut = new EtcdError(codes.unavailable, "etcdserver: request timed out");
 
-/** What etcd answers in situations for which kvorum has an error code of its own. */
+/** etcd's equivalents of kvorum's error codes. */
 const errors: Readonly<Record<string, EtcdError>> = {
   CLUSTERDOWN: noLeader,
   NOT_LEADER: noLeader,
@@ -54,8 +54,8 @@ const errors: Readonly<Record<string, EtcdError>> = {
 };
 
 /**
- * Turns an error of the store into etcd's. The store's commands for etcd answer "ETCD CODE TEXT"; all other errors concern the
- * node, not the request.
+ * Converts an error reply of the store. ETCD commands reply "ETCD CODE TEXT"; all other errors concern the
+ * node rather than the request.
  */
 export function etcdError(text: string): EtcdError {
   const own = /^ETCD (\d+) (.*)$/s.exec(text);
@@ -65,7 +65,7 @@ export function etcdError(text: string): EtcdError {
   return errors[word] ?? new EtcdError(codes.unknown, `etcdserver: ${text}`);
 }
 
-/** Why a service could not answer, for the client. */
+/** Converts any exception thrown by a service into an error for the client. */
 export function errorOf(error: unknown): EtcdError {
   if (error instanceof EtcdError) return error;
   if (error instanceof KvorumError) return etcdError(`${error.code} ${error.message}`);

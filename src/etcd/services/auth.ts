@@ -17,8 +17,9 @@ const authenticate = "/etcdserverpb.Auth/Authenticate";
 const memberList = "/etcdserverpb.Cluster/MemberList";
 
 /**
- * Logs clients in by the users of ACL. Those with all rights have the role "root"; to others roles open ranges of keys. A token
- * proves that its owner knew the password, so every member takes it, and it ends when the password changes.
+ * Authenticates clients against the ACL users. Unrestricted users have the role "root"; other users get key
+ * ranges from their roles. A token proves that its owner knew the password, so every member accepts it, and
+ * it becomes invalid when the password changes.
  */
 export class Auth {
   readonly methods: Readonly<Record<string, Method>>;
@@ -26,7 +27,7 @@ export class Auth {
   readonly #roles: Roles;
   readonly #tokens: Tokens;
 
-  /** `secret`: what all members know and clients do not; "" if there is nothing. */
+  /** `secret` is the cluster secret, which clients do not know; "" if there is none. */
   constructor(host: Answering, server: ServerContext, random: Random, secret: string) {
     this.#server = server;
     this.#tokens = new Tokens(server, random, secret);
@@ -84,7 +85,8 @@ export class Auth {
   }
 
   /**
-   * Throws EtcdError if the client must log in before it calls a method. Returns what its user may do; undefined: everything.
+   * Returns the permissions of the call's user; undefined means unrestricted. Throws EtcdError if the client
+   * must authenticate first.
    */
   check(client: Client, { path, token }: Pass): Rights | undefined {
     if (!this.#needsUser(client)) {
@@ -94,7 +96,8 @@ export class Auth {
     if (path === authenticate) return noRights;
     const { access, settings } = this.#server;
     const { users } = access;
-    // What the token was proven by: a changed user or password makes the client log in again.
+    // The cache key includes `requirepass` and the user table, so that a change to either verifies the token
+    // again.
     const proven = `${token} ${settings.requirepass}`;
     if (client.proven === proven && client.provenBy === users) return undefined;
     const user =
@@ -113,23 +116,26 @@ export class Auth {
     return undefined;
   }
 
-  /** Whether a connection still has to show a user. */
+  /** Whether a connection still has to authenticate. */
   isAwaited(client: Client): boolean {
     return client.isStranger && this.#needsUser(client) && this.#certified(client) === undefined;
   }
 
-  /** A certificate that names a user binds its holder to that user's rights, also where others need no login. */
+  /**
+   * A certificate that names a user restricts its holder to that user's permissions, even if other clients
+   * need no login.
+   */
   #needsUser({ stream }: Client): boolean {
     return this.#isOn || this.#server.access.userNamedBy(stream?.certifiedName) !== undefined;
   }
 
-  /** The user whom the certificate of a client names. */
+  /** The enabled user named by the client's certificate. */
   #certified({ stream }: Client): User | undefined {
     const user = stream?.certifiedName === undefined ? undefined : this.#userNamed(stream.certifiedName);
     return user?.rules.isOn ? user : undefined;
   }
 
-  /** Whether clients have to log in: without that they would have the rights of the user "default". */
+  /** Whether clients must authenticate. Otherwise they get the permissions of the user "default". */
   get #isOn(): boolean {
     const { access } = this.#server;
     return access.needsPassword || !access.users.get(defaultUser)!.isAll;
@@ -140,7 +146,7 @@ export class Auth {
     return names.includes(root) || !this.#isOn ? names : [root, ...names];
   }
 
-  /** The user "default" is called root while nobody has made a user of that name. */
+  /** Looks up a user. "root" refers to the user "default" until a user named root exists. */
   #userNamed(name: string): User | undefined {
     const { users } = this.#server.access;
     return users.get(latin1(name)) ?? (name === root && this.#isOn ? users.get(defaultUser) : undefined);
@@ -152,7 +158,7 @@ export class Auth {
     return user;
   }
 
-  /** From now on everybody has to log in, clients of Redis as well: the user "default" may do nothing any more. */
+  /** Requires all clients to authenticate, including Redis clients, by disabling the user "default". */
   async #enable(): Promise<void> {
     if (this.#isOn) return;
     const user = this.#userNamed(root);
@@ -161,7 +167,10 @@ export class Auth {
     await changeUser(this.#server, defaultUser, "off");
   }
 
-  /** The logins of a connection wait for each other: a late answer would not slow down guesses that are sent side by side. */
+  /**
+   * Serializes the logins of a connection. Otherwise the delay after a failure would not slow down concurrent
+   * guesses.
+   */
   async #logInInTurn(call: Call, name: string, password: string): Promise<string> {
     const { client } = call;
     if (!this.#isOn) throw notOn;

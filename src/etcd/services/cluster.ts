@@ -14,11 +14,11 @@ import type { Draft } from "../messages/schema.ts";
 import { type Answering, forAllUsers, unary } from "./unary.ts";
 
 export interface Changing extends Answering {
-  /** Undefined while the node starts, and in memory. */
+  /** Undefined during startup, and with --memory. */
   readonly changes: MemberChanges | undefined;
 }
 
-/** Shows and changes the members of the cluster. */
+/** The Cluster service: lists and changes members. */
 export function clusterService(
   host: Changing,
   server: ServerContext,
@@ -27,7 +27,7 @@ export function clusterService(
 ): Readonly<Record<string, Method>> {
   const members = (): readonly MemberStanding[] => {
     const { self, members: all = [] } = standingOf(server) ?? {};
-    // A node that has always been alone has told nobody where it is.
+    // A node that has always been alone has never announced its address.
     return all.map((member) => (member === self ? { ...member, etcd: member.etcd ?? ownAddress() } : member));
   };
   const list = (call: Call): Draft<"Member">[] =>
@@ -78,7 +78,9 @@ export function clusterService(
   };
 }
 
-/** A client is told to reach other members as it has reached this one: with TLS or without. A stranger learns nothing more. */
+/**
+ * Client URLs use TLS if the caller's own connection does. An unauthenticated caller gets only these URLs.
+ */
 function memberOf(
   { id, name, isVoter, etcd, peer }: MemberStanding,
   { client, pass }: Call,
@@ -99,7 +101,10 @@ function urlsOf(address: Address | undefined, hasTls: boolean): string[] {
   return address === undefined ? [] : [`${hasTls ? "https" : "http"}://${formatAddress(address)}`];
 }
 
-/** Changes of members and leader, which any member takes. */
+/**
+ * The interface for membership and leadership changes, which any member accepts. Throws EtcdError if the node
+ * has none.
+ */
 export function changesOf({ changes }: Changing): MemberChanges {
   if (changes !== undefined) return changes;
   throw new EtcdError(codes.failedPrecondition, "etcdserver: a node in memory has no other members");
@@ -120,12 +125,12 @@ function addressIn(url: string): Address {
   throw new EtcdError(codes.invalidArgument, "etcdserver: given member URLs are invalid");
 }
 
-/** Where clients probably reach a new member. It says so itself when it joins. */
+/** The likely client address of a new member. The member reports the real one when it joins. */
 function clientOf({ host, port }: Address): Address {
   return { host, port: port > peerPortAbove ? port - peerPortAbove : port };
 }
 
-/** The first of n1, n2 … that no member has. */
+/** The first unused ID among n1, n2 … */
 function freeId(taken: readonly string[]): string {
   let number = 1;
   while (taken.includes(`n${number}`)) number++;

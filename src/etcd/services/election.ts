@@ -8,7 +8,10 @@ import { type Answer, type Answering, long, unary } from "./unary.ts";
 
 type Host = Answering & LineHost;
 
-/** Elections: whoever is at the head of a line leads, and its key has the value that it proclaims. */
+/**
+ * The Election service. The first candidate in the queue is the leader, and its key holds the proclaimed
+ * value.
+ */
 export function electionService(host: Host): Readonly<Record<string, Method>> {
   return {
     Campaign: long(host, "CampaignRequest", "CampaignResponse", async ({ name, lease, value }, call) => {
@@ -45,7 +48,7 @@ export function electionService(host: Host): Readonly<Record<string, Method>> {
   };
 }
 
-/** Gives the key of a leader another value. */
+/** Sets the value of the leader's key. */
 async function proclaim(
   { client }: Call,
   { key, rev, lease }: Pick<Message<"LeaderKey">, "key" | "rev" | "lease">,
@@ -59,7 +62,7 @@ async function proclaim(
   return { revision, response: {} };
 }
 
-/** Tells who leads, and all that it proclaims, until the client has heard enough. */
+/** Streams the current leader and every value that it proclaims, until the client cancels. */
 async function observe(line: WaitingLine, call: Call, { answers }: Host): Promise<void> {
   const tell = async (revision: number, kv: Draft<"KeyValue">): Promise<void> => {
     const { buffer, length } = answers.frameOf("LeaderResponse", revision, { kv });

@@ -3,19 +3,19 @@ import { limits } from "../../base/limits.ts";
 import type { Client } from "../calls/client.ts";
 import { codes, EtcdError, tooManyRequests } from "../calls/status.ts";
 
-/** Keys that are hashed in one go: a few ms. */
+/** The most keys hashed per page, which takes a few ms. */
 const pageKeysMax = 1_000;
 const everything: Buffer = Buffer.from([0]);
 
-/** What clients of etcd see of a store, as a number: the same at all members, for one revision. */
+/** A hash of the keys visible to etcd clients. It is the same on all members for a given revision. */
 export interface Hashed {
   readonly hash: number;
   readonly revision: number;
 }
 
 /**
- * Hashes the keys as they were at a revision, page by page, so that others are served meanwhile however large the store is. It
- * fails if the revision is forgotten before the end.
+ * Hashes the keys as of a revision in pages, so that other clients are served meanwhile. Fails if the
+ * revision is compacted before it finishes.
  */
 export class Hasher {
   readonly #client: Client;
@@ -25,12 +25,12 @@ export class Hasher {
     this.#client = client;
   }
 
-  /** `revision` 0: now. Rejects with EtcdError. */
+  /** Hashes the keys as of `revision`; 0 means the current one. Rejects with EtcdError. */
   async hash(revision: number): Promise<Hashed> {
     if (this.#running >= limits.etcdHashesMax) throw tooManyRequests;
     this.#running++;
     try {
-      // The pages need a history. This begins it, if nobody has before.
+      // Paging needs the history. This starts it if it is not kept yet.
       const now = (await this.#client.request("keep", {})).revision;
       return { hash: await this.#hashAt(revision || now), revision: revision || now };
     } finally {
@@ -53,7 +53,7 @@ export class Hasher {
         more = response.more;
         if (more) key = Buffer.concat([response.kvs.at(-1)!.key, everything]);
       } catch (error) {
-        // The answer would be too long: ask for fewer values.
+        // The response would be too large: request fewer keys.
         if (!(error instanceof EtcdError) || error.code !== codes.resourceExhausted || limit === 1)
           throw error;
         limit = Math.ceil(limit / 10);

@@ -17,21 +17,21 @@ import { maintenanceService } from "./maintenance.ts";
 import type { Answering } from "./unary.ts";
 import { WatchService } from "./watch.ts";
 
-/** What the services need of the node. */
+/** What the services need from the node. */
 export interface ServiceParts {
   readonly answers: Answers;
   readonly server: ServerContext;
   readonly watches: Watches;
   readonly random: Random;
-  /** For requests that no client waits for. */
+  /** Submits the node's own requests, which belong to no connection. */
   readonly ownClient: Client;
-  /** Changes of members and leader; undefined while the node starts, and in memory. */
+  /** Membership and leadership changes; undefined during startup, and with --memory. */
   readonly changes: () => MemberChanges | undefined;
-  /** What all members know and clients do not; "" if there is nothing. */
+  /** The cluster secret, which clients do not know; "" if there is none. */
   readonly secret: string;
-  /** Members talk to each other with TLS alone. */
+  /** Whether members require TLS between each other. */
   readonly hasPeerTls: boolean;
-  /** Where clients of etcd reach this node. */
+  /** The address at which etcd clients reach this node. */
   readonly address: () => Address | undefined;
 }
 

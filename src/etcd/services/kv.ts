@@ -6,7 +6,7 @@ import type { Word } from "../calls/client.ts";
 import { codes, EtcdError } from "../calls/status.ts";
 import type { MessageName } from "../messages/schema.ts";
 
-/** A method whose requests the store answers as they are. */
+/** Creates a method that passes its requests to the store without decoding them. */
 export function stored(word: Word, request: MessageName, response: MessageName): Method {
   return {
     request,
@@ -29,7 +29,7 @@ const range: Method = {
 const growing = stored("txn", "TxnRequest", "TxnResponse");
 const deleting = stored("txndelete", "TxnRequest", "TxnResponse");
 
-/** Kubernetes deletes by transactions, so a full store takes those that put no key. */
+/** Kubernetes deletes keys with transactions, so a full store accepts transactions that put no key. */
 const transaction: Method = {
   ...growing,
   answer(call, bytes, from, to) {
@@ -45,7 +45,7 @@ export const kvService: Readonly<Record<string, Method>> = {
   Compact: stored("compact", "CompactionRequest", "HeaderOnly"),
 };
 
-/** Whether the data of this member will do for a range, although others may have newer writes. */
+/** Whether a RangeRequest is serializable: it may read this member's local state, which may be stale. */
 function isSerializable(bytes: Buffer, from: number, to: number): boolean {
   reader.open(bytes, from, to);
   while (reader.next()) {

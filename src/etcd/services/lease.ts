@@ -7,7 +7,7 @@ import { type Answering, unary } from "./unary.ts";
 export function leaseService(answering: Answering & { newLease(): bigint }): Record<string, Method> {
   return {
     LeaseGrant: unary(answering, "LeaseGrantRequest", "LeaseGrantResponse", async (request, { client }) => {
-      // Members would draw different ids, so the request names one before it goes into the log.
+      // Members would generate different IDs, so the ID is chosen before the request enters the log.
       const ID = request.ID === 0n ? answering.newLease() : request.ID;
       return client.request("leasegrant", { TTL: request.TTL, ID });
     }),
@@ -23,12 +23,12 @@ export function leaseService(answering: Answering & { newLease(): bigint }): Rec
   };
 }
 
-/** A random id of 63 bits, as etcd's clients expect them: positive, and not 0. */
+/** A random positive 63-bit ID, as etcd clients expect. */
 export function newLease(random: Random): bigint {
   return (BigInt(random.uint32() >>> 1) << 32n) | BigInt(random.uint32() || 1);
 }
 
-/** Keeps leases alive: each message of the client names one, and each answer tells how long it lives from now on. */
+/** A keep-alive stream. Each request names a lease, and each response contains its new TTL. */
 class KeepAlives implements Inbox {
   readonly #call: Call;
   readonly #answers: Answers;

@@ -7,33 +7,33 @@ import { codes, EtcdError, noLeader } from "../calls/status.ts";
 import type { Message } from "../messages/schema.ts";
 import { endOfPrefix } from "./prefix.ts";
 
-/** What locks and elections need of the node. */
+/** What locks and elections need from the node. */
 export interface LineHost {
   readonly watches: Watches;
-  /** For requests that go on when the client is gone. */
+  /** Submits requests that must continue after the client has disconnected. */
   readonly ownClient: Client;
-  /** An id for a new lease. */
+  /** Generates the ID for a new lease. */
   newLease(): bigint;
 }
 
-/** A place in a line. */
+/** A client's entry in a lock queue. */
 export interface Place {
   readonly key: Buffer;
-  /** The revision at which the key was created, which says who is first. */
+  /** The revision that created the key, which determines the order in the queue. */
   readonly created: bigint;
   readonly value: Buffer;
   readonly lease: bigint;
-  /** The key as it was, if it was there before. */
+  /** The previous state of the key, if it already existed. */
   readonly former: Message<"KeyValue"> | undefined;
   readonly revision: number;
 }
 
-/** Life of the lease that a client gets if it names none, as in etcd. */
+/** The TTL of the lease that a client gets if it names none, as in etcd. */
 const sessionSeconds = 60n;
 
 /**
- * A line of clients, from which etcd's locks and elections are made. Each stands in it with the key NAME/LEASE, and the one whose
- * key was created first is at its head. When a lease ends, its key goes, and the next one moves up.
+ * The queue on which etcd's locks and elections are built. Each client has the key NAME/LEASE, and the oldest
+ * key is the head. When a lease expires, its key is deleted and the next client moves up.
  */
 export class WaitingLine {
   readonly #call: Call;
@@ -51,7 +51,7 @@ export class WaitingLine {
     call.onOver = () => controller.abort(canceled);
   }
 
-  /** Joins the line with a lease, or finds the place that it has there. */
+  /** Adds an entry for the lease, or returns the one that it already has. */
   async join(givenLease: bigint, value: Buffer): Promise<Place> {
     const lease = givenLease === 0n ? await this.#grant() : givenLease;
     const key = Buffer.concat([this.#prefix, Buffer.from(BigInt.asUintN(64, lease).toString(16))]);
@@ -65,21 +65,23 @@ export class WaitingLine {
   }
 
   /**
-   * Waits until nobody stands before a place, and returns the place with the revision of that moment. If the client gives up
-   * before, so is the place. If this member loses its leader, the place stays: the client may go on waiting at another member.
+   * Waits until the entry is the head, and returns it with the revision at that time. If the client cancels,
+   * the entry is removed. If this member loses its leader, the entry stays, so that the client can continue
+   * waiting at another member.
    */
   async reachHead(first: Place): Promise<{ readonly place: Place; readonly revision: number }> {
     for (let place = first; ; ) {
       const revision = await this.#reach(place);
       if (revision !== undefined) return { place, revision };
-      // Another call with the same lease had the same place, and gave it up. Without its lease, this client has no other.
+      // Another call with the same lease shared the entry and removed it. Joining again fails if the lease
+      // has expired.
       place = await this.join(place.lease, place.value).catch(() => {
         throw expired;
       });
     }
   }
 
-  /** Waits for the head. Undefined: the place is gone. */
+  /** Waits until the entry is the head, and returns the revision; undefined if the entry was removed. */
   async #reach(place: Place): Promise<number | undefined> {
     const { signal } = this;
     // Leaves synchronously, so that this is in the log before the client's next request, which may want the same key.
@@ -113,14 +115,14 @@ export class WaitingLine {
     return { revision, kv: response.kvs[0] };
   }
 
-  /** All keys of the line. */
+  /** The key range of the queue. */
   get range(): KeyRange {
     return { db: 0, from: this.#prefix, to: endOfPrefix(this.#prefix) };
   }
 
   /**
-   * Waits for the first change from a revision on that is wanted. Undefined: the history does not go back that far, so the caller
-   * has to look anew.
+   * Waits for the first wanted change from `fromRevision` on. Returns undefined if that revision is
+   * compacted; the caller must then read again.
    */
   async next(
     range: KeyRange,
@@ -133,7 +135,7 @@ export class WaitingLine {
     throw errorOfInterruption(end);
   }
 
-  /** Keys of the line in the order in which they were created, up to a revision; 0: all. */
+  /** Reads the queue's keys sorted by create revision, up to `createdMax`; 0 means no limit. */
   #read(order: number, limit: bigint, createdMax: bigint): Promise<Replied<"range">> {
     return this.#call.client.request("range", {
       key: this.#prefix,
@@ -151,7 +153,9 @@ export class WaitingLine {
   }
 }
 
-/** Gives a place up, unless its key has gone and come anew. Returns the revision of the store. */
+/**
+ * Removes an entry, unless its key has since been deleted and recreated. Returns the revision of the store.
+ */
 export async function leave(
   client: Client,
   { key, created }: Pick<Place, "key" | "created">,
@@ -171,7 +175,7 @@ const ignore = (): void => {};
 const canceled = new EtcdError(codes.canceled, "context canceled");
 const expired = new EtcdError(codes.unknown, "mutex: session is expired");
 
-/** Numbers of CompareTarget, SortTarget and SortOrder. */
+/** Values of the enums CompareTarget, SortTarget and SortOrder. */
 export const compareCreated = 1;
 const sortCreated = 2;
 const ascending = 1;

@@ -2,7 +2,9 @@ import type { Method } from "../calls/call.ts";
 import { type LineHost, WaitingLine } from "./line.ts";
 import { type Answering, long, unary } from "./unary.ts";
 
-/** Locks for clients that have none of their own: whoever is at the head of a line holds the lock. */
+/**
+ * The Lock service, for clients without their own lock implementation. The head of the queue holds the lock.
+ */
 export function lockService(host: Answering & LineHost): Readonly<Record<string, Method>> {
   return {
     Lock: long(host, "LockRequest", "LockResponse", async ({ name, lease }, call) => {

@@ -11,7 +11,10 @@ import { Hasher } from "./hash.ts";
 import { BackupSender, sendSnapshot } from "./snapshot.ts";
 import { forAllUsers, unary } from "./unary.ts";
 
-/** Tells how the node is, and takes snapshots. What etcd needs an operator for happens here by itself. */
+/**
+ * The Maintenance service: status, alarms, hashes and snapshots. Tasks that need an operator in etcd are
+ * automatic here.
+ */
 export function maintenanceService(
   host: Changing & { readonly ownClient: Client },
   server: ServerContext,
@@ -28,7 +31,7 @@ export function maintenanceService(
       revision: host.revision,
       response: statusOf(server),
     })),
-    // Freed room is used again at once, so there is nothing to do.
+    // Freed space is reused immediately, so there is nothing to do.
     Defragment: unary(host, "Nothing", "HeaderOnly", async () => ({ revision: host.revision, response: {} })),
     Hash: unary(host, "Nothing", "HashResponse", async () => {
       const { hash } = await hasher.hash(0);

@@ -1,4 +1,7 @@
-/** The end of the range of all keys with a prefix: the prefix with its last byte one higher. A zero stands for no end. */
+/**
+ * The end of the range of all keys with a prefix: the prefix with its last byte incremented. A single zero
+ * byte means no upper limit.
+ */
 export function endOfPrefix(prefix: Buffer): Buffer {
   for (let length = prefix.length; length > 0; length--) {
     const last = prefix[length - 1]!;

@@ -8,7 +8,10 @@ import { endOfPrefix } from "./prefix.ts";
 
 type Rule<Name extends MessageName> = (request: Message<Name>, rights: Rights) => boolean;
 
-/** Which requests are allowed to users without the role "root". All others are for root alone. */
+/**
+ * The permission check for each request type that users without the role "root" may send. All other types
+ * require root.
+ */
 const rules: { readonly [Name in MessageName]?: Rule<Name> } = {
   RangeRequest: mayRange,
   PutRequest: mayPut,
@@ -30,7 +33,7 @@ const rules: { readonly [Name in MessageName]?: Rule<Name> } = {
   ResignRequest: ({ leader }, rights) => leader === undefined || rights.writes(leader.key),
 };
 
-/** Has a method answer only what a user may ask. */
+/** Wraps a method so that it checks each request against the user's permissions. */
 export function limited(method: Method, rights: Rights): Method {
   if (method.isForAllUsers) return method;
   const { answer, request } = method;
@@ -43,7 +46,8 @@ export function limited(method: Method, rights: Rights): Method {
     answer(call, bytes, from, to) {
       const message = decode(request, bytes, from, to);
       if (!rule(message, rights)) throw denied;
-      // The store gets what was checked. Of a field that a client sends twice, it might read the other one.
+      // Submit the re-encoded request. If a client repeats a field, the store might otherwise read the
+      // occurrence that was not checked.
       const writer = new ProtobufWriter();
       encode(request, message as Draft<MessageName>, writer);
       const checked = writer.take();
@@ -86,7 +90,7 @@ function mayRun({ compare, success, failure }: Message<"TxnRequest">, rights: Ri
   );
 }
 
-/** Who stands in a line for a lock or an election has a key of its own there, and sees those of the others. */
+/** A client in a lock or election queue writes its own key there, and reads the keys of the others. */
 function mayQueue({ name }: { readonly name: Buffer }, rights: Rights): boolean {
   return rights.reads(...lineOf(name)) && rights.writes(...lineOf(name));
 }
@@ -96,7 +100,7 @@ function lineOf(name: Buffer): [key: Buffer, end: Buffer] {
   return [prefix, endOfPrefix(prefix)];
 }
 
-/** The leases whose keys matter for a request; 0 stands for none. */
+/** The leases whose keys a request affects or reveals; 0 means no lease. */
 function leasesOf(name: MessageName, message: unknown): bigint[] {
   switch (name) {
     case "PutRequest":
@@ -123,7 +127,10 @@ function leasesOf(name: MessageName, message: unknown): bigint[] {
   }
 }
 
-/** Rejects if a lease has keys that the user may not change, or not see: they go with it. */
+/**
+ * Rejects if a lease has a key for which `mayUse` fails. Access to a lease gives access to its keys, which
+ * are deleted with it.
+ */
 async function mayUseLeases(
   { client }: Call,
   ids: Iterable<bigint>,

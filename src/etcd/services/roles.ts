@@ -11,20 +11,20 @@ import { rangeOf } from "../watch/key-watch.ts";
 import { type Answering, change, unary } from "./unary.ts";
 
 /**
- * The role of the users who have all rights. As in etcd, they have it whether or not it was added: the role itself only stands in
- * the list.
+ * The role of unrestricted users. As in etcd, they have it whether or not it was added; adding it only makes
+ * it appear in the list.
  */
 export const root = "root";
 
 /**
- * Roles open ranges of keys to users of etcd's API. They are kept with the users (engine/users/users.ts), so all members and backups
- * have them.
+ * Roles grant key ranges to users of the etcd API. They are stored with the ACL users, so all members and
+ * backups have them.
  */
 export class Roles {
   readonly methods: Readonly<Record<string, Method>>;
   readonly #server: ServerContext;
 
-  /** `isAuthOn`: whether clients have to log in. */
+  /** `isAuthOn` returns whether clients must authenticate. */
   constructor(host: Answering, server: ServerContext, isAuthOn: () => boolean) {
     this.#server = server;
     this.methods = {
@@ -45,7 +45,7 @@ export class Roles {
       RoleDelete: change(host, "AuthRoleDeleteRequest", async ({ role }) => {
         if (role === root && isAuthOn()) throw rootIsNeeded;
         this.#known(role);
-        // Without its rights the user "default" would turn logins on, and nobody would be left to turn them off.
+        // Restricting the user "default" would enable authentication, with no user left who could disable it.
         for (const user of server.access.users.values())
           if (has(user, role) && !(role === root && user.name === defaultUser)) await this.revoke(user, role);
         await removeUser(server, rowOf(role));
@@ -63,12 +63,12 @@ export class Roles {
     };
   }
 
-  /** The roles of a user, in the order of their names. */
+  /** The roles of a user, sorted by name. */
   of(user: User): string[] {
     return [...new Set([root, ...this.#names])].filter((name) => has(user, name)).sort();
   }
 
-  /** What a user without the role "root" may do. */
+  /** The permissions of a user without the role "root". */
   rightsOf(user: User): Rights {
     const roles = this.of(user);
     const permissions = roles.flatMap((name) => permissionsOf(this.#known(name)));
@@ -109,12 +109,12 @@ export class Roles {
 
 type Permission = Message<"Permission">;
 
-/** What rights.ts has for a type of permission: etcd's READ, WRITE and READWRITE are 0, 1 and 2, and here 1, 2 and 3. */
+/** Converts etcd's permission types READ, WRITE and READWRITE (0, 1, 2) into the bit masks 1, 2 and 3. */
 export const rightsOf = ({ permType }: Pick<Permission, "permType">): number => permType + 1;
 const readWrite = 2;
 const everything: Draft<"Permission"> = { permType: readWrite, range_end: Buffer.from([0]) };
 
-/** The rules that give the role "root", and those that take it. */
+/** The ACL rules that grant the role "root". The list below revokes it. */
 export const allRights: readonly string[] = ["allkeys", "allchannels", "allcommands"];
 const noRights = ["resetkeys", "resetchannels", "nocommands", "clearselectors"];
 
@@ -122,12 +122,12 @@ function has({ isAll, rules }: User, role: string): boolean {
   return role === root ? isAll : rules.grants.has(grantOf(role));
 }
 
-/** The rule by which a user has a role: "role:NAME", with everything escaped that means something in rules. */
+/** The ACL rule that gives a user a role: "role:NAME", with special characters escaped. */
 export function grantOf(role: string): string {
   return `role:${encodeURIComponent(role)}`;
 }
 
-/** The rule by which a role has a range of keys, without what may be done there: "range:KEY:END". */
+/** The ACL rule that names a role's key range, without its access mask: "range:KEY:END". */
 export function placeOf({ key, range_end }: Pick<Permission, "key" | "range_end">): string {
   return `range:${key.toString("hex")}:${range_end.toString("hex")}`;
 }
@@ -148,7 +148,7 @@ function rowOf(role: string): string {
   return roleMark + latin1(role);
 }
 
-/** Names are kept as the bytes that clients send. */
+/** Converts a name to one character per UTF-8 byte, which is how ACL stores names. */
 export function latin1(text: string): string {
   return Buffer.from(text).toString("latin1");
 }

@@ -9,7 +9,10 @@ import type { Answers } from "../calls/answers.ts";
 import type { Call } from "../calls/call.ts";
 import { codes, EtcdError, errorOf } from "../calls/status.ts";
 
-/** Sends backups to clients that ask for a snapshot: what `kvorum restore` reads, with the digest that etcd's clients look for. */
+/**
+ * Streams snapshots to etcd clients: a backup that `kvorum restore` reads, followed by the digest that etcd
+ * clients expect.
+ */
 export class BackupSender {
   readonly #answers: Answers;
   readonly #clock: Clock;
@@ -20,7 +23,7 @@ export class BackupSender {
     this.#clock = clock;
   }
 
-  /** Takes a backup and sends it. The call ends when the client has all of it. */
+  /** Takes a backup and streams it. The call ends when all of it is sent. */
   async send(call: Call, replica: Replica, version: string): Promise<void> {
     if (this.#running >= limits.backupsMax) throw new KvorumError("BUSY", "too many backups are under way");
     this.#running++;
@@ -51,7 +54,10 @@ export class BackupSender {
     await this.#piece(call, digest.digest(), 0, version);
   }
 
-  /** Sends a piece. Resolves when the client has taken it; one that takes nothing for a minute is given up. */
+  /**
+   * Sends a chunk, and resolves when the client has read it. Rejects if the client reads nothing for a
+   * minute.
+   */
   async #piece(call: Call, blob: Buffer, remaining: number, version: string): Promise<void> {
     const response = { blob, remaining_bytes: BigInt(remaining), version };
     const { buffer, length } = this.#answers.frameOf("SnapshotResponse", 0, response);
@@ -72,7 +78,7 @@ const blobBytes = 61_440;
 const canceled = new EtcdError(codes.canceled, "context canceled");
 const idle = new EtcdError(codes.deadlineExceeded, "etcdserver: the client does not read the snapshot");
 
-/** Answers a call for a snapshot, or says why there is none. */
+/** Handles a Snapshot call, or refuses it if the node has no data directory. */
 export function sendSnapshot(sender: BackupSender, call: Call, replica: Replica, version: string): void {
   if (replica.persistence === undefined) {
     call.refused(new EtcdError(codes.failedPrecondition, "etcdserver: a node in memory takes no snapshots"));

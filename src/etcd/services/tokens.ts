@@ -5,13 +5,15 @@ import { hmac, isSameDigest } from "../../platform/hmac.ts";
 import type { Random } from "../../platform/random.ts";
 import type { ServerContext } from "../../server/context.ts";
 
-/** Makes and checks tokens. Their key is not in the store, so a backup does not help to make one. */
+/**
+ * Creates and verifies tokens. The signing key is not in the store, so a backup does not help to forge one.
+ */
 export class Tokens {
   readonly #server: ServerContext;
   readonly #random: Random;
   readonly #clusterSecret: string;
   readonly #ownSecret: string;
-  /** The last slow hash of `requirepass`, with what it was made from. */
+  /** The cached slow hash of `requirepass`, with its input. */
   #stretched = { source: "", secret: "" };
 
   constructor(server: ServerContext, random: Random, clusterSecret: string) {
@@ -21,20 +23,20 @@ export class Tokens {
     this.#ownSecret = random.bytes(32).toString("hex");
   }
 
-  /** A token for a user who has logged in by this name. */
+  /** Creates a token for a user who has authenticated under `name`. */
   make(name: string, user: User): string {
     const nonce = this.#random.bytes(16).toString("hex");
     return `${Buffer.from(name).toString("base64url")}.${nonce}.${this.#proofOf(user, nonce)}`;
   }
 
-  /** The user of a token; undefined: the token is wrong, or has ended. */
+  /** The user of a token; undefined if the token is invalid or outdated. */
   ownerOf(token: string, userNamed: (name: string) => User | undefined): User | undefined {
     const [encoded = "", nonce = "", proof = ""] = token.split(".");
     const user = userNamed(Buffer.from(encoded, "base64url").toString());
     return user?.rules.isOn && isSameDigest(proof, this.#proofOf(user, nonce)) ? user : undefined;
   }
 
-  /** The passwords are part of the proof, so a token ends when they change. */
+  /** The signature covers the passwords, so changing them invalidates the token. */
   #proofOf({ name, rules }: User, nonce: string): string {
     const { access, settings } = this.#server;
     const passwords =
@@ -43,8 +45,8 @@ export class Tokens {
   }
 
   /**
-   * Members without a secret may share only `requirepass`. Its slow hash is the key then: a token that the password itself had
-   * signed would let its holder try millions of guesses a second.
+   * The signing key. Members without a cluster secret may share only `requirepass`, so its slow hash is used:
+   * a token signed with the password itself would let its holder test millions of guesses per second.
    */
   get #secret(): string {
     if (this.#clusterSecret !== "") return this.#clusterSecret;

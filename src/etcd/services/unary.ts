@@ -4,27 +4,27 @@ import { errorOf } from "../calls/status.ts";
 import { decode } from "../messages/codec.ts";
 import type { Draft, Message, MessageName } from "../messages/schema.ts";
 
-/** What services need to answer. */
+/** What services need to build responses. */
 export interface Answering {
   readonly answers: Answers;
-  /** The revision of this member's state now. */
+  /** The current revision of this member's state. */
   readonly revision: number;
 }
 
-/** An answer with its revision, which etcd says in the header. */
+/** A response, with the revision for its header. */
 export interface Answer<Name extends MessageName> {
   readonly revision: number;
   readonly response: Draft<Name>;
 }
 
-/** A method with one answer, for which the client may wait as long as it likes. */
+/** Creates a unary method that may block for as long as the client waits. */
 export function long<Request extends MessageName, Response extends MessageName>(
   ...given: Parameters<typeof unary<Request, Response>>
 ): Method {
   return { ...unary(...given), isLong: true };
 }
 
-/** A method that answers one request with one response, and may take its time. */
+/** Creates a method with one request and one asynchronous response. */
 export function unary<Request extends MessageName, Response extends MessageName>(
   { answers }: Answering,
   request: Request,
@@ -47,7 +47,7 @@ export function unary<Request extends MessageName, Response extends MessageName>
   };
 }
 
-/** A method that changes something, and has nothing to say but the revision. */
+/** Creates a unary method that makes a change and responds with only a header. */
 export function change<Request extends MessageName>(
   host: Answering,
   request: Request,
@@ -59,7 +59,7 @@ export function change<Request extends MessageName>(
   });
 }
 
-/** A method for which a user needs no role. */
+/** Creates a unary method that needs no role. */
 export function forAllUsers<Request extends MessageName, Response extends MessageName>(
   ...given: Parameters<typeof unary<Request, Response>>
 ): Method {

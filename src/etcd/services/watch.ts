@@ -5,10 +5,10 @@ import type { Method } from "../calls/call.ts";
 import { WatchEvents } from "../watch/events.ts";
 import { type WatchHost, WatchStream } from "../watch/watch-stream.ts";
 
-/** How long a watch that wants to hear of progress hears nothing, as in etcd. */
+/** The interval of progress notifications for an idle watch that requested them, as in etcd. */
 const quietMs = 600_000;
 
-/** Tells clients which keys change. */
+/** The Watch service: streams key changes to clients. */
 export class WatchService implements WatchHost {
   readonly answers: Answers;
   readonly events: WatchEvents;
@@ -26,7 +26,7 @@ export class WatchService implements WatchHost {
   readonly #revision: () => number;
   readonly #notes: Timer;
 
-  /** `revision` gives the revision of this member's state. */
+  /** `revision` returns the revision of this member's state. */
   constructor(answers: Answers, watches: Watches, clock: Clock, revision: () => number) {
     this.answers = answers;
     this.events = new WatchEvents(answers);
