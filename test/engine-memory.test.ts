@@ -1,14 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Changes } from "../src/engine/state/changes.ts";
-import { History } from "../src/engine/state/history/history.ts";
-import { Leases } from "../src/engine/state/leases.ts";
-import { Tables } from "../src/engine/state/tables/tables.ts";
-import { Waiters } from "../src/engine/state/waiters/waiters.ts";
-import { Accesses } from "../src/engine/storage/keys/accesses.ts";
-import { SegmentPool } from "../src/engine/storage/keys/index-table.ts";
-import { Keyspace } from "../src/engine/storage/keys/keyspace.ts";
-import { PagePool } from "../src/engine/storage/memory/pages.ts";
+import { newKeyspace } from "./support/engine/keyspace.ts";
 
 // This test needs a process, and so a file, of its own: memory that other tests gave back would be counted.
 test("what is accounted agrees with the memory of the process within 15 % at a million keys", () => {
@@ -22,18 +14,7 @@ test("what is accounted agrees with the memory of the process within 15 % at a m
     quietUntil: 0,
     revision: 1,
   };
-  const pages = new PagePool();
-  const tables = new Tables(pages, context);
-  const shared = {
-    pages,
-    segments: new SegmentPool(),
-    changes: new Changes(),
-    accesses: new Accesses(),
-    history: new History(tables, context),
-    leases: new Leases(tables, context),
-    waiters: new Waiters(tables, context),
-  };
-  const keyspace = new Keyspace({ ...shared, hashKey: [1, 2], context }, 0);
+  const keyspace = newKeyspace(context);
   const key = Buffer.alloc(16, "k");
   const value = Buffer.alloc(64, "v");
   // A first round settles the heap of the runtime.

@@ -21,7 +21,7 @@ export const collections: readonly Mutant[] = [
     wrong: `for (const keyspace of this.#engine.keyspaces) {
             const before = { ...keyspace.context };
             keyspace.context.now = keyspace.context.estimate = this.#clock.wallMs();
-            keyspace.removeExpiredFields(1);
+            this.#engine.expiry.removeFields(keyspace, 1);
             Object.assign(keyspace.context, before);
         }`,
   },
@@ -51,7 +51,7 @@ export const collections: readonly Mutant[] = [
     file: "engine/commands/keys/eviction.js",
     right: "const handle = peekKey(x, i);",
     wrong: `let handle = 0;
-        x.keyspace.sample(false, Math.imul(x.state.evictedKeys + i, 0x9e3779b1) >>> 1, 1, (one) => {
+        x.keyspace.store.sample(false, Math.imul(x.state.evictedKeys + i, 0x9e3779b1) >>> 1, 1, (one) => {
             handle = one;
         });`,
   },

@@ -206,7 +206,7 @@ export class DurableMember implements Persistence, ConsensusKeeper {
     const directory = this.#directory;
     if (directory.identity.isUnbound && cluster?.bind !== undefined) {
       await directory.bind(await cluster.bind());
-      this.#engine.rekey(directory.identity.hashKey);
+      this.#engine.databases.rekey(directory.identity.hashKey);
     }
     const { founders, nodeId } = directory.identity;
     if (cluster?.first !== undefined) return cluster.first;

@@ -52,7 +52,7 @@ export class EngineStore implements Store {
     const { earliestDeadline } = keyspace;
     return {
       keys: keyspace.count(),
-      expires: keyspace.recordsWithDeadline,
+      expires: keyspace.deadlines.size,
       expiringHashes: keyspace.expiring.size,
       earliestMs: earliestDeadline === Number.POSITIVE_INFINITY ? 0 : earliestDeadline,
     };
@@ -67,11 +67,11 @@ export class EngineStore implements Store {
   }
 
   get expiredKeys(): number {
-    return this.#engine.expiredKeys;
+    return this.#engine.expiry.keys;
   }
 
   get expiredFields(): number {
-    return this.#engine.expiredFields;
+    return this.#engine.expiry.fields;
   }
 
   get evictedKeys(): number {

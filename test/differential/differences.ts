@@ -410,7 +410,7 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
   },
   {
     title: "A database of more than 31 GiB, or of more than 31,000 values over 256 KiB",
-    file: "src/engine/executor/demand.test.ts",
+    file: "src/engine/storage/memory/demand.test.ts",
     test: "when commands that add data are refused, EXPIRE and its like work, and deleting makes room",
   },
   {

@@ -1,8 +1,8 @@
 import type { Spend } from "../costs.ts";
+import { etcdDatabase } from "../state/databases.ts";
 import { forEachKey } from "../state/history/key-range.ts";
 import { KeyVersion } from "../state/history/key-version.ts";
 import type { State } from "../state/state.ts";
-import { etcdDatabase } from "../storage/keys/databases.ts";
 import { keyRangeOf } from "./range.ts";
 import type { Compare } from "./requests.ts";
 

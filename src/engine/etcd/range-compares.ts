@@ -1,8 +1,8 @@
 import { firstIndexWhere } from "../../base/binary-search.ts";
 import { type Spend, stepsPerCompareBound, stepsPerComparedNumber, stepsPerComparedValue } from "../costs.ts";
+import { etcdDatabase } from "../state/databases.ts";
 import { forEachKey } from "../state/history/key-range.ts";
 import type { State } from "../state/state.ts";
-import { etcdDatabase } from "../storage/keys/databases.ts";
 import { absent, actualOf, isTrue, type Operand, orderOf, targetOf, wantedOf } from "./compare.ts";
 import { keyRangeOf } from "./range.ts";
 import type { Compare, TransactionRequest } from "./requests.ts";

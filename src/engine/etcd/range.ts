@@ -8,6 +8,7 @@ import {
   uncounted,
 } from "../costs.ts";
 import type { Slice } from "../executor/execution.ts";
+import { etcdDatabase } from "../state/databases.ts";
 import {
   countKeys,
   countKeysAt,
@@ -19,7 +20,6 @@ import {
 } from "../state/history/key-range.ts";
 import { KeyVersion } from "../state/history/key-version.ts";
 import type { State } from "../state/state.ts";
-import { etcdDatabase } from "../storage/keys/databases.ts";
 import { Span } from "../storage/trees/item.ts";
 import { compacted, EtcdFault, futureRevision } from "./fault.ts";
 import { writeKeyValue } from "./key-value.ts";
@@ -85,7 +85,7 @@ export function answerRange(
       return written < count;
     });
     // Keys that have expired and wait to be removed are still there for who reads this revision later.
-    const isWhole = isCommitted && (isPast || keyspace.forEachExpired(() => {}) === 0);
+    const isWhole = isCommitted && (isPast || keyspace.deadlines.forEachExpired(() => {}) === 0);
     if (hasMore && last !== undefined && isWhole && request.sortOrder !== 2 && !isFiltered(request))
       state.listings.noteBehind(isPast ? request.revision : revision, last, range.to, count - written);
     return hasMore;

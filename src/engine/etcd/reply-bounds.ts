@@ -1,10 +1,10 @@
 import { firstIndexWhere } from "../../base/binary-search.ts";
+import { etcdDatabase } from "../state/databases.ts";
 import { countRecords, forEachRecord } from "../state/history/key-range.ts";
 import { KeyVersion } from "../state/history/key-version.ts";
 import type { State } from "../state/state.ts";
 import { RowKey } from "../state/tables/row-key.ts";
 import { Rows, tables } from "../state/tables/tables.ts";
-import { etcdDatabase } from "../storage/keys/databases.ts";
 import { Span } from "../storage/trees/item.ts";
 import { foundBytes, keyRangeOf } from "./range.ts";
 import type { RangeRequest } from "./requests.ts";

@@ -1,8 +1,8 @@
 import { limits } from "../../base/limits.ts";
 import type { ProtobufWriter } from "../../base/protobuf.ts";
 import { stepsPerWalkedKey } from "../costs.ts";
+import { etcdDatabase } from "../state/databases.ts";
 import type { State } from "../state/state.ts";
-import { etcdDatabase } from "../storage/keys/databases.ts";
 import { answerRange, checkRevision } from "./range.ts";
 import { ReplyBounds } from "./reply-bounds.ts";
 import type { RangeRequest } from "./requests.ts";

@@ -1,8 +1,8 @@
 import type { ProtobufWriter } from "../../base/protobuf.ts";
 import { stepsPerCommand } from "../costs.ts";
+import { etcdDatabase } from "../state/databases.ts";
 import { countRecords } from "../state/history/key-range.ts";
 import type { State } from "../state/state.ts";
-import { etcdDatabase } from "../storage/keys/databases.ts";
 import { holds } from "./compare.ts";
 import { checkLength, checkRevision, keyRangeOf } from "./range.ts";
 import { evaluateRanges } from "./range-compares.ts";

@@ -1,10 +1,10 @@
 import { limits } from "../../base/limits.ts";
 import type { ProtobufWriter } from "../../base/protobuf.ts";
 import { stepsPerChange } from "../costs.ts";
+import { etcdDatabase } from "../state/databases.ts";
 import { countRecords, forEachKey } from "../state/history/key-range.ts";
 import { KeyVersion } from "../state/history/key-version.ts";
 import type { State } from "../state/state.ts";
-import { etcdDatabase } from "../storage/keys/databases.ts";
 import { markEtcdKey } from "../storage/memory/record.ts";
 import { Span } from "../storage/trees/item.ts";
 import { broughtBy } from "../version.ts";

@@ -4,6 +4,7 @@ import type { ReplyWriter } from "../../protocol/reply-writer.ts";
 import type { ChangeNames } from "../state/changes.ts";
 import type { State } from "../state/state.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
+import { type Room } from "../storage/memory/demand.ts";
 import type { Branch } from "./branch.ts";
 
 /**
@@ -111,18 +112,6 @@ export interface EngineCommand {
    */
   readonly since?: number;
 }
-
-/**
- * What a command may write to new places in memory, from which the engine computes how much room to ask for:
- *
- *     none      nothing: the command reads or removes
- *     request   values from its request, one for each of its keys
- *     elements  elements of a collection: those that its request names, or neighbours that it removes
- *     value     a value of any size that is stored already: the command copies it, or changes it in part
- *     result    a new collection with elements of others, or changes all over one: SUNIONSTORE, LREM
- *     script    as much as a whole transaction
- */
-export type Room = "none" | "request" | "elements" | "value" | "result" | "script";
 
 /** Commands by the full name of their row. */
 export type EngineCommands = Readonly<Record<string, EngineCommand>>;

@@ -7,7 +7,7 @@ import type { Session } from "../state/sessions/session.ts";
 import { readSession, sessionLength, writeSession } from "../state/sessions/session-chunk.ts";
 import type { State } from "../state/state.ts";
 import { areRows } from "../state/tables/tables.ts";
-import type { RecordFacts } from "../storage/keys/shared.ts";
+import type { RecordFacts } from "../storage/keys/record-store.ts";
 import type { Arena } from "../storage/memory/arena.ts";
 import {
   bytesOf,
@@ -321,7 +321,7 @@ function* recordSteps({ revision, keyspaces }: State, chunk: Buffer): Iterable<v
     if (handle === 0) refuse(at, "a second record of the same key");
     for (let from = keyFrom + limits.copyBytesPerStep; from < valueTo; from += limits.copyBytesPerStep) {
       yield;
-      keyspace.fill(handle, chunk, keyFrom, from, valueTo);
+      keyspace.store.fill(handle, chunk, keyFrom, from, valueTo);
     }
     at = valueTo;
   }

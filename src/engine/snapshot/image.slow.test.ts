@@ -71,7 +71,7 @@ function assertWhole(engine: Engine): void {
   client.now = Number.MAX_SAFE_INTEGER - 1;
   for (const [db, keyspace] of engine.keyspaces.entries()) {
     client.db = db;
-    const mortal = keyspace.recordsWithDeadline;
+    const mortal = keyspace.deadlines.size;
     const all = keyspace.records;
     assert.equal(client.run("DBSIZE"), String(all - Math.min(mortal, limits.expiredPerTick)));
   }

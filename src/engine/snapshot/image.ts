@@ -5,7 +5,7 @@ import type { Session, SessionSaver, Sessions } from "../state/sessions/session.
 import type { State } from "../state/state.ts";
 import { Rows, type Tables } from "../state/tables/tables.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
-import type { Saver } from "../storage/keys/shared.ts";
+import type { Saver } from "../storage/keys/saver.ts";
 import { modifiedOf, recordLength } from "../storage/memory/record.ts";
 import { isTree } from "../storage/trees/head.ts";
 import type { Pack } from "../storage/trees/pack.ts";

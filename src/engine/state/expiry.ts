@@ -1,37 +1,73 @@
 import type { Keyspace } from "../storage/keys/keyspace.ts";
-import { type ChangeNames, expiry } from "./changes.ts";
-import type { State } from "./state.ts";
+import { removeExpiredFields } from "../structures/collections/field-expiry.ts";
+import { type ChangeNames, type Changes, expiry, usualRemoval } from "./changes.ts";
+import type { Leases } from "./leases.ts";
 
-/** Removes up to `limit` expired keys, hash fields and leases in deadline order, and returns their number. */
-export function removeExpired(state: State, limit: number): number {
-  const { keyspaces, changes, leases } = state;
-  let removed = 0;
-  let movedBytes = 0;
-  while (removed < limit) {
-    const first = firstToExpire(keyspaces);
-    const fields = first.removeExpiredFields(limit - removed);
-    if (fields === 0) {
-      if (!first.removeExpired()) break;
-      state.expiredKeys++;
-    }
-    state.expiredFields += fields;
-    removed += fields || 1;
-    if (movedBytes < movedBytesMax) movedBytes += first.tidy();
+/** Removes the keys, hash fields and leases that have expired by cluster time, in deadline order. */
+export class Expiry {
+  /** Number of expired keys removed since the start. */
+  keys = 0;
+  /** Number of expired hash fields removed since the start. */
+  fields = 0;
+  readonly #keyspaces: readonly Keyspace[];
+  readonly #leases: Leases;
+  readonly #changes: Changes;
+
+  constructor(keyspaces: readonly Keyspace[], leases: Leases, changes: Changes) {
+    this.#keyspaces = keyspaces;
+    this.#leases = leases;
+    this.#changes = changes;
   }
-  if (changes.isHeard) changes.namedBy(leaseExpired);
-  // A lease and each of its keys have rows in two tables, so they count twice.
-  for (let ended = 1; ended > 0 && removed < limit; removed += 2 * ended)
-    ended = leases.expireFirst(keyspaces);
-  return removed;
-}
 
-function firstToExpire(keyspaces: readonly Keyspace[]): Keyspace {
-  let first = keyspaces[0]!;
-  for (const keyspace of keyspaces) if (keyspace.earliestDeadline < first.earliestDeadline) first = keyspace;
-  return first;
+  /** Whether a key or field that has expired by wall time still awaits removal. */
+  get hasPendingByWallTime(): boolean {
+    return this.#keyspaces.some(
+      ({ deadlines, expiring, context }) =>
+        Math.min(deadlines.earliestPoint, expiring.earliestPoint) <= context.now,
+    );
+  }
+
+  /** Removes up to `limit` expired keys, fields and leases, and returns their number. */
+  remove(limit: number): number {
+    let removed = 0;
+    let movedBytes = 0;
+    while (removed < limit) {
+      const first = this.#firstToExpire();
+      const fields = this.removeFields(first, limit - removed);
+      if (fields === 0) {
+        if (!first.removeExpired()) break;
+        this.keys++;
+      }
+      this.fields += fields;
+      removed += fields || 1;
+      if (movedBytes < movedBytesMax) movedBytes += first.tidy();
+    }
+    if (this.#changes.isHeard) this.#changes.namedBy(leaseExpired);
+    // A lease and each of its keys have rows in two tables, so they count twice.
+    for (let ended = 1; ended > 0 && removed < limit; removed += 2 * ended)
+      ended = this.#leases.expireFirst(this.#keyspaces);
+    return removed;
+  }
+
+  /** Removes up to `limit` expired fields of one hash. Returns their number: 0 if there are none, or if a key expires first. */
+  removeFields(keyspace: Keyspace, limit: number): number {
+    const { earliest } = keyspace.expiring;
+    if (earliest > keyspace.context.now || earliest >= keyspace.deadlines.earliest) return 0;
+    if (this.#changes.isHeard) this.#changes.namedBy(fieldsExpired);
+    return removeExpiredFields(keyspace, limit);
+  }
+
+  #firstToExpire(): Keyspace {
+    let first = this.#keyspaces[0]!;
+    for (const keyspace of this.#keyspaces)
+      if (keyspace.earliestDeadline < first.earliestDeadline) first = keyspace;
+    return first;
+  }
 }
 
 /** The event for keys that are removed because their lease expired. */
 const leaseExpired: ChangeNames = { set: "set", removed: expiry };
-/** Bytes of records that one call may move to compact memory: under a millisecond. */
+/** Redis' event for a hash that loses expired fields. */
+const fieldsExpired: ChangeNames = { set: "hexpired", removed: usualRemoval };
+/** Bytes of records that one call may move to defragment memory: under a millisecond. */
 const movedBytesMax = 1 << 20;

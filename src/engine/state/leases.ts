@@ -1,7 +1,7 @@
 import { limits } from "../../base/limits.ts";
 import { viewOf } from "../../base/words.ts";
+import { type ApplyContext, endsAt } from "../storage/keys/apply-context.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
-import { type ApplyContext, endsAt } from "../storage/keys/shared.ts";
 import { Span } from "../storage/trees/item.ts";
 import { RowKey, readNumber } from "./tables/row-key.ts";
 import { Rows, type Table, type Tables, tables } from "./tables/tables.ts";

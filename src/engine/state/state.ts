@@ -2,18 +2,18 @@ import { assert } from "../../base/assert.ts";
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { Accesses } from "../storage/keys/accesses.ts";
-import { Databases } from "../storage/keys/databases.ts";
+import type { ApplyContext } from "../storage/keys/apply-context.ts";
 import { SegmentPool } from "../storage/keys/index-table.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
-import type { ApplyContext, Shared } from "../storage/keys/shared.ts";
 import { PagePool } from "../storage/memory/pages.ts";
 import { modifiedOf } from "../storage/memory/record.ts";
 import { type FormLimits, usualForms } from "../structures/collections/forms.ts";
 import { broughtBy, engineVersionMax } from "../version.ts";
 import { Changes } from "./changes.ts";
+import { Databases } from "./databases.ts";
 import { Eviction } from "./eviction/eviction.ts";
 import { noteMarksBegin } from "./eviction/unmarked-keys.ts";
-import { removeExpired } from "./expiry.ts";
+import { Expiry } from "./expiry.ts";
 import { History } from "./history/history.ts";
 import { Listings } from "./history/listings.ts";
 import { Leases } from "./leases.ts";
@@ -47,10 +47,6 @@ export class State {
   revision = 0;
   /** The engine version under which entries are applied, so that members of different releases agree. See version.ts. */
   version = 1;
-  /** Number of expired keys removed since the start. */
-  expiredKeys = 0;
-  /** Number of expired hash fields removed since the start. */
-  expiredFields = 0;
   /** Number of keys evicted since the start. */
   evictedKeys = 0;
 
@@ -65,9 +61,11 @@ export class State {
     isUndoable: false,
   };
   readonly pages: PagePool;
+  readonly segments: SegmentPool = new SegmentPool();
   readonly databases: Databases;
   /** The keys of each database, by database number. */
   readonly keyspaces: readonly Keyspace[];
+  readonly expiry: Expiry;
   readonly sessions: Sessions;
   /** The system tables, which store the history, leases, waiters, scripts and users. */
   readonly tables: Tables;
@@ -105,14 +103,13 @@ export class State {
   /** Local: receives the lines that scripts log, with a level from 0 (debug) to 3 (warning). */
   onScriptLog: (level: number, message: string) => void = () => {};
 
-  readonly #shared: { -readonly [Part in keyof Shared]: Shared[Part] };
   /** Number of scripts that the current entry has run. */
   #scriptsRun = 0;
   /** Local: number of scripts that this member has run as reads. */
   #readScriptsRun = 0;
 
   constructor(hashKey: readonly [number, number], pages: PagePool = new PagePool()) {
-    const { context, changes, accesses } = this;
+    const { context } = this;
     this.pages = pages;
     this.tables = new Tables(pages, context);
     this.history = new History(this.tables, context);
@@ -124,16 +121,14 @@ export class State {
     this.users = new Users(this.tables);
     this.sessions = new Sessions(context, this.users.sessionOwners);
     this.longArguments = new LongArguments(context);
-    const { history, leases, waiters } = this;
-    const segments = new SegmentPool();
-    this.#shared = { pages, segments, hashKey, context, changes, accesses, history, leases, waiters };
-    this.databases = new Databases(this.#shared);
+    this.databases = new Databases(this, hashKey);
     this.keyspaces = this.databases.keyspaces;
+    this.expiry = new Expiry(this.keyspaces, this.leases, this.changes);
   }
 
   /** Bytes of resident memory that the state takes. */
   get residentBytes(): number {
-    let bytes = this.pages.spareBytes + this.#shared.segments.spareBytes;
+    let bytes = this.pages.spareBytes + this.segments.spareBytes;
     bytes += this.sessions.residentBytes + this.accesses.residentBytes + this.tables.residentBytes;
     bytes += this.longArguments.residentBytes;
     for (const keyspace of this.keyspaces) bytes += keyspace.residentBytes;
@@ -207,7 +202,7 @@ export class State {
    */
   setWallAhead(wallAheadMs: number): boolean {
     const goesBack = wallAheadMs < this.context.wallAheadMs;
-    if (goesBack && this.keyspaces.some(({ hasDuePoint }) => hasDuePoint)) return false;
+    if (goesBack && this.expiry.hasPendingByWallTime) return false;
     this.context.wallAheadMs = wallAheadMs;
     this.context.quietUntil = Number.NEGATIVE_INFINITY;
     return true;
@@ -223,7 +218,7 @@ export class State {
     context.estimate = context.now;
     context.revision = this.revision + 1;
     this.#scriptsRun = 0;
-    const removed = this.isDue(context.now) ? removeExpired(this, limit) : 0;
+    const removed = this.isDue(context.now) ? this.expiry.remove(limit) : 0;
     if (removed > 0) this.revision++;
     if (this.tables.count > 0) this.history.tidy(historyRowsRemovedPerEntry);
     if (this.changes.isHeard) this.changes.flush(this.revision);
@@ -332,13 +327,7 @@ export class State {
     this.advance(timeMs, 0);
     // Loaded records must be older than the first write, which may be undone.
     this.context.revision = revision;
-    for (const [db, count] of keys.entries()) this.keyspaces[db]!.reserve(count);
-  }
-
-  /** Sets the cluster's hash key, which a new member learns only after it starts. The state must have no keys. */
-  rekey(hashKey: readonly [number, number]): void {
-    this.#shared.hashKey = hashKey;
-    for (const keyspace of this.keyspaces) keyspace.rekey(hashKey);
+    for (const [db, count] of keys.entries()) this.keyspaces[db]!.store.index.reserve(count);
   }
 
   /** Rebuilds everything that is derived from the system tables, after a snapshot was loaded or a transaction undone. */
@@ -362,8 +351,8 @@ export class State {
     this.longArguments.clear();
     this.revision = 0;
     this.version = 1;
-    this.expiredKeys = 0;
-    this.expiredFields = 0;
+    this.expiry.keys = 0;
+    this.expiry.fields = 0;
     this.isWritingInSlices = false;
     this.context.now = Number.NEGATIVE_INFINITY;
     this.context.estimate = Number.NEGATIVE_INFINITY;

@@ -139,7 +139,7 @@ export class Pair {
       const deadlines = [...expected.values()]
         .map(({ deadline }) => this.model.endOf(deadline))
         .filter(Number.isFinite);
-      assert.equal(keyspace.recordsWithDeadline, deadlines.length, `deadlines of database ${db}`);
+      assert.equal(keyspace.deadlines.size, deadlines.length, `deadlines of database ${db}`);
       assert.equal(
         keyspace.earliestDeadline,
         deadlines.reduce((a, b) => Math.min(a, b), Number.POSITIVE_INFINITY),

@@ -51,7 +51,7 @@ export class ReplayStore implements KeySource {
     const engine = this.#engine;
     engine.setWallAhead(0);
     while (engine.advance(engine.now, limits.expiredPerTick) > 0);
-    return engine.expiredKeys;
+    return engine.expiry.keys;
   }
 
   /** Executes a command. */

@@ -5,8 +5,8 @@ import type { EngineCommands, Execution } from "../../executor/execution.ts";
 import type { LeaseId } from "../../state/leases.ts";
 import { createdOf } from "../../storage/memory/record.ts";
 import { Span } from "../../storage/trees/item.ts";
+import { addWork } from "../../structures/added-work.ts";
 import { findKey, putArgument, readArgument, readInteger, syntaxError } from "../shared/access.ts";
-import { addWork } from "../shared/added-work.ts";
 
 /** Owners of keys: the keys end with the lease, which its owner renews. etcd's clients see the same leases. */
 export const leaseCommands: EngineCommands = {

@@ -15,8 +15,8 @@ import { readRangeWords } from "../../state/history/range-words.ts";
 import { skipped } from "../../state/history/skipped-rows.ts";
 import { kindNames } from "../../storage/trees/head.ts";
 import type { Span } from "../../storage/trees/item.ts";
+import { addWork } from "../../structures/added-work.ts";
 import { readInteger, syntaxError } from "../shared/access.ts";
-import { addWork } from "../shared/added-work.ts";
 import { inOrder } from "../shared/long-work.ts";
 
 /** Reads keys in the order of their bytes. */

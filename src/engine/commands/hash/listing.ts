@@ -2,6 +2,7 @@ import { limits } from "../../../base/limits.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { stepsPerElement } from "../../costs.ts";
 import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { expiredAsOf } from "../../storage/keys/apply-context.ts";
 import { timedEncoding } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
 import type { Pack } from "../../storage/trees/pack.ts";
@@ -99,7 +100,7 @@ function list(x: Execution, write: Write, writeOf: Listing["write"]): void {
 /** Answers something of each field in slices. Fields that expire meanwhile are there to the end, as at the beginning. */
 function listInSlices(x: Execution, begin: Listing["begin"], write: Listing["write"]): void {
   const { elements } = hash;
-  const isOver = x.keyspace.expiredNow();
+  const isOver = expiredAsOf(x.state.context);
   answerInSlices(x, elements, {
     from: 0,
     to: elements.count,

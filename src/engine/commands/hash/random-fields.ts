@@ -1,6 +1,7 @@
 import { limits } from "../../../base/limits.ts";
 import { stepsPerDraw } from "../../costs.ts";
 import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { expiredAsOf } from "../../storage/keys/apply-context.ts";
 import { Span } from "../../storage/trees/item.ts";
 import type { Elements } from "../../structures/collections/elements.ts";
 import { Hash } from "../../structures/collections/hash.ts";
@@ -40,7 +41,7 @@ function hrandfield(x: Execution): void {
     x.out.null();
     return;
   }
-  goToAny(x, hash.elements, x.keyspace.expiredNow());
+  goToAny(x, hash.elements, expiredAsOf(x.state.context));
   hash.readField(field);
   x.work += field.length;
   replySpan(x, field);
@@ -61,7 +62,7 @@ function drawSeveral(x: Execution): void {
   }
   const drawn = wanted < 0 ? -wanted : Math.min(wanted, count);
   const expired = hash.elements.count - count;
-  const draws = { drawn, areDifferent: wanted > 0, expired, isOver: x.keyspace.expiredNow() };
+  const draws = { drawn, areDifferent: wanted > 0, expired, isOver: expiredAsOf(x.state.context) };
   walk(x, hash, {
     elements: drawn + expired,
     steps: (own, { elements }) => answerDrawn(own, elements, draws),

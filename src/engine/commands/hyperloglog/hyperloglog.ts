@@ -3,6 +3,7 @@ import { viewOf } from "../../../base/words.ts";
 import { stepsPerSketch, stepsPerSparseRegister } from "../../costs.ts";
 import type { EngineCommands, Execution } from "../../executor/execution.ts";
 import { bytesOf, valueLength, valueStart, viewOfPage } from "../../storage/memory/record.ts";
+import { addWork } from "../../structures/added-work.ts";
 import { estimateOf, estimateOfRanks, raiseAll } from "../../structures/hyperloglog/estimate.ts";
 import {
   indexOf,
@@ -18,7 +19,6 @@ import {
 } from "../../structures/hyperloglog/registers.ts";
 import { Sketch } from "../../structures/hyperloglog/sketch.ts";
 import { findString, growValue, readString, replyInteger } from "../shared/access.ts";
-import { addWork } from "../shared/added-work.ts";
 
 /** Commands that count different elements in a HyperLogLog. */
 export const hyperloglogCommands: EngineCommands = {

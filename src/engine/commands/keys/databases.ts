@@ -5,6 +5,7 @@ import type { EngineCommands, Execution } from "../../executor/execution.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import { countOf, isTree } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
+import { addWork } from "../../structures/added-work.ts";
 import { treeBytesOf } from "../../structures/collections/size.ts";
 import { TreeCopy } from "../../structures/collections/tree-copy.ts";
 import {
@@ -20,7 +21,6 @@ import {
   sameObjects,
   syntaxError,
 } from "../shared/access.ts";
-import { addWork } from "../shared/added-work.ts";
 import { KeptExecution } from "../shared/long-work.ts";
 import { givesUp, needsSlices } from "../shared/pace.ts";
 
@@ -86,7 +86,7 @@ function finishMove(x: Execution, source: number, target: Keyspace, trees: TreeC
   copyRecord(x, source, target, 1, trees);
   const owner = leaseOf(x);
   removeRecord(x, source);
-  if (owner !== undefined) target.leases.attach(target.db, readArgument(x, 1, moved), owner);
+  if (owner !== undefined) x.state.leases.attach(target.db, readArgument(x, 1, moved), owner);
   x.out.integer(1);
 }
 

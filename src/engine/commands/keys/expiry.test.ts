@@ -184,7 +184,7 @@ test("a new deadline replaces one of the other kind, in either direction", () =>
   c.run("GETEX", "k", "PX", 500);
   c.engine.setWallAhead(300);
   assert.equal(c.run("PTTL", "k"), "500");
-  assert.equal(c.engine.keyspaces[0]!.recordsWithDeadline, 1);
+  assert.equal(c.engine.keyspaces[0]!.deadlines.size, 1);
   assert.equal(c.run("PERSIST", "k"), "1");
   assert.equal(c.engine.earliestDeadline, Number.POSITIVE_INFINITY);
 });

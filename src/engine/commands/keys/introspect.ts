@@ -18,10 +18,10 @@ import {
 } from "../../storage/memory/record.ts";
 import { placeBytes } from "../../storage/memory/size-classes.ts";
 import { countOf, kindOf, kinds } from "../../storage/trees/head.ts";
+import { addWork } from "../../structures/added-work.ts";
 import { type FormLimits, formNameOf, usualForms } from "../../structures/collections/forms.ts";
 import { treeBytesOf } from "../../structures/collections/size.ts";
 import { readInteger, syntaxError } from "../shared/access.ts";
-import { addWork } from "../shared/added-work.ts";
 import { inspectKey, peekKey } from "../shared/peek.ts";
 
 /** Commands that tell how a value is stored, as Redis would store it. */

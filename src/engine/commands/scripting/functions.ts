@@ -18,8 +18,8 @@ import { client } from "../../scripts/redis-library.ts";
 import { rulesOf } from "../../scripts/rules.ts";
 import { messageOf, runScript } from "../../scripts/run-script.ts";
 import type { FunctionFacts, Library } from "../../state/scripts/functions.ts";
+import { addWork, isContained } from "../../structures/added-work.ts";
 import { readPattern } from "../keys/key-walk.ts";
-import { addWork, isContained } from "../shared/added-work.ts";
 import { readKeyCount } from "../shared/key-count.ts";
 import { payToCompile } from "./scripts.ts";
 

@@ -125,7 +125,7 @@ export function putBytes(
     to === value.length &&
     fitsRecord(adoptedBuffer, args.lengthOf(key))
   ) {
-    const handle = x.keyspace.putGiven(args.bytes, args.start[key]!, args.end[key]!, value, from, deadline);
+    const handle = x.keyspace.putAdopted(args.bytes, args.start[key]!, args.end[key]!, value, from, deadline);
     // A snapshot may still read the parts.
     if (x.state.image?.reads(adoptedBuffer) === true) x.keyspace.arena.lend(handle);
     return handle;
@@ -274,7 +274,7 @@ export function renameRecord(x: Execution, handle: number, key: number): void {
   }
   const owner = leaseOf(x);
   keyspace.removeRecord(source);
-  if (owner !== undefined) keyspace.leases.attach(x.db, readArgument(x, key, renamed), owner);
+  if (owner !== undefined) x.state.leases.attach(x.db, readArgument(x, key, renamed), owner);
 }
 
 /** The lease of the first key, which RENAME and MOVE take along as they do with its deadline. */
@@ -304,7 +304,7 @@ function copyValue(x: Execution, handle: number, target: Keyspace, key: number):
     deadlineOf(arena, handle),
   );
   setFlagsAndLength(target.arena, copy, flags, length);
-  if (isCollection(target.arena, copy)) target.tellWaiters(copy);
+  if (isCollection(target.arena, copy)) target.observer.ready(copy);
   return copy;
 }
 

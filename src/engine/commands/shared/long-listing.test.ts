@@ -120,7 +120,7 @@ test("a reply that would be too long is refused, however much of the hash it lea
 
 test("a database that is emptied in a transaction keeps the hash key that its member has learned", () => {
   const engine = new Engine([1, 2]);
-  engine.rekey([3, 4]);
+  engine.databases.rekey([3, 4]);
   const c = new EngineClient(engine);
   c.run("SET", "k", "v");
   c.transaction(["FLUSHALL"]);

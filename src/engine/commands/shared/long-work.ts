@@ -6,8 +6,8 @@ import { stepsPerLookup } from "../../costs.ts";
 import type { Execution, Handler, Slice } from "../../executor/execution.ts";
 import type { State } from "../../state/state.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
+import { isContained } from "../../structures/added-work.ts";
 import { treeBytesOf } from "../../structures/collections/size.ts";
-import { isContained } from "./added-work.ts";
 import { givesUp, Pace } from "./pace.ts";
 
 /**

@@ -10,8 +10,8 @@ import { writeNumber, writeText } from "../../../protocol/text-bytes.ts";
 import { stepsPerAddedFloatBit, stepsPerFloatSum, stepsPerParsedFloatBit } from "../../costs.ts";
 import type { EngineCommands, Execution } from "../../executor/execution.ts";
 import { bytesOf, valueLength, valueStart } from "../../storage/memory/record.ts";
+import { addWork } from "../../structures/added-work.ts";
 import { findString, notAnInteger, putBytes, readInteger, replyInteger } from "../shared/access.ts";
-import { addWork } from "../shared/added-work.ts";
 
 /** Commands that add to a number in a string. */
 export const counterCommands: EngineCommands = {

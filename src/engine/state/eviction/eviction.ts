@@ -1,7 +1,6 @@
 import { limits } from "../../../base/limits.ts";
 import type { Accesses } from "../../storage/keys/accesses.ts";
 import { CandidateSet } from "../../storage/keys/candidate-set.ts";
-import { etcdDatabase } from "../../storage/keys/databases.ts";
 import { clusterTimeOf } from "../../storage/keys/deadline.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import {
@@ -16,6 +15,7 @@ import {
 import { readKeyOf } from "../../storage/memory/record-key.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { treeBytesOf } from "../../structures/collections/size.ts";
+import { etcdDatabase } from "../databases.ts";
 import type { ActiveImage, State } from "../state.ts";
 import { type EvictionPolicy, policyNamed } from "./policy.ts";
 import { lastUnmarkedRevision, mayBeEtcdKey } from "./unmarked-keys.ts";
@@ -70,7 +70,8 @@ export class Eviction {
   }
 
   /** Whether a key may be evicted. Keys of etcd clients and keys with a lease stay: their owners rely on them. */
-  mayGo({ arena, leases, db }: Keyspace, handle: number, isVolatile: boolean): boolean {
+  mayGo({ arena, db }: Keyspace, handle: number, isVolatile: boolean): boolean {
+    const { leases } = this.#state;
     if (isEtcdKey(arena, handle) || (isVolatile && deadlineOf(arena, handle) === 0)) return false;
     return !leases.hasKeysIn(db) || !leases.has(db, readKeyOf(arena, handle, sampledKey));
   }
@@ -95,7 +96,8 @@ export class Eviction {
 
   /** Gives back the empty memory that is kept for reuse. */
   dropSpares(): void {
-    this.#state.keyspaces[0]!.dropSpares();
+    this.#state.pages.dropSpares();
+    this.#state.segments.dropSpares();
   }
 
   /** Whether memory is nearly used up, so that gaps are closed sooner. */
@@ -162,7 +164,7 @@ export class Eviction {
         found.push({ keyspace, handle, coldness: this.#coldness(policy, keyspace, handle, hash) });
       };
       if (candidates !== undefined) candidates.sample(this.#random(2 ** 31), perRound, visit);
-      else keyspace.sample(policy.isVolatile, this.#random(2 ** 31), perRound, visit);
+      else keyspace.store.sample(policy.isVolatile, this.#random(2 ** 31), perRound, visit);
       if (excess[db]! < excessMax) continue;
       excess[db] = 0;
       keyspace.candidates = new CandidateSet(keyspace, name, allows);
@@ -241,7 +243,7 @@ function coldest(found: readonly Candidate[], count: number): Candidate[] {
 }
 
 function sizeOf(keyspace: Keyspace, { isVolatile }: EvictionPolicy): number {
-  return keyspace.candidates?.size ?? (isVolatile ? keyspace.recordsWithDeadline : keyspace.records);
+  return keyspace.candidates?.size ?? (isVolatile ? keyspace.deadlines.size : keyspace.records);
 }
 
 /** Neighbours that are looked at from each random place. Their names have nothing in common, only their hashes. */

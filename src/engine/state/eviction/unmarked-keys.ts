@@ -1,8 +1,8 @@
-import { etcdDatabase } from "../../storage/keys/databases.ts";
 import type { Arena } from "../../storage/memory/arena.ts";
 import { deadlineOf, flagsOf, modifiedOf } from "../../storage/memory/record.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { broughtBy } from "../../version.ts";
+import { etcdDatabase } from "../databases.ts";
 import type { State } from "../state.ts";
 import { RowKey, readNumber } from "../tables/row-key.ts";
 import { Rows, tables } from "../tables/tables.ts";

@@ -1,8 +1,8 @@
 import { limits } from "../../../base/limits.ts";
 import { u48Max } from "../../../base/numbers.ts";
 import { type Spend, stepsPerChangedKey } from "../../costs.ts";
+import type { ApplyContext } from "../../storage/keys/apply-context.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
-import type { ApplyContext } from "../../storage/keys/shared.ts";
 import {
   bytesOf,
   isCollection,

@@ -36,7 +36,7 @@ export function countRecords(keyspace: Keyspace, { from, to }: KeyRange): number
 /** The number of keys in a range that a reader can see. */
 export function countKeys(keyspace: Keyspace, range: KeyRange, spend: Spend = uncounted): number {
   let count = countRecords(keyspace, range);
-  const expired = keyspace.forEachExpired((handle) => {
+  const expired = keyspace.deadlines.forEachExpired((handle) => {
     if (isWithin(keyOf(keyspace, handle), range.from, range.to)) count--;
   });
   skipped.rows += expired;

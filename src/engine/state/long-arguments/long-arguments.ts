@@ -1,5 +1,5 @@
 import { limits } from "../../../base/limits.ts";
-import { type ApplyContext, endsAt } from "../../storage/keys/shared.ts";
+import { type ApplyContext, endsAt } from "../../storage/keys/apply-context.ts";
 
 /**
  * An argument that comes in parts, each in a log entry of its own, so that the entries of other clients stand between them. The

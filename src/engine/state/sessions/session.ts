@@ -1,7 +1,7 @@
 import { assert } from "../../../base/assert.ts";
 import { limits } from "../../../base/limits.ts";
 import { reached } from "../../../base/reached.ts";
-import { type ApplyContext, endsAt } from "../../storage/keys/shared.ts";
+import { type ApplyContext, endsAt } from "../../storage/keys/apply-context.ts";
 import type { SessionOwners } from "./owners.ts";
 import { SessionQueue } from "./session-queue.ts";
 

@@ -1,5 +1,5 @@
 import { limits } from "../../../base/limits.ts";
-import type { ApplyContext } from "../../storage/keys/shared.ts";
+import type { ApplyContext } from "../../storage/keys/apply-context.ts";
 import type { PagePool } from "../../storage/memory/pages.ts";
 import { Item, type Shape, type Span } from "../../storage/trees/item.ts";
 import { Pack } from "../../storage/trees/pack.ts";

@@ -1,13 +1,22 @@
 import { limits } from "../../../base/limits.ts";
 import { u48Max } from "../../../base/numbers.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
-import type { Execution } from "../../executor/execution.ts";
-import type { ApplyContext } from "../../storage/keys/shared.ts";
+import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
+import type { ApplyContext } from "../../storage/keys/apply-context.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { RowKey, readNumber, readText, textEnd } from "../tables/row-key.ts";
 import { Rows, type Tables, tables } from "../tables/tables.ts";
 import { type Callers, noCallers } from "./callers.ts";
 import { readWaiter, type Waiter, writeWaiter } from "./waiter.ts";
+
+/** What `Waiters.begin` needs of the running command. An Execution is one. */
+interface BlockingCommand {
+  readonly args: Arguments;
+  readonly out: ReplyWriter;
+  readonly db: number;
+  readonly now: number;
+  changed: boolean;
+}
 
 /** For whom a command may wait. */
 export interface Caller {
@@ -74,7 +83,7 @@ export class Waiters {
    * Lets a command wait that has found nothing. Returns false, and answers nothing, if it must not wait: then it is answered at
    * once.
    */
-  begin(x: Execution, { kind, firstKey, endKey, timeoutMs, args = x.args }: Wanted): boolean {
+  begin(x: BlockingCommand, { kind, firstKey, endKey, timeoutMs, args = x.args }: Wanted): boolean {
     const { caller } = this;
     if (caller === undefined) return false;
     if (args.to - args.from > limits.waiterBytesMax) {

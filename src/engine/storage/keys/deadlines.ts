@@ -1,3 +1,4 @@
+import { limits } from "../../../base/limits.ts";
 import type { Arena } from "../memory/arena.ts";
 import {
   deadlineOf,
@@ -7,9 +8,9 @@ import {
   wordsOf,
   writeDeadline,
 } from "../memory/record.ts";
+import { type ApplyContext, endsAt } from "./apply-context.ts";
 import { clusterTimeOf } from "./deadline.ts";
 import { DeadlineHeap } from "./deadline-heap.ts";
-import { type ApplyContext, endsAt } from "./shared.ts";
 
 /**
  * Records with a deadline, in two heaps: one for spans to live, one for points of the calendar. A correction of wall time
@@ -56,6 +57,20 @@ export class Deadlines {
   countUpTo(timeMs: number, most: number, visit?: (handle: number) => void): number {
     const spans = this.#spans.countUpTo(timeMs, most, visit);
     return spans + this.#points.countUpTo(timeMs + this.#context.wallAheadMs, most - spans, visit);
+  }
+
+  /** Counts up to `limits.expiredPerTick` expired records. Sets `metOverdue` if more have expired by the estimate. */
+  countExpired(): number {
+    const context = this.#context;
+    const expired = this.countUpTo(context.now, limits.expiredPerTick);
+    if (context.estimate > context.now && this.countUpTo(context.estimate, expired + 1) > expired)
+      context.metOverdue = true;
+    return expired;
+  }
+
+  /** Visits up to `limits.expiredPerTick` expired records that await removal, and returns their number. */
+  forEachExpired(visit: (handle: number) => void): number {
+    return this.countUpTo(this.#context.now, limits.expiredPerTick, visit);
   }
 
   /** Visits `count` records from a random place on, among all with a deadline. */

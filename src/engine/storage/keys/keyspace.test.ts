@@ -1,12 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { newKeyspace } from "../../../../test/support/engine/keyspace.ts";
 import { limits } from "../../../base/limits.ts";
-import { Changes } from "../../state/changes.ts";
-import { History } from "../../state/history/history.ts";
-import { Leases } from "../../state/leases.ts";
-import { Tables } from "../../state/tables/tables.ts";
-import { Waiters } from "../../state/waiters/waiters.ts";
-import { PagePool } from "../memory/pages.ts";
 import {
   bytesOf,
   createdOf,
@@ -19,9 +14,7 @@ import {
   valueStart,
   versionOf,
 } from "../memory/record.ts";
-import { Accesses } from "./accesses.ts";
-import { SegmentPool } from "./index-table.ts";
-import { Keyspace } from "./keyspace.ts";
+import type { Keyspace } from "./keyspace.ts";
 
 const context = {
   now: 0,
@@ -37,26 +30,6 @@ const context = {
 function passTo(now: number): void {
   context.now = now;
   context.estimate = now;
-}
-
-function make(): Keyspace {
-  const changes = new Changes();
-  const pages = new PagePool();
-  const tables = new Tables(pages, context);
-  return new Keyspace(
-    {
-      pages,
-      segments: new SegmentPool(),
-      hashKey: [1, 2],
-      context,
-      changes,
-      accesses: new Accesses(),
-      history: new History(tables, context),
-      leases: new Leases(tables, context),
-      waiters: new Waiters(tables, context),
-    },
-    0,
-  );
 }
 
 function put(
@@ -96,7 +69,7 @@ function valueText(keyspace: Keyspace, handle: number): string {
 }
 
 test("a record keeps when it was created, when it was modified, and how often", () => {
-  const keyspace = make();
+  const keyspace = newKeyspace(context);
   const facts = (): number[] => {
     const handle = find(keyspace, "a");
     return [
@@ -125,7 +98,7 @@ test("a record's numbers stay right when they outgrow its header", () => {
   for (const key of ["a", "k".repeat(255), "k".repeat(256)])
     for (const deadline of [0, 99])
       for (const created of [7, 2 ** 32 - 100, 2 ** 40]) {
-        const keyspace = make();
+        const keyspace = newKeyspace(context);
         const { arena } = keyspace;
         for (let version = 1; version <= 300; version++) {
           const revision = created + version - 1;
@@ -145,7 +118,7 @@ test("a header has room for the length of the longest value", () => {
 });
 
 test("keys and values are any bytes, and an empty key is a key", () => {
-  const keyspace = make();
+  const keyspace = newKeyspace(context);
   const key = Buffer.from([0, 255, 13, 10, 0]);
   const value = Buffer.from([10, 13, 0, 0, 255]);
   keyspace.put(key, 0, 5, value, 0, 5, 0);
@@ -158,7 +131,7 @@ test("keys and values are any bytes, and an empty key is a key", () => {
 });
 
 test("a key that is too long to be there is not even hashed", (t) => {
-  const keyspace = make();
+  const keyspace = newKeyspace(context);
   put(keyspace, "a", "1");
   const words = t.mock.method(DataView.prototype, "getInt32");
   assert.equal(find(keyspace, "k".repeat(limits.keyBytesMax + 1)), 0);
@@ -168,7 +141,7 @@ test("a key that is too long to be there is not even hashed", (t) => {
 });
 
 test("a value that changes its size keeps its key, its deadline and its bytes", () => {
-  const keyspace = make();
+  const keyspace = newKeyspace(context);
   put(keyspace, "a", "start", 1000);
   for (const size of [5, 6, 100, 1000, 70_000, 300_000, 1_000_000, 300_000, 50, 5]) {
     const handle = keyspace.resize(find(keyspace, "a"), size);
@@ -184,7 +157,7 @@ test("a value that changes its size keeps its key, its deadline and its bytes", 
 });
 
 test("bytes that a value grows by are zero, also where other records have been", () => {
-  const keyspace = make();
+  const keyspace = newKeyspace(context);
   put(keyspace, "b", Buffer.alloc(3000, "x"));
   keyspace.remove(find(keyspace, "b"));
   put(keyspace, "a", "1");
@@ -193,7 +166,7 @@ test("bytes that a value grows by are zero, also where other records have been",
 });
 
 test("a key is gone from its deadline on, before it is removed", () => {
-  const keyspace = make();
+  const keyspace = newKeyspace(context);
   put(keyspace, "a", "1", 100);
   assert.notEqual(find(keyspace, "a", 99), 0);
   assert.equal(find(keyspace, "a", 100), 0);
@@ -204,7 +177,7 @@ test("a key is gone from its deadline on, before it is removed", () => {
 });
 
 test("keys leave in the order of their deadlines, equal ones in the order of their bytes", () => {
-  const keyspace = make();
+  const keyspace = newKeyspace(context);
   const keys: [string, number][] = [];
   for (let i = 0; i < 2000; i++)
     keys.push([`key${Math.imul(i, 7919) % 2000}`, 1000 + (Math.imul(i, 31) % 50)]);
@@ -230,7 +203,7 @@ test("keys leave in the order of their deadlines, equal ones in the order of the
     order.push(expected[order.length]!);
   }
   assert.equal(order.length, expected.length);
-  assert.equal(keyspace.recordsWithDeadline, 0);
+  assert.equal(keyspace.deadlines.size, 0);
 });
 
 function liveKeys(keyspace: Keyspace): string[] {
@@ -241,7 +214,7 @@ function liveKeys(keyspace: Keyspace): string[] {
 }
 
 test("memory of deleted keys is given back while writes go on, also from pages that are not empty", () => {
-  const keyspace = make();
+  const keyspace = newKeyspace(context);
   for (let i = 0; i < 300_000; i++) put(keyspace, `key:${i}`, "x".repeat(60));
   for (let i = 0; i < 300_000; i++) {
     if (i % 10 !== 0) keyspace.remove(find(keyspace, `key:${i}`));
@@ -256,7 +229,7 @@ test("memory of deleted keys is given back while writes go on, also from pages t
 });
 
 test("tidying keeps deadlines in order", () => {
-  const keyspace = make();
+  const keyspace = newKeyspace(context);
   for (let i = 0; i < 200_000; i++) put(keyspace, `key:${i}`, "x".repeat(60), 1000 + i);
   for (let i = 0; i < 200_000; i++) {
     if (i % 7 !== 0) keyspace.remove(find(keyspace, `key:${i}`));

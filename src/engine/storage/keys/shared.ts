@@ -1,75 +1,42 @@
-import type { Changes } from "../../state/changes.ts";
-import type { History } from "../../state/history/history.ts";
-import type { Leases } from "../../state/leases.ts";
-import type { Waiters } from "../../state/waiters/waiters.ts";
 import type { PagePool } from "../memory/pages.ts";
 import type { Accesses } from "./accesses.ts";
+import type { ApplyContext } from "./apply-context.ts";
 import type { SegmentPool } from "./index-table.ts";
+import type { Keyspace } from "./keyspace.ts";
 
-/** Parts that all keyspaces of an engine share. */
+/** What all keyspaces of a state share. */
 export interface Shared {
   readonly pages: PagePool;
   readonly segments: SegmentPool;
-  /** The cluster's hash key: the same on all members, so that a SCAN cursor is good on each of them. */
+  /** The cluster's hash key. It is the same on all members, so a SCAN cursor is valid on each of them. */
   readonly hashKey: readonly [number, number];
   readonly context: ApplyContext;
-  readonly changes: Changes;
   readonly accesses: Accesses;
-  readonly history: History;
-  readonly leases: Leases;
-  readonly waiters: Waiters;
+  readonly leases: LeaseLookup;
+  /** Creates the observer of a new keyspace. */
+  observerOf(keyspace: Keyspace): KeyObserver;
 }
 
-/**
- * The time and the revision at which the engine runs a command, shared by all its keyspaces. They are not passed as
- * arguments, since V8 allocates heap memory for each such number.
- */
-export interface ApplyContext {
-  /** Cluster time of the last entry, in ms since 1970. Keys with a deadline up to it have expired. */
-  now: number;
-  /** Time as a read estimates it, at or after `now`. Whether a key with a deadline between the two has expired is open. */
-  estimate: number;
-  /** Set when a read meets a key whose deadline lies between `now` and `estimate`. */
-  metOverdue: boolean;
-  /** Wall time minus cluster time, in ms: deadline.ts. */
-  wallAheadMs: number;
-  /**
-   * Nothing that has a deadline ends before this cluster time. Each new deadline brings it forward (`endsAt`), and the engine looks
-   * for the next one only when this time has come: it is asked for each entry and each read.
-   */
-  quietUntil: number;
-  /** The revision that a write takes if it changes anything. */
-  revision: number;
-  /** Memory is nearly used up: gaps between records are closed sooner. */
-  isTight: boolean;
-  /** Whether a transaction runs. Records that it replaces or removes then stay in memory, so that it can be undone. */
-  isUndoable: boolean;
+/** Finds the lease that a key is attached to. */
+export interface LeaseLookup {
+  /** Returns the id of the lease of the key `bytes[from..to)`, or undefined if it has none. */
+  ownerOf(db: number, bytes: Buffer, from: number, to: number): Buffer | undefined;
 }
 
-/** Notes that a key, a field, a lease, a session or a long argument ends at this cluster time. */
-export function endsAt(context: ApplyContext, timeMs: number): void {
-  if (timeMs < context.quietUntil) context.quietUntil = timeMs;
-}
-
-/** Receives records just before they change, while an image is taken: image.ts. */
-export interface Saver {
-  /** Records with a smaller hash are in the image already. */
-  readonly from: number;
-  /** Records with a later modified revision do not belong to the image. */
-  readonly revision: number;
-  /** Whether the image still reads from this buffer, which belongs to one large record. */
-  hasLent(bytes: Buffer): boolean;
-  /** Saves a record that is about to change. If the result is true, the image reads from its place: write elsewhere. */
-  save(handle: number): boolean;
-}
-
-/** The fields of a record beside its key and its value. */
-export interface RecordFacts {
-  /** The deadline in the form of deadline.ts; 0: none. */
-  deadline: number;
-  created: number;
-  modified: number;
-  version: number;
-  /** What the value is, as `flagsOf` in ../memory/record.ts returns it. */
-  flags: number;
+/** Is notified of the changes of one keyspace, on behalf of listeners, the history, leases and blocked commands. */
+export interface KeyObserver {
+  /** Whether `updating` and `replaced` have anything to do. While they do not, a write may skip them. */
+  readonly isActive: boolean;
+  /** A new key has been created. */
+  created(handle: number): void;
+  /** A record is about to get its next version. */
+  updating(handle: number): void;
+  /** A key has been given a whole new value, as by SET. */
+  replaced(handle: number): void;
+  /** A collection is about to be overwritten by a string. */
+  droppingCollection(handle: number): void;
+  /** A record is about to be removed. */
+  removing(handle: number): void;
+  /** A key may now satisfy a blocked command: it has become a collection, or a stream with more entries or fewer groups. */
+  ready(handle: number): void;
 }

@@ -1,7 +1,5 @@
 import { limits } from "../../../base/limits.ts";
-import { addWork } from "../../commands/shared/added-work.ts";
 import { stepsPerSearchedElement } from "../../costs.ts";
-import type { Execution } from "../../executor/execution.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import { bytesOf, isCollection, valueLength, valueStart, viewOfPage } from "../../storage/memory/record.ts";
 import {
@@ -21,6 +19,8 @@ import {
 import { Item, type Span } from "../../storage/trees/item.ts";
 import { Pack } from "../../storage/trees/pack.ts";
 import { Tree } from "../../storage/trees/tree.ts";
+import { addWork } from "../added-work.ts";
+import type { CommandContext } from "../command-context.ts";
 import { SecondTree } from "./second-tree.ts";
 
 /** The steps of an argument cover a search through this many elements, which is also Redis' largest default for a packed value. */
@@ -73,7 +73,7 @@ export class Elements {
   }
 
   /** Opens the collection of the key that an argument names. Returns false if the key holds something else. */
-  open(x: Execution, key: number): boolean {
+  open(x: CommandContext, key: number): boolean {
     const { args, keyspace } = x;
     const isOpen = this.openAt(x, keyspace, keyspace.find(args.bytes, args.start[key]!, args.end[key]!), key);
     if (this.count > shortPackElements && !this.isTree) this.#countSearches(x);
@@ -81,7 +81,7 @@ export class Elements {
   }
 
   /** Counts a linear search through the pack for each further argument of a command with one key. */
-  #countSearches(x: Execution): void {
+  #countSearches(x: CommandContext): void {
     if (this.kind === kinds.list || x.command.lastKey !== 1 || x.command.keyCount !== undefined) return;
     addWork(x, Math.max(0, x.args.count - 4) * (this.count - shortPackElements) * stepsPerSearchedElement);
   }
@@ -100,7 +100,7 @@ export class Elements {
    * Opens an empty collection, for a command that stores a result. Its first element puts it in the place of whatever the key
    * that an argument names holds. Without any, the key stays as it is. `deadline` is that of the key; 0: none.
    */
-  openNew(x: Execution, key: number, deadline: number = 0): void {
+  openNew(x: CommandContext, key: number, deadline: number = 0): void {
     this.openAt(x, x.keyspace, 0, key);
     this.#deadline = deadline;
   }
@@ -559,6 +559,6 @@ export class Elements {
 }
 
 /** What a collection needs to know of the command that changes it, and tells it. */
-export type Writer = Pick<Execution, "args" | "changed">;
+export type Writer = Pick<CommandContext, "args" | "changed">;
 
 const moving: Item = new Item();

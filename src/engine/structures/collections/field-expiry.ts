@@ -1,4 +1,5 @@
 import { Arguments } from "../../../protocol/arguments.ts";
+import { hasExpired } from "../../storage/keys/apply-context.ts";
 import { clusterTimeOf } from "../../storage/keys/deadline.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import { countPassed, seekPoint, seekSpan } from "../../storage/trees/deadline-order.ts";
@@ -45,14 +46,15 @@ export function removeExpiredFields(keyspace: Keyspace, most: number): number {
 function seekExpired(): boolean {
   const { keyspace, members, item, count } = elements;
   if (elements.isTree) {
-    if (!keyspace.isOver(seekSpan(members)) && !keyspace.isOver(seekPoint(members))) return false;
+    if (!hasExpired(keyspace.context, seekSpan(members)) && !hasExpired(keyspace.context, seekPoint(members)))
+      return false;
     members.leaf.readKey(members.leaf.at, item.key);
     return elements.find();
   }
   for (let slot = 0; slot < count; slot++) {
     elements.seekRank(slot);
     const { pack } = elements;
-    if (keyspace.isOver(pack.deadlineAt(pack.at))) return true;
+    if (hasExpired(keyspace.context, pack.deadlineAt(pack.at))) return true;
   }
   return false;
 }

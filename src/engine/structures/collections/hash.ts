@@ -1,7 +1,8 @@
 import { assert } from "../../../base/assert.ts";
-import type { Execution } from "../../executor/execution.ts";
+import { hasExpired } from "../../storage/keys/apply-context.ts";
 import { kinds, timedEncoding } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
+import type { CommandContext } from "../command-context.ts";
 import { Elements } from "./elements.ts";
 import { countExpired } from "./field-expiry.ts";
 
@@ -23,13 +24,13 @@ export class Hash {
   #isHeld = false;
 
   /** Opens the hash that an argument names. Returns false if the key holds something else. */
-  open(x: Execution, key: number): boolean {
+  open(x: CommandContext, key: number): boolean {
     const { args, keyspace } = x;
     return this.openAt(x, key, keyspace.find(args.bytes, args.start[key]!, args.end[key]!));
   }
 
   /** Opens the hash that an argument names, and whose record was found already; 0: the key is absent. */
-  openAt(x: Execution, key: number, handle: number): boolean {
+  openAt(x: CommandContext, key: number, handle: number): boolean {
     assert(!this.#hasLeft, "a command that holds a hash releases it");
     this.#expected = 0;
     return this.elements.openAt(x, x.keyspace, handle, key);
@@ -81,7 +82,7 @@ export class Hash {
 
   /** Whether the present element has not expired. Only `find`, `first` and `next` look at that themselves. */
   get isLive(): boolean {
-    return !this.#isTimed || !this.elements.keyspace.isOver(this.deadline);
+    return !this.#isTimed || !hasExpired(this.elements.keyspace.context, this.deadline);
   }
 
   /** The deadline of the present element; 0: none. */
@@ -102,7 +103,7 @@ export class Hash {
   }
 
   /** Announces the fields and values that the arguments [from, to) of a request name in turn, and that are set next. */
-  expect({ args }: Execution, from: number, to: number): void {
+  expect({ args }: CommandContext, from: number, to: number): void {
     this.#expected = (to - from) / 2;
     if (this.#expected === 1) return;
     let bytes = 0;

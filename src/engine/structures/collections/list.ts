@@ -1,6 +1,6 @@
-import type { Execution } from "../../executor/execution.ts";
 import { kinds } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
+import type { CommandContext } from "../command-context.ts";
 import { Elements } from "./elements.ts";
 
 /** A list: elements in the order that clients give them. */
@@ -8,7 +8,7 @@ export class List {
   readonly elements: Elements = new Elements(kinds.list);
 
   /** Opens the list that an argument names. Returns false if the key holds something else. */
-  open(x: Execution, key: number): boolean {
+  open(x: CommandContext, key: number): boolean {
     return this.elements.open(x, key);
   }
 

@@ -1,5 +1,5 @@
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
-import type { RecordFacts } from "../../storage/keys/shared.ts";
+import type { RecordFacts } from "../../storage/keys/record-store.ts";
 import { bytesOf, keyLength, keyStart, valueStart, viewOfPage } from "../../storage/memory/record.ts";
 import {
   isTree,

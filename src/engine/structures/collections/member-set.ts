@@ -1,7 +1,7 @@
 import { parseInt64 } from "../../../base/int64.ts";
-import type { Execution } from "../../executor/execution.ts";
 import { kinds } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
+import type { CommandContext } from "../command-context.ts";
 import { Elements } from "./elements.ts";
 
 /** Up to these limits Redis keeps the small form, which OBJECT ENCODING names. */
@@ -17,7 +17,7 @@ export class MemberSet {
   readonly elements: Elements = new Elements(kinds.set);
 
   /** Opens the set that an argument names. Returns false if the key holds something else. */
-  open(x: Execution, key: number): boolean {
+  open(x: CommandContext, key: number): boolean {
     return this.elements.open(x, key);
   }
 
@@ -26,7 +26,7 @@ export class MemberSet {
   }
 
   /** Announces the members that the arguments from `first` on name, and that are added next. */
-  expect({ args }: Execution, first: number): void {
+  expect({ args }: CommandContext, first: number): void {
     const { elements } = this;
     const given = args.count - first;
     if (given === 1) return;

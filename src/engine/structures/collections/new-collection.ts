@@ -1,4 +1,3 @@
-import type { Execution } from "../../executor/execution.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import { valueStart, viewOfPage } from "../../storage/memory/record.ts";
 import {
@@ -11,6 +10,7 @@ import {
   writeTrees,
 } from "../../storage/trees/head.ts";
 import { TreeBuilder } from "../../storage/trees/tree-builder.ts";
+import type { CommandContext } from "../command-context.ts";
 
 /**
  * A large collection that is built aside, in any number of turns. When it is complete, it takes the place of whatever its key
@@ -30,7 +30,7 @@ export class NewCollection {
   }
 
   /** Puts the collection under the key that an argument names. It has one element at least. */
-  put(x: Execution, key: number, encoding: number, deadline: number = 0): void {
+  put(x: CommandContext, key: number, encoding: number, deadline: number = 0): void {
     const { args, keyspace } = x;
     const { arena } = keyspace;
     const bytes = treeHeadBytes(this.#kind);

@@ -1,7 +1,7 @@
-import type { Execution } from "../../executor/execution.ts";
 import { kinds } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { scoreOf, setScore } from "../../storage/trees/scores.ts";
+import type { CommandContext } from "../command-context.ts";
 import { Elements } from "./elements.ts";
 
 /** Up to these limits Redis keeps the small form, which OBJECT ENCODING names. */
@@ -18,7 +18,7 @@ export class SortedSet {
   #low = 0;
 
   /** Opens the sorted set that an argument names. Returns false if the key holds something else. */
-  open(x: Execution, key: number): boolean {
+  open(x: CommandContext, key: number): boolean {
     return this.elements.open(x, key);
   }
 
@@ -72,7 +72,7 @@ export class SortedSet {
   }
 
   /** Announces members that are added next: those that every `step` arguments from `first` on a request names. */
-  expect({ args }: Execution, first: number, step: number): void {
+  expect({ args }: CommandContext, first: number, step: number): void {
     let bytes = 0;
     for (let i = first; i < args.count; i += step) bytes += 9 + args.lengthOf(i);
     this.elements.expect(bytes);

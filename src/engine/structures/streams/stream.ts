@@ -1,11 +1,11 @@
 import type { StreamId } from "../../../base/stream-id.ts";
-import type { Execution } from "../../executor/execution.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import { isCollection, valueStart, viewOfPage } from "../../storage/memory/record.ts";
 import { kinds, savedTreeBytes, treeBit, treeHeadBytes, treeShapes } from "../../storage/trees/head.ts";
 import { Item, type Span } from "../../storage/trees/item.ts";
 import type { Pack } from "../../storage/trees/pack.ts";
 import { Tree } from "../../storage/trees/tree.ts";
+import type { CommandContext } from "../command-context.ts";
 import { StreamFacts } from "./facts.ts";
 import { blocksPart, IdKey, noKey } from "./rows.ts";
 
@@ -23,7 +23,7 @@ export class Stream {
   /** The row to look for or to write. */
   readonly row: Item = new Item();
   keyspace!: Keyspace;
-  #x!: Pick<Execution, "args" | "changed">;
+  #x!: Pick<CommandContext, "args" | "changed">;
   /** The key's record; 0: the key is absent. */
   #handle = 0;
   /** Index of the argument that names the key. */
@@ -33,14 +33,14 @@ export class Stream {
   #deadline = 0;
 
   /** Opens the stream of the key that an argument names. Returns false if the key holds something else. */
-  open(x: Execution, key: number): boolean {
+  open(x: CommandContext, key: number): boolean {
     const { args, keyspace } = x;
     this.openNew(x, key);
     return this.openRecord(keyspace, keyspace.find(args.bytes, args.start[key]!, args.end[key]!));
   }
 
   /** Opens an empty stream, which `touch` puts in the place of whatever the key that an argument names holds. */
-  openNew(x: Execution, key: number, deadline: number = 0): void {
+  openNew(x: CommandContext, key: number, deadline: number = 0): void {
     this.#x = x;
     this.#key = key;
     this.#isTouched = false;
@@ -98,7 +98,7 @@ export class Stream {
 
   /** After the stream was touched: tells commands that wait for it that it has a new entry, or has lost a group. */
   tellWaiters(): void {
-    this.keyspace.tellWaiters(this.#handle);
+    this.keyspace.observer.ready(this.#handle);
   }
 
   /** Writes facts and root into the key's record, after changes. */

@@ -1,19 +1,19 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Chance } from "../../../test/support/chance.ts";
-import { commandOf, EngineClient, type Word } from "../../../test/support/engine/harness.ts";
-import { limits } from "../../base/limits.ts";
-import type { Arguments } from "../../protocol/arguments.ts";
-import type { Command } from "../../protocol/commands/row.ts";
-import { commandNamed, commands } from "../../protocol/commands/table.ts";
-import { ReplyWriter } from "../../protocol/reply-writer.ts";
-import { commandsById } from "../commands/index.ts";
-import { Engine } from "../engine.ts";
-import { PagePool, pageBytes } from "../storage/memory/pages.ts";
-import { applyTransaction } from "./apply-transaction.ts";
+import { Chance } from "../../../../test/support/chance.ts";
+import { commandOf, EngineClient, type Word } from "../../../../test/support/engine/harness.ts";
+import { limits } from "../../../base/limits.ts";
+import type { Arguments } from "../../../protocol/arguments.ts";
+import type { Command } from "../../../protocol/commands/row.ts";
+import { commandNamed, commands } from "../../../protocol/commands/table.ts";
+import { ReplyWriter } from "../../../protocol/reply-writer.ts";
+import { commandsById } from "../../commands/index.ts";
+import { Engine } from "../../engine.ts";
+import { applyTransaction } from "../../executor/apply-transaction.ts";
+import { encodeArguments, encodeTransaction } from "../../executor/transaction.ts";
+import type { Room } from "./demand.ts";
 import { Demand } from "./demand.ts";
-import type { Room } from "./execution.ts";
-import { encodeArguments, encodeTransaction } from "./transaction.ts";
+import { PagePool, pageBytes } from "./pages.ts";
 
 /** A number of pages that a test can fill. */
 const pages = 32;

@@ -1,10 +1,21 @@
-import { limits } from "../../base/limits.ts";
-import type { Arguments } from "../../protocol/arguments.ts";
-import type { Command } from "../../protocol/commands/row.ts";
-import { stepsPerArgument, stepsPerCommand } from "../costs.ts";
-import { type PagePool, pageBytes } from "../storage/memory/pages.ts";
-import { classes, slabBytesMax } from "../storage/memory/size-classes.ts";
-import type { Room } from "./execution.ts";
+import { limits } from "../../../base/limits.ts";
+import type { Arguments } from "../../../protocol/arguments.ts";
+import type { Command } from "../../../protocol/commands/row.ts";
+import { stepsPerArgument, stepsPerCommand } from "../../costs.ts";
+import { type PagePool, pageBytes } from "./pages.ts";
+import { classes, slabBytesMax } from "./size-classes.ts";
+
+/**
+ * What a command may write to new places in memory, from which the engine computes how much room to ask for:
+ *
+ *     none      nothing: the command reads or removes
+ *     request   values from its request, one for each of its keys
+ *     elements  elements of a collection: those that its request names, or neighbours that it removes
+ *     value     a value of any size that is stored already: the command copies it, or changes it in part
+ *     result    a new collection with elements of others, or changes all over one: SUNIONSTORE, LREM
+ *     script    as much as a whole transaction
+ */
+export type Room = "none" | "request" | "elements" | "value" | "result" | "script";
 
 /**
  * An upper bound for the pages that some commands may add to one keyspace. It depends on the commands alone, not on the

@@ -1,9 +1,9 @@
-import { limits } from "../../../base/limits.ts";
-import type { Execution } from "../../executor/execution.ts";
-import { broughtBy } from "../../version.ts";
+import { limits } from "../../base/limits.ts";
+import { broughtBy } from "../version.ts";
+import type { CommandContext } from "./command-context.ts";
 
 /** Whether the command is subject to the limits and the work accounting of engine version 8. */
-export function isContained({ state }: Pick<Execution, "state">): boolean {
+export function isContained({ state }: Pick<CommandContext, "state">): boolean {
   return state.version >= broughtBy.containment;
 }
 
@@ -11,6 +11,6 @@ export function isContained({ state }: Pick<Execution, "state">): boolean {
  * Counts steps of work that engine versions before 8 did not count. One call counts at most a quarter of a transaction's limit,
  * so a transaction may still contain such a command at any data size, but cannot repeat it without bound.
  */
-export function addWork(x: Pick<Execution, "state" | "work">, steps: number): void {
+export function addWork(x: Pick<CommandContext, "state" | "work">, steps: number): void {
   if (isContained(x)) x.work += Math.min(steps, limits.transactionWorkMax / 4);
 }

@@ -1,9 +1,14 @@
-import { limits } from "../../../base/limits.ts";
-import { Keyspace } from "./keyspace.ts";
-import { endsAt, type Shared } from "./shared.ts";
+import { limits } from "../../base/limits.ts";
+import { endsAt } from "../storage/keys/apply-context.ts";
+import { Keyspace } from "../storage/keys/keyspace.ts";
+import type { Shared } from "../storage/keys/shared.ts";
+import { type KeyDependents, KeyNotifier } from "./key-notifier.ts";
 
 /** The database that holds the keys of etcd clients. */
 export const etcdDatabase = 0;
+
+/** The parts of the state that keyspaces use or notify. */
+type Parts = KeyDependents & Pick<Shared, "pages" | "segments" | "context" | "accesses">;
 
 /**
  * Which keyspace has the keys of which database. FLUSHDB and SWAPDB change that, also in a transaction that is undone later. A keyspace
@@ -12,7 +17,8 @@ export const etcdDatabase = 0;
 export class Databases {
   /** By the numbers of the databases. */
   readonly keyspaces: Keyspace[] = [];
-  readonly #shared: Shared;
+  readonly #parts: Parts;
+  #shared: Shared;
   /** The keyspaces as the running transaction has found them; undefined while it has moved none. */
   #before: readonly Keyspace[] | undefined;
   /** The database that `tidy` checked last. */
@@ -20,9 +26,18 @@ export class Databases {
   /** The database in which `tidy` last found work. */
   #lastBusy = 0;
 
-  constructor(shared: Shared) {
-    this.#shared = shared;
-    for (let db = 0; db < limits.databases; db++) this.keyspaces.push(new Keyspace(shared, db));
+  constructor(parts: Parts, hashKey: readonly [number, number]) {
+    const { pages, segments, context, accesses, leases } = parts;
+    const observerOf = (keyspace: Keyspace): KeyNotifier => new KeyNotifier(keyspace, parts);
+    this.#parts = parts;
+    this.#shared = { pages, segments, hashKey, context, accesses, leases, observerOf };
+    for (let db = 0; db < limits.databases; db++) this.keyspaces.push(new Keyspace(this.#shared, db));
+  }
+
+  /** Sets the cluster's hash key, which a new member learns only after it starts. All databases must be empty. */
+  rekey(hashKey: readonly [number, number]): void {
+    this.#shared = { ...this.#shared, hashKey };
+    for (const keyspace of this.keyspaces) keyspace.rekey(hashKey);
   }
 
   /**
@@ -30,7 +45,7 @@ export class Databases {
    * While an image, a long read or an unfinished transaction needs the old keys, the database gets a new keyspace.
    */
   clear(db: number, version: number): boolean {
-    const { history, leases, changes, waiters } = this.#shared;
+    const { history, leases, changes, waiters } = this.#parts;
     const keyspace = this.keyspaces[db]!;
     if (keyspace.records === 0) return false;
     if (history.isKept(db)) history.clears(keyspace, version);
@@ -45,7 +60,7 @@ export class Databases {
 
   /** Gives each of two databases the keys of the other one. Returns false if that changes nothing. */
   swap(first: number, second: number): boolean {
-    const { history, leases, changes, waiters } = this.#shared;
+    const { history, leases, changes, waiters } = this.#parts;
     const one = this.keyspaces[first]!;
     const other = this.keyspaces[second]!;
     if (one === other || one.records + other.records === 0) return false;

@@ -1,11 +1,11 @@
-import type { Keyspace } from "../../storage/keys/keyspace.ts";
-import { endsAt } from "../../storage/keys/shared.ts";
-import { bytesOf, keyLength, keyStart, viewOfPage } from "../../storage/memory/record.ts";
-import { deadlineShape, seekPoint, seekSpan, setDeadline } from "../../storage/trees/deadline-order.ts";
-import { kinds } from "../../storage/trees/head.ts";
-import { Item, Span } from "../../storage/trees/item.ts";
-import { Tree } from "../../storage/trees/tree.ts";
-import { Elements } from "./elements.ts";
+import { bytesOf, keyLength, keyStart, valueLength, valueStart, viewOfPage } from "../memory/record.ts";
+import { deadlineShape, seekPoint, seekSpan, setDeadline } from "../trees/deadline-order.ts";
+import { countOf, isTree, kinds, openTree, smallHeadBytes, smallShapes } from "../trees/head.ts";
+import { Item, Span } from "../trees/item.ts";
+import { Pack } from "../trees/pack.ts";
+import { Tree } from "../trees/tree.ts";
+import { endsAt } from "./apply-context.ts";
+import type { Keyspace } from "./keyspace.ts";
 
 /**
  * The hashes of a keyspace that have fields which expire, in the order of deadlines. A hash has an entry for its earliest
@@ -73,11 +73,10 @@ export class ExpiringHashes {
     const tree = this.#tree;
     const { root, height, count } = tree;
     if (context.isUndoable) this.#before ??= { root, height, count, size: this.size };
-    elements.openRecord(this.#keyspace, handle);
     const start = keyStart(arena, handle);
     key.set(bytesOf(arena, handle), start, start + keyLength(arena, handle), viewOfPage(arena, handle));
     let changed = false;
-    for (const deadline of earliestOf(elements)) {
+    for (const deadline of earliestOf(this.#keyspace, handle)) {
       if (deadline === 0) continue;
       setDeadline(entry, deadline, key);
       if (change(tree.seek(entry))) changed = true;
@@ -117,8 +116,16 @@ export class ExpiringHashes {
 }
 
 /** The earliest deadline of each kind in a hash; 0: none. */
-function earliestOf({ isTree, members, pack, count }: Elements): readonly [span: number, point: number] {
-  if (isTree) return [seekSpan(members), seekPoint(members)];
+function earliestOf({ arena, nodes }: Keyspace, handle: number): readonly [span: number, point: number] {
+  const view = viewOfPage(arena, handle);
+  const start = valueStart(arena, handle);
+  if (isTree(arena, handle)) {
+    openTree(byDeadline, nodes, view, start, true);
+    return [seekSpan(byDeadline), seekPoint(byDeadline)];
+  }
+  const count = countOf(arena, handle);
+  const end = start + valueLength(arena, handle);
+  pack.open(bytesOf(arena, handle), view, start + smallHeadBytes, end, count, smallShapes[kinds.hash]!);
   let span = 0;
   let point = 0;
   let at = pack.first;
@@ -130,6 +137,7 @@ function earliestOf({ isTree, members, pack, count }: Elements): readonly [span:
   return [span, point];
 }
 
-const elements: Elements = new Elements(kinds.hash);
+const byDeadline: Tree = new Tree();
+const pack: Pack = new Pack();
 const key: Span = new Span();
 const entry: Item = new Item();

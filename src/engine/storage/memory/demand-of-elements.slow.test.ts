@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Chance } from "../../../test/support/chance.ts";
-import { commandOf, EngineClient, type Word } from "../../../test/support/engine/harness.ts";
-import { Engine } from "../engine.ts";
-import { Image } from "../snapshot/image.ts";
-import { PagePool } from "../storage/memory/pages.ts";
+import { Chance } from "../../../../test/support/chance.ts";
+import { commandOf, EngineClient, type Word } from "../../../../test/support/engine/harness.ts";
+import { Engine } from "../../engine.ts";
+import { encodeArguments } from "../../executor/transaction.ts";
+import { Image } from "../../snapshot/image.ts";
 import { Demand, pathBytesMax } from "./demand.ts";
-import { encodeArguments } from "./transaction.ts";
+import { PagePool } from "./pages.ts";
 
 /** Makes one collection, and commands that change it. */
 interface Maker {

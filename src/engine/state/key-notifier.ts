@@ -1,0 +1,85 @@
+import type { Keyspace } from "../storage/keys/keyspace.ts";
+import type { KeyObserver } from "../storage/keys/shared.ts";
+import { readKeyOf } from "../storage/memory/record-key.ts";
+import { kindOf, kinds } from "../storage/trees/head.ts";
+import { Span } from "../storage/trees/item.ts";
+import type { Changes } from "./changes.ts";
+import type { History } from "./history/history.ts";
+import type { Leases } from "./leases.ts";
+import type { Waiters } from "./waiters/waiters.ts";
+
+/** The parts of the state that depend on changes of keys. */
+export interface KeyDependents {
+  readonly changes: Changes;
+  readonly history: History;
+  readonly leases: Leases;
+  readonly waiters: Waiters;
+}
+
+/** Passes the changes of one keyspace on to listeners, the history, leases and blocked commands. Usually there are none. */
+export class KeyNotifier implements KeyObserver {
+  readonly #keyspace: Keyspace;
+  readonly #changes: Changes;
+  readonly #history: History;
+  readonly #leases: Leases;
+  readonly #waiters: Waiters;
+
+  constructor(keyspace: Keyspace, { changes, history, leases, waiters }: KeyDependents) {
+    this.#keyspace = keyspace;
+    this.#changes = changes;
+    this.#history = history;
+    this.#leases = leases;
+    this.#waiters = waiters;
+  }
+
+  get isActive(): boolean {
+    const { db, candidates } = this.#keyspace;
+    return (
+      this.#changes.isHeard || this.#hasHistory || this.#leases.hasKeysIn(db) || candidates !== undefined
+    );
+  }
+
+  created(handle: number): void {
+    if (this.#hasHistory) this.#history.creates(this.#keyspace, handle);
+    if (this.#changes.isHeard) this.#changes.set(this.#keyspace, handle, true);
+  }
+
+  updating(handle: number): void {
+    if (this.#changes.isHeard) this.#changes.set(this.#keyspace, handle, false);
+    this.#keyspace.candidates?.add(this.#keyspace.hashOf(handle));
+    if (this.#hasHistory) this.#history.replaces(this.#keyspace, handle);
+  }
+
+  replaced(handle: number): void {
+    this.#detachFromLease(handle);
+  }
+
+  /** Wakes the blocked readers of a stream, which must learn that it is gone. */
+  droppingCollection(handle: number): void {
+    if (this.#waiters.count > 0 && kindOf(this.#keyspace.arena, handle) === kinds.stream) this.ready(handle);
+  }
+
+  removing(handle: number): void {
+    if (this.#changes.isHeard) this.#changes.removed(this.#keyspace, handle);
+    if (this.#hasHistory) this.#history.replaces(this.#keyspace, handle);
+    this.#detachFromLease(handle);
+    this.droppingCollection(handle);
+  }
+
+  ready(handle: number): void {
+    if (this.#waiters.count === 0) return;
+    const { db, arena } = this.#keyspace;
+    this.#waiters.changed(db, readKeyOf(arena, handle, key));
+  }
+
+  #detachFromLease(handle: number): void {
+    const { db, arena } = this.#keyspace;
+    if (this.#leases.hasKeysIn(db)) this.#leases.detach(db, readKeyOf(arena, handle, key));
+  }
+
+  get #hasHistory(): boolean {
+    return ((this.#history.kept >>> this.#keyspace.db) & 1) !== 0;
+  }
+}
+
+const key: Span = new Span();

@@ -1,0 +1,73 @@
+import { deadlineOf, modifiedOf } from "../memory/record.ts";
+import type { ApplyContext } from "./apply-context.ts";
+import type { RecordStore } from "./record-store.ts";
+import { type Saver, saveForImage } from "./saver.ts";
+
+/**
+ * What the running transaction has done to the records of one keyspace. A record that it replaces or removes leaves the index but
+ * keeps its memory. `commit` frees that memory; `undo` removes the records that the transaction wrote and restores the old ones.
+ */
+export class UndoLog {
+  readonly #store: RecordStore;
+  readonly #context: ApplyContext;
+  /** Handles of the old records that the transaction has replaced or removed. */
+  readonly #replaced: number[] = [];
+  /** Hashes of the keys that the transaction has added. */
+  readonly #added: number[] = [];
+
+  constructor(store: RecordStore, context: ApplyContext) {
+    this.#store = store;
+    this.#context = context;
+  }
+
+  /** Whether a record must not be overwritten, because it is older than the running transaction. */
+  mustKeep(handle: number): boolean {
+    const context = this.#context;
+    return context.isUndoable && modifiedOf(this.#store.arena, handle) !== context.revision;
+  }
+
+  /** Records that the transaction has added a key with this hash. */
+  added(hash: number): void {
+    this.#added.push(hash);
+  }
+
+  /** Frees a record that has left the index, or keeps it until the running transaction ends. */
+  release(handle: number): void {
+    if (this.mustKeep(handle)) this.#replaced.push(handle);
+    else this.#store.arena.free(handle);
+  }
+
+  /** Frees the old records. `saver` receives those that an image still needs. */
+  commit(saver: Saver | undefined): void {
+    if (this.#replaced.length === 0 && this.#added.length === 0) return;
+    for (const handle of this.#replaced) {
+      if (saver !== undefined) saveForImage(saver, this.#store, handle);
+      this.#store.arena.free(handle);
+    }
+    this.clear();
+  }
+
+  /** Removes the records that the transaction wrote, and calls `restore` to put each old record back. */
+  undo(restore: (hash: number, handle: number, deadline: number) => void): void {
+    const { arena, finder } = this.#store;
+    const { revision } = this.#context;
+    const replaced = this.#replaced.splice(0);
+    for (const hash of [...this.#added, ...replaced.map((handle) => finder.hashOf(handle))]) {
+      for (
+        let handle = finder.writtenAt(hash, revision);
+        handle !== 0;
+        handle = finder.writtenAt(hash, revision)
+      ) {
+        this.#store.unlink(hash, handle);
+        arena.free(handle);
+      }
+    }
+    for (const handle of replaced) restore(finder.hashOf(handle), handle, deadlineOf(arena, handle));
+    this.clear();
+  }
+
+  clear(): void {
+    this.#replaced.length = 0;
+    this.#added.length = 0;
+  }
+}
