@@ -1,8 +1,8 @@
 /**
- * Rare states that the code reports with `reached`, by the file of src that reports them. `of` names the points of the
- * checklist in docs/internals/testing.md, or the faults of the simulator, to which a state belongs. `is` describes the state, as
- * seen by the member that reports it. A simulator run over many seeds fails if it never reaches one of them
- * (sim/README.md).
+ * Coverage points: rare states that the code reports with `reached`, grouped by the source file that reports
+ * them. `of` lists the related checklist items in docs/internals/testing.md (by number) or simulator faults
+ * (by name). `is` describes the state from the view of the reporting member. A simulator run over many seeds
+ * fails if any point is never reached (see sim/README.md).
  */
 export const points = {
   "raft/raft.ts": {

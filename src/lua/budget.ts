@@ -8,21 +8,30 @@ import { currentRules, type Rules } from "./rules.ts";
  */
 interface Budget {
   rules: Rules;
-  /** A step is about a nanosecond, as the engine counts its commands. */
+  /**
+   * Remaining work budget in steps. A step is about a nanosecond, the same unit that the engine uses for
+   * commands.
+   */
   steps: number;
   /** The value of `steps` below which `checkSteps` stops the script. It is 0 except under the legacy rules. */
   floor: number;
-  /** Words that further call frames may take, on the native stack or on the heap. */
+  /** Remaining size for call frames, in machine words, whether they are on the native stack or the heap. */
   depth: number;
   /** Words of the native stack that the script may still use. The count is an upper bound of the real use. */
   stack: number;
-  /** A Lua function that is called with `stack` below this value runs on the heap instead: run/heap-frames.ts. */
+  /**
+   * A Lua function called while `stack` is below this value runs with heap-allocated frames instead (see
+   * run/heap-frames.ts).
+   */
   heapBelow: number;
   objectBytes: number;
   stringBytes: number;
 }
 
-/** More steps than any script has. Code outside of scripts, such as the compiler, uses tables with this budget. */
+/**
+ * A step budget larger than any script's. It applies when code outside a script, such as the compiler, uses
+ * Lua tables.
+ */
 export const idleSteps = 1_000_000_000;
 
 /** Words of the native stack that Lua functions use before further calls move to the heap: some 200 calls. */
@@ -67,13 +76,16 @@ export class Exhausted extends Error {}
 /** The script has allocated more memory than it may. The message says what the memory was for. */
 export class OutOfMemory extends Exhausted {}
 
-/** Takes steps for work that follows. Throws Exhausted if there are not enough, or if `steps` is NaN. */
+/** Charges steps for upcoming work. Throws Exhausted if not enough are left, or if `steps` is NaN. */
 export function spend(steps: number): void {
   budget.steps -= steps;
   if (!(budget.steps >= 0)) throw new Exhausted();
 }
 
-/** Takes steps that release 0.1.0 did not count. Under the legacy rules they are taken from the overdraft. */
+/**
+ * Charges steps for work that release 0.1.0 did not count. When old log entries are replayed (legacy rules),
+ * they are charged to a separate allowance, `Rules.overdraft`.
+ */
 export function spendExtra(steps: number): void {
   if (budget.rules.isLegacy) budget.floor += steps;
   else budget.steps -= steps;
@@ -92,13 +104,16 @@ export function spendBytes(bytes: number): void {
   if (bytes > 64) spend(Math.floor(bytes / bytesPerStep));
 }
 
-/** Counts memory for a table, a closure or a coroutine. Memory is never given back, since garbage collection differs between members. */
+/**
+ * Charges memory for a table, closure or coroutine. It is never refunded, because garbage collection differs
+ * between members.
+ */
 export function allocate(bytes: number): void {
   budget.objectBytes -= bytes;
   if (budget.objectBytes < 0) throw outOfMemory(budget.rules.objectBytes, "tables and functions");
 }
 
-/** Counts memory for the contents of a string. */
+/** Charges memory for the contents of a string. */
 export function allocateString(bytes: number): void {
   budget.stringBytes -= bytes;
   if (budget.stringBytes < 0) throw outOfMemory(budget.rules.stringBytes, "strings");

@@ -8,7 +8,7 @@ import { coroutineWord } from "./syntax/lexer.ts";
 import { parse } from "./syntax/parser.ts";
 import type { LuaFunction, Value } from "./value.ts";
 
-/** The text of a script, and all else that decides what it is compiled to. */
+/** A script's source text, plus all other inputs that determine its compiled form. */
 export interface Chunk {
   readonly text: string;
   /** The name of the script in error messages. */
@@ -18,17 +18,18 @@ export interface Chunk {
 }
 
 /**
- * V8 compiles a function when it is called, and its parser takes up to `wordsPerLevel` of the native stack for each level of nesting in
- * the script. limits.stackBytesMin has room for `freeLevels`; the stack for further levels is taken from the script's own.
+ * V8 compiles a function on its first call, and its parser uses up to `wordsPerLevel` words of native stack
+ * per nesting level. limits.stackBytesMin allows for `freeLevels` levels. Deeper nesting is charged to the
+ * script's own stack budget.
  */
 const wordsPerLevel = 400;
 const freeLevels = 64;
 
 /**
- * Compiles Lua 5.1 to one JavaScript function. Throws a LuaError for a syntax error. `pay` gets the length of the generated code
- * before V8 compiles it.
+ * Compiles Lua 5.1 to one JavaScript function. Throws a LuaError for a syntax error. `pay` is called with the
+ * length of the generated code before V8 compiles it, so that the caller can charge for it.
  *
- * No text of a script gets into the code except as strings in JSON form.
+ * Script text only enters the generated code as JSON-encoded string literals.
  */
 export function compile(chunk: Chunk, pay: (codeLength: number) => void = () => {}): LuaFunction {
   const { text, source, globals, rules } = chunk;
@@ -41,12 +42,16 @@ export function compile(chunk: Chunk, pay: (codeLength: number) => void = () => 
   const code = writer.writeFunction(main);
   pay(code.length);
   const heapCode = new LazyHeapCode(chunk, writer, Math.max(levels - freeLevels, 0) * wordsPerLevel);
-  // Only heap versions can be suspended by a coroutine, and only they check that the stack has room to compile them.
+  // Only the heap (generator) versions of functions can be suspended by a coroutine, and only they check for
+  // enough stack to be compiled.
   const isAlwaysOnHeap = heapCode.hasCoroutines || heapCode.compileWords > 0;
   return evaluate(isAlwaysOnHeap ? writeStub(main) : code, writer.constants, heapCode);
 }
 
-/** Compiles the heap versions of a script's functions when the first one is needed. Most scripts never need them. */
+/**
+ * Lazily compiles the heap versions of a script's functions: generators that keep their frames off the native
+ * stack. Most scripts never need them.
+ */
 class LazyHeapCode implements HeapCode {
   readonly source: string;
   readonly hasCoroutines: boolean;

@@ -2,20 +2,20 @@ import { limits } from "../base/limits.ts";
 import { allocateString, budget, Exhausted, spendBytes } from "./budget.ts";
 import type { Value } from "./value.ts";
 
-/** What a script raises, with `error` or by a mistake. */
+/** A Lua error, raised by `error()` or by a runtime fault. */
 export class LuaError {
-  /** What pcall gives. */
+  /** The error value, as pcall returns it. */
   value: Value;
   /**
-   * Whose place is put in front of the message: 1 is the Lua function in which the error came about, 2 the one that called it,
-   * 0 none.
+   * Which function's position to prefix to the message, as for Lua's `error()`: 1 is the function that raised
+   * the error, 2 its caller, and 0 adds no position.
    */
   level: number;
-  /** The argument that a library function refuses, if that is what the error is about. */
+  /** For a "bad argument" error, the argument that a library function rejected. */
   argument: Refusal | undefined = undefined;
-  /** Where the innermost Lua function was; 0: not known yet. */
+  /** Current line of the innermost Lua function; 0 if not known yet. */
   line = 0;
-  /** The name of its script, as `compile` was given it. */
+  /** Name of the script containing that function, as passed to `compile`. */
   source = "";
 
   constructor(value: Value, level: number) {
@@ -34,7 +34,7 @@ export function fail(message: string, level = 1): never {
   throw new LuaError(message, level);
 }
 
-/** Refuses an argument of a library function. Places begin with 1. */
+/** Raises a "bad argument" error for a library function. The argument position is 1-based. */
 export function badArgument(place: number, name: string, reason: string): never {
   const error = new LuaError(`bad argument #${place} to '${name}' (${reason})`, 1);
   error.argument = { place, name, reason };
@@ -42,8 +42,8 @@ export function badArgument(place: number, name: string, reason: string): never 
 }
 
 /**
- * Called by each Lua function that an error passes through, with the line that it was at. A negative line means that it was
- * calling a method, whose first argument does not count.
+ * Called by each Lua function that an error propagates through, with its current line. A negative line means
+ * that it was calling a method, so `self` is not counted in argument positions.
  */
 export function passed(error: unknown, line: number, source: string, steps: number = stepsToPass): unknown {
   if (!(error instanceof LuaError)) return error;
@@ -58,7 +58,7 @@ export function passed(error: unknown, line: number, source: string, steps: numb
   return error;
 }
 
-/** Each function that an error leaves catches it and throws it again. */
+/** Steps charged per function that an error propagates through, since each one catches and rethrows it. */
 const stepsToPass = 1_500;
 
 function ofMethod({ place, name, reason }: Refusal): string {
@@ -66,10 +66,13 @@ function ofMethod({ place, name, reason }: Refusal): string {
   return `bad argument #${place - 1} to '${name}' (${reason})`;
 }
 
-/** Longer names are cut, as Lua does it. */
+/** Longer script names are truncated in messages, as in Lua. */
 const nameLengthMax = 59;
 
-/** A script's name as messages show it: what stands behind "@" or "=", or else the beginning of its text. */
+/**
+ * Formats a script name for messages: the part after "@" or "=", otherwise the beginning of the script's
+ * text.
+ */
 export function chunkName(source: string): string {
   if (source[0] === "=") return source.slice(1, nameLengthMax + 1);
   if (source[0] === "@") {
@@ -82,7 +85,7 @@ export function chunkName(source: string): string {
   return `[string "${isCut ? `${line.slice(0, room)}...` : line}"]`;
 }
 
-/** Steps or depth are below zero. */
+/** Throws the appropriate error after the step budget or the call depth budget has run out. */
 export function exhausted(): never {
   if (budget.steps < 0) throw new Exhausted();
   stackOverflow();
@@ -92,7 +95,7 @@ export function stackOverflow(): never {
   fail("stack overflow");
 }
 
-/** Takes steps and memory for a string of this length. Call it before the string is created. */
+/** Charges steps and memory for a string of `bytes` bytes. Call it before the string is created. */
 export function makeRoom(bytes: number): void {
   if (bytes > limits.scriptStringLengthMax) fail("not enough memory", 0);
   spendBytes(bytes);

@@ -1,7 +1,7 @@
 import { identityOf } from "./identity.ts";
 import type { Value } from "./value.ts";
 
-/** The hash of a string in Lua 5.1: of at most 32 of its bytes. */
+/** The Lua 5.1 string hash, which samples at most 32 bytes. */
 export function hashText(text: string): number {
   const { length } = text;
   const step = (length >> 5) + 1;
@@ -14,7 +14,10 @@ export function hashText(text: string): number {
 const double = new Float64Array(1);
 const halves = new Uint32Array(double.buffer);
 
-/** The place that Lua 5.1 gives to a key in a table with room for `size` keys, which is a power of two. */
+/**
+ * The key's main position (preferred slot) in a Lua 5.1 hash table with `size` slots, which is a power of
+ * two.
+ */
 export function mainPlace(key: Value, size: number): number {
   if (typeof key === "string") return hashText(key) & (size - 1);
   if (typeof key === "boolean") return Number(key) & (size - 1);

@@ -1,12 +1,13 @@
 import { allocate, budget } from "./budget.ts";
 import type { Value } from "./value.ts";
 
-/** The numbers of the tables and functions that were asked for in the present run. */
+/** The IDs assigned to tables and functions in the current script run. */
 const numbers = new Map<Value, number>();
 
 /**
- * A number that stands for the address which a table or function has in Lua: in `tostring`, and for its place as a key. Addresses
- * would differ between members of a cluster, so values are numbered in the order in which a script first needs them.
+ * Returns a deterministic ID that replaces the memory address of a table or function, for `tostring` and for
+ * hashing it as a key. Real addresses would differ between cluster members, so values are numbered in the
+ * order in which the script first needs their IDs.
  */
 export function identityOf(value: Value): number {
   const known = numbers.get(value);
@@ -18,7 +19,7 @@ export function identityOf(value: Value): number {
   return number;
 }
 
-/** Call this when a script has ended. */
+/** Clears the assigned IDs. Call this when a script has ended. */
 export function forgetIdentities(): void {
   if (numbers.size > 0) numbers.clear();
 }

@@ -13,15 +13,15 @@ export function isTrue(value: Value): boolean {
   return value !== undefined && value !== false;
 }
 
-/** The first of the values that a function gave. */
+/** Returns the first of a function's return values. */
 export function one(values: Values): Value {
   return Array.isArray(values) ? values[0] : values;
 }
 
-/** All values that a function gave. */
+/** Returns a function's return values as an array. */
 export function many(values: Values): Value[] {
   return Array.isArray(values) ? values : [values];
 }
 
-/** What a function gives that gives nothing. */
+/** The result of a function that returns no values. */
 export const none: Value[] = [];

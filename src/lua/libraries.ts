@@ -31,7 +31,10 @@ const libraries: Readonly<Record<string, Table>> = {
   cmsgpack: library(msgpackLibrary),
 };
 
-/** Makes the globals for scripts: Lua's own, those that Redis adds to it, and these. */
+/**
+ * Creates the global table for scripts: the Lua standard library, the libraries that Redis adds, and the
+ * entries of `more`.
+ */
 export function makeGlobals(more: Readonly<Record<string, Value>>): Table {
   const globals = makeOnlyGlobals(baseLibrary);
   const both: Globals = [globals, globals];
@@ -39,7 +42,7 @@ export function makeGlobals(more: Readonly<Record<string, Value>>): Table {
   return globals;
 }
 
-/** Makes globals that have nothing but these. Reading another one is an error, as in Redis. */
+/** Creates a global table that contains only `entries`. Reading any other global is an error, as in Redis. */
 export function makeOnlyGlobals(entries: Readonly<Record<string, Value>>): Table {
   const globals = library(entries);
   globals.meta = library({ __index: (...args) => unknownGlobal(nameOfGlobal(args[1])) });

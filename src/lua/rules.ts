@@ -2,13 +2,16 @@ import { limits } from "../base/limits.ts";
 
 /** The limits under which a script is compiled and executed. A log entry must always be applied under the same rules. */
 export interface Rules {
-  /** These are the rules of release 0.1.0, which old log entries need to replay with their old results. */
+  /**
+   * True for the rules of release 0.1.0, which old log entries need in order to replay with their original
+   * results.
+   */
   readonly isLegacy: boolean;
-  /** Words that all active call frames may take. */
+  /** Maximum total size of the active call frames, in machine words. */
   readonly depthWords: number;
   /** While `budget.depth` is above this, `return f(…)` is an ordinary call, which is faster than a tail call. */
   readonly tailDepth: number;
-  /** Words of the native stack. */
+  /** Maximum native stack use, in machine words. */
   readonly stackWords: number;
   readonly objectBytes: number;
   readonly stringBytes: number;

@@ -13,7 +13,7 @@ export interface Start {
   readonly rules: Rules;
   readonly keys: string[];
   readonly argv: string[];
-  /** The steps that the script may take: budget.ts. */
+  /** The script's work budget, in steps of about a nanosecond (see budget.ts). */
   readonly steps: number;
   /** The seed of math.random, which is the same on every member. */
   readonly seed: number;
@@ -30,7 +30,7 @@ export function start({ rules, keys, argv, steps, seed }: Start): void {
 
 const noArguments = new Table();
 
-/** Releases all that the script has left, so that it can neither affect the next script nor keep memory in use. */
+/** Resets all per-script state, so that the script can neither affect the next one nor keep memory alive. */
 export function finish(): void {
   resetBudget();
   run.KEYS = noArguments;

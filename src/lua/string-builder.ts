@@ -1,7 +1,10 @@
 import { limits } from "../base/limits.ts";
 import { fail, makeRoom } from "./error.ts";
 
-/** Joins pieces to a string. Past the longest string it only counts, so a result that will be refused takes no memory. */
+/**
+ * Builds a string from pieces. Beyond the maximum string length it only counts them, so a result that will be
+ * rejected uses no memory.
+ */
 export class StringBuilder {
   length = 0;
   readonly #pieces: string[] = [];
@@ -11,13 +14,16 @@ export class StringBuilder {
     if (piece !== "" && this.length <= limits.scriptStringLengthMax) this.#pieces.push(piece);
   }
 
-  /** Takes steps and memory for the string and returns it. Raises "not enough memory" if it is too long. */
+  /** Charges steps and memory for the string and returns it. Raises "not enough memory" if it is too long. */
   finish(): string {
     makeRoom(this.length);
     return this.toString();
   }
 
-  /** Returns the string, for a caller that has already taken steps for it. Raises "not enough memory" if it is too long. */
+  /**
+   * Returns the string without charging for it, for callers that already have. Raises "not enough memory" if
+   * it is too long.
+   */
   toString(): string {
     if (this.length > limits.scriptStringLengthMax) fail("not enough memory", 0);
     return this.#pieces.join("");

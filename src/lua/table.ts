@@ -2,33 +2,34 @@ import { allocate, budget, checkSteps, spend } from "./budget.ts";
 import { hashText, mainPlace } from "./hash.ts";
 import type { Value } from "./value.ts";
 
-/** A key with its value. A key that was set to nil stays until the table is laid out anew. */
+/** An entry of the hash part. A key that was set to nil remains until the table is rehashed. */
 interface Node {
   key: Value;
   value: Value;
-  /** The next node that has the same main place, or had it. */
+  /** The next node in the collision chain. */
   next: Node | undefined;
   place: number;
 }
 
 /**
- * A table with the layout of Lua 5.1: `list` has the values of 1, 2, 3 …, and nodes have all other keys, each at the place that
- * follows from its hash, or at a free one from the back. So `pairs`, `next`, `#` and what is built on them (cjson.encode) give the
- * same as in Redis, also for tables with holes. The order depends on the keys and their history alone, and so is the same on
- * all members of a cluster.
+ * A table with the same layout as in Lua 5.1. `list` is the array part, for the keys 1, 2, 3 and so on. All
+ * other keys are nodes in the hash part, each in its main position or in a free slot taken from the end.
+ * `pairs`, `next`, `#` and functions built on them (cjson.encode) therefore give the same results as in
+ * Redis, even for tables with holes. Iteration order depends only on the keys and their insertion history, so
+ * it is the same on all cluster members.
  */
 export class Table {
-  /** The values of 1 to `list.length`, some of which may be nil. */
+  /** The array part: the values for the keys 1 to `list.length`, some of which may be nil. */
   readonly list: Value[];
   meta: Table | undefined = undefined;
   /** Scripts cannot change the table: it belongs to a library. */
   isReadonly = false;
-  /** By place. The number of places is a power of two, or 0. */
+  /** The hash part, indexed by slot. Its length is a power of two, or 0. */
   #nodes: (Node | undefined)[];
-  /** All places from here on are taken. */
+  /** The search for a free slot goes downward from this index; all slots at or above it are in use. */
   #free: number;
 
-  /** The array becomes the table's own. There is room for so many other keys. */
+  /** Takes ownership of `list` as the array part, and presizes the hash part for `hashSize` keys. */
   constructor(list: Value[] = [], room = 0) {
     allocate(bytesPerTable + bytesPerItem * list.length);
     this.list = list;
@@ -55,7 +56,7 @@ export class Table {
     return node?.value;
   }
 
-  /** Knows no metamethods, and does not look at isReadonly. The key is neither nil nor NaN. */
+  /** Raw assignment, which ignores metamethods and `isReadonly`. The key must not be nil or NaN. */
   set(key: Value, value: Value): void {
     if (typeof key === "number" && this.#isInList(key)) {
       this.list[key - 1] = value;
@@ -66,7 +67,7 @@ export class Table {
     else node.value = value;
   }
 
-  /** The length operator. In a table with holes it finds one of the ends that there are, the same as Lua. */
+  /** The length operator `#`. For a table with holes, it returns the same border as Lua does. */
   get length(): number {
     const { list } = this;
     const last = list.length;
@@ -99,9 +100,9 @@ export class Table {
     return from;
   }
 
-  // ---- going through all entries, by places: those of the list, then those of the nodes
+  // Iteration by slot index: first the array part, then the hash part
 
-  /** The place of the first entry from this one on; -1: there is none. */
+  /** Returns the index of the first occupied slot at or after the given one; -1 if there is none. */
   entryFrom(place: number): number {
     const { list } = this;
     const nodes = this.#nodes;
@@ -126,7 +127,7 @@ export class Table {
     return place < length ? this.list[place] : this.#nodes[place - length]?.value;
   }
 
-  /** The place behind that of a key; -1: the table does not have the key. */
+  /** Returns the slot index after that of `key`; -1 if the table does not contain the key. */
   placeAfter(key: Value): number {
     if (key === undefined) return 0;
     if (typeof key === "number" && this.#isInList(key)) return key;
@@ -134,7 +135,7 @@ export class Table {
     return node === undefined ? -1 : this.list.length + node.place + 1;
   }
 
-  // ---- nodes
+  // Hash part
 
   #isInList(key: number): boolean {
     return key <= this.list.length && key >= 1 && Number.isInteger(key);
@@ -145,7 +146,7 @@ export class Table {
     if (nodes.length === 0) return undefined;
     let node =
       nodes[typeof key === "string" ? hashText(key) & (nodes.length - 1) : mainPlace(key, nodes.length)];
-    // Long texts may have the same hash and differ in their last byte.
+    // Charge by key length, because long strings can have the same hash and differ only in their last byte.
     const compared = typeof key === "string" ? key.length >>> 3 : 0;
     for (; node !== undefined && node.key !== key; node = node.next) budget.steps -= stepsPerPlace + compared;
     budget.steps -= compared;
@@ -174,7 +175,7 @@ export class Table {
         there.next = { key, value, next: there.next, place: free };
         nodes[free] = there.next;
       } else {
-        // The other key is only a guest here, and moves.
+        // The colliding key is not in its own main position, so move it to the free slot.
         there.place = free;
         nodes[free] = there;
         nodes[main] = { key, value, next: undefined, place: main };
@@ -187,9 +188,12 @@ export class Table {
     return -1;
   }
 
-  // ---- layout
+  // Rehashing
 
-  /** Chooses new sizes for the list and the nodes, because there is no room for this key. */
+  /**
+   * Rehashes: chooses new sizes for the array and hash parts, because there is no free slot for the key
+   * `added`.
+   */
   #layOut(added: Value): void {
     const { list } = this;
     const nodes = this.#nodes;
@@ -229,11 +233,14 @@ export class Table {
 
 const noNodes: undefined[] = [];
 const bytesPerTable = 112;
-/** Bytes for an item of the list: a pointer, and a share of the boxed numbers and string headers that items point to. */
+/**
+ * Estimated bytes per array item: a pointer, plus a share of the boxed numbers and string headers that items
+ * point to.
+ */
 const bytesPerItem = 16;
 const bytesPerNode = 56;
 const stepsPerNode = 120;
-/** Steps for each place when a table is laid out anew, and for each node that a search passes. */
+/** Steps charged per slot in a rehash, and per node visited in a lookup. */
 const stepsPerPlace = 16;
 
 function emptyNodes(room: number): undefined[] {
@@ -243,7 +250,7 @@ function emptyNodes(room: number): undefined[] {
   return nodes;
 }
 
-/** How many keys are whole numbers above 2^(i-1), up to 2^i. */
+/** Element i counts the integer keys in (2^(i-1), 2^i]. */
 const countsByPower = new Uint32Array(27);
 
 function countNumber(key: Value): number {
@@ -252,7 +259,10 @@ function countNumber(key: Value): number {
   return 1;
 }
 
-/** The largest power of two for which more than half of the list is in use, and how many keys are in such a list. */
+/**
+ * Returns the largest power-of-two size for which more than half of the array part would be used, and the
+ * number of keys that it would hold.
+ */
 function listSizeFor(numbers: number): readonly [size: number, within: number] {
   let best: readonly [number, number] = [0, 0];
   let within = 0;

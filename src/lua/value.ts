@@ -2,12 +2,13 @@ import type { Frame } from "./run/heap-frames.ts";
 import type { Table } from "./table.ts";
 
 /**
- * A Lua value is the JavaScript value of its kind: nil is undefined, and a string has one character (0 to 255) for each byte.
- * No script can reach a property of a JavaScript object: only tables have keys, and they keep them apart (table.ts).
+ * Lua values map directly to JavaScript values: nil is undefined, and a string has one character (0 to 255)
+ * per byte. Scripts cannot access properties of JavaScript objects, because only tables can be indexed and
+ * they store their keys separately (see table.ts).
  */
 export type Value = undefined | boolean | number | string | Table | LuaFunction | Userdata | Coroutine;
 
-/** What a function gives: one value, or an array where it gives none or several. */
+/** A function's return values: a single value, or an array for zero or several. */
 export type Values = Value | Value[];
 export type LuaFunction = (...args: Value[]) => Values;
 
@@ -20,13 +21,13 @@ export class Userdata {
   }
 }
 
-/** A coroutine: run/coroutines.ts. */
+/** The state of a Lua coroutine. run/coroutines.ts executes it. */
 export class Coroutine {
   status: "suspended" | "running" | "normal" | "dead" = "suspended";
   readonly start: LuaFunction;
   /** The frame that has called coroutine.yield. Undefined unless the coroutine has started and is suspended. */
   top: Frame | undefined = undefined;
-  /** Words of `budget.depth` that its frames take when it is resumed, and the most that they have taken. */
+  /** Current and peak size of the coroutine's suspended frames, in words of `budget.depth`. */
   words = 0;
   mostWords = 0;
 

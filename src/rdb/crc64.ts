@@ -1,8 +1,8 @@
 import { viewOf } from "../base/words.ts";
 
 /**
- * The checksum of RDB files and DUMP payloads: CRC-64 with Jones' polynomial, bits reflected, begun with 0. JavaScript has no
- * fast number of 64 bits, so there are two halves.
+ * The checksum of RDB files and DUMP payloads: CRC-64/Jones, reflected, with initial value 0. It is stored as
+ * two 32-bit halves because JavaScript has no fast 64-bit integers.
  */
 export class Crc64 {
   low = 0;
@@ -51,7 +51,10 @@ export class Crc64 {
 const polynomialLow = 0xac4bc9b5;
 const polynomialHigh = 0x95ac9329;
 
-/** Eight tables of 256, in halves: table k holds the checksum of a byte with k zero bytes behind it. */
+/**
+ * Slicing-by-8 tables, split into 32-bit halves: table k holds the CRC of each byte value followed by k zero
+ * bytes.
+ */
 const lows: Int32Array = new Int32Array(8 * 256);
 const highs: Int32Array = new Int32Array(8 * 256);
 

@@ -8,17 +8,17 @@ import { newestVersion, type RdbVersion, type ValueSink, valueTypes } from "./va
 import { ValueWriter } from "./write-value.ts";
 
 /**
- * A value as DUMP answers it and RESTORE takes it.
+ * The payload format that DUMP returns and RESTORE accepts:
  *
- *     u8 type | value | u16 version of the format | CRC-64 of all before      little endian
+ *     u8 type | value | u16 RDB version | CRC-64 of all preceding bytes      little-endian
  */
 const checksumBytes = 8;
 export const dumpFootBytes: number = 2 + checksumBytes;
 
 /**
- * Reads the payload bytes[from, to) of a RESTORE and hands its value to the sink. Throws KvorumError for a payload that is damaged
- * or too new; its message begins as that of Redis. A sink may have got a part of the value by then. A text of more than `textBytesMax`
- * bytes is refused before it is unpacked.
+ * Decodes the RESTORE payload bytes[from, to) and passes its value to `sink`. Throws KvorumError, with the
+ * same message prefix as Redis, if the payload is corrupt or too new; the sink may already have received part
+ * of the value. A string longer than `textBytesMax` is rejected before it is decompressed.
  */
 export function decodeDump(
   bytes: Buffer,
@@ -39,14 +39,14 @@ export function decodeDump(
   if (input.hasBytes(1)) input.refuse("more bytes than the value has");
 }
 
-/** Whether a payload is whole, and has a stream. */
+/** Whether the payload contains a stream and has a valid footer. */
 export function isStreamDump(bytes: Buffer, from: number, to: number): boolean {
   const { stream, stream2, stream3 } = valueTypes;
   const type = bytes[from];
   return (type === stream || type === stream2 || type === stream3) && isWholeDump(bytes, from, to);
 }
 
-/** Whether the foot of a payload is right. */
+/** Whether the payload's footer has a supported RDB version and a correct checksum. */
 export function isWholeDump(bytes: Buffer, from: number, to: number): boolean {
   if (to - from < dumpFootBytes) return false;
   if (viewOf(bytes).getUint16(to - dumpFootBytes, true) > newestVersion) return false;
@@ -70,7 +70,7 @@ export function encodeDump(version: RdbVersion, write: (value: ValueWriter) => v
   return finishDump(out, version);
 }
 
-/** Writes the foot of a payload, and gives the whole. */
+/** Appends the footer (RDB version and checksum) and returns the complete payload. */
 export function finishDump(out: Output, version: RdbVersion): Buffer {
   out.reserve(dumpFootBytes);
   out.byte(version);

@@ -1,8 +1,8 @@
 import { KvorumError } from "../base/errors.ts";
 
 /**
- * Throws KvorumError for data that is damaged or too new. It begins as Redis' answer to such a RESTORE; `what` says what is wrong
- * at byte `at` of the payload or file.
+ * Throws KvorumError for corrupt or unsupported data, with the same prefix as the RESTORE error of Redis.
+ * `what` describes the problem at byte offset `at` of the payload or file.
  */
 export function refuseData(at: number, what: string): never {
   throw new KvorumError("ERR", `Bad data format: ${what}, at byte ${at}`);

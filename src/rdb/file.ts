@@ -1,11 +1,11 @@
 import type { ValueSink } from "./value.ts";
 
 /**
- * An RDB file.
+ * The opcodes of an RDB file, which has this layout:
  *
- *     "REDIS" and its version in four digits
- *     (code | type) …           what a code means stands below; a type is followed by a key and its value
- *     0xff, CRC-64 of all before
+ *     "REDIS" and a four-digit version
+ *     (opcode | value type) …      a value type is followed by a key and its value
+ *     0xff, CRC-64 of all preceding bytes
  */
 export const codes = {
   slot: 244,
@@ -21,25 +21,25 @@ export const codes = {
   end: 255,
 } as const;
 
-/** What a file tells about a key besides its value. */
+/** The metadata that an RDB file stores for a key. */
 export interface KeyFacts {
   db: number;
-  /** In ms since 1970; 0 for a key that stays. */
+  /** Expiry time in ms since 1970; 0 if the key has no TTL. */
   deadline: number;
-  /** Seconds since the key was last used, or -1 if the file does not tell. */
+  /** Seconds since the key was last accessed, or -1 if the file does not record it. */
   idleSeconds: number;
-  /** How often the key was used, as a number of Redis' LFU from 0 to 255, or -1 if the file does not tell. */
+  /** The Redis LFU access counter (0 to 255), or -1 if the file does not record it. */
   frequency: number;
 }
 
-/** Takes what a file holds, in its order: each key, and then its value. */
+/** Receives the contents of an RDB file in order: each key, followed by its value. */
 export interface FileSink extends ValueSink {
-  /** Something about the whole file, such as the version of Redis that wrote it ("redis-ver"). */
+  /** Receives an auxiliary field of the file, such as the Redis version that wrote it ("redis-ver"). */
   fact(name: string, value: string): void;
-  /** The key bytes[from, to). The object of its facts serves again for the next key. */
+  /** Receives the key bytes[from, to). The `facts` object is reused for the next key. */
   key(facts: Readonly<KeyFacts>, bytes: Buffer, from: number, to: number): void;
-  /** The code of a library of functions, bytes[from, to). */
+  /** Receives the source code of a function library, in bytes[from, to). */
   library(bytes: Buffer, from: number, to: number): void;
-  /** Something that is no key and that kvorum does not take over: "data of the module search". */
+  /** Reports non-key data that kvorum does not import, such as "data of the module search". */
   skipped(what: string): void;
 }

@@ -6,9 +6,10 @@ import { Output } from "./output.ts";
 import { Text } from "./text.ts";
 
 /**
- * The payload of FUNCTION DUMP: the code of each library as it stands in RDB files, then the foot of a DUMP payload.
+ * Encodes the payload of FUNCTION DUMP: each library's code as stored in RDB files, followed by the footer of
+ * a DUMP payload.
  *
- *     245 | text …
+ *     245 | string …
  */
 export function encodeFunctions(libraries: readonly Buffer[]): Buffer {
   const out = new Output();
@@ -38,5 +39,5 @@ export function decodeFunctions(bytes: Buffer, from: number, to: number, bytesMa
   return libraries;
 }
 
-/** What a shorter library counts as, so that a payload of empty ones is bounded too. */
+/** Minimum size charged per library, so that the size limit also restricts the number of empty libraries. */
 const libraryBytesMin = 1024;

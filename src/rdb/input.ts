@@ -5,38 +5,42 @@ import { canUnpackTo } from "./lzf.ts";
 import { Text } from "./text.ts";
 
 /**
- * Steps of reading. A step ends with `yield` where bytes are missing, and goes on when the caller has added more. So code that
- * reads a file in pieces is as plain as code that has it whole.
+ * A resumable parser. It yields when it needs more input, and continues after the caller has added some. Code
+ * that parses a file in chunks thus reads as if it had the whole file.
  */
 export type Steps<Result = void> = Generator<undefined, Result, undefined>;
 
 /**
- * Bytes in the form that RDB files and DUMP payloads share. A method that begins with `has` tells whether something is there as a
- * whole, the others read it without asking again.
+ * Reads the primitives that RDB files and DUMP payloads share. The `has…` methods check whether an item is
+ * completely buffered; the other methods assume that it is.
  *
- *     length   00nnnnnn | 01nnnnnn + 1 byte | 0x80 + u32 | 0x81 + u64        big endian
- *     text     length, bytes | 0xc0 + i8 | 0xc1 + i16 | 0xc2 + i32           a number stands for its digits
- *              | 0xc3, compressed length, length, bytes in LZF
+ *     length   00nnnnnn | 01nnnnnn + 1 byte | 0x80 + u32 | 0x81 + u64        big-endian
+ *     string   length, bytes | 0xc0 + i8 | 0xc1 + i16 | 0xc2 + i32           an integer encodes its digits
+ *              | 0xc3, compressed length, length, LZF data
  */
 export class RdbInput {
-  /** Texts that were read last. They stay until another one takes the same place, or bytes are added. */
+  /**
+   * Reusable holders for decoded strings. Each is valid until it is read into again or more input is added.
+   */
   readonly first: Text = new Text();
   readonly second: Text = new Text();
-  /** A small collection, while `first` and `second` take its entries. */
+  /**
+   * Holds an encoded collection (such as a listpack) while its entries are read into `first` and `second`.
+   */
   readonly packed: Text = new Text();
   /** Unread bytes are bytes[at, end). */
   bytes: Buffer;
   at: number;
   end: number;
-  /** Bytes of the file before `bytes`: errors name places in the file. */
+  /** File offset of the start of `bytes`, for error messages. */
   passed: number;
-  /** A value that is one longer text is passed over without being held in memory. */
+  /** String values longer than this are skipped without being buffered. */
   stringBytesMax: number = Number.POSITIVE_INFINITY;
   readonly #textBytesMax: number;
-  /** Place behind the length that #lengthAt read last. */
+  /** Offset just past the length that `#lengthAt` last decoded. */
   #behind = 0;
 
-  /** A text of more than `textBytesMax` bytes is refused before memory is taken for it. */
+  /** A string longer than `textBytesMax` bytes is rejected before any memory is allocated for it. */
   constructor(bytes: Buffer, from: number, to: number, textBytesMax: number = limits.rdbTextBytesMax) {
     this.bytes = bytes;
     this.at = from;
@@ -51,7 +55,7 @@ export class RdbInput {
     this.second.roundsLargeIntegers = roundsLargeIntegers;
   }
 
-  /** Throws KvorumError: something is wrong at the place that is read next. */
+  /** Throws KvorumError for invalid data at the current read position. */
   refuse(what: string): never {
     refuseData(this.passed + this.at, what);
   }
@@ -69,7 +73,7 @@ export class RdbInput {
     return viewOf(this.bytes).getInt32(this.at - 4, true);
   }
 
-  /** A number in eight bytes, little endian. */
+  /** Reads a little-endian 64-bit integer. */
   int64(): number {
     const view = viewOf(this.bytes);
     this.at += 8;
@@ -81,7 +85,7 @@ export class RdbInput {
     return viewOf(this.bytes).getFloat64(this.at - 8, true);
   }
 
-  /** Takes bytes whose number the caller knows as a text. */
+  /** Points `into` at the next `size` raw bytes and consumes them. */
   take(into: Text, size: number): void {
     into.set(this.bytes, this.at, this.at + size);
     this.at += size;
@@ -97,7 +101,7 @@ export class RdbInput {
     return length;
   }
 
-  /** Whether so many texts are there, and so many bytes behind them. */
+  /** Whether the next `count` strings, plus `bytesBehind` bytes after them, are completely buffered. */
   hasTexts(count: number, bytesBehind = 0): boolean {
     let at = this.at;
     for (let i = 0; i < count; i++) {
@@ -126,7 +130,10 @@ export class RdbInput {
     this.at = this.#textEnd(this.at);
   }
 
-  /** The length of the next text; -1 if it is not there yet. A number counts as short. */
+  /**
+   * The uncompressed length of the next string; -1 if its header is incomplete, and 0 if it is encoded as an
+   * integer.
+   */
   textLength(): number {
     if (!this.hasBytes(1)) return -1;
     const first = this.bytes[this.at]!;
@@ -135,7 +142,10 @@ export class RdbInput {
     return this.#lengthAt(this.at + 1) < 0 ? -1 : this.#lengthAt(this.#behind);
   }
 
-  /** Goes to the bytes of the next text, and returns their number: fewer than its length if it is compressed. */
+  /**
+   * Consumes the header of the next string and returns its stored size, which is the compressed size if it is
+   * compressed.
+   */
   enterText(): number {
     if (this.bytes[this.at] !== 0xc3) return this.length();
     this.at++;
@@ -152,7 +162,7 @@ export class RdbInput {
       this.refuse("a damaged compressed text");
   }
 
-  /** The place behind the text at `at`. It is beyond `end` if the text is not there as a whole. */
+  /** Returns the offset just past the string at `at`. It exceeds `end` if the string is incomplete. */
   #textEnd(at: number): number {
     const first = this.bytes[at]!;
     if (first < 0x40) return at + 1 + first;
@@ -181,7 +191,10 @@ export class RdbInput {
       this.refuse(`a text of ${length} bytes, where ${this.#textBytesMax} are the most`);
   }
 
-  /** The length at `at`, and the place behind it in #behind; -1 if it is not there as a whole. */
+  /**
+   * Decodes the length at `at` and stores the offset after it in `#lengthEnd`. Returns -1 if it is
+   * incomplete.
+   */
   #lengthAt(at: number): number {
     if (at >= this.end) return -1;
     const { bytes } = this;
@@ -208,7 +221,9 @@ export function* readText(input: RdbInput, into: Text): Steps {
   input.text(into);
 }
 
-/** Passes over the next text, however long, if it has more than `stringBytesMax` bytes. */
+/**
+ * Skips the next string without buffering it if it is longer than `stringBytesMax`. Returns whether it did.
+ */
 export function* skipLongText(input: RdbInput): Steps<boolean> {
   while (input.textLength() < 0) yield;
   if (input.textLength() <= input.stringBytesMax) return false;

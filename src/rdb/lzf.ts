@@ -1,23 +1,26 @@
 /**
- * LZF, with which Redis compresses texts. Compressed bytes are a row of
+ * LZF, which Redis uses to compress strings. Compressed data is a sequence of:
  *
- *     000nnnnn …                      n + 1 bytes as they are
- *     nnnooooo oooooooo               n + 2 bytes (n = 1 to 6) that stand o + 1 bytes before
- *     111ooooo nnnnnnnn oooooooo      n + 9 bytes that stand o + 1 bytes before
+ *     000nnnnn …                      n + 1 literal bytes
+ *     nnnooooo oooooooo               a back-reference: n + 2 bytes (n = 1 to 6) at distance o + 1
+ *     111ooooo nnnnnnnn oooooooo      a back-reference: n + 9 bytes at distance o + 1
  */
 const literalsMax = 32;
 const distanceMax = 8_192;
 const repeatedMax = 264;
 const shortRepeat = 7;
-/** What one compressed byte can become at most: a repeat of 264 bytes takes three. */
+/** Maximum expansion ratio: three compressed bytes can encode a match of 264 bytes. */
 const growthMax: number = repeatedMax / 3;
 
-/** Whether so many compressed bytes can hold a text of `size` bytes. */
+/** Whether `packedBytes` compressed bytes could possibly decompress to `size` bytes. */
 export function canUnpackTo(packedBytes: number, size: number): boolean {
   return size <= packedBytes * growthMax;
 }
 
-/** Unpacks bytes[from, to) to the first `size` bytes of `into`. False if they are damaged or have another size. */
+/**
+ * Decompresses bytes[from, to) into the first `size` bytes of `into`. Returns false if the data is corrupt or
+ * has a different size.
+ */
 export function unpackLzf(
   bytes: Uint8Array,
   from: number,
@@ -44,15 +47,16 @@ export function unpackLzf(
     let source = out - ((control & 31) << 8) - bytes[at++]! - 1;
     const stop = out + count + 2;
     if (source < 0 || stop > size) return false;
-    // Byte by byte, since a repeat may reach into what it writes.
+    // Copy byte by byte, because a match may overlap its own output.
     while (out < stop) into[out++] = into[source++]!;
   }
   return out === size;
 }
 
 /**
- * Compresses bytes[from, to), at least three, to at most `room` bytes of `into`, from `start` on, and returns their number; 0 if they do not fit.
- * Finds the same repeats as Redis, so that both write the same bytes.
+ * Compresses bytes[from, to), which must be at least three bytes, into `into` at offset `start`. Returns the
+ * compressed size, or 0 if it would exceed `capacity`. Finds the same matches as Redis, so the output is
+ * identical.
  */
 export function packLzf(
   bytes: Uint8Array,
@@ -65,13 +69,13 @@ export function packLzf(
   const base = baseFor(to - from) - from;
   const end = start + room;
   const last = to - 3;
-  /** Place of the byte that says how many literals follow, and the end of what is written. */
+  /** Offset of the control byte of the current literal run. */
   let head = start;
   let out = start + 1;
   let at = from;
-  // Redis never repeats from the first byte on.
+  // Redis never uses the first byte as the start of a match.
   into[out++] = bytes[at++]!;
-  /** The three bytes at `at` as one number, whose lowest byte is not there yet. */
+  /** The three bytes at `at` as one integer. The lowest byte is filled in by the loop. */
   let three = threeAt(bytes, at) & 0xffff00;
   while (at <= last) {
     three |= bytes[at + 2]!;
@@ -125,8 +129,8 @@ export function packLzf(
 }
 
 /**
- * The place where three bytes were seen last, by a hash of them. Places count on from text to text: those of older texts are
- * too far away to be repeated, so that the table need not be cleared.
+ * Hash table with the last position of each three-byte sequence. Positions keep increasing across calls, so
+ * entries from earlier inputs are out of match range and the table need not be cleared.
  */
 const lastPlaces: Int32Array = new Int32Array(65_536);
 let nextBase: number = distanceMax;
@@ -149,7 +153,10 @@ function slotOf(three: number): number {
   return ((three >>> 8) - 5 * three) & 0xffff;
 }
 
-/** Counts the bytes that stand at `before` and again at `at`. As in Redis, a repeat stops short of the end where that is near. */
+/**
+ * Returns the length of the match between offsets `before` and `at`. As in Redis, a match stops short of the
+ * end of the input.
+ */
 function repeatedBytes(bytes: Uint8Array, before: number, at: number, to: number): number {
   const most = Math.min(to - at - 2, repeatedMax);
   const stop = Math.max(most > 16 ? 19 : 3, most);

@@ -3,15 +3,15 @@ import { limits } from "../base/limits.ts";
 import { copyRange, viewOf } from "../base/words.ts";
 import { packLzf } from "./lzf.ts";
 
-/** Writes what Input reads, into memory that grows. */
+/** Writes RDB primitives (the counterpart of RdbInput) to a growing buffer. */
 export class Output {
   bytes: Buffer = Buffer.allocUnsafeSlow(startBytes);
   end = 0;
   #view: DataView = viewOf(this.bytes);
-  /** Place of a length that is not known yet, or -1. */
+  /** Offset of the length placeholder written by `openLength`, or -1 if there is none. */
   #openAt = -1;
 
-  /** Makes room for `count` more bytes. */
+  /** Ensures capacity for `count` more bytes. */
   reserve(count: number): void {
     if (this.end + count <= this.bytes.length) return;
     const grown = Buffer.allocUnsafeSlow(Math.max(this.end + count, this.bytes.length * 2));
@@ -31,13 +31,13 @@ export class Output {
     this.end += to - from;
   }
 
-  /** Writes a whole number in `size` bytes, 1 to 4, little endian. */
+  /** Writes a little-endian integer of `size` bytes (1 to 4). */
   integer(value: number, size: number): void {
     this.reserve(size);
     for (let shift = 0; shift < size * 8; shift += 8) this.bytes[this.end++] = value >>> shift;
   }
 
-  /** Writes a whole number of 64 bits, little endian. */
+  /** Writes a little-endian 64-bit integer. */
   int64(value: number | bigint): void {
     this.reserve(8);
     if (typeof value === "bigint") this.#view.setBigInt64(this.end, value, true);
@@ -69,7 +69,7 @@ export class Output {
     }
   }
 
-  /** Leaves room for a length that is known later. */
+  /** Writes a placeholder for a length, to be filled in by `closeLength`. */
   openLength(): void {
     this.#openAt = this.end;
     this.#longLength(0);
@@ -80,12 +80,12 @@ export class Output {
     this.#openAt = -1;
   }
 
-  /** Bytes that are final: all before an open length. */
+  /** Number of bytes that will not change: all before any length placeholder. */
   get finalBytes(): number {
     return this.#openAt < 0 ? this.end : this.#openAt;
   }
 
-  /** Gives away the final bytes. */
+  /** Removes and returns the bytes that will not change. */
   take(): Buffer {
     const end = this.finalBytes;
     if (end === 0) return noBytes;
@@ -108,7 +108,7 @@ export class Output {
     this.end += 5;
   }
 
-  /** Writes a text in the form that Redis takes for it: as a number, compressed, or as it is. */
+  /** Writes a string in the encoding that Redis would choose: integer, LZF-compressed or raw. */
   text(bytes: Buffer, from: number, to: number): void {
     const size = to - from;
     if (size <= numberBytesMax && this.#number(bytes, from, to)) return;
@@ -129,7 +129,7 @@ export class Output {
   #packed(bytes: Buffer, from: number, to: number): boolean {
     const size = to - from;
     this.reserve(1 + 2 * lengthBytesMax + size);
-    // The lengths stand before the compressed bytes, and are known after them.
+    // The lengths precede the compressed data but are only known afterward, so leave space for them.
     const start = this.end + 1 + 2 * lengthBytesMax;
     const packedBytes = packLzf(bytes, from, to, this.bytes, start, size - savedBytesMin);
     if (packedBytes === 0) return false;
@@ -144,10 +144,13 @@ export class Output {
 
 const noBytes: Buffer = Buffer.alloc(0);
 const startBytes = 256;
-/** What `take` provides for the next bytes: as many as it gave away, up to 1 MiB. */
+/** After `take`, the new buffer is as large as the data just taken, up to this limit (1 MiB). */
 const keptBytesMax = 1_048_576;
 const lengthBytesMax = 9;
-/** Redis' rules: a text of at most 11 bytes may be a number, one of more than 20 is compressed if that saves 4 bytes. */
+/**
+ * The rules of Redis: a string of up to 11 bytes may be encoded as an integer, and one of more than 20 bytes
+ * is compressed if that saves at least 4.
+ */
 const numberBytesMax = 11;
 const packedBytesMin = 21;
 const savedBytesMin = 4;

@@ -7,19 +7,19 @@ import { skipModule } from "./skip-value.ts";
 import { newestVersion } from "./value.ts";
 
 /**
- * Reads an RDB file that arrives in pieces of any size:
+ * Streaming parser for an RDB file that arrives in chunks of any size:
  *
  *     const reader = new RdbReader(sink);
  *     for await (const piece of file) reader.add(piece);
  *     reader.end();
  *
- * A collection goes to the sink as it arrives. Only a single text, or a collection that Redis packed into one, has to fit into memory.
- * Each method throws KvorumError where the file is damaged.
+ * Collections are passed to the sink as they arrive. Only a single string, or a collection that Redis encoded
+ * as one string, has to fit in memory. All methods throw KvorumError if the file is corrupt.
  */
 export class RdbReader {
   readonly #input = new RdbInput(Buffer.alloc(0), 0, 0);
   readonly #checksum = new Crc64();
-  /** The bytes of the input before this place are in the checksum. */
+  /** Offset up to which the input buffer has been added to the checksum. */
   #summed = 0;
   readonly #steps: Steps;
   readonly #isPreamble: boolean;
@@ -63,7 +63,7 @@ export class RdbReader {
     if (!this.#isDone) this.#input.refuse("the file is cut off");
   }
 
-  /** Drops what was read, and moves the rest into larger memory if there is too little. */
+  /** Discards the consumed input and makes space for `count` more bytes, growing the buffer if necessary. */
   #makeRoom(count: number): void {
     const input = this.#input;
     this.#sum();
@@ -104,7 +104,10 @@ export class RdbReader {
     if (version >= checksumSince) yield* this.#check();
   }
 
-  /** Redis writes 0 where its configuration has no checksums. */
+  /**
+   * Verifies the file's checksum. A stored 0 is accepted, because Redis writes it when checksums are
+   * disabled.
+   */
   *#check(): Steps {
     this.#sum();
     const input = this.#input;
@@ -132,7 +135,7 @@ function* readHead(input: RdbInput): Steps<number> {
   return Number(version);
 }
 
-/** Reads what a code announces: something about the next key, or about the file. */
+/** Reads the data that follows an opcode: metadata for the next key or for the file. */
 function* readCode(input: RdbInput, code: number, facts: KeyFacts, sink: FileSink): Steps {
   const { first, second } = input;
   switch (code) {
@@ -169,7 +172,7 @@ function* readCode(input: RdbInput, code: number, facts: KeyFacts, sink: FileSin
       return;
     case codes.sizes:
     case codes.slot:
-      // Numbers of keys, which Redis makes room for.
+      // Skip the key counts, which Redis uses to presize its tables.
       for (let i = code === codes.slot ? 3 : 2; i > 0; i--) yield* readLength(input);
       return;
     default:
@@ -177,7 +180,7 @@ function* readCode(input: RdbInput, code: number, facts: KeyFacts, sink: FileSin
   }
 }
 
-/** A deadline of 0 or less is long past, and 0 would mean that there is none. */
+/** Clamps an expiry time to the valid range. A time of 0 or less becomes 1, because 0 means "no expiry". */
 function deadlineOf(ms: number): number {
   return Math.min(Math.max(ms, 1), limits.deadlineMsMax);
 }

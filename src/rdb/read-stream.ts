@@ -7,17 +7,23 @@ import { entryFlags } from "./packed/stream-node.ts";
 import { Text } from "./text.ts";
 import { type ConsumerValue, type GroupValue, type StreamSink, valueTypes } from "./value.ts";
 
-/** What a reader takes at most. */
+/** Size limits for reading a stream. */
 interface StreamBounds {
-  /** Is told the bytes of each entry, consumer and pending entry before more of them are read, and throws where they are too many. */
+  /**
+   * Called with the size of each entry, consumer and pending entry before more are read. It throws if the
+   * total is too large.
+   */
   readonly count: (bytes: number) => void;
-  /** Fields of one entry. */
+  /** Maximum number of fields in one entry. */
   readonly fieldsMax: number;
 }
 
 const unbounded: StreamBounds = { count() {}, fieldsMax: Number.POSITIVE_INFINITY };
 
-/** Reads a stream of one of its three types, without its deleted entries. Throws KvorumError where it is damaged. */
+/**
+ * Reads a stream in any of its three RDB encodings, skipping deleted entries. Throws KvorumError if it is
+ * corrupt.
+ */
 export function* readStream(
   input: RdbInput,
   type: number,
@@ -76,7 +82,7 @@ function* readNode(
     const digits = next();
     return parseInt64(digits, 0, digits.length) ?? pack.refuse("has a text in the place of a number");
   };
-  // More fields than the node has bytes are refused before memory is taken for them.
+  // Reject a field count larger than the node's size in bytes before allocating memory for it.
   const most = Math.min(fieldsMax, input.packed.to - input.packed.from);
   const fieldCount = (): number => {
     const fields = Number(number());
@@ -153,7 +159,7 @@ function* readId(input: RdbInput, into: StreamId): Steps {
   [into.high, into.low] = halves(sequence);
 }
 
-/** Reads a length of which all 64 bits count. */
+/** Reads a length-encoded integer with full 64-bit precision. */
 function* readInt64(input: RdbInput): Steps<Int64> {
   while (!input.hasLength()) yield;
   const { at } = input;

@@ -10,8 +10,8 @@ import { Text } from "./text.ts";
 import { noStreamSink, valueTypes as types, type ValueKind, type ValueSink } from "./value.ts";
 
 /**
- * Reads a value of a type (valueTypes) and hands it to the sink. Returns the number of its elements. Throws KvorumError where the
- * input is damaged: by then the sink may have got a part of the value.
+ * Reads a value of RDB type `type` (see `valueTypes`) and passes it to `sink`. Returns its number of
+ * elements. Throws KvorumError if the input is corrupt; the sink may already have received part of the value.
  */
 export function* readValue(input: RdbInput, type: number, sink: ValueSink): Steps<number> {
   switch (type) {
@@ -85,7 +85,10 @@ function* readFields(input: RdbInput, sink: ValueSink): Steps<number> {
   return count;
 }
 
-/** A deadline stands before its field: 0 for none, else the time since the earliest deadline of all, and 1. */
+/**
+ * Reads a hash with field TTLs. Each field is preceded by its expiry time: 0 for none, otherwise 1 plus its
+ * offset from the hash's earliest expiry time.
+ */
 function* readMortalFields(input: RdbInput, hasEarliest: boolean, sink: ValueSink): Steps<number> {
   while (!input.hasBytes(8)) yield;
   const earliest = hasEarliest ? input.int64() : 1;
@@ -115,7 +118,10 @@ function* readMembers(input: RdbInput, sink: ValueSink): Steps<number> {
   return count;
 }
 
-/** Before Redis 4, a score was a text behind its length in one byte, where the last three lengths stand for other values. */
+/**
+ * Reads a sorted set from before Redis 4. Each score is a string with a one-byte length; the lengths 253 to
+ * 255 mean NaN, +inf and -inf.
+ */
 function* readOldMembers(input: RdbInput, sink: ValueSink): Steps<number> {
   const count = yield* readLength(input);
   sink.begin("zset", count, false);
@@ -133,7 +139,10 @@ function* readOldMembers(input: RdbInput, sink: ValueSink): Steps<number> {
   return count;
 }
 
-/** Lists since Redis 3.2 are a row of packed texts. Since Redis 7, one of them may be a single, very long item. */
+/**
+ * Reads a quicklist (Redis 3.2 and later): a sequence of ziplists or listpacks. Since Redis 7, a node may
+ * instead be a single large item.
+ */
 function* readNodes(input: RdbInput, type: number, sink: ValueSink): Steps<number> {
   const nodes = yield* readLength(input);
   let count = 0;
@@ -160,14 +169,14 @@ function* readNodes(input: RdbInput, type: number, sink: ValueSink): Steps<numbe
 const plainContainer = 1;
 const packedContainer = 2;
 
-/** A small collection is one text. */
+/** Reads a small collection that is encoded as one string: a listpack, ziplist, zipmap or intset. */
 function* readPacked(input: RdbInput, type: number, sink: ValueSink): Steps<number> {
   const form = packedForms.get(type);
   if (form === undefined) input.refuse(`a value of the unknown type ${type}`);
   const [kind, Form, hasDeadlines] = form;
   if (type === types.mortalListpack) {
     while (!input.hasBytes(8)) yield;
-    // The earliest deadline of all, which the fields tell as well.
+    // Skip the earliest expiry time, since each field also has its own.
     input.int64();
   }
   const place = input.passed + input.at;
@@ -234,7 +243,7 @@ function giveField(input: RdbInput, deadline: number, sink: ValueSink): void {
   sink.value(second.bytes, second.from, second.to, deadline);
 }
 
-/** Redis keeps the deadlines of fields in 48 bits. */
+/** Redis stores the expiry time of a hash field in 48 bits. */
 const fieldDeadlineMax: number = 2 ** 48 - 1;
 
 function giveMember(input: RdbInput, score: number, sink: ValueSink): void {

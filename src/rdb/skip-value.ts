@@ -1,6 +1,6 @@
 import { type RdbInput, readLength, type Steps } from "./input.ts";
 
-/** Reads over what a module has written, and returns the name of its type. */
+/** Skips data written by a Redis module, and returns the name of the module's type. */
 export function* skipModule(input: RdbInput): Steps<string> {
   while (!input.hasBytes(9)) yield;
   const name = moduleName(input);
@@ -15,7 +15,7 @@ export function* skipModule(input: RdbInput): Steps<string> {
   }
 }
 
-/** Nine characters of 6 bits, above 10 bits for a version, all in a length of 64 bits. */
+/** Decodes the type name from a 64-bit module ID: nine 6-bit characters, followed by a 10-bit version. */
 function moduleName({ bytes, at }: RdbInput): string {
   let name = "";
   for (let bit = 0; bit < 54; bit += 6) {

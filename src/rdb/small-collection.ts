@@ -7,7 +7,10 @@ import { ListpackWriter } from "./packed/write-listpack.ts";
 import { Text } from "./text.ts";
 import { type RdbVersion, type ValueKind, valueTypes } from "./value.ts";
 
-/** Up to these sizes Redis keeps a collection packed, unless it is configured otherwise. A field and its value are two entries. */
+/**
+ * The default limits up to which Redis uses a compact encoding for a collection. A field and its value count
+ * as two entries.
+ */
 const hashEntriesMax = 1_024;
 const zsetEntriesMax = 256;
 const setEntriesMax = 128;
@@ -15,12 +18,15 @@ const numbersMax = 512;
 const entryBytesMax = 64;
 const listBytesMax = 8_192;
 
-/** Gathers a collection as long as Redis would keep it packed: then it is written as one text. */
+/**
+ * Buffers a collection for as long as it is small enough for a compact Redis encoding (listpack or intset),
+ * which is written as one string.
+ */
 export class SmallCollection {
   readonly #version: RdbVersion;
   readonly #listpack = new ListpackWriter();
   #kind: ValueKind = "set";
-  /** The members of a set as long as all of them are numbers. */
+  /** The members of a set, as long as all of them are integers. */
   #numbers: Int64[] = [];
 
   constructor(version: RdbVersion) {
@@ -33,7 +39,10 @@ export class SmallCollection {
     this.#listpack.clear();
   }
 
-  /** Adds a text. False: with it the collection would be too large, and it was not added. */
+  /**
+   * Adds an element. Returns false, without adding it, if the collection would become too large for a compact
+   * encoding.
+   */
   add(bytes: Buffer, from: number, to: number): boolean {
     if (!this.#hasRoomFor(bytes, from, to)) return false;
     this.#listpack.text(bytes, from, to);
@@ -65,7 +74,7 @@ export class SmallCollection {
     out.text(packed.bytes, 0, packed.end);
   }
 
-  /** The texts that were added, and the scores between them. */
+  /** Returns a reader over the added elements. For a sorted set, members and scores alternate. */
   entries(): Listpack {
     this.#listpack.finish();
     const all = new Text();
@@ -111,7 +120,7 @@ export class SmallCollection {
   }
 }
 
-/** A larger score is written as text. */
+/** Integer scores larger than this are written as strings. */
 const wholeMax: number = 2 ** 62;
 
 const packedTypes: Readonly<Record<ValueKind, number>> = {

@@ -2,8 +2,8 @@ import { parseInt64 } from "../base/int64.ts";
 import { unpackLzf } from "./lzf.ts";
 
 /**
- * A text that was read: a range of the input, or of memory of its own where the input holds it in another form. One object takes
- * many texts, one after the other.
+ * A decoded RDB string: a range of the input, or of its own buffer if the string was compressed or encoded as
+ * an integer. One instance is reused for many strings.
  */
 export class Text {
   bytes: Buffer = noBytes;
@@ -19,7 +19,7 @@ export class Text {
     this.to = to;
   }
 
-  /** Copies the text, so that it stays when the input gets more bytes. */
+  /** Copies the string to its own buffer, so that it stays valid when more input is added. */
   keep(): void {
     const size = this.to - this.from;
     const own = this.#memory(size);
@@ -27,7 +27,7 @@ export class Text {
     this.set(own, 0, size);
   }
 
-  /** Takes the decimal digits of a whole number that is exact in a double. */
+  /** Sets the string to the decimal digits of a safe integer. */
   setInteger(value: number): void {
     const bytes = this.#memory(digitsMax);
     let at = digitsMax;
@@ -41,7 +41,7 @@ export class Text {
     this.set(bytes, at, digitsMax);
   }
 
-  /** Takes the decimal digits of the number in the 64 bits at `at`. */
+  /** Sets the string to the decimal digits of the little-endian 64-bit integer at offset `at`. */
   setInt64(view: DataView, at: number): void {
     const high = view.getInt32(at + 4, true);
     if (high >= -exactHigh && high < exactHigh) {
@@ -52,14 +52,14 @@ export class Text {
     this.set(bytes, 0, bytes.write(String(view.getBigInt64(at, true)), 0, "latin1"));
   }
 
-  /** Takes a compressed text of `size` bytes. False if it is damaged. */
+  /** Sets the string by decompressing LZF data to `size` bytes. Returns false if the data is corrupt. */
   unpack(bytes: Buffer, from: number, to: number, size: number): boolean {
     const own = this.#memory(size);
     this.set(own, 0, size);
     return unpackLzf(bytes, from, to, own, size);
   }
 
-  /** The text as a score; NaN if it is none. */
+  /** Parses the string as a sorted set score; NaN if it is not a number. */
   score(): number {
     const whole = parseInt64(this.bytes, this.from, this.to);
     if (whole !== undefined) return Number(whole);
@@ -78,8 +78,8 @@ export class Text {
   }
 }
 
-/** Characters of the longest number of 64 bits, with its sign. */
+/** Length of the longest 64-bit integer in decimal, including its sign. */
 const digitsMax = 20;
-/** The upper half of numbers of 64 bits that a double holds exactly is between this and its negative. */
+/** A 64-bit integer is exact in a double if its upper 32 bits are in [-exactHigh, exactHigh). */
 const exactHigh: number = 2 ** 21;
 const noBytes: Buffer = Buffer.alloc(0);

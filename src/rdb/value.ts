@@ -1,42 +1,54 @@
 import type { Int64 } from "../base/int64.ts";
 import type { StreamId } from "../base/stream-id.ts";
 
-/** Kinds of values that Redis and kvorum both know, in the words of TYPE. */
+/** Value types that Redis and kvorum both support, named as TYPE reports them. */
 export type ValueKind = "string" | "list" | "set" | "hash" | "zset";
 
 /**
- * Takes a value, one element after the other, so that a collection of millions needs no object for each:
+ * Receives a value element by element, so that a collection with millions of elements needs no object for
+ * each:
  *
  *     string         begin, item, end
  *     list, set      begin, item …, end
  *     hash           begin, field, value, field, value …, end
  *     sorted set     begin, member …, end
  *
- * A text is bytes[from, to) and stays good until the call returns; that of a field, until the call of its value returns.
- * Readers call a sink, and ValueWriter is one. What a sink throws ends the reading.
+ * Strings are passed as bytes[from, to) and are valid until the call returns. A field name stays valid until
+ * the following `value` call returns. Readers call a sink, and ValueWriter implements one. An exception from
+ * the sink aborts the read.
  */
 export interface ValueSink {
   /**
-   * A value begins. `count` is the number of its elements, or -1 where that is not known yet. `hasDeadlines` tells that fields of
-   * a hash may expire.
+   * Starts a value. `count` is its number of elements, or -1 if that is not known yet. `hasDeadlines` is true
+   * for a hash whose fields may expire.
    */
   begin(kind: ValueKind, count: number, hasDeadlines: boolean): void;
   /** The bytes of a string, the next item of a list, or a member of a set. */
   item(bytes: Buffer, from: number, to: number): void;
   /** A field of a hash. Its value comes next. */
   field(bytes: Buffer, from: number, to: number): void;
-  /** The value of the field before it. `deadline` is in ms since 1970, or 0 for a field that stays. */
+  /**
+   * The value of the preceding field. `deadline` is its expiry time in ms since 1970, or 0 if it has no TTL.
+   */
   value(bytes: Buffer, from: number, to: number, deadline: number): void;
   /** A member of a sorted set. */
   member(bytes: Buffer, from: number, to: number, score: number): void;
   end(): void;
-  /** Comes alone: a stream begins, and goes to the sink that this returns. A sink without this gets `unknown`. */
+  /**
+   * Called instead of `begin` and `end` for a stream. Returns the sink for its contents. If this method is
+   * absent, `unknown` is called.
+   */
   stream?(): StreamSink;
-  /** Comes alone, in the place of a value that kvorum does not hold: "a value of the module ReJSON-RL". */
+  /**
+   * Called instead of `begin` and `end` for an unsupported value, with a description such as "a value of the
+   * module ReJSON-RL".
+   */
   unknown(what: string): void;
 }
 
-/** Takes the entries of a stream in their order, and then all else. It may keep what it gets. */
+/**
+ * Receives a stream's entries in order, and then its metadata. It may retain the objects that it is given.
+ */
 export interface StreamSink {
   entry(entry: StreamEntry): void;
   end(state: StreamState): void;
@@ -44,16 +56,16 @@ export interface StreamSink {
 
 export interface StreamEntry {
   readonly id: StreamId;
-  /** Fields and values in turn. */
+  /** Alternating field names and values. */
   readonly texts: readonly Buffer[];
 }
 
-/** What a stream has beside its entries. */
+/** A stream's metadata and consumer groups. */
 export interface StreamState {
   readonly lastId: StreamId;
   /** The highest id that was deleted. */
   readonly deletedId: StreamId;
-  /** How many entries there ever were. */
+  /** Number of entries ever added to the stream. */
   readonly added: Int64;
   readonly groups: readonly GroupValue[];
 }
@@ -61,23 +73,26 @@ export interface StreamState {
 export interface GroupValue {
   readonly name: Buffer;
   readonly lastId: StreamId;
-  /** -1: unknown. */
+  /** The group's entries-read counter; -1 if unknown. */
   readonly read: Int64;
   readonly consumers: ConsumerValue[];
 }
 
 export interface ConsumerValue {
   readonly name: Buffer;
-  /** In ms since 1970. `activeAt` is -1 where the consumer has got no entry yet. */
+  /**
+   * Time of the consumer's last interaction (`seenAt`) and last delivery (`activeAt`), in ms since 1970.
+   * `activeAt` is -1 if it has never received an entry.
+   */
   readonly seenAt: number;
   readonly activeAt: number;
   readonly pending: { readonly id: StreamId; readonly deliveredAt: number; readonly deliveries: number }[];
 }
 
-/** Passes a stream over. */
+/** A sink that discards a stream. */
 export const noStreamSink: StreamSink = { entry() {}, end() {} };
 
-/** Numbers that stand for the kind and form of a value. */
+/** RDB type codes, which identify a value's type and encoding. */
 export const valueTypes = {
   string: 0,
   list: 1,
@@ -100,7 +115,7 @@ export const valueTypes = {
   stream2: 19,
   setListpack: 20,
   stream3: 21,
-  /** Hashes with fields that expire. The first two are those of Redis 7.4 before its release. */
+  /** Hashes with field TTLs. The first two encodings are from prereleases of Redis 7.4. */
   mortalHashEarly: 22,
   mortalListpackEarly: 23,
   mortalHash: 24,
@@ -108,8 +123,8 @@ export const valueTypes = {
 } as const;
 
 /**
- * Versions of the format that can be written, by the first release of Redis that writes and reads them: 9 is of Redis 5, 10 of
- * 7.0, 11 of 7.2, 12 of 7.4. Each release reads all older ones.
+ * The RDB versions that can be written. 9 was introduced by Redis 5, 10 by 7.0, 11 by 7.2 and 12 by 7.4. Each
+ * release reads all older versions.
  */
 export type RdbVersion = 9 | 10 | 11 | 12;
 export const newestVersion: RdbVersion = 12;

@@ -21,11 +21,14 @@ export class RdbWriter {
   readonly #out = new Output();
   readonly #checksum = new Crc64();
   readonly #value: ValueWriter;
-  /** The key that is written between the type of its value and the value. */
+  /** The encoded current key, buffered because it is written between the value's type and the value. */
   readonly #key = new Output();
   #db = -1;
 
-  /** `facts` say something about the whole file, such as when it was written ("ctime"). Redis skips those that it does not know. */
+  /**
+   * `facts` are auxiliary fields for the whole file, such as its creation time ("ctime"). Redis ignores
+   * unknown ones.
+   */
   constructor(version: RdbVersion, facts: Readonly<Record<string, string>> = {}) {
     const out = this.#out;
     const head = Buffer.from(`REDIS${String(version).padStart(4, "0")}`);
@@ -40,13 +43,16 @@ export class RdbWriter {
     });
   }
 
-  /** Adds a library of functions. They stand before all keys, in files of version 10 and later. */
+  /** Adds a function library. Libraries must precede all keys, and need RDB version 10 or later. */
   library(code: Buffer): void {
     this.#out.byte(codes.functions);
     this.#out.text(code, 0, code.length);
   }
 
-  /** Begins a key. Its value follows through the returned writer. `deadline` is in ms since 1970, or 0 for a key that stays. */
+  /**
+   * Starts a key, and returns the writer for its value. `deadline` is its expiry time in ms since 1970, or 0
+   * if it has no TTL.
+   */
   key(db: number, deadline: number, bytes: Buffer, from: number, to: number): ValueWriter {
     const out = this.#out;
     if (db !== this.#db) {
@@ -63,7 +69,10 @@ export class RdbWriter {
     return this.#value;
   }
 
-  /** Bytes that `take` would return. A collection whose number of elements was not announced waits until it is whole. */
+  /**
+   * Number of bytes that `take` would return. A collection whose size was not declared in advance is held
+   * back until it is complete.
+   */
   get waitingBytes(): number {
     return this.#out.finalBytes;
   }

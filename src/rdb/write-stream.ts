@@ -8,21 +8,23 @@ import type { GroupValue, StreamEntry, StreamSink, StreamState } from "./value.t
 import { valueTypes } from "./value.ts";
 
 /**
- * Encodes a stream, from its first node on. The type and the number of nodes stand in front of that, and are known only at the
- * end: `ValueWriter.beginStream` writes them.
+ * Encodes a stream, starting at its first node. The type and node count precede that data but are only known
+ * at the end, so `ValueWriter.beginStream` writes them.
  */
 export class StreamWriter implements StreamSink {
   readonly out: Output = new Output();
   readonly type: number;
   nodes = 0;
   readonly #pack = new ListpackWriter();
-  /** The entries of the next node, and their bytes. */
+  /** The entries buffered for the next node. */
   #entries: StreamEntry[] = [];
   #bytes = 0;
   #length = 0;
   #firstId: StreamId | undefined;
 
-  /** Only Redis 7.2 and later read when a consumer has last got an entry. */
+  /**
+   * `hasActiveTimes` includes each consumer's last delivery time, which only Redis 7.2 and later can read.
+   */
   constructor(hasActiveTimes: boolean) {
     this.type = hasActiveTimes ? valueTypes.stream3 : valueTypes.stream2;
   }
@@ -97,7 +99,7 @@ function haveSameFields({ texts }: StreamEntry, other: StreamEntry): boolean {
   );
 }
 
-/** The bytes of an id, good until the next call. */
+/** Encodes a stream ID into a shared buffer, which is valid until the next call. */
 function bytesOf(id: StreamId): Buffer {
   id.write(viewOf(idBytes), 0);
   return idBytes;
@@ -105,7 +107,7 @@ function bytesOf(id: StreamId): Buffer {
 
 const idBytes = Buffer.alloc(streamIdBytes);
 
-/** Writes a number of 64 bits as a length. */
+/** Writes a 64-bit integer in the RDB length encoding. */
 export function writeInt64(out: Output, value: Int64): void {
   if (value >= 0 && value < 2 ** 32) {
     out.length(Number(value));

@@ -7,8 +7,8 @@ import { type RdbVersion, type StreamSink, type ValueKind, type ValueSink, value
 import { StreamWriter } from "./write-stream.ts";
 
 /**
- * Encodes values. A small collection gets the packed form that Redis of the same version writes; a larger one is written element
- * by element, in forms that all versions read.
+ * Encodes values in RDB format. A small collection gets the compact encoding that Redis uses for the same RDB
+ * version. A larger one is written element by element, in encodings that all versions can read.
  */
 export class ValueWriter implements ValueSink {
   readonly #out: Output;
@@ -21,11 +21,14 @@ export class ValueWriter implements ValueSink {
   #kind: ValueKind = "string";
   #isSmall = false;
   #hasDeadlines = false;
-  /** The announced number of elements, or -1; and how many came. */
+  /** The element count declared in `begin`, or -1 if unknown. */
   #announced = 0;
   #count = 0;
 
-  /** `writeType` writes the type of a value, and what comes between it and the value. */
+  /**
+   * `writeType` writes a value's type code, plus anything between it and the value, such as the key in an RDB
+   * file.
+   */
   constructor(
     out: Output,
     version: RdbVersion,
@@ -61,13 +64,14 @@ export class ValueWriter implements ValueSink {
   value(bytes: Buffer, from: number, to: number, deadline: number): void {
     assert(deadline === 0 || this.#hasDeadlines, "fields that expire were announced");
     this.#count++;
-    // Deadlines count from the earliest one, which is unknown here. So they count from 1 ms, which is earlier than any.
+    // Expiry times are stored relative to the earliest one, which is unknown here. Use 1 ms as the base,
+    // since no expiry time is earlier.
     if (this.#hasDeadlines) this.#out.length(deadline);
     this.#text(this.#field.bytes, this.#field.from, this.#field.to);
     this.#text(bytes, from, to);
   }
 
-  /** Takes the members of a sorted set in their order: by score, then by bytes. */
+  /** Adds a sorted set member. Members must be added in order: by score, then by bytes. */
   member(bytes: Buffer, from: number, to: number, score: number): void {
     this.#count++;
     this.#text(bytes, from, to);
@@ -78,13 +82,13 @@ export class ValueWriter implements ValueSink {
   end(): void {
     assert(
       this.#announced < 0 || this.#announced === this.#count,
-      "all announced elements came, and no more",
+      "the element count must match the one declared in begin()",
     );
     if (this.#isSmall) this.#small.write(this.#out, this.#writeType);
     else if (this.#announced < 0) this.#out.closeLength(this.#count);
   }
 
-  /** Streams get the form of Redis 7.0 at least, whatever the version of the file. */
+  /** Streams are always written in the encoding of Redis 7.0 or later, regardless of the RDB version. */
   stream(): StreamSink {
     const writer = new StreamWriter(this.#version >= 11);
     return {
@@ -97,7 +101,10 @@ export class ValueWriter implements ValueSink {
     };
   }
 
-  /** Begins a stream that a writer has encoded to its end. The bytes follow by `encoded`. */
+  /**
+   * Writes the header of a stream that a StreamWriter has finished encoding. Pass its bytes to `encoded`
+   * next.
+   */
   beginStream({ type, nodes }: StreamWriter): void {
     this.#writeType(type);
     this.#out.length(nodes);
@@ -128,7 +135,7 @@ export class ValueWriter implements ValueSink {
     else out.length(this.#announced);
   }
 
-  /** Writes element by element what was gathered for a packed form. */
+  /** Switches from the compact encoding to the general one, and writes the elements buffered so far. */
   #unpack(): void {
     this.#isSmall = false;
     this.#beginLarge();

@@ -1,6 +1,6 @@
 /**
- * Steps, of about a nanosecond, that a function or a round of a loop takes from the budget before it runs: the sum of what stands in
- * it. Library functions and slow ways take more on their own.
+ * Cost of each construct, in steps of about a nanosecond. A function or loop iteration is charged the sum for
+ * its body before it runs. Library functions and slow paths charge additional steps themselves.
  */
 export const costs = {
   function: 40,

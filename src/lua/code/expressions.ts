@@ -9,7 +9,10 @@ import { writeBinary, writeUnary } from "./operators.ts";
 /** An operation that first evaluates the expression on its left. */
 type Link = Binary | Call | Extract<Expression, { kind: "index" }>;
 
-/** Characters of nested code after which a chain continues from the variable `c`. V8's parser recurses for each level of nesting. */
+/**
+ * Length of nested code after which a chain is flattened by storing its intermediate result in the variable
+ * `c`. V8's parser recurses for each level of nesting.
+ */
 const nestedLengthMax = 1_000;
 /** Words of the native frame for the call of a runtime function, such as `index` or `concat`. */
 const wordsPerOperation = 6;
@@ -46,7 +49,10 @@ export function writeExpression(writer: FunctionWriter, expression: Expression):
   return before === "" ? code : mapTexts(code, (text) => `(${before}${text})`, `(${before}${code.test})`);
 }
 
-/** The same expression with other code for its values and, if it has one, for its test. */
+/**
+ * Returns a copy of `code` with `map` applied to its value expressions, and with its condition (if any)
+ * replaced by `test`.
+ */
 function mapTexts(code: Code, map: (text: string) => string, test: string): Code {
   return {
     ...code,
@@ -100,7 +106,7 @@ function writeOperand(writer: FunctionWriter, expression: Exclude<Expression, Li
   }
 }
 
-/** All values of a list of expressions, as they stand in an array literal. */
+/** Generates the elements of an array literal that holds all values of an expression list. */
 export function writeList(writer: FunctionWriter, expressions: readonly Expression[]): string {
   return expressions
     .map((expression, i) => {
@@ -123,14 +129,17 @@ function writeVariable(writer: FunctionWriter, variable: Variable, isUpvalue: bo
   const code = {
     text: writer.read(variable),
     name: `${isUpvalue ? "upvalue" : "local"} '${variable.name}'`,
-    // Lua copies an upvalue before it computes what stands right of it, which may change it.
+    // Lua reads an upvalue before it evaluates the right operand, which may change it, so it must be copied.
     isPlain: !(isUpvalue && variable.isReassigned),
   };
   if (!variable.isNumber || variable.isReassigned) return code;
   return { ...code, kind: "number", test: "true" };
 }
 
-/** Scripts cannot change globals. So libraries and their functions are looked up here, and not when the script runs. */
+/**
+ * Generates a read of a global. Scripts cannot change globals, so libraries and their functions are resolved
+ * at compile time.
+ */
 function writeGlobal(writer: FunctionWriter, name: string, line: number): Code {
   const { script, tree } = writer;
   const called = `global '${name}'`;
@@ -159,7 +168,7 @@ function writeIndex(writer: FunctionWriter, table: Code, key: Expression, line: 
     table.constant instanceof Table && field !== undefined ? table.constant.get(field) : undefined;
   if (known !== undefined) return writeConstant(writer, known, name);
   writer.cost.steps += costs.index;
-  // Unlike `field`, `index` pays for the bytes of the keys that it compares.
+  // Long keys use the runtime's `index`, which unlike `field` charges for the bytes that it compares.
   if (field === undefined || (field.length > fieldLengthMax && !writer.script.rules.isLegacy)) {
     const { text } = writeExpression(writer, key);
     return { text: writer.slowly(`index(${table.text},${text}${nameArgument(table)})`, line), name };
@@ -184,7 +193,7 @@ export interface Callee {
   readonly isKnown: boolean;
 }
 
-/** `object` is the code of `call.callee`. */
+/** Generates the code that resolves the function to call. `object` is the generated code of `call.callee`. */
 export function writeCallee(writer: FunctionWriter, call: Call, object: Code): Callee {
   writer.cost.steps += costs.call;
   if (call.method === undefined) {
@@ -203,7 +212,7 @@ export function writeCallee(writer: FunctionWriter, call: Call, object: Code): C
   return { text, self, isKnown: false };
 }
 
-/** The line of a call, which is negative for a method: `passed` in error.ts. */
+/** The line number of a call, negated for a method call (see `passed` in error.ts). */
 export function lineOf({ method, line }: Call): number {
   return method === undefined ? line : -line;
 }
@@ -231,7 +240,10 @@ export function writeNativeArguments(writer: FunctionWriter, args: Arguments): s
   return open === undefined ? [...fixed] : [...fixed, `...pushed(${open},b)`];
 }
 
-/** A call from a heap version: run/heap-frames.ts. `mark` sets the line. */
+/**
+ * Generates a call from a function that runs on the heap (see run/heap-frames.ts). `mark` is the code that
+ * sets the current line.
+ */
 export function writeHeapCall(writer: FunctionWriter, callee: string, args: Arguments, mark: string): string {
   writer.expressionWords += 2 * wordsPerOperation;
   const enter = writer.script.hasCoroutines ? "invoke" : "enter";
@@ -257,7 +269,7 @@ function writeCalled(writer: FunctionWriter, call: Call, { text: callee, self }:
   const open = codes.at(-1)?.all;
   const fixed = codes.slice(0, open === undefined ? undefined : -1).map(({ text }) => text);
   if (self !== undefined) fixed.unshift(self);
-  // The line of the call holds when all arguments are computed.
+  // Set the call's line only after all arguments have been evaluated.
   const mark = writer.mark(lineOf(call), "");
   if (writer.script.isOnHeap || writer.script.hasCoroutines)
     return writeHeapCall(writer, callee, { fixed, open }, mark);
@@ -279,7 +291,7 @@ function writeTable(writer: FunctionWriter, { list, entries, line }: TableTree):
   const isCounted = list.length === 0 || !isOpen(list.at(-1)!);
   const size = roundedSize(isCounted ? list.length : list.length - 1);
   const items = `[${writeList(writer, list)}]`;
-  // Lua reserves a little more than is needed for a long list, which shows in the order of keys that come later.
+  // Lua rounds up the array size of a long list, which affects the iteration order of keys added later.
   const sized = size > list.length ? `padded(${items},${size})` : items;
   const table = `new Table(${sized}${entries.length === 0 ? "" : `,${roundedSize(entries.length)}`})`;
   if (entries.length === 0) return { text: table };
@@ -287,7 +299,7 @@ function writeTable(writer: FunctionWriter, { list, entries, line }: TableTree):
   return { text: writer.slowly(`filled(${table},[${parts}])`, line) };
 }
 
-/** Lua keeps the sizes of a new table in three bits and an exponent. */
+/** Rounds a table size up as Lua does, which encodes it as a 3-bit mantissa and an exponent. */
 function roundedSize(size: number): number {
   let mantissa = size;
   let exponent = 0;

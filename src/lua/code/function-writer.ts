@@ -4,35 +4,38 @@ import type { Table } from "../table.ts";
 import type { Value } from "../value.ts";
 import { Cost, sizes } from "./costs.ts";
 
-/** The globals that a script sees, and those that its functions see. They only differ in a library of functions. */
+/**
+ * The globals of a script's top level and those of its functions. They only differ for a library loaded with
+ * FUNCTION LOAD.
+ */
 export type Globals = readonly [script: Table, functions: Table];
 
-/** An expression as JavaScript. */
+/** The generated JavaScript for a Lua expression. */
 export interface Code {
-  /** For its value: the first one, if there are several. */
+  /** Code that evaluates to the expression's value, or to the first if it has several. */
   readonly text: string;
-  /** For all its values, where there may be several: an array, or the one value. */
+  /** For a multi-value expression, code that evaluates to all its values: an array or a single value. */
   readonly all?: string;
-  /** True in JavaScript where Lua takes the value for true. */
+  /** Code for a JavaScript condition that is true if the value is truthy in Lua. */
   readonly test?: string;
   readonly kind?: "number" | "string" | "boolean";
-  /** The text may be written twice: it is a name or a constant. */
+  /** Whether `text` is a name or constant, and so may be emitted more than once. */
   readonly isPlain?: boolean;
-  /** As error messages call it: "local 'x'". */
+  /** How error messages refer to the expression, such as "local 'x'". */
   readonly name?: string;
-  /** The value, if it is known now: a library, or a part of one. */
+  /** The value, if it is known at compile time: a library or one of its members. */
   readonly constant?: Value;
 }
 
-/** What the functions of one script share while it is written. */
+/** State shared by all functions of a script during code generation. */
 export interface ScriptWriter {
   readonly globals: Globals;
   readonly rules: Rules;
   /** Functions may be suspended by coroutine.yield. */
   readonly hasCoroutines: boolean;
-  /** The heap versions of the functions are being written: script-writer.ts. */
+  /** Whether this generates the heap (generator) versions of the functions; see script-writer.ts. */
   readonly isOnHeap: boolean;
-  /** A new number, for names that no other has. */
+  /** Returns a new number for generating unique names. */
   nextId(): number;
   /** The name of a constant in the code. */
   nameOf(constant: Value): string;
@@ -43,17 +46,20 @@ export interface ScriptWriter {
 const registersMax = 64;
 /** Words of a native frame besides its variables and expressions. */
 const frameWords = 24;
-/** Items that a pass may have beyond its steps without paying for them. */
+/**
+ * Operands and operators that a function body or loop iteration may have in excess of its step cost without
+ * an extra charge.
+ */
 const freeItems = 64;
 const stepsPerItem = 8;
 
-/** What is known about a Lua function while it is written. */
+/** Code generation state for one Lua function. */
 export class FunctionWriter {
   readonly script: ScriptWriter;
   readonly tree: FunctionTree;
   /** The cost of the function's body, or of the loop iteration that is being written. */
   cost: Cost = new Cost();
-  /** The number of Lua variables, and the most temporaries and call arguments at a time. */
+  /** Number of Lua variables, and the peak numbers of temporaries and call arguments. */
   variables = 0;
   temporaries = 0;
   arguments = 0;
@@ -62,10 +68,14 @@ export class FunctionWriter {
   /** Temporaries that the statement has used so far. */
   held = 0;
   /**
-   * The value of `L` here, the line for errors; 0 where that depends on the way that was taken. Negative while a method is called.
+   * The value that the generated variable `L` (the line for error messages) has at this point. It is 0 if
+   * that depends on the path taken, and negative during a method call.
    */
   line = 0;
-  /** The numbers of declared variables that are in registers and that closures keep, and the code for those in the array `V`. */
+  /**
+   * Counts of the variables declared in registers and of those captured by closures, and the code for those
+   * spilled to the array `V`.
+   */
   #inRegisters = 0;
   #captured = 0;
   readonly #inArray = new Map<string, string>();
@@ -83,7 +93,7 @@ export class FunctionWriter {
     return frameWords + variables + Math.min(this.temporaries, registersMax) + this.expressionWords;
   }
 
-  /** The statements that give back the words of the call. */
+  /** Code that returns the call's frame size to the depth and stack budgets. */
   get leave(): string {
     return this.script.isOnHeap ? "budget.depth+=w;" : "budget.depth+=w;budget.stack=s;";
   }
@@ -99,7 +109,10 @@ export class FunctionWriter {
     return text;
   }
 
-  /** Pays for the part of `cost` that is not in its steps. Most functions and loops have none. */
+  /**
+   * Generates code that charges the part of `cost` not covered by its steps. For most functions and loops
+   * this is empty.
+   */
   writeExtraCost(): string {
     const { steps, items, bytes } = this.cost;
     return (
@@ -113,28 +126,34 @@ export class FunctionWriter {
     return this.held <= registersMax ? `t${this.held}` : `T[${this.held - registersMax - 1}]`;
   }
 
-  /** A name for a value that is needed more than once, and what gives it that name. */
+  /**
+   * Stores a value that is needed more than once in a temporary, if necessary. Returns its name and the code
+   * that assigns it.
+   */
   hold({ text, isPlain }: Code): readonly [name: string, before: string] {
     if (isPlain) return [text, ""];
     const name = this.temporary();
     return [name, `${name}=${text},`];
   }
 
-  /** A condition: what is true in JavaScript where the value is true in Lua. */
+  /** Generates a JavaScript condition that is true if the value is truthy in Lua. */
   test(code: Code): string {
     if (code.test !== undefined) return code.test;
     const [name, before] = this.hold(code);
     return `(${before}${name}!==undefined&&${name}!==false)`;
   }
 
-  /** Tells the line for what follows, if it is not told already. */
+  /** Generates code that sets the current line `L`, followed by `end`, unless it already has that value. */
   mark(line: number, end: string): string {
     if (line === this.line) return "";
     this.line = line;
     return `L=${line}${end}`;
   }
 
-  /** What is done on a slow way alone, with its line. Behind it the line depends on the way. */
+  /**
+   * Wraps slow-path code so that it sets the current line first. Afterward the line depends on the path
+   * taken.
+   */
   slowly(text: string, line: number): string {
     if (Math.abs(this.line) === line) return text;
     this.line = 0;
@@ -206,7 +225,7 @@ export function quoted(text: string | undefined): string {
   return text === undefined ? "undefined" : JSON.stringify(text);
 }
 
-/** The name as one more argument. */
+/** Generates an extra argument with the expression's name for error messages, or "" if it has no name. */
 export function nameArgument({ name }: Code): string {
   return name === undefined ? "" : `,${quoted(name)}`;
 }

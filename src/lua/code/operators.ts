@@ -2,10 +2,16 @@ import type { Binary, Expression } from "../syntax/tree.ts";
 import { costs } from "./costs.ts";
 import { boolean, type Code, type FunctionWriter, nameArgument, quoted } from "./function-writer.ts";
 
-/** Operands and operators of a block from which arithmetic is written as plain calls. */
+/**
+ * Once a block has this many operands and operators, arithmetic is emitted as runtime calls without an inline
+ * fast path.
+ */
 const compactFrom = 2_000;
 
-/** Writes an operator whose left operand is already written: at once for two numbers, by way of a function for all else. */
+/**
+ * Generates a binary operation whose left operand is already generated: inline for two numbers, and through a
+ * runtime function otherwise.
+ */
 export function writeBinary(
   writer: FunctionWriter,
   { operator, right, line }: Binary,
@@ -42,7 +48,8 @@ export function writeBinary(
       ),
     };
   }
-  // The left operand may be a variable of this function: then a call on the right changes it in time, as in Lua.
+  // A local variable on the left is not copied, so a call on the right that changes it affects the result, as
+  // in Lua.
   const [a, beforeA] = writer.hold(first);
   const second = write(right);
   const [b, beforeB] = writer.hold(second);
@@ -84,7 +91,7 @@ function writeEqual(writer: FunctionWriter, isNot: boolean, left: Code, right: C
   // A comparison with a string literal may have to read all its bytes.
   for (const { kind, isPlain, text } of [left, right])
     if (kind === "string" && isPlain) writer.cost.items += text.length >>> 3;
-  // Only tables may have a metamethod for this.
+  // Only tables can have an `__eq` metamethod.
   const isSimple = [left, right].some(({ kind, text }) => kind !== undefined || text === "undefined");
   if (isSimple) return boolean(`(${left.text}${isNot ? "!==" : "==="}${right.text})`);
   return boolean(`${isNot ? "!" : ""}equal(${left.text},${right.text})`);

@@ -12,11 +12,13 @@ import {
 import { writeBlock } from "./statements.ts";
 
 /**
- * Writes the functions of one script. Every Lua function has a native version, which is fast, and a heap version, which is a
- * generator and needs no native stack while it waits for a call. Both take the same steps and the same depth.
+ * Generates the functions of one script. Every Lua function has a native version, which is fast, and a heap
+ * version, which is a generator and uses no native stack while it waits for a call. Both are charged the same
+ * steps and depth.
  *
- * In the generated code `L` is the current line, `w` the words that the call takes from `budget.depth`, `s` and `b` the values of
- * `budget.stack` before and during the call, and `c`, `r` and `t1`, `t2` … are temporaries.
+ * In the generated code, `L` is the current line, `w` is the frame size charged to `budget.depth`, `s` and
+ * `b` are the values of `budget.stack` before and during the call, and `c`, `r`, `t1`, `t2` … are
+ * temporaries.
  */
 abstract class BaseWriter implements ScriptWriter {
   readonly globals: Globals;
@@ -107,7 +109,10 @@ function depthWordsOf(writer: FunctionWriter): number {
   return Math.max(650, 300 + slots + writer.expressionWords);
 }
 
-/** The statements of a function that has the words `depthWords`. They first pay for what the function may do before its next check. */
+/**
+ * Generates the body of a function whose frame size is `depthWords`. It starts by charging for all work up to
+ * the next budget check.
+ */
 function writeBody(writer: FunctionWriter, block: string, depthWords: number): string {
   const { tree } = writer;
   const steps = costs.function + writer.cost.steps;

@@ -12,7 +12,7 @@ import {
 } from "./expressions.ts";
 import { type Code, type FunctionWriter, isOpen, nameArgument } from "./function-writer.ts";
 
-/** Writes the statements of a block. `begin` and `end` stand before them and behind them. */
+/** Generates the statements of a block, preceded by `begin` and followed by the result of `end`. */
 export function writeBlock(
   writer: FunctionWriter,
   block: Block,
@@ -31,7 +31,10 @@ export function writeBlock(
   return text;
 }
 
-/** The block of a loop. Each iteration first pays its cost, and `items` for work outside of the block. */
+/**
+ * Generates a loop body. Each iteration first charges its own cost, plus `items` for work outside the block,
+ * such as the condition.
+ */
 function writeRound(
   writer: FunctionWriter,
   block: Block,
@@ -116,7 +119,10 @@ function writeLocal(
   return before + declared.join("");
 }
 
-/** As many values as there are names for them, and what has to come before. */
+/**
+ * Adjusts a value list to `count` values, as in a Lua assignment. Returns any setup code and the code for
+ * each value.
+ */
 function adjust(
   writer: FunctionWriter,
   values: readonly Expression[],
@@ -171,7 +177,10 @@ function writeAssignment(
   );
 }
 
-/** What assigns a value, given as text, to a variable or a place in a table. */
+/**
+ * Returns a function that generates an assignment of the given value code to `target`, a variable or table
+ * field.
+ */
 function writePlace(
   writer: FunctionWriter,
   target: Expression,
@@ -191,7 +200,7 @@ function writeIf(
   writer: FunctionWriter,
   { branches, otherwise }: Extract<Statement, { kind: "if" }>,
 ): string {
-  // Each branch leaves the whole. So branches are not nested in one another, however many there are.
+  // Each branch breaks out of one labeled block, so a long elseif chain causes no nesting.
   const label = `b${writer.script.nextId()}`;
   const leave = branches.length > 1 || otherwise !== undefined ? `break ${label};` : "";
   let text = "";
@@ -216,7 +225,7 @@ function writeNumericFor(
     return kind === "number" ? text : `bound(${text},"${what}")`;
   };
   const bounds = `${declareI}=${bound(first, "initial value")};${declareLimit}=${bound(last, "limit")};${declareBy}=${bound(step, "step")}`;
-  // Lua goes one step back before the first round, which may round the value.
+  // Lua subtracts the step and adds it back before the first iteration, which may round the value.
   const begun = `${bounds};${i}=${i}-${by}+${by};`;
   const round = writeRound(writer, block, 0, () => `${writer.declare(variable)}=${i};`);
   if (step === undefined) return `${begun}for(;${i}<=${limit};${i}++)${round}`;

@@ -6,8 +6,9 @@ import { Table } from "../table.ts";
 import type { Value } from "../value.ts";
 
 /**
- * The functions here read an argument of a library function, or refuse it in Lua's words. `name` is that of the function. Indexes begin with 0, and
- * the places in messages with 1.
+ * Returns the argument at `index` as a string. Like the other helpers in this file, it raises Lua's "bad
+ * argument" error for the library function `name` if the argument is invalid. Indexes are 0-based, while
+ * positions in messages are 1-based.
  */
 export function textAt(args: readonly Value[], index: number, name: string): string {
   const value = args[index];
@@ -19,7 +20,9 @@ export function numberAt(args: readonly Value[], index: number, name: string): n
   return toNumber(args[index]) ?? wrongType("number", args, index, name);
 }
 
-/** A whole number, cut as C does it. `otherwise` is for an argument that may be left out. */
+/**
+ * Returns the argument as an integer, truncated as in C. `otherwise` is the default for an optional argument.
+ */
 export function integerAt(args: readonly Value[], index: number, name: string, otherwise?: number): number {
   if (otherwise !== undefined && args[index] === undefined) return otherwise;
   return Math.trunc(numberAt(args, index, name)) || 0;
@@ -36,7 +39,7 @@ export function shownOption(value: Value): string {
   return isShown ? String(value) : typeOf(value);
 }
 
-/** Any value, also nil, but not nothing at all. */
+/** Returns an argument of any type. It may be nil, but must be present. */
 export function anyAt(args: readonly Value[], index: number, name: string): Value {
   if (index >= args.length) badArgument(index + 1, name, "value expected");
   return args[index];

@@ -13,7 +13,7 @@ import { Table } from "../table.ts";
 import { Userdata, type Value, type Values } from "../value.ts";
 import { anyAt, integerAt, shownOption, tableAt, textAt } from "./arguments.ts";
 
-/** What tostring() gives. */
+/** Implements Lua's `tostring`. */
 export function textOf(value: Value): Value {
   if (typeof value === "string") return value;
   if (typeof value === "number") return textOfNumber(value);
@@ -40,14 +40,17 @@ function readNumber(...args: Value[]): Value {
     if (worth >= base) return undefined;
     result = result * base + worth;
   }
-  // As in C, where the result has no sign and 64 bits.
+  // Mimic strtoul in C, whose result is an unsigned 64-bit integer.
   if (result >= 2 ** 64) return 2 ** 64;
   return sign === "-" && result > 0 ? 2 ** 64 - result : result;
 }
 
 const stepsToProtect = 100;
 
-/** Errors of commands are tables. Of these, pcall of Redis gives the text. */
+/**
+ * Converts an error value for pcall. Command errors are tables, for which pcall in Redis returns the `err`
+ * string.
+ */
 function textOfError(error: Value): Value {
   return error instanceof Table ? (fieldOf(error, "err") ?? error) : error;
 }
@@ -59,7 +62,7 @@ function select(...args: Value[]): Values {
   return args.slice(place > 0 ? place : args.length + place);
 }
 
-/** The most arguments and results of `unpack` together: the stack of Redis' Lua has room for no more. */
+/** Maximum number of arguments plus results of `unpack`, which is the Lua stack limit in Redis. */
 const unpackedMax = 8000;
 
 function unpack(...args: Value[]): Value[] {
@@ -137,7 +140,7 @@ export const baseLibrary: Readonly<Record<string, Value>> = {
   },
   setmetatable: setMetatable,
   getmetatable: getMetatable,
-  // How much memory is in use is nothing that the members of a cluster have in common.
+  // Memory use differs between cluster members, so this does nothing and returns constants.
   collectgarbage: (...args) => {
     const option = shownOption(args[0] ?? "collect");
     if (!/^(?:collect|count|restart|setpause|setstepmul|step|stop)$/.test(option))
@@ -148,6 +151,6 @@ export const baseLibrary: Readonly<Record<string, Value>> = {
 };
 
 export const osLibrary: Readonly<Record<string, Value>> = {
-  // The time that a script takes follows from its steps, and so is the same on every member.
+  // Derived from the steps used rather than from a real clock, so that it is the same on every member.
   clock: () => (idleSteps - budget.steps) / 1e9,
 };

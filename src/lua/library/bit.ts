@@ -2,7 +2,7 @@ import { spend } from "../budget.ts";
 import type { LuaFunction, Value } from "../value.ts";
 import { numberAt } from "./arguments.ts";
 
-/** The lowest 32 bits of a number, which is rounded to the nearest whole one. */
+/** Rounds the argument to the nearest integer (ties to even) and returns its low 32 bits. */
 function bitsAt(args: readonly Value[], index: number, name: string): number {
   const number = numberAt(args, index, name);
   const whole = Math.round(number);

@@ -1,7 +1,10 @@
 import { spend } from "../budget.ts";
 import { modulo } from "../run/operators.ts";
 
-/** Numbers as texts of bytes, for cmsgpack and struct. The highest byte comes first, unless the order is little-endian. */
+/**
+ * Conversions between numbers and byte strings, for cmsgpack and struct. They are big-endian unless
+ * `isLittle` is set.
+ */
 
 const floats = new DataView(new ArrayBuffer(8));
 
@@ -16,7 +19,7 @@ export function bytesOfInteger(value: number, size: number, isLittle = false): s
   return text;
 }
 
-/** Reads a whole number. One above 2^53 keeps its highest bits. */
+/** Decodes an integer. A value above 2^53 is rounded to the nearest double. */
 export function integerFrom(
   text: string,
   at: number,
@@ -25,7 +28,7 @@ export function integerFrom(
   isLittle = false,
 ): number {
   spend(4 * size);
-  // Two parts, since a sum of all bytes would be rounded more than once.
+  // Accumulate two halves, because a single running sum would be rounded more than once.
   let high = 0;
   let low = 0;
   for (let i = 0; i < size; i++) {

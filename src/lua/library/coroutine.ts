@@ -18,7 +18,7 @@ function coroutineAt(args: readonly Value[], name: string): Coroutine {
   return coroutine instanceof Coroutine ? coroutine : badArgument(1, name, "coroutine expected");
 }
 
-/** Why a coroutine cannot go on; "": it can. */
+/** Returns the error message if the coroutine cannot be resumed, otherwise "". */
 function refusalOf({ status }: Coroutine): string {
   if (status === "suspended") return "";
   return `cannot resume ${status === "dead" ? "dead" : "non-suspended"} coroutine`;

@@ -104,7 +104,7 @@ export class JsonReader {
     return entries instanceof Table ? entries : new Table(entries);
   }
 
-  /** Whether a comma follows, and not the end. */
+  /** Reads the next token. Returns true for a comma and false for the closing token `end`. */
   #goesOn(end: string, expected: string): boolean {
     const type = this.#tokens.next();
     if (type !== "T_COMMA" && type !== end) this.#fail(expected);

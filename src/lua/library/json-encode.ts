@@ -37,9 +37,9 @@ interface OpenTable {
   readonly table: Table;
   /** The length of the array; 0 if the table is written as an object. */
   readonly size: number;
-  /** Entries that were begun. */
+  /** Number of entries written or in progress. */
   count: number;
-  /** The place at which the search for an object's next entry begins. */
+  /** Table slot at which the search for an object's next entry starts. */
   place: number;
 }
 

@@ -2,7 +2,7 @@ import { badArgument } from "../error.ts";
 import type { LuaFunction, Value } from "../value.ts";
 import { integerAt, shownOption } from "./arguments.ts";
 
-/** What scripts can set of cjson, with the names and bounds of lua-cjson. */
+/** The cjson settings that scripts can change, with the names and limits of lua-cjson. */
 export class JsonSettings {
   encodeMaxDepth = 1000;
   decodeMaxDepth = 1000;
@@ -12,7 +12,10 @@ export class JsonSettings {
   encodeKeepBuffer = true;
   /** Encodes arrays with too many holes as objects. */
   sparseConvert = false;
-  /** An array has too many holes if its largest key is above `sparseSafe`, and so many times the number of its values. */
+  /**
+   * An array is excessively sparse if its largest key exceeds both `sparseSafe` and `sparseRatio` times its
+   * number of values.
+   */
   sparseRatio = 2;
   sparseSafe = 10;
 }

@@ -3,12 +3,12 @@ import { parseNumber } from "../numbers/parse.ts";
 import type { Userdata, Value } from "../value.ts";
 
 const fourDigits = /[\da-fA-F]{4}/y;
-/** What strtod of C reads. */
+/** The number syntax that strtod in C accepts. */
 const numeral = /[-+]?(?:0x[\da-f]+|(?:\d+\.?\d*|\.\d+)(?:e[-+]?\d+)?|inf(?:inity)?|nan)/iy;
-/** Numbers that are none in JSON. */
+/** Numbers that strtod accepts but JSON does not. */
 const invalidNumber = /(?:\+|-?(?:0x|0\d|inf|nan))/iy;
 
-/** What a character that stands alone means, by lua-cjson's names. */
+/** Token types of the single-character tokens, by character code, with the names used by lua-cjson. */
 const symbols: readonly string[] = Array.from({ length: 256 }, () => "");
 for (const [character, type] of Object.entries({
   "{": "T_OBJ_BEGIN",
@@ -27,19 +27,22 @@ const escapes: ReadonlyMap<string, string> = new Map(
 /** Memory for the two pieces that an escape adds to a string. */
 const bytesPerEscape = 64;
 
-/** Cuts JSON into tokens, as lua-cjson does. */
+/** Splits JSON into tokens, as lua-cjson does. */
 export class JsonTokens {
-  /** The token that was read last, by lua-cjson's names; or what is wrong with it. */
+  /** Type of the last token as lua-cjson names it, or an error description if it is invalid. */
   type = "";
   value: Value;
-  /** Where the token begins, or what is wrong with it. */
+  /** Offset of the last token, or of the error within it. */
   from = 0;
-  /** Where the next token is looked for. */
+  /** Offset at which scanning for the next token starts. */
   at = 0;
   readonly #text: string;
   readonly #takesInvalidNumbers: boolean;
   readonly #nothing: Userdata;
-  /** The next backslash and the first zero byte; the length of the text if there is none. Strings that end before both are plain. */
+  /**
+   * Offsets of the next backslash and of the first NUL byte, or the text's length if there is none. A string
+   * that ends before both needs no unescaping.
+   */
   #backslash: number;
   readonly #zero: number;
 
@@ -99,7 +102,7 @@ export class JsonTokens {
     return text === undefined ? "invalid number" : this.#word("T_NUMBER", parseNumber(text), text.length);
   }
 
-  /** The next place of a character; the length of the text if there is none. */
+  /** Returns the offset of the next occurrence of a character, or the text's length if there is none. */
   #find(character: string): number {
     const at = this.#text.indexOf(character, this.at);
     return at < 0 ? this.#text.length : at;
@@ -131,7 +134,10 @@ export class JsonTokens {
     return "T_STRING";
   }
 
-  /** Reads an escape, and gives the bytes for which it stands. Longer texts say what is wrong with it. */
+  /**
+   * Reads an escape sequence and returns the bytes that it encodes. A result longer than four characters is
+   * an error description.
+   */
   #readEscape(): string {
     spend(40);
     const character = this.#text[this.at + 1] ?? "";
@@ -157,7 +163,7 @@ export class JsonTokens {
   }
 }
 
-/** The bytes of a character. */
+/** Encodes a code point as a UTF-8 byte string. */
 function utf8(code: number): string {
   if (code < 0x80) return String.fromCharCode(code);
   const size = code < 0x800 ? 2 : code < 0x10000 ? 3 : 4;

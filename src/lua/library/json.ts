@@ -7,19 +7,22 @@ import { JsonReader } from "./json-decode.ts";
 import { JsonWriter } from "./json-encode.ts";
 import { JsonSettings, settingFunctions } from "./json-settings.ts";
 
-/** Stands for null in what cjson reads and writes. */
+/** `cjson.null`, which represents JSON null in Lua. */
 const nothing = new Userdata("userdata: (nil)");
 
 const usual = new JsonSettings();
-/** The settings of `cjson` itself, once the script that runs has asked for them. */
+/** The current script's copy of the global `cjson` settings, created when it first accesses them. */
 let changed: JsonSettings | undefined;
 
-/** Call this when a script has ended: each one finds the usual settings, so that it does the same on every member. */
+/**
+ * Resets the cjson settings. Call this when a script has ended, so that every script starts with the defaults
+ * on every member.
+ */
 export function forgetJsonSettings(): void {
   changed = undefined;
 }
 
-/** The functions of cjson. `settings` is asked with `true` by those that may change a setting. */
+/** Creates the cjson functions. Those that may change a setting call `settings` with `true`. */
 function functions(settings: (mayChange: boolean) => JsonSettings): Readonly<Record<string, Value>> {
   const onlyOne = (args: readonly Value[], name: string) => {
     if (args.length !== 1) badArgument(1, name, "expected 1 argument");

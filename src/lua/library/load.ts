@@ -13,7 +13,10 @@ import { textAt, wrongType } from "./arguments.ts";
 const stepsPerCharacter = 100;
 const stepsToCompile = 50_000;
 
-/** The generated code of ordinary scripts is up to five times as long as their text, which `stepsPerCharacter` covers. */
+/**
+ * Charges for the generated code. `stepsPerCharacter` already covers code up to five times as long as the
+ * source, which is typical.
+ */
 function payForCode(length: number, textLength: number): void {
   spendExtra(20 * Math.max(length - 5 * textLength, 0));
   allocate(2_000 + 4 * length);

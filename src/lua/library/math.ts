@@ -11,7 +11,7 @@ function unary(name: string, compute: (x: number) => number): LuaFunction {
   return (...args) => compute(numberAt(args, 0, name));
 }
 
-/** As in Lua, a NaN counts only as the first argument. */
+/** Creates `math.min` or `math.max`. As in Lua, NaN is only returned if it is the first argument. */
 function extreme(name: string, isBetter: (x: number, best: number) => boolean): LuaFunction {
   return (...args) => {
     let best = numberAt(args, 0, name);
@@ -26,7 +26,10 @@ function extreme(name: string, isBetter: (x: number, best: number) => boolean): 
 const chanceBits = 0xffff_ffff_ffffn;
 const chanceMax = 0x7fff_ffff;
 
-/** Draws as Redis does, by drand48. Where it begins is the same on every member. */
+/**
+ * Returns a random number in [0, 1) from the rand48 generator, as Redis does. The seed is the same on every
+ * member.
+ */
 function draw(): number {
   budget.steps -= 300;
   const next = (BigInt(run.chance) * 0x5deece66dn + 11n) & chanceBits;
@@ -61,7 +64,7 @@ function frexp(...args: Value[]): Value[] {
 
 function ldexp(...args: Value[]): number {
   const exponent = integerAt(args, 1, "ldexp");
-  // In two steps, since the power alone may be too large for a double.
+  // Scale in two steps, because 2 ** exponent alone may overflow.
   const half = Math.trunc(exponent / 2);
   return numberAt(args, 0, "ldexp") * 2 ** half * 2 ** (exponent - half);
 }
@@ -75,7 +78,7 @@ function remainder(...args: Value[]): number {
   return numberAt(args, 0, "fmod") % numberAt(args, 1, "fmod");
 }
 
-/** Sine of any angle: the one in `base` is exact within half a turn. */
+/** Sine of any angle. Reduces it to [-π, π], the range that base/trigonometry.ts supports. */
 function sine(angle: number): number {
   const turned = Math.abs(angle) <= Math.PI ? angle : angle - Math.round(angle / (2 * Math.PI)) * 2 * Math.PI;
   return Number.isFinite(angle) ? sin(Math.max(-Math.PI, Math.min(Math.PI, turned))) : Number.NaN;

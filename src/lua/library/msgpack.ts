@@ -9,10 +9,10 @@ import { bytesOfFloat, bytesOfInteger, floatFrom, integerFrom } from "./bytes.ts
 
 /** Deeper tables are packed as nil, as in Redis. */
 const depthMax = 16;
-/** As deep as packed tables may be nested when they are read. */
+/** Maximum nesting depth when unpacking. */
 const readDepthMax = 1_000;
 
-/** A length or number behind the shortest code that has room for it. */
+/** Encodes a length or integer, prefixed with the type code of the smallest format that can hold it. */
 function head(value: number, codes: readonly (readonly [code: number, size: number])[]): string {
   const [code, size] = codes.find(([, bytes]) => value < 256 ** bytes) ?? codes.at(-1)!;
   return String.fromCharCode(code) + bytesOfInteger(value, size);
@@ -153,7 +153,7 @@ class Unpacker {
       case 0xcd:
       case 0xce:
         return this.#integer(2 ** (code - 0xcc));
-      // Redis reads the largest as signed ones, too.
+      // Redis also reads uint64 values as signed.
       case 0xcf:
         return this.#integer(8, true);
       case 0xd0:
@@ -180,7 +180,7 @@ class Unpacker {
     return integerFrom(this.#text, this.#take(size), size, isSigned);
   }
 
-  /** Goes on behind the next bytes, and gives where they begin. */
+  /** Consumes the next `size` bytes and returns their start offset. */
   #take(size: number): number {
     if (this.at + size > this.#text.length) fail("Missing bytes in input.");
     this.at += size;
@@ -194,7 +194,10 @@ class Unpacker {
   }
 }
 
-/** Reads up to `limit` values, or all if that is 0. With a limit the first result is where to go on; -1: nowhere. */
+/**
+ * Unpacks up to `limit` values, or all if it is 0. With a limit, the first result is the offset to continue
+ * from, or -1 at the end of the input.
+ */
 function unpackSome(text: string, limit: number, offset: number): Value[] {
   if (offset < 0 || limit < 0)
     fail(`Invalid request to unpack with offset of ${offset} and limit of ${text.length}.`);

@@ -1,14 +1,14 @@
 import { fail } from "../error.ts";
 
-/** The bytes that a part of a pattern takes: 1 at the value of each. */
+/** A set of bytes as a lookup table: 1 at the index of each byte that is in the set. */
 export type ByteSet = Uint8Array;
 
-/** A part of a pattern that cannot be taken apart. */
+/** One element of a parsed Lua pattern. */
 export type Item =
-  /** One byte, which `repeat` ("*", "+", "-", "?" or "") lets come several times, or not at all. */
+  /** Matches a byte from `set`, with the quantifier `repeat`: "*", "+", "-", "?" or "" for none. */
   | { readonly kind: "byte"; readonly set: ByteSet; readonly repeat: string }
   | { readonly kind: "open" | "position" | "close" | "end" }
-  /** Matches the text that a capture has matched before: its number, from 0 on. */
+  /** A back-reference to an earlier capture, by its 0-based number. */
   | { readonly kind: "back"; readonly capture: number }
   | { readonly kind: "frontier"; readonly set: ByteSet }
   | { readonly kind: "balance"; readonly open: number; readonly close: number };
@@ -99,7 +99,7 @@ class ItemReader {
     return { kind: "balance", open, close };
   }
 
-  /** A character, a class or a set in brackets. */
+  /** Parses a single character, a character class or a bracketed set. */
   #set(): ByteSet {
     const character = this.#source[this.at++]!;
     if (character === ".") return anyByte;
@@ -114,7 +114,7 @@ class ItemReader {
     const set = new Uint8Array(256);
     const isInverted = source[this.at] === "^";
     if (isInverted) this.at++;
-    // A bracket that comes first belongs to the set.
+    // A "]" in the first position is a literal member of the set.
     for (let isFirst = true; isFirst || source[this.at] !== "]"; isFirst = false) {
       if (this.at >= source.length) fail("malformed pattern (missing ']')");
       const last = source[this.at + 2];

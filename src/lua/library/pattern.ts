@@ -3,9 +3,12 @@ import { exhausted, fail } from "../error.ts";
 import type { Value } from "../value.ts";
 import { type ByteSet, type Item, readItems } from "./pattern-items.ts";
 
-/** Captures of one pattern, as in Lua. */
+/** Maximum number of captures in a pattern, as in Lua. */
 const capturesMax = 32;
-/** Repetitions and captures of one pattern: the match of each one calls that of the next. */
+/**
+ * Maximum number of quantifiers and captures in a pattern, since each adds a level of recursion to the
+ * matcher.
+ */
 const levelsMax = 200;
 /** The number of parsed patterns in the cache, and the length of the longest one. */
 const cachedMax = 256;
@@ -30,14 +33,14 @@ function itemsOf(text: string): readonly Item[] {
   return items;
 }
 
-/** Length of a capture that is not closed yet. */
+/** Special capture length for a capture that is not closed yet. */
 const isOpen = -1;
-/** Length of a capture that stands for a place: `()`. */
+/** Special capture length for a position capture, `()`. */
 const isPosition = -2;
 
 /** A Lua pattern. It matches one subject at a time, and knows the captures of its last match. */
 export class LuaPattern {
-  /** The pattern begins with "^": it matches at one place only. */
+  /** Whether the pattern starts with "^", so that it only matches at the start position. */
   readonly isAnchored: boolean;
   readonly #source: string;
   readonly #items: readonly Item[];
@@ -45,7 +48,7 @@ export class LuaPattern {
   readonly #starts: number[] = [];
   readonly #lengths: number[] = [];
 
-  /** Takes the same steps and memory whether or not the pattern is in the cache. */
+  /** Charges the same steps and memory whether or not the pattern is cached. */
   constructor(source: string, mayAnchor = true) {
     spend(500 + 100 * source.length);
     if (source.length > cachedLengthMax) allocate(bytesPerCharacter * source.length);
@@ -60,7 +63,7 @@ export class LuaPattern {
     return 200 + 48 * this.#items.length + 3 * bytesPerCharacter * sets;
   }
 
-  /** The end of the match that begins at `from`; -1: there is none. */
+  /** Matches at offset `from`. Returns the end offset of the match, or -1 if there is none. */
   match(subject: string, from: number): number {
     budget.steps -= 60;
     this.#subject = subject;
@@ -101,7 +104,7 @@ export class LuaPattern {
     return at;
   }
 
-  /** Matches an item that can do so in one way only. Returns where it ends; -1: it does not match. */
+  /** Matches an item that needs no backtracking. Returns its end offset, or -1 if it does not match. */
   #step(item: Item, at: number): number {
     const subject = this.#subject;
     switch (item.kind) {

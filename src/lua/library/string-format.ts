@@ -36,7 +36,8 @@ export function format(...args: Value[]): string {
 
 function textPiece(args: readonly Value[], index: number, digits: number | undefined): string {
   const text = textAt(args, index, "format");
-  // A long text is copied whole. Others end at a zero byte, as texts of C do.
+  // As in Lua, a long string without a precision is copied whole. Others end at the first NUL byte, like C
+  // strings.
   spendBytes(text.length);
   if (digits === undefined && text.length >= 100) return text;
   const end = text.indexOf("\0");
@@ -52,7 +53,7 @@ function padded(piece: string, width: number, flags: string, takesZeros: boolean
 }
 
 function numberPiece(type: string, number: number, flags: string, digits: number | undefined): string {
-  // A zero byte ends the text.
+  // A NUL byte would terminate the C string, so `%c` with 0 produces nothing.
   if (type === "c") return (number & 255) === 0 ? "" : String.fromCharCode(number & 255);
   const plus = flags.includes("+") ? "+" : flags.includes(" ") ? " " : "";
   if (/[eEfgG]/.test(type)) {

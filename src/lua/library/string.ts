@@ -11,7 +11,7 @@ import { integerAt, textAt } from "./arguments.ts";
 import { LuaPattern } from "./pattern.ts";
 import { format } from "./string-format.ts";
 
-/** `from` and `to` of a text as Lua counts them, negative ones from the end, as those of slice(). */
+/** Converts Lua string indexes (1-based and inclusive, negative from the end) to arguments for `slice`. */
 function range(from: number, to: number, length: number): readonly [number, number] {
   const first = from < 0 ? Math.max(length + from + 1, 1) : Math.max(from, 1);
   return [first - 1, Math.min(to < 0 ? length + to + 1 : to, length)];
@@ -25,7 +25,7 @@ function sub(...args: Value[]): string {
   return text.slice(first, last);
 }
 
-/** The most values that `string.byte` returns: the stack of Redis' Lua has room for no more. */
+/** Maximum number of values that `string.byte` returns, which is the Lua stack limit in Redis. */
 const bytesMax = 7998;
 
 function byte(...args: Value[]): Value[] {
@@ -88,7 +88,7 @@ function search(name: "find" | "match"): LuaFunction {
     const place = integerAt(args, 2, name, 1);
     let at = Math.min(Math.max(place < 0 ? text.length + place : place - 1, 0), text.length);
     if (name === "find" && (isTrue(args[3]) || !special.test(source))) {
-      // A long text may almost match at each place.
+      // Charge for the worst case, in which a long search string almost matches at every position.
       spendBytes((4 + (source.length >>> 7) * 32) * (text.length - at) + 4 * source.length);
       const found = text.indexOf(source, at);
       return found < 0 ? undefined : [found + 1, found + source.length];
@@ -131,7 +131,7 @@ function gsub(...args: Value[]): Values {
   const result = new StringBuilder();
   let count = 0;
   let at = 0;
-  /** The text from here to `at` has no match, and is not in the result yet. */
+  /** Start of the unmatched text, up to `at`, that has not been copied to the result yet. */
   let copied = 0;
   while (count < limit) {
     const end = pattern.match(text, at);
@@ -182,7 +182,7 @@ function expanded(character: string, whole: string, captures: readonly Value[]):
 export const stringLibrary: Readonly<Record<string, Value>> = {
   byte,
   char,
-  // Redis runs no compiled code, so the text of one is good for nothing.
+  // Returns a placeholder, because Redis never loads bytecode and the result could not be used.
   dump: (...args) => {
     if (typeof args[0] !== "function") badArgument(1, "dump", "function expected");
     return "\x1bLua";

@@ -5,7 +5,7 @@ import type { Value } from "../value.ts";
 import { integerAt, numberAt, textAt } from "./arguments.ts";
 import { bytesOfFloat, bytesOfInteger, floatFrom, integerFrom } from "./bytes.ts";
 
-/** One thing that a format names, with its size, and where it begins. */
+/** One item of a struct format string: its type character, size and byte order. */
 interface Option {
   readonly type: string;
   readonly size: number;
@@ -21,7 +21,10 @@ const sizes: ReadonlyMap<string, number> = new Map([
 const integerBytesMax = 32;
 const signed: ReadonlySet<string> = new Set(["b", "h", "l", "i"]);
 
-/** Goes through a format. `visit` gets one option after the other, and gives the number of bytes that it took. */
+/**
+ * Parses a format string and calls `visit` for each item. `visit` returns the number of bytes that the item
+ * occupied.
+ */
 function eachOption(format: string, name: string, visit: (option: Option) => number): void {
   let [isLittle, align, at] = [true, 1, 0];
   for (const [, type = "", digits = ""] of format.matchAll(/(.)(\d*)/gs)) {

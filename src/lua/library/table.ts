@@ -60,8 +60,8 @@ function concat(...args: Value[]): string {
 const stackWordsPerSort = 40;
 
 /**
- * The quicksort of Lua, with the same comparisons: elements that a comparator takes for equal end in the same order, and a comparator that
- * contradicts itself has the same result everywhere.
+ * Lua's quicksort, with the same sequence of comparisons. Elements that compare as equal end up in the same
+ * order, and an inconsistent comparator gives the same result on every member.
  */
 class Sorter {
   readonly #table: Table;
@@ -88,7 +88,7 @@ class Sorter {
       else if (this.#isBefore(high, middle)) this.#swap(middle, high);
       if (high - low === 2) return;
       const border = this.#part(low, high, middle);
-      // The shorter part first, so that there are never many parts at once.
+      // Recurse into the shorter partition only, which keeps the recursion depth logarithmic.
       if (border - low < high - border) {
         this.sort(low, border - 1);
         low = border + 1;
@@ -99,7 +99,7 @@ class Sorter {
     }
   }
 
-  /** Moves what is less than the middle element in front of it. Returns where it is then. */
+  /** Partitions the range around the middle element, and returns that pivot's final index. */
   #part(low: number, high: number, middle: number): number {
     const pivot = this.#table.get(middle);
     this.#swap(middle, high - 1);
@@ -131,7 +131,7 @@ class Sorter {
   }
 }
 
-/** `a < b` in a library function, whose errors have no place in front. */
+/** Computes `a < b` for a library function, whose error messages have no position prefix. */
 function lessOfLibrary(a: Value, b: Value): boolean {
   try {
     return less(a, b);

@@ -5,7 +5,7 @@ export function textOfNumber(value: number): string {
   budget.steps -= 60;
   const text = String(value);
   const size = Math.abs(value);
-  // With 14 digits or fewer, both languages write the same.
+  // With 14 digits or fewer, JavaScript and C produce the same text.
   const isSame = Number.isInteger(value) ? size < 1e14 : text.length < 16 && size >= 1e-4 && size < 1e14;
   if (!isSame) return formatGeneral(value, 14);
   return Object.is(value, -0) ? "-0" : text;
@@ -16,7 +16,10 @@ export function exactTextOfNumber(value: number): string {
   return Number.isSafeInteger(value) && !Object.is(value, -0) ? String(value) : formatGeneral(value, 17);
 }
 
-/** `%g`: the shorter one of `%e` and `%f`, without zeros at its end unless they are wanted. */
+/**
+ * Formats like `%g` in C: as `%e` or `%f` depending on the exponent, without trailing zeros unless
+ * `keepsZeros` is set.
+ */
 export function formatGeneral(value: number, precision: number, keepsZeros = false): string {
   if (!Number.isFinite(value)) return notFinite(value);
   const digits = Math.max(precision, 1);
@@ -27,7 +30,7 @@ export function formatGeneral(value: number, precision: number, keepsZeros = fal
   return keepsZeros || !text.includes(".") ? text : text.replace(/\.?0+(?=$|e)/, "");
 }
 
-/** `%e`. */
+/** Formats like `%e` in C. */
 export function formatScientific(value: number, digits: number): string {
   if (!Number.isFinite(value)) return notFinite(value);
   const [mantissa, exponent = ""] = halfToEven(Math.abs(value), digits, (size, n) =>
@@ -36,7 +39,7 @@ export function formatScientific(value: number, digits: number): string {
   return `${minusOf(value)}${mantissa}e${exponent[0]}${exponent.slice(1).padStart(2, "0")}`;
 }
 
-/** `%f`. */
+/** Formats like `%f` in C. */
 export function formatFixed(value: number, digits: number): string {
   if (!Number.isFinite(value)) return notFinite(value);
   const size = Math.abs(value);
@@ -48,12 +51,12 @@ export function formatFixed(value: number, digits: number): string {
   return `${minusOf(value)}${BigInt(size)}${digits > 0 ? `.${"0".repeat(digits)}` : ""}`;
 }
 
-/** The most digits that JavaScript writes behind the point. */
+/** Maximum number of fractional digits that JavaScript can format. */
 const digitsMax = 100;
 
-/** A number exactly between two others is rounded to the even one in C, and to the larger one in JavaScript. */
+/** Formats with `write`, but rounds ties to even as C does. JavaScript rounds them up. */
 function halfToEven(size: number, digits: number, write: (size: number, digits: number) => string): string {
-  // Very large and very small numbers are written with long integers.
+  // Very large and very small numbers cost more, because formatting them needs bignum arithmetic.
   budget.steps -= (size > 1e21 || (size > 0 && size < 1e-21) ? 4 : 1) * (400 + 60 * digits);
   checkSteps();
   const rounded = write(size, digits);
@@ -66,7 +69,7 @@ function halfToEven(size: number, digits: number, write: (size: number, digits: 
 }
 
 function notFinite(value: number): string {
-  // The processor sets the sign of a NaN that it computes, as in 0/0, and printf shows it.
+  // A NaN computed by the CPU, as in 0/0, has its sign bit set, and printf shows it.
   return Number.isNaN(value) ? "-nan" : value < 0 ? "-inf" : "inf";
 }
 

@@ -1,13 +1,13 @@
 import { budget, checkSteps } from "../budget.ts";
 
-/** What strtod of C takes, and white space around it. */
+/** The number syntax that strtod in C accepts, with optional surrounding whitespace. */
 const numeral =
   /^[ \t-\r]*([-+]?)(?:(\d+(?:\.\d*)?(?:e[-+]?\d+)?|\.\d+(?:e[-+]?\d+)?)|0x([\da-f]*)(?:\.([\da-f]*))?(?:p([-+]?\d+))?|(inf(?:inity)?)|nan)[ \t-\r]*$/i;
 const digitsRead = 15;
 
-/** Reads a number as Lua does: decimal or hexadecimal. Undefined: the text is none. */
+/** Parses a decimal or hexadecimal number as Lua does. Returns undefined if the text is not a number. */
 export function parseNumber(text: string): number | undefined {
-  // Nearly all numbers are short and whole.
+  // Fast path for short integers, which are by far the most common.
   let value = 0;
   for (let i = 0; i < text.length; i++) {
     const digit = text.charCodeAt(i) - 48;
@@ -20,7 +20,7 @@ export function parseNumber(text: string): number | undefined {
 function parseNumeral(text: string): number | undefined {
   budget.steps -= 400 + 10 * text.length;
   checkSteps();
-  // A text of C ends at a zero byte.
+  // A C string ends at the first NUL byte.
   const match = numeral.exec(text.split("\0", 1)[0]!);
   if (match === null) return undefined;
   const [, sign, decimal, whole, fraction = "", power = "0", infinity] = match;

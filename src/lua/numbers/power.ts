@@ -1,8 +1,8 @@
 import { budget } from "../budget.ts";
 
 /**
- * x to the power of y. JavaScript's own power may differ in the last bit between releases of Node.js, and members of a cluster must
- * compute the same.
+ * Computes x to the power of y deterministically. JavaScript's own operator may differ in the last bit
+ * between Node.js releases, but all cluster members must get the same result.
  */
 export function power(x: number, y: number): number {
   if (y === 0.5) return Math.sqrt(x);
@@ -15,7 +15,7 @@ export function power(x: number, y: number): number {
   return x === 0 ? power(0, whole) : wholePower(x, whole) * Math.exp(rest * Math.log(x));
 }
 
-/** Larger exponents lead to 0, 1 or infinity, but for bases next to 1. */
+/** Larger exponents give 0, 1 or infinity, except for bases close to 1. */
 const wholeMax = 4096;
 
 function farPower(x: number, y: number): number {
@@ -27,7 +27,10 @@ function farPower(x: number, y: number): number {
   return x < 0 && isOdd ? -size : size;
 }
 
-/** Multiplies by squares. What each product leaves of the exact value is carried along, so that the result is rounded once. */
+/**
+ * Exponentiation by squaring. The rounding error of each product is carried along, so that the result is
+ * rounded only once.
+ */
 function wholePower(x: number, exponent: number): number {
   let result = 1;
   let resultRest = 0;
@@ -48,7 +51,10 @@ function wholePower(x: number, exponent: number): number {
   return exponent < 0 ? 1 / exact : exact;
 }
 
-/** What a product of two doubles is short of the exact one (Dekker). NaN where a factor is too large to be split. */
+/**
+ * Returns the rounding error of `product` = a × b (Dekker's algorithm). NaN if a factor is too large to be
+ * split.
+ */
 function restOf(a: number, b: number, product: number): number {
   const aHigh = highHalf(a);
   const bHigh = highHalf(b);

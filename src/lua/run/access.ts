@@ -8,9 +8,9 @@ import { call, cannot, metamethod } from "./calls.ts";
 import { run } from "./current.ts";
 import { strings } from "./strings.ts";
 
-/** A chain of `__index` may lead through so many tables, each asked for what the one before does not have. */
+/** Maximum length of an `__index` or `__newindex` chain. */
 const tablesPassedMax = 100;
-/** Steps for each table of such a chain. */
+/** Steps charged per table in an `__index` or `__newindex` chain. */
 const stepsPerMeta = 50;
 
 export function unknownGlobal(name: string): never {
@@ -21,7 +21,7 @@ export function protectedGlobal(_value: Value): never {
   fail("Attempt to modify a readonly table");
 }
 
-/** `_G`, which also has the arguments of the script that runs. */
+/** Returns `_G`, after updating its KEYS and ARGV for the running script. */
 export function globalTable(globals: Table): Table {
   if (globals.get("KEYS") === undefined) return globals;
   globals.set("KEYS", run.KEYS);
@@ -29,7 +29,10 @@ export function globalTable(globals: Table): Table {
   return globals;
 }
 
-/** Gives a new table its entries: keys and values follow by turns. What stands in the constructor without a key is stronger. */
+/**
+ * Adds the keyed entries of a table constructor, given as alternating keys and values. Positional entries
+ * take precedence over them.
+ */
 export function filled(table: Table, entries: readonly Value[]): Table {
   const { length } = table.list;
   for (let i = 0; i < entries.length; i += 2) {
@@ -40,13 +43,13 @@ export function filled(table: Table, entries: readonly Value[]): Table {
   return table;
 }
 
-/** Makes a list so long that a table gets room for `size` values in it. */
+/** Pads a list with nil to `size` items, so that the table's array part gets that size. */
 export function padded(list: Value[], size: number): Value[] {
   while (list.length < size) list.push(undefined);
   return list;
 }
 
-/** `object.key`. The hash is that of the key. */
+/** Evaluates `object.key`, where `hash` is the precomputed hash of `key`. */
 export function field(object: Value, key: string, hash: number, name?: string): Value {
   if (object instanceof Table) {
     const value = object.getText(key, hash);
@@ -100,7 +103,10 @@ function setByMeta(first: Value, key: Value, value: Value, name: string | undefi
   fail("loop in settable");
 }
 
-/** `level` as in LuaError. */
+/**
+ * Assigns a table field without metamethods, after checking that the table is writable and the key is valid.
+ * `level` is the error level (see LuaError).
+ */
 export function rawSet(table: Table, key: Value, value: Value, level = 1): void {
   if (table.isReadonly) fail("Attempt to modify a readonly table", level);
   if (key === undefined) fail("table index is nil", level);

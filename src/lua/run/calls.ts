@@ -10,12 +10,12 @@ const depthWordsBetween = 120;
 /** Words of the native stack between two Lua functions where a library function or an operator calls the second one. */
 const stackWordsBetween = 80;
 /**
- * Words of the native stack that the functions called from a library function may take at any depth. The loop that would run them on the
- * heap takes about as much.
+ * Native stack words that functions called from a library function may use even when the stack is already
+ * deep. Running them on the heap would use about as much.
  */
 const stackWordsAllowed = 100;
 
-/** Calls a value for a library function or a metamethod. */
+/** Calls a Lua value from a library function or as a metamethod. */
 export function call(value: Value, ...args: Value[]): Values {
   return callWith(value, args);
 }
@@ -38,7 +38,7 @@ export function callWith(value: Value, args: Value[]): Values {
 /** Lists up to this length are covered by the steps and the stack words of the function that passes them on. */
 const shortListMax = 8;
 
-/** All results of a call, which are about to be copied into a list. */
+/** Returns all results of a call as an array, and charges for copying them into a list. */
 export function spread(results: Values): Value[] {
   const values = many(results);
   if (values.length > shortListMax) spendExtra(24 * values.length);
@@ -46,8 +46,9 @@ export function spread(results: Values): Value[] {
 }
 
 /**
- * All results of a call, which are about to be pushed on the native stack as arguments. `stack` is the value of `budget.stack` in the
- * calling function. The words are given back when that function returns.
+ * Returns all results of a call as an array, and charges for pushing them on the native stack as arguments.
+ * `stack` is the value of `budget.stack` in the calling function. The stack charge is released when that
+ * function returns.
  */
 export function pushed(results: Values, stack: number): Value[] {
   const values = many(results);
@@ -58,14 +59,17 @@ export function pushed(results: Values, stack: number): Value[] {
   return values;
 }
 
-/** Takes the steps for all values of `...`, which the script is about to pass on. */
+/** Charges steps for copying all values of `...`, and returns them. */
 export function copied(values: Value[]): Value[] {
   budget.steps -= 4 * values.length;
   checkSteps();
   return values;
 }
 
-/** The function that a call of this value runs. As in Lua, a call that cannot be made fails after its arguments are computed. */
+/**
+ * Returns the function to run when `value` is called. As in Lua, calling a non-callable value only fails
+ * after the arguments are evaluated.
+ */
 export function callable(value: Value, name?: string): LuaFunction {
   if (typeof value === "function") return value;
   const handler = metamethod(value, "__call");

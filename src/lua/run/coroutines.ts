@@ -42,7 +42,10 @@ export function resume(coroutine: Coroutine, args: Value[]): Value[] {
   }
 }
 
-/** Suspended frames no longer count as depth, so their greatest size counts as memory. */
+/**
+ * Saves the frames of a suspended coroutine. They no longer count toward the call depth, so their peak size
+ * is charged as memory.
+ */
 function keepFrames(coroutine: Coroutine, top: Frame, words: number): void {
   coroutine.top = top;
   coroutine.words = words;

@@ -1,9 +1,9 @@
 import { Table } from "../table.ts";
 
-/** What belongs to the script that runs now. */
+/** State of the currently running script. */
 export const run: { KEYS: Table; ARGV: Table; chance: number } = {
   KEYS: new Table(),
   ARGV: new Table(),
-  /** From which math.random() goes on: 48 bits. */
+  /** The 48-bit state of the generator behind math.random(). */
   chance: 0,
 };

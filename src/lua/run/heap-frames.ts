@@ -36,7 +36,10 @@ export class Frame {
   caller: Frame | undefined = undefined;
   /** The line of the call for which the frame waits. */
   line = 0;
-  /** The frame belongs to a coroutine, and no library function lies between the two. */
+  /**
+   * Whether the frame may yield: it belongs to a coroutine, with no library function on the call chain in
+   * between.
+   */
   mayYield = false;
 
   constructor(body: FrameBody, stackWords: number, code: HeapCode | undefined) {
@@ -64,14 +67,17 @@ export const pending: Value[] = [];
 let current: Frame | undefined;
 /** The function that `enter` is calling. If it is a Lua function, it hands its frame over instead of running it. */
 let entered: LuaFunction | undefined;
-/** What the frame that has got `pending` waits for. */
+/** The callee frame or coroutine suspension that the last `pending` result refers to. */
 let request: Frame | Suspension | undefined;
 
 /** Words of the native stack for `onHeap`, `runFrames`, resuming a generator, and `enter`. */
 const loopWords = 70;
 /** Steps to create a frame, and to suspend and resume its caller. `invoke` takes these for scripts with coroutines. */
 const stepsPerFrame = 150;
-/** Steps for a waiting frame that an error ends. It is not resumed, so that is much cheaper than for a native frame. */
+/**
+ * Steps charged per waiting frame that an error unwinds. The frame is not resumed, so this is much cheaper
+ * than for a native frame.
+ */
 const stepsToDropFrame = 20;
 /** A value of `budget.heapBelow` with which every Lua function runs on the heap. */
 const always = 2 ** 29;

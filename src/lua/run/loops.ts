@@ -7,12 +7,12 @@ import { index } from "./access.ts";
 import { call, callable } from "./calls.ts";
 import { toNumber } from "./operators.ts";
 
-/** One of the three numbers of a `for`. */
+/** Converts the initial value, limit or step of a numeric `for` to a number. */
 export function bound(value: Value, what: string): number {
   return toNumber(value) ?? fail(`'for' ${what} must be a number`);
 }
 
-/** The function that pairs() gives. */
+/** Lua's `next`, the iterator function that pairs() returns. */
 export function next(value: Value, key?: Value): Values {
   if (!(value instanceof Table)) badArgument(1, "next", `table expected, got ${typeOf(value)}`);
   const from = value.placeAfter(key);
@@ -21,7 +21,7 @@ export function next(value: Value, key?: Value): Values {
   return place < 0 ? undefined : [value.keyAt(place), value.valueAt(place)];
 }
 
-/** The one that ipairs() gives. */
+/** The iterator function that ipairs() returns. */
 export function nextOfList(table: Value, key: Value): Values {
   const place = (typeof key === "number" ? key : looseNumber(key)) + 1;
   const value = index(table, place);
@@ -35,8 +35,8 @@ function looseNumber(key: Value): number {
 }
 
 /**
- * A `for … in`. `next` is called before each round. Then `key` and `value` are the variables of that round, and `all` has them where
- * there are more than two.
+ * State of a generic `for … in` loop. `next` is called before each iteration. It sets `key` and `value` to
+ * the first two loop variables, and `all` holds any further ones.
  */
 export class Walk {
   key: Value;
@@ -44,7 +44,7 @@ export class Walk {
   all: Value[] = none;
   readonly #step: LuaFunction;
   readonly #state: Value;
-  /** Where the next entry is looked for, if this goes through a table by pairs(). */
+  /** Table slot at which to look for the next entry when iterating with pairs(); -1 for other iterators. */
   #place: number;
 
   constructor([step, state, key]: Value[]) {

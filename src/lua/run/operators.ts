@@ -19,13 +19,16 @@ const operators: ReadonlyMap<string, readonly [event: string, compute: (x: numbe
     ["^", ["__pow", power]],
   ]);
 
-/** The number that a value is, or that its text means. */
+/** Coerces a number or numeric string to a number; undefined for anything else. */
 export function toNumber(value: Value): number | undefined {
   if (typeof value === "number") return value;
   return typeof value === "string" ? parseNumber(value) : undefined;
 }
 
-/** An operator whose operands are not both numbers. The names are as in `cannot`. */
+/**
+ * Slow path for arithmetic whose operands are not both numbers. `nameA` and `nameB` describe the operands in
+ * error messages.
+ */
 export function arithmetic(operator: string, a: Value, b: Value, nameA?: string, nameB?: string): Value {
   const [event, compute] = operators.get(operator)!;
   const x = toNumber(a);
@@ -92,7 +95,7 @@ function compareTexts(a: string, b: string): number {
   return a < b ? -1 : Number(a > b);
 }
 
-/** Both operands must have the same metamethod. Undefined: they do not. */
+/** Compares two values with the metamethod `event`. Returns undefined unless both have the same one. */
 function compareByMeta(event: string, a: Value, b: Value): boolean | undefined {
   const handler = typeOf(a) === typeOf(b) ? metamethod(a, event) : undefined;
   if (handler === undefined || handler !== metamethod(b, event)) return undefined;

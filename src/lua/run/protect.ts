@@ -22,7 +22,10 @@ export function protect(body: () => Values, handle: (error: Value) => Values): V
   }
 }
 
-/** The value of an error that is handed to a script. A message is paid for here, since it may quote a string of any length. */
+/**
+ * Returns the value of an error that a script has caught. A message is charged for here, because it may quote
+ * a string of any length.
+ */
 export function caught({ value }: LuaError): Value {
   if (typeof value !== "string") return value;
   allocateString(value.length);

@@ -6,10 +6,10 @@ import { enter, type FrameBody, pending } from "./heap-frames.ts";
 
 const noFunction: LuaFunction = () => undefined;
 
-/** The call that a function leaves to the enclosing `tailCall`. */
+/** The pending tail call, which the enclosing `tailCall` loop will execute. */
 let nextCallee: LuaFunction = noFunction;
 let nextArgs: Value[] = none;
-/** Returned by a function that has left a call to the enclosing `tailCall`. */
+/** Sentinel returned by a function that has deferred its tail call to the enclosing `tailCall` loop. */
 const deferred: Value[] = [];
 
 /** The value of `budget.depth` at which the innermost `tailCall` calls functions; -1 if there is none. */
@@ -19,8 +19,9 @@ export const tailCalls: { depth: number } = { depth: -1 };
 const tailCallWords = 20;
 
 /**
- * Executes `return f(…)` for a function that was called at this depth. If `tailCall` itself has called that function, the
- * function returns first, and f is called in its place. A chain of tail calls thus takes no more frames than a single one.
+ * Trampoline for `return f(…)` in a function that was called at `depth`. If that function was itself called
+ * by `tailCall`, it returns first and f is called in its place. A chain of tail calls therefore uses no more
+ * frames than a single one.
  *
  * Code that catches a LuaError must restore `tailCalls.depth`.
  */
@@ -41,7 +42,7 @@ export function tailCall(depth: number, callee: LuaFunction, args: Value[]): Val
   return result;
 }
 
-/** `tailCall` for a function that runs on the heap, and is at this line. */
+/** Like `tailCall`, for a function that runs on the heap. `line` is its current line. */
 export function* tailCallOnHeap(depth: number, callee: LuaFunction, args: Value[], line: number): FrameBody {
   nextCallee = callee;
   nextArgs = args;
@@ -57,7 +58,7 @@ export function* tailCallOnHeap(depth: number, callee: LuaFunction, args: Value[
   return result;
 }
 
-/** Drops what the script that has ended has left here. */
+/** Clears the tail call state after a script has ended. */
 export function forgetTailCalls(): void {
   nextCallee = noFunction;
   nextArgs = none;

@@ -4,7 +4,7 @@ import { Scope } from "./scope.ts";
 import type { Call, Expression, FunctionTree, TableTree } from "./tree.ts";
 
 type Priority = readonly [left: number, right: number];
-/** How strongly an operator binds to what stands left and right of it. */
+/** Left and right binding power of each binary operator. */
 const priorities: ReadonlyMap<string, Priority> = new Map<string, Priority>([
   ["or", [1, 1]],
   ["and", [2, 2]],
@@ -26,7 +26,10 @@ const unaryPriority = 8;
 const unaryOperators: ReadonlySet<string> = new Set(["not", "-", "#"]);
 const callStarts: ReadonlySet<string> = new Set(["(", "{", "string"]);
 
-/** As deep as blocks and expressions may be nested, as in Lua. A chain such as `a or b or c` or `a.b.c` is one level. */
+/**
+ * Maximum nesting depth of blocks and expressions, as in Lua. A chain such as `a or b or c` or `a.b.c` counts
+ * as one level.
+ */
 const levelsMax = 200;
 
 /** Reads expressions. Statements are added by Parser. */
@@ -46,7 +49,7 @@ export abstract class ExpressionParser {
   /** Reads the parameters and the block of a function that begins at `line`. */
   protected abstract functionTree(line: number, hasSelf: boolean): FunctionTree;
 
-  /** Reads something that may hold more of its kind. */
+  /** Runs `read` one nesting level deeper, enforcing the depth limit. */
   protected nested<T>(read: () => T): T {
     const levels = this.#levels;
     this.#deeper();
@@ -127,7 +130,7 @@ export abstract class ExpressionParser {
     }
   }
 
-  /** Reads a variable or something in parentheses, with all fields and calls behind it. */
+  /** Parses a variable or parenthesized expression, followed by any field accesses and calls. */
   protected suffixed(): Expression {
     const { lexer } = this;
     const levels = this.#levels;
@@ -199,7 +202,7 @@ export abstract class ExpressionParser {
     return { kind: "table", list, entries, line: lexer.lastLine };
   }
 
-  /** The key of an entry in a table's constructor. Undefined: the entry has none. */
+  /** Parses the key of a table constructor entry. Returns undefined for a positional entry. */
   #key(): Expression | undefined {
     const { lexer } = this;
     if (lexer.type === "name" && lexer.isBeforeEquals) return { kind: "string", value: lexer.name() };

@@ -3,14 +3,17 @@ import { parse } from "./parser.ts";
 import type { Call, Expression, Statement, Variable } from "./tree.ts";
 
 /**
- * Whether the functions that a script makes find the same variables in every call: the script gives each of its own variables one value for
- * good, and none of these is a table that could be changed. Then the functions need to be made only once.
+ * Whether the functions that a script defines share no mutable state between calls: no top-level variable is
+ * reassigned or holds a mutable table. If so, the functions only need to be created once.
  */
 export function keepsNothing(text: string, source: string, rules: Rules): boolean {
   return parse(text, source, rules).main.block.every((statement) => isHarmless(statement, rules));
 }
 
-/** Release 0.1.0 took every call for harmless, although it may create closures that keep state. Its log entries replay that way. */
+/**
+ * Whether a top-level statement creates no mutable state. Release 0.1.0 assumed this of every call, although
+ * a call may create stateful closures, and its log entries must replay the same way.
+ */
 function isHarmless(statement: Statement, { isLegacy }: Rules): boolean {
   switch (statement.kind) {
     case "local function":

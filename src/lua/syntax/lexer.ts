@@ -15,17 +15,18 @@ const escapes: ReadonlyMap<string, string> = new Map(
   Object.entries({ a: "\x07", b: "\b", f: "\f", n: "\n", r: "\r", t: "\t", v: "\v" }),
 );
 
-/** The type of the token behind the last one. */
+/** Token type for the end of the input. */
 export const endOfText = "<eof>";
 
 /**
- * Cuts a script into tokens. `type` is the word or symbol itself, or says what `value` is: "name", "number" or "string".
+ * Splits a script into tokens. `type` is the keyword or symbol itself, or the kind of `value`: "name",
+ * "number" or "string".
  */
 export class Lexer {
   type = "";
   value: string | number = "";
   line = 1;
-  /** Where the token before this one ended. */
+  /** The line on which the previous token ended. */
   lastLine = 1;
   /** A name or a string so far has contained the word "coroutine". */
   mentionsCoroutine = false;
@@ -34,7 +35,7 @@ export class Lexer {
   #at = 0;
   /** Where the token begins. */
   #from = 0;
-  /** What `#reads` has found. */
+  /** The text matched by the last successful `#reads` call. */
   #found = "";
 
   constructor(text: string, source: string) {
@@ -70,14 +71,17 @@ export class Lexer {
       this.mentionsCoroutine ||= coroutineWord.test(this.value as string);
   }
 
-  /** Goes on behind the token if it is of this type. */
+  /** Consumes the current token if it has this type. Returns whether it did. */
   accept(type: string): boolean {
     if (this.type !== type) return false;
     this.next();
     return true;
   }
 
-  /** Goes on behind the token, which has to be of this type. If it closes something, `opening` is that, and began at `line`. */
+  /**
+   * Consumes the current token, which must have this type. For a closing token, `opening` and `line` identify
+   * its opener in the error message.
+   */
   expect(type: string, opening = "", line: number = this.line): void {
     if (this.accept(type)) return;
     this.fail(`'${type}' expected${line === this.line ? "" : ` (to close '${opening}' at line ${line})`}`);
@@ -108,7 +112,7 @@ export class Lexer {
     throw new LuaError(`${chunkName(this.#source)}:${this.line}: ${message}`, 0);
   }
 
-  /** Whether the text goes on with what the pattern describes. Then `#found` is that. */
+  /** Consumes the text at the current position if it matches `pattern`, and stores it in `#found`. */
   #reads(pattern: RegExp): boolean {
     pattern.lastIndex = this.#at;
     if (!pattern.test(this.#text)) return false;
@@ -136,7 +140,9 @@ export class Lexer {
     }
   }
 
-  /** What stands behind a long bracket, up to the one that closes it. A first line end does not belong to it. */
+  /**
+   * Reads the contents of a long string or comment up to its closing bracket. A leading newline is dropped.
+   */
   #long(what: string): string {
     const closing = this.#found.replaceAll("[", "]");
     const end = this.#text.indexOf(closing, this.#at);
@@ -166,7 +172,7 @@ export class Lexer {
     }
   }
 
-  /** Reads what stands behind a backslash. */
+  /** Reads an escape sequence after its backslash. */
   #escape(): string {
     const digits = /^\d{1,3}/.exec(this.#text.slice(this.#at, this.#at + 3))?.[0];
     if (digits !== undefined) {

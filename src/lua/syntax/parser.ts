@@ -13,13 +13,15 @@ export interface ParsedScript {
   readonly mentionsCoroutine: boolean;
 }
 
-/** Reads a script, a character a byte. Throws a LuaError that names the line, in Lua's words. */
+/**
+ * Parses a script, given as one character per byte. Throws a LuaError with the same message and line as Lua.
+ */
 export function parse(text: string, source: string, rules: Rules): ParsedScript {
   return new Parser(new Lexer(text, source), rules).script();
 }
 
 class Parser extends ExpressionParser {
-  /** Loops around this place, in this function. */
+  /** Number of loops that enclose the current position within the current function. */
   #loops = 0;
 
   script(): ParsedScript {
@@ -53,7 +55,10 @@ class Parser extends ExpressionParser {
     lexer.expect(")");
   }
 
-  /** Reads statements up to the word that ends their block. Their variables are out of sight behind it, unless `keeps`. */
+  /**
+   * Parses statements up to the keyword that ends the block. Its locals then go out of scope, unless `keeps`
+   * is set.
+   */
   #block(keeps = false): Block {
     const { size } = this.scope;
     return this.nested(() => {
@@ -67,7 +72,7 @@ class Parser extends ExpressionParser {
     });
   }
 
-  /** Reads the block of a loop up to `end`. The variables are new in each round. */
+  /** Parses a loop body up to `end`, with `variables` declared as fresh locals for each iteration. */
   #loopBlock(variables: readonly string[] = []): { variables: Variable[]; block: Block } {
     const { size } = this.scope;
     const declared = variables.map((name) => this.scope.declare(name));
@@ -161,7 +166,7 @@ class Parser extends ExpressionParser {
     return { kind: "for in", variables, values, block, line };
   }
 
-  /** The test of this loop sees the variables of its block. */
+  /** Parses `repeat … until`, whose condition can see the locals of its block. */
   #repeat(line: number): Statement {
     const { lexer, scope } = this;
     const { size } = scope;

@@ -1,14 +1,14 @@
 import type { Lexer } from "./lexer.ts";
 import type { Expression, FunctionTree, Variable } from "./tree.ts";
 
-/** Bounds of Lua 5.1 for one function. */
+/** The per-function limits of Lua 5.1. */
 const localsMax = 200;
 const upvaluesMax = 60;
 
-/** Knows which variable a name means at the place where the parser is. */
+/** Resolves names to variables at the parser's current position. */
 export class Scope {
   readonly #lexer: Lexer;
-  /** The functions around this place, the script first, each with its variables that are in scope. */
+  /** The enclosing functions, outermost first, each with its locals that are in scope. */
   readonly #functions: { readonly tree: FunctionTree; readonly locals: Variable[] }[] = [];
   /** The variables in scope by name, the innermost last. */
   readonly #byName = new Map<string, Variable[]>();
@@ -36,7 +36,7 @@ export class Scope {
     return this.#functions.at(-1)!.tree;
   }
 
-  /** Number of variables in sight in this function. `leave` goes back to it. */
+  /** Number of locals in scope in the current function. Pass it to `leave` to return to this scope. */
   get size(): number {
     return this.#functions.at(-1)!.locals.length;
   }
@@ -58,7 +58,7 @@ export class Scope {
     return variable;
   }
 
-  /** What a name means here: a variable, or else a global. */
+  /** Resolves a name to a local or upvalue, or otherwise to a global. */
   find(name: string): Expression {
     const variable = this.#byName.get(name)?.at(-1);
     if (variable === undefined) return { kind: "global", name, line: this.#lexer.lastLine };
@@ -67,7 +67,7 @@ export class Scope {
     return { kind: "local", variable, isUpvalue };
   }
 
-  /** Makes a variable an upvalue of every function between its owner and this place. */
+  /** Makes a variable an upvalue of every function between its owner and the current one. */
   #capture(variable: Variable): void {
     variable.isCaptured = true;
     for (const { tree } of this.#functions) {

@@ -1,7 +1,7 @@
 /** A local variable or a parameter. */
 export interface Variable {
   readonly name: string;
-  /** Differs for each variable of a script. */
+  /** Unique ID of the variable within its script. */
   readonly id: number;
   readonly owner: FunctionTree;
   /** The script assigns the variable again after its declaration. */
@@ -26,7 +26,7 @@ export interface FunctionTree {
 
 export type Block = readonly Statement[];
 
-/** Lines are those at which Lua reports an error of the operation. */
+/** An expression node. `line` is the line that Lua would report for an error in that operation. */
 export type Expression =
   | { readonly kind: "nil" | "varargs" }
   | { readonly kind: "boolean"; readonly value: boolean }
@@ -37,7 +37,7 @@ export type Expression =
   | { readonly kind: "global"; readonly name: string; readonly line: number }
   | { readonly kind: "index"; readonly table: Expression; readonly key: Expression; readonly line: number }
   | Call
-  /** Something in parentheses, which gives one value only. */
+  /** A parenthesized expression, which is truncated to one value. */
   | { readonly kind: "single"; readonly value: Expression }
   | { readonly kind: "unary"; readonly operator: string; readonly operand: Expression; readonly line: number }
   | Binary

@@ -2,17 +2,20 @@ import { viewOf } from "../../base/words.ts";
 import { refuseData } from "../fault.ts";
 import type { Text } from "../text.ts";
 
-/** Reads the entries of a small collection that Redis keeps and writes as one text, one entry after the other. */
+/** Base class for iterating over a small collection that Redis encodes as one string, such as a listpack. */
 export abstract class Entries {
   protected readonly bytes: Buffer;
   protected readonly view: DataView;
-  /** The next entry, and the end of all. */
+  /** Offset of the next entry. */
   protected at: number;
   protected readonly end: number;
   readonly #form: string;
   readonly #place: number;
 
-  /** The first entry begins `headBytes` behind the beginning of the packed text. Errors name its form and place. */
+  /**
+   * The first entry starts `headBytes` into `packed`. `form` (the encoding's name) and `fileOffset` are used
+   * in error messages.
+   */
   constructor(packed: Text, headBytes: number, form: string, place: number) {
     this.bytes = packed.bytes;
     this.view = viewOf(packed.bytes);
@@ -23,10 +26,10 @@ export abstract class Entries {
     if (this.at > this.end) this.refuse("has no header");
   }
 
-  /** Reads the next entry, which stays good until `into` takes another one. False: there is none left. */
+  /** Reads the next entry into `into`, where it is valid until `into` is reused. Returns false at the end. */
   abstract next(into: Text): boolean;
 
-  /** Takes the `size` bytes at `at` as an entry. */
+  /** Points `into` at the next `size` bytes and consumes them. */
   protected take(into: Text, size: number): void {
     this.need(size);
     into.set(this.bytes, this.at, this.at + size);

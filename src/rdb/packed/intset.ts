@@ -2,9 +2,9 @@ import type { Text } from "../text.ts";
 import { Entries } from "./entries.ts";
 
 /**
- * Small sets of numbers, in order.
+ * The Redis intset encoding: a small, sorted set of integers.
  *
- *     u32 bytes of a number: 2, 4 or 8 | u32 how many | numbers      little endian
+ *     u32 integer size (2, 4 or 8) | u32 count | integers      little-endian
  */
 export const intsetHeadBytes = 8;
 

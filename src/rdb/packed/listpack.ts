@@ -2,19 +2,19 @@ import type { Text } from "../text.ts";
 import { Entries } from "./entries.ts";
 
 /**
- * The packed form since Redis 7.
+ * The listpack encoding, used for small collections since Redis 7.
  *
- *     u32 bytes of all | u16 number of entries | entries | 0xff
+ *     u32 total bytes | u16 entry count | entries | 0xff
  *
- *     entry    0nnnnnnn                            0 to 127
- *              10nnnnnn …                          a text of n bytes
- *              110nnnnn + 1 byte                   a number of 13 bits, big endian
- *              1110nnnn + 1 byte …                 a text of n bytes, big endian
- *              0xf0 u32 …                          a text
+ *     entry    0nnnnnnn                            an integer from 0 to 127
+ *              10nnnnnn …                          a string of n bytes
+ *              110nnnnn + 1 byte                   a 13-bit integer, big-endian
+ *              1110nnnn + 1 byte …                 a string of n bytes, length big-endian
+ *              0xf0 u32 …                          a string
  *              0xf1 i16, 0xf2 i24, 0xf3 i32, 0xf4 i64
- *              and at its end its own length, 7 bits a byte, for who reads backwards
+ *              followed by the entry's length, 7 bits per byte, for reverse traversal
  *
- * Numbers are little endian where nothing else is said.
+ * Integers are little-endian unless stated otherwise.
  */
 export const listpackHeadBytes = 6;
 export const listpackEnd = 0xff;
@@ -66,7 +66,7 @@ export class Listpack extends Entries {
   }
 }
 
-/** Bytes that the length of an entry takes at its end. */
+/** Size of the trailing length field of an entry of `size` bytes. */
 export function backBytes(size: number): number {
   if (size < 128) return 1;
   if (size < 16_383) return 2;

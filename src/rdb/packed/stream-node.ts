@@ -2,29 +2,34 @@ import type { StreamId } from "../../base/stream-id.ts";
 import type { ListpackWriter } from "./write-listpack.ts";
 
 /**
- * The entries of a stream stand in nodes: listpacks that begin with the fields of their first entry, which most others share.
+ * Stream entries are stored in nodes. A node is a listpack that starts with the field names of its first
+ * entry, which most other entries share.
  *
- *     node     entries | deleted ones | number of fields | field … | 0 | entry …
- *     entry    flags | ms | sequence | value …                                             with the fields of the node
- *              flags | ms | sequence | number of fields | field | value …                  with fields of its own
- *              and behind both how many parts that were, for who reads backwards
+ *     node     entry count | deleted count | field count | field … | 0 | entry …
+ *     entry    flags | ms | sequence | value …                            if it has the node's fields
+ *              flags | ms | sequence | field count | field | value …      if it has its own fields
+ *              each followed by its number of elements, for reverse traversal
  *
- * Time and sequence are those since the first id of the node, which stands beside it. A deleted entry stays, with a flag.
+ * `ms` and `sequence` are relative to the node's first ID, which is stored outside the listpack. A deleted
+ * entry remains in place, with a flag.
  */
 export const entryFlags = { deleted: 1, sameFields: 2 } as const;
 
-/** Redis begins a new node when one has so many entries, or would get so many bytes. */
+/** Redis starts a new node when the current one has this many entries, or would reach this many bytes. */
 export const nodeEntriesMax = 100;
 export const nodeBytesMax = 4_096;
 
-/** Texts in one buffer: those of a command, or others that were gathered. */
+/** Strings stored as ranges of one buffer, such as the arguments of a command. */
 export interface Texts {
   readonly bytes: Buffer;
   readonly start: Int32Array;
   readonly end: Int32Array;
 }
 
-/** An entry on its way into a node. Its fields and values are texts in turn, from `first` on. */
+/**
+ * An entry to be written to a node. Its field names and values alternate in `texts`, starting at index
+ * `first`.
+ */
 export interface NewEntry {
   readonly id: StreamId;
   readonly texts: Texts;
@@ -32,7 +37,7 @@ export interface NewEntry {
   readonly fields: number;
 }
 
-/** Puts texts into one buffer. */
+/** Concatenates strings into one buffer and records their ranges. */
 export function textsOf(texts: readonly Buffer[]): Texts {
   const start = new Int32Array(texts.length);
   const end = new Int32Array(texts.length);
@@ -51,7 +56,7 @@ export function writeNode(into: ListpackWriter, entry: NewEntry): void {
   into.finish();
 }
 
-/** Begins a node of so many entries, with the fields of the first one. */
+/** Writes the header of a node with `entries` entries, including the field names of the first one. */
 export function writeHead(into: ListpackWriter, { texts, first, fields }: NewEntry, entries: number): void {
   into.clear();
   into.number(entries);
@@ -61,7 +66,7 @@ export function writeHead(into: ListpackWriter, { texts, first, fields }: NewEnt
   into.number(0);
 }
 
-/** Writes an entry into a node that begins with this id. */
+/** Appends an entry to a node whose first ID is `nodeId`. */
 export function writeEntry(
   into: ListpackWriter,
   { id, texts, first, fields }: NewEntry,

@@ -3,18 +3,18 @@ import { viewOf } from "../../base/words.ts";
 import { Output } from "../output.ts";
 import { backBytes, listpackEnd, listpackHeadBytes } from "./listpack.ts";
 
-/** Writes a listpack, whose form listpack.ts explains. */
+/** Writes a listpack. listpack.ts describes the format. */
 export class ListpackWriter {
   readonly out: Output = new Output();
   count = 0;
 
-  /** Begins an empty one. */
+  /** Starts a new, empty listpack. */
   clear(): void {
     this.out.end = listpackHeadBytes;
     this.count = 0;
   }
 
-  /** Adds a text. One that is a number is kept as a number. */
+  /** Adds a string, using an integer encoding if it is an integer. */
   text(bytes: Buffer, from: number, to: number): void {
     const size = to - from;
     const whole = size <= digitsMax ? parseInt64(bytes, from, to) : undefined;
@@ -61,7 +61,7 @@ export class ListpackWriter {
     view.setUint16(4, Math.min(this.count, 65_535), true);
   }
 
-  /** Writes the length of the entry behind it, the upper bits first. */
+  /** Appends the entry's trailing length field, most significant bits first. */
   #finishEntry(start: number): void {
     const { out } = this;
     const size = out.end - start;
@@ -76,7 +76,7 @@ export class ListpackWriter {
 
 const digitsMax = 20;
 
-/** Bytes of a number of 13 to 32 bits. */
+/** Number of bytes needed for an integer of 13 to 32 bits. */
 function smallBytes(value: number): number {
   if (value === (value << 16) >> 16) return 2;
   return value === (value << 8) >> 8 ? 3 : 4;

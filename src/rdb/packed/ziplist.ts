@@ -2,16 +2,16 @@ import type { Text } from "../text.ts";
 import { Entries } from "./entries.ts";
 
 /**
- * The packed form before Redis 7.
+ * The ziplist encoding, used for small collections before Redis 7.
  *
- *     u32 bytes of all | u32 place of the last entry | u16 number of entries | entries | 0xff
+ *     u32 total bytes | u32 offset of the last entry | u16 entry count | entries | 0xff
  *
- *     entry    length of the entry before: a byte, or 0xfe and u32
- *              00nnnnnn …                          a text of n bytes
- *              01nnnnnn + 1 byte …                 a text of n bytes, big endian
- *              0x80 u32 …                          a text, its length big endian
+ *     entry    length of the previous entry: a byte, or 0xfe and u32
+ *              00nnnnnn …                          a string of n bytes
+ *              01nnnnnn + 1 byte …                 a string of n bytes, length big-endian
+ *              0x80 u32 …                          a string, length big-endian
  *              0xc0 i16, 0xd0 i32, 0xe0 i64, 0xf0 i24, 0xfe i8
- *              0xf1 to 0xfd                        0 to 12
+ *              0xf1 to 0xfd                        the integers 0 to 12
  */
 export class Ziplist extends Entries {
   constructor(packed: Text, place: number) {

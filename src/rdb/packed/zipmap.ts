@@ -2,12 +2,12 @@ import type { Text } from "../text.ts";
 import { Entries } from "./entries.ts";
 
 /**
- * Small hashes before Redis 2.6: fields and values in turn.
+ * The zipmap encoding, used for small hashes before Redis 2.6. Fields and values alternate.
  *
- *     u8 number of fields | (field | value)* | 0xff
+ *     u8 field count | (field | value)* | 0xff
  *
- *     field    length: a byte, or 0xfe and u32; bytes
- *     value    length as before; u8 number of unused bytes behind the value; bytes; the unused bytes
+ *     field    length (a byte, or 0xfe and u32); bytes
+ *     value    length (as above); u8 number of unused trailing bytes; bytes; the unused bytes
  */
 export class Zipmap extends Entries {
   #isValue = false;
