@@ -2,8 +2,8 @@ import { isAnyArrayBuffer } from "node:util/types";
 import type { Value } from "../client/api/commands.ts";
 
 /**
- * The value to store for a raw item: text and numbers as text, buffers and their views as bytes. Throws TypeError for anything else,
- * which could not be read back unchanged.
+ * Converts a raw item for storage: strings and numbers are stored as text, and buffers and their views as
+ * bytes. Throws `TypeError` for anything else, which could not be read back unchanged.
  */
 export function rawValueOf(value: unknown): Value {
   if (typeof value === "string" || typeof value === "number" || typeof value === "bigint") return value;

@@ -4,8 +4,9 @@ import type { Method } from "./calls/call.ts";
 import { errorOf } from "./calls/status.ts";
 
 /**
- * Holds ranges back until this member has a history. Clients read a range, and then watch from the revision that its answer names:
- * if the history began behind that revision, the watch would end as compacted.
+ * Delays Range requests until this member has started recording history. Clients read a range and then watch
+ * from the revision in the response. If the history started after that revision, the watch would fail as
+ * compacted.
  */
 export class FirstRanges {
   readonly #changes: ChangeReader;
@@ -18,7 +19,7 @@ export class FirstRanges {
     this.#watches = watches;
   }
 
-  /** The method, or one that waits for the history first. */
+  /** Returns `method` unchanged if the history is available, otherwise a wrapper that waits for it first. */
   behindHistory(method: Method): Method {
     if (this.#held.length === 0 && this.#changes.firstKnown(database) !== 0) return method;
     return {
@@ -38,7 +39,10 @@ export class FirstRanges {
     };
   }
 
-  /** A watch begins when the history is there. It ends if there is no leader: then the data that is here has to do. */
+  /**
+   * Opens an internal watch, which starts once the history is available. If it ends instead because there is
+   * no leader, the delayed requests are served from the local data.
+   */
   #await(): Watch {
     const range = { db: database, from: Buffer.alloc(1), to: Buffer.alloc(2) };
     return this.#watches.watch(range, 0, {
@@ -55,5 +59,5 @@ export class FirstRanges {
   }
 }
 
-/** The database that etcd's clients see. */
+/** The database that is exposed to etcd clients. */
 const database = 0;

@@ -2,7 +2,10 @@ import { replicationId, type Standing } from "../server/cluster/standing.ts";
 import type { ServerContext } from "../server/context.ts";
 import type { Identity } from "./calls/answers.ts";
 
-/** What etcd's clients are told of the cluster and of this member: numbers that follow from their names here. */
+/**
+ * Returns the cluster ID, member ID and Raft term for etcd response headers. The numeric IDs are derived from
+ * kvorum's hexadecimal ones.
+ */
 export function identityOf(server: ServerContext, standing: Standing | undefined): Identity {
   return {
     clusterId: numberOf(replicationId(server)),
@@ -11,7 +14,10 @@ export function identityOf(server: ServerContext, standing: Standing | undefined
   };
 }
 
-/** The number of a name of hexadecimal digits, such as a member has for Redis' clients. */
+/**
+ * Converts a hexadecimal ID, such as the node ID that Redis clients see, to a 64-bit number from its first 16
+ * digits.
+ */
 export function numberOf(name: string): bigint {
   return BigInt(`0x${name.slice(0, 16)}`);
 }

@@ -1,9 +1,12 @@
 import type { StreamHandler } from "../platform/net/net.ts";
 
-/** How HTTP/2 begins without TLS. No request of HTTP/1.1 begins with these bytes. */
+/** The start of the HTTP/2 connection preface. No HTTP/1.1 request starts with these bytes. */
 const http2 = "PRI";
 
-/** Takes the first bytes of a connection, which tell its protocol. Then `choose` returns who takes them, and all that follows. */
+/**
+ * Detects a connection's protocol from its first bytes. `choose` then returns the handler that receives those
+ * bytes and all later ones.
+ */
 export class EtcdOpening implements StreamHandler {
   readonly #choose: (isHttp2: boolean) => StreamHandler;
   readonly #closed: () => void;
@@ -16,7 +19,7 @@ export class EtcdOpening implements StreamHandler {
     this.#choose = choose;
   }
 
-  /** The protocol is known. */
+  /** Whether the protocol has been detected. */
   get hasBegun(): boolean {
     return this.#handler !== undefined;
   }
@@ -35,7 +38,8 @@ export class EtcdOpening implements StreamHandler {
   }
 
   ended(): void {
-    // A client that ends before it has sent a whole request gets no answer.
+    // The client closed before its protocol was known. Treat it as an incomplete HTTP/1.1 request, which gets
+    // no response.
     this.#handler ??= this.#choose(false);
     this.#handler.ended();
   }

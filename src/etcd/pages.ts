@@ -7,7 +7,7 @@ import type { Page, Pages } from "./gateway/gateway.ts";
 import { numberOf } from "./identity.ts";
 import { etcdClusterVersion, etcdVersion } from "./version.ts";
 
-/** What monitoring asks for by HTTP. */
+/** Returns the HTTP monitoring endpoints of the etcd port. */
 export function pagesOf(server: ServerContext): Pages {
   return {
     "/version": () => json(200, { etcdserver: etcdVersion, etcdcluster: etcdClusterVersion }),
@@ -41,7 +41,7 @@ function json(status: number, value: object): Page {
   return { status, type: "application/json", text: JSON.stringify(value) };
 }
 
-/** Figures under the names that dashboards for etcd look for, in the text format of Prometheus. */
+/** Renders metrics in the Prometheus text format, under the names that etcd dashboards expect. */
 function metrics(server: ServerContext): string {
   const { replica } = server;
   const { store, status } = replica;
@@ -54,19 +54,24 @@ function metrics(server: ServerContext): string {
   const text = new MetricsText();
   server.stats.etcd?.writeTo(text);
   return text
-    .gauge("etcd_server_id", "The id of this member.", [1, { server_id: id }])
-    .gauge("etcd_server_version", "Whose API this is.", [1, { server_version: etcdVersion }])
+    .gauge("etcd_server_id", "The ID of this member.", [1, { server_id: id }])
+    .gauge("etcd_server_version", "The etcd version whose API is served.", [
+      1,
+      { server_version: etcdVersion },
+    ])
     .gauge("etcd_server_has_leader", "Whether a leader is known.", [leader !== undefined])
-    .gauge("etcd_server_is_leader", "Whether this member leads.", [replica.leads])
-    .gauge("etcd_server_is_learner", "Whether this member has no vote.", [self?.isVoter === false])
-    .gauge("etcd_server_proposals_committed_total", "Log entries that a majority has.", [committed])
-    .gauge("etcd_server_proposals_applied_total", "Log entries that are applied here.", [applied])
-    .gauge("etcd_mvcc_db_total_size_in_bytes", "Bytes of the data and the log.", [
+    .gauge("etcd_server_is_leader", "Whether this member is the leader.", [replica.leads])
+    .gauge("etcd_server_is_learner", "Whether this member is a learner.", [self?.isVoter === false])
+    .gauge("etcd_server_proposals_committed_total", "Committed log entries.", [committed])
+    .gauge("etcd_server_proposals_applied_total", "Log entries applied on this member.", [applied])
+    .gauge("etcd_mvcc_db_total_size_in_bytes", "Size of the data and the log.", [
       store.residentBytes + logBytes,
     ])
-    .gauge("etcd_mvcc_db_total_size_in_use_in_bytes", "Bytes of the data.", [store.residentBytes])
+    .gauge("etcd_mvcc_db_total_size_in_use_in_bytes", "Size of the data.", [store.residentBytes])
     .gauge("etcd_debugging_mvcc_current_revision", "The revision of the store.", [store.revision])
-    .gauge("etcd_debugging_mvcc_keys_total", "Keys that there are.", [store.keyspace(0).keys])
-    .gauge("process_resident_memory_bytes", "Memory of the process.", [server.parts.process.residentBytes()])
+    .gauge("etcd_debugging_mvcc_keys_total", "Number of keys.", [store.keyspace(0).keys])
+    .gauge("process_resident_memory_bytes", "Resident memory size of the process.", [
+      server.parts.process.residentBytes(),
+    ])
     .toString();
 }

@@ -24,19 +24,22 @@ import { pagesOf } from "./pages.ts";
 import { Services } from "./services/index.ts";
 import { limited } from "./services/rights.ts";
 
-/** What a node has in common with other members. */
+/** The cluster-level dependencies of the etcd server. */
 export interface ClusterOfEtcd {
-  /** The secret of the cluster, which clients do not know; "" if there is none. */
+  /** The cluster secret, which is not known to clients. Empty if there is none. */
   readonly secret: string;
-  /** Changes of members and leader; undefined while the node starts, and in memory. */
+  /**
+   * Returns the interface for membership and leadership changes, or undefined during startup and in in-memory
+   * mode.
+   */
   readonly changes: () => MemberChanges | undefined;
-  /** Members talk to each other with TLS alone. */
+  /** Whether connections between members require TLS. */
   readonly hasPeerTls?: boolean;
 }
 
 const alone: ClusterOfEtcd = { secret: "", changes: () => undefined };
 
-/** How often the node's identity and term are looked up for the headers of answers, and logins are enforced. */
+/** The interval for refreshing the IDs and term in response headers, and for enforcing login timeouts. */
 const lookMs = 100;
 
 /** Serves etcd's API: gRPC and JSON on one port. */
@@ -44,11 +47,14 @@ export class EtcdServer implements CallHost {
   readonly answers: Answers = new Answers();
   readonly clock: Clock;
   readonly longCalls: Set<Call> = new Set();
-  /** Where clients of etcd reach this node; undefined until it listens, or if nobody else could connect there. */
+  /**
+   * The address that etcd clients use to reach this node. Undefined before `listen`, or if it is a wildcard
+   * address and none was announced.
+   */
   address: Address | undefined;
 
   readonly #server: ServerContext;
-  /** For requests that no client waits for. */
+  /** The internal client for requests that the node makes on its own behalf. */
   readonly #ownClient: Client;
   readonly #services: Services;
   readonly #firstRanges: FirstRanges;
@@ -64,7 +70,9 @@ export class EtcdServer implements CallHost {
   #listener: Listener | undefined;
   #isClosing = false;
   #keepsHistory = false;
-  /** The count of changes of users when all long calls were last reviewed. */
+  /**
+   * The value of the user change counter when the permissions of all long-running calls were last rechecked.
+   */
   #reviewedAt = -1;
 
   constructor(
@@ -94,13 +102,17 @@ export class EtcdServer implements CallHost {
     this.#look();
   }
 
-  /** Opens the port, and returns its number. `announced` is where clients reach it, if that is another address. */
+  /**
+   * Starts listening and returns the port. `announced` is the address that clients use, if it differs from
+   * the listen address.
+   */
   async listen({ host, port }: Address, announced: Address | undefined): Promise<number> {
     this.#listener = await this.#server.parts.net.listen({
       host,
       port,
       flag: "--etcd-listen",
-      // HTTP/2 serves only gRPC, whose clients offer nothing else. Browsers and curl offer both.
+      // Prefer HTTP/1.1 in ALPN. HTTP/2 here serves only gRPC, whose clients offer nothing else, while
+      // browsers and curl offer both.
       protocols: ["http/1.1", "h2", "http/1.0"],
       keepAliveMs: this.#server.settings.tcpKeepAliveMs,
       accept: (stream) => this.#accept(stream),
@@ -110,7 +122,7 @@ export class EtcdServer implements CallHost {
     return own.port;
   }
 
-  /** Takes no more calls, answers those that came, and ends watches and other calls without an end. */
+  /** Stops accepting calls, completes those in flight, and ends watches and other long-running calls. */
   async close(): Promise<void> {
     if (this.#isClosing) return;
     this.#isClosing = true;
@@ -164,13 +176,13 @@ export class EtcdServer implements CallHost {
   }
 
   /**
-   * Has the store keep its history, which clients of etcd read. This goes into the log in front of the first request, and does
-   * nothing if the history is kept already.
+   * Makes the store record its history, which etcd clients rely on. The command enters the log before the
+   * first client request, and has no effect if history is already enabled.
    */
   #keepHistory(): void {
     this.#keepsHistory = true;
     this.#ownClient.request("keep", {}).catch(() => {
-      // The cluster had no leader, or no room. The next call tries again.
+      // The cluster had no leader or no free space. The next call retries.
       this.#keepsHistory = false;
     });
   }
@@ -208,8 +220,9 @@ export class EtcdServer implements CallHost {
   }
 
   /**
-   * Sends behind the present event, not a turn later: each turn asks the system for events, which takes longer than an answer. What
-   * did not fit is sent in the next turn, so that others come between.
+   * Schedules a flush in a microtask rather than in the next event loop iteration, whose I/O poll would cost
+   * more than the response itself. Data left over by a flush waits for the next iteration, so that other
+   * clients are served in between.
    */
   #flushSoon(connection: Http2Connection): void {
     if (this.#toFlush.length === 0) {
@@ -234,13 +247,16 @@ export class EtcdServer implements CallHost {
   }
 }
 
-/** After this code clients call again by themselves, and go on with what they may still do. */
+/**
+ * The error for a call whose user's permissions have changed. Clients retry UNAVAILABLE automatically, and
+ * continue with their new permissions.
+ */
 const rightsChanged = new EtcdError(
   codes.unavailable,
   "etcdserver: the rights of the user have changed: call again",
 );
 
-/** gRPC's own words for a path that names no method. */
+/** Returns gRPC's standard error for an unknown method. */
 function unknownMethod(path: string): EtcdError {
   const [, service = "", method = ""] = path.split("/");
   return new EtcdError(codes.unimplemented, `unknown method ${method} for service ${service}`);

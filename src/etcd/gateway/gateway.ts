@@ -17,28 +17,29 @@ export interface Page {
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-/** Pages by their paths. */
+/** The handlers of plain HTTP endpoints, by path. */
 export type Pages = Readonly<
   Record<string, (request: IncomingMessage, client: Client) => Page | Promise<Page>>
 >;
 
-/** Serves HTTP/1.1 beside gRPC: etcd's methods as JSON, and pages that tell how the node is. */
+/** Serves HTTP/1.1 on the gRPC port: etcd's JSON gateway, and the health and metrics endpoints. */
 export class Gateway {
   readonly #host: CallHost;
   readonly #pages: Pages;
   readonly #http: Server;
   readonly #clients = new WeakMap<object, Client>();
 
-  /** `pages` are served as they are, such as /version. */
+  /** `pages` are the plain HTTP endpoints, such as /version. */
   constructor(host: CallHost, pages: Pages) {
     this.#host = host;
     this.#pages = pages;
     this.#http = createServer((request, response) => this.#serve(request, response));
-    // The connections come from elsewhere, but the server's clock for slow headers starts when it begins to listen.
+    // Connections are injected from our own listener, but Node.js only starts enforcing header timeouts on
+    // the "listening" event.
     this.#http.emit("listening");
   }
 
-  /** Takes a connection. */
+  /** Hands an accepted connection to the HTTP server. */
   accept(stream: Stream, client: Client): StreamHandler {
     client.usesGateway = true;
     const bridge = new Bridge(stream);
@@ -56,7 +57,8 @@ export class Gateway {
     const path = (request.url ?? "").split("?", 1)[0]!;
     const page = Object.hasOwn(this.#pages, path) ? this.#pages[path] : undefined;
     const method = methodPaths.get(path.replace(/^\/v3(?:alpha|beta)?\//, ""));
-    // A page of a stranger, open in the browser of this machine, could otherwise write here without being asked.
+    // Reject cross-site browser requests (CSRF). Otherwise any website open in a local browser could write
+    // here.
     if (request.headers["sec-fetch-site"] === "cross-site") plain(response, 403, "Forbidden");
     else if (page !== undefined)
       Promise.resolve(page(request, this.#clients.get(request.socket)!)).then(

@@ -9,14 +9,14 @@ import { fromJson, JsonError, toJson } from "../messages/json.ts";
 import { valuesIn } from "./values.ts";
 
 /**
- * One call through the gateway: JSON in a POST, and JSON as the answer. A method that may answer often sends each message as
- * {"result": …} in a line of its own, in an answer that ends only with the call.
+ * One call through the JSON gateway: a POST with a JSON body and a JSON response. A streaming method sends
+ * each message as {"result": …} on its own line, and the response stays open until the call ends.
  */
 export class JsonCall implements Call {
   readonly client: Client;
   readonly needsLeader = false;
   isOver = false;
-  /** The answer of a method that has one. */
+  /** The response body of a unary method. */
   #only = "";
   readonly pass: Pass;
   onDrained: () => void = ignore;
@@ -38,7 +38,7 @@ export class JsonCall implements Call {
     response.on("close", () => this.#close());
   }
 
-  /** Carries out what the client has sent. */
+  /** Parses the request body and executes the call. */
   take(text: string): void {
     const { request, answer, open } = this.#method;
     try {
@@ -71,7 +71,8 @@ export class JsonCall implements Call {
     try {
       text = this.#textOf(frames, from, to);
     } catch (error) {
-      // The text is longer than a string can be. The caller may be applying a log entry, which must not throw.
+      // The JSON exceeds the maximum string length. Do not rethrow: the caller may be applying a log entry,
+      // which must not throw.
       if (!(error instanceof RangeError)) throw error;
       this.refused(tooLong);
       return true;
@@ -114,7 +115,7 @@ export class JsonCall implements Call {
     this.onOver();
   }
 
-  /** Ends an answer with an error, also behind messages that were sent. */
+  /** Ends a response with an error, even if messages have already been sent. */
   static refuse(response: ServerResponse, { code, message }: EtcdError): void {
     const status = httpStatuses[code] ?? 500;
     if (response.headersSent) {
@@ -122,12 +123,12 @@ export class JsonCall implements Call {
       return;
     }
     response.writeHead(status, { "content-type": "application/json" });
-    // Clients of different releases look for the text under different names.
+    // Different client versions read the error text from different fields.
     response.end(JSON.stringify({ error: message, message, code }));
   }
 }
 
-/** The status of HTTP that etcd's gateway gives for gRPC's. */
+/** Maps gRPC status codes to the HTTP statuses that etcd's gateway uses. */
 const httpStatuses: Readonly<Record<number, number>> = {
   [codes.canceled]: 408,
   [codes.invalidArgument]: 400,

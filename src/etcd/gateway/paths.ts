@@ -1,4 +1,4 @@
-/** Paths behind /v3/ with the methods of gRPC that they stand for. */
+/** Maps the gateway paths under /v3/ to gRPC methods, by service. */
 const rows: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   "etcdserverpb.KV": {
     "kv/range": "Range",
@@ -14,7 +14,7 @@ const rows: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "lease/revoke": "LeaseRevoke",
     "lease/timetolive": "LeaseTimeToLive",
     "lease/leases": "LeaseLeases",
-    // Where they were before etcd 3.4.
+    // The paths used before etcd 3.4.
     "kv/lease/revoke": "LeaseRevoke",
     "kv/lease/timetolive": "LeaseTimeToLive",
     "kv/lease/leases": "LeaseLeases",
@@ -65,7 +65,7 @@ const rows: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
 };
 
-/** The path of each method in gRPC, by its path behind /v3/ in the gateway. */
+/** Maps each gateway path under /v3/ to the full gRPC path of its method. */
 export const methodPaths: ReadonlyMap<string, string> = new Map(
   Object.entries(rows).flatMap(([service, methods]) =>
     Object.entries(methods).map(([path, method]) => [path, `/${service}/${method}`] as const),

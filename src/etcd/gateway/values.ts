@@ -3,8 +3,9 @@ import { tooManyRequests } from "../calls/status.ts";
 import { forEachToken } from "../messages/json-tokens.ts";
 
 /**
- * Splits a text into the JSON values that stand in it one behind the other, as clients send them to a method that takes many. What
- * is no JSON comes back as it is, for the parser to refuse. Throws EtcdError if there are more values than a call may have watches.
+ * Splits concatenated JSON values, as clients send them to a streaming method. Invalid JSON is returned
+ * unchanged for the parser to reject. Throws `EtcdError` if there are more values than
+ * `limits.etcdWatchesMax`.
  */
 export function valuesIn(text: string): string[] {
   const values: string[] = [];

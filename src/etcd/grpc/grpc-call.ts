@@ -9,9 +9,10 @@ import { Parts } from "./parts.ts";
 import { errorTrailer, firstHeader, okTrailer } from "./trailer.ts";
 
 /**
- * One call by gRPC: a stream of HTTP/2 whose body is a row of messages, each behind a zero and its length in four bytes.
+ * One gRPC call: an HTTP/2 stream whose body is a sequence of messages, each prefixed with a compression flag
+ * (0) and a four-byte length.
  *
- * The client ends a call that takes longer than it wants to wait, so its header grpc-timeout is not read.
+ * The grpc-timeout header is ignored, because the client cancels the call itself when its deadline passes.
  */
 export class GrpcCall implements StreamHandler, Call {
   readonly client: Client;
@@ -25,9 +26,11 @@ export class GrpcCall implements StreamHandler, Call {
   readonly #stream: Http2Stream;
   #method: Method | undefined;
   #inbox: Inbox | undefined;
-  /** What came of a message, or of a request that is not at its end. */
+  /** The buffered bytes of an incomplete message or request. */
   readonly #parts: Parts;
-  /** Bytes that the next message has, as far as that is known. */
+  /**
+   * The number of bytes needed to complete the next message, or its prefix if the length is not known yet.
+   */
   #wantedBytes = headBytes;
   #hasBegun = false;
   readonly #startMs: number;
@@ -118,7 +121,7 @@ export class GrpcCall implements StreamHandler, Call {
     this.onOver();
   }
 
-  /** Reads a whole request, or the messages of a client that may send many. */
+  /** Processes a complete unary request, or the messages of a client stream. */
   #read(bytes: Buffer, from: number, to: number): void {
     try {
       if (this.#inbox !== undefined) this.#readMany(this.#inbox, bytes, from, to);
@@ -144,7 +147,7 @@ export class GrpcCall implements StreamHandler, Call {
   }
 }
 
-/** The size of the message whose frame begins at bytes[at]. */
+/** Returns the size of the message whose prefix starts at bytes[at]. */
 function sizeAt(bytes: Buffer, at: number, to: number): number {
   if (to - at < headBytes) throw notOneMessage;
   if (bytes[at] !== 0) throw compressed;
@@ -158,7 +161,7 @@ function tooLarge(size: number): EtcdError {
   return new EtcdError(codes.resourceExhausted, text);
 }
 
-/** A zero, which says that the message is not compressed, and its length. */
+/** The length of the message prefix: a compression flag and a four-byte length. */
 const headBytes = 5;
 const notOneMessage = new EtcdError(codes.internal, "grpc: expected one whole message");
 const compressed = new EtcdError(codes.unimplemented, "grpc: compressed messages are not understood here");

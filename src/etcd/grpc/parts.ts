@@ -2,7 +2,10 @@ import { ByteCollector } from "../../base/byte-collector.ts";
 import { limits } from "../../base/limits.ts";
 import type { Client } from "../calls/client.ts";
 
-/** Collects the parts of a message. All parts of a client together have a bound, since it may send many messages at once. */
+/**
+ * Buffers the fragments of one gRPC message. The size limit applies to all of a client's buffered fragments
+ * together, since it can send many messages concurrently.
+ */
 export class Parts {
   bytes = 0;
   readonly #client: Client;
@@ -12,7 +15,7 @@ export class Parts {
     this.#client = client;
   }
 
-  /** Adds a copy of bytes[from, to). Returns false if the client sends too much at once. */
+  /** Appends a copy of bytes[from, to). Returns false if the client has exceeded its buffer limit. */
   add(bytes: Buffer, from: number, to: number): boolean {
     if (from === to) return true;
     this.#collected ??= new ByteCollector();
@@ -23,7 +26,7 @@ export class Parts {
     return partBytes <= (isStranger ? limits.strangerRequestBytesMax : limits.etcdPartBytesMax);
   }
 
-  /** Returns all parts as one, and begins anew. */
+  /** Returns the concatenated fragments and resets the buffer. */
   take(): Buffer {
     const whole = this.#collected?.take() ?? Buffer.alloc(0);
     this.drop();

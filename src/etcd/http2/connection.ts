@@ -9,24 +9,28 @@ import { HpackError } from "./huffman.ts";
 import { initialWindow, Outlet, windowMax } from "./outlet.ts";
 import { Http2Stream, nobody, type StreamHandler } from "./stream.ts";
 
-/** What a connection needs around it. */
+/** The services that an HTTP/2 connection needs from its server. */
 export interface Http2Host {
   readonly outputPool: OutputPool;
-  /** Whether the client still has to log in: until then the connection holds little for it. Absent: no. */
+  /** Whether the client is still unauthenticated, in which case lower limits apply. Defaults to false. */
   isStranger?(): boolean;
-  /** Returns who takes a new stream of the client. */
+  /** Returns the handler for a new stream. */
   accept(stream: Http2Stream): StreamHandler;
-  /** Calls `flush` of the connection at the end of this turn. */
+  /** Schedules a call to the connection's `flush` after the current event. */
   flushSoon(connection: Http2Connection): void;
-  /** The connection closes when the client has read why. If it reads nothing, somebody has to call `destroy`. */
+  /**
+   * Called after a connection error. The connection closes once the client has read the GOAWAY frame; if it
+   * never does, the host must call `destroy`.
+   */
   failed(connection: Http2Connection): void;
-  /** The connection is over. `error` is undefined after an orderly close. */
+  /** Called when the connection has closed. `error` is undefined after a graceful close. */
   closed(connection: Http2Connection, error: Error | undefined): void;
 }
 
 /**
- * The server's side of HTTP/2 (RFC 9113), as far as gRPC needs it: streams with headers, bodies and trailers, flow control, pings
- * and an orderly end. It pushes nothing and has no priorities.
+ * The server side of an HTTP/2 connection (RFC 9113), limited to what gRPC needs: streams with headers,
+ * bodies and trailers, flow control, pings and graceful shutdown. Server push and priorities are not
+ * supported.
  */
 export class Http2Connection implements SocketHandler, FrameTaker {
   readonly #socket: Stream;
@@ -37,14 +41,17 @@ export class Http2Connection implements SocketHandler, FrameTaker {
   readonly #streams = new Map<number, Http2Stream>();
   readonly #over = (stream: Http2Stream): void => void this.#streams.delete(stream.id);
   readonly #header = new HeaderBlock();
-  /** The newest stream of the client. */
+  /** The highest stream ID that the client has opened. */
   #lastId = 0;
-  /** A setting in the present read has changed the windows of all streams. */
+  /**
+   * Whether a SETTINGS frame in the current read has changed the initial window size, which affects all
+   * streams.
+   */
   #hasNewWindow = false;
-  /** Bytes of bodies since the client was last allowed more. */
+  /** The DATA bytes received since the last connection-level WINDOW_UPDATE was sent. */
   #receivedBytes = 0;
   #isClosing = false;
-  /** The client's frames could not be read: the rest is ignored. */
+  /** Set after a connection error. All further input is ignored. */
   #isBroken = false;
   #isGone = false;
 
@@ -67,7 +74,8 @@ export class Http2Connection implements SocketHandler, FrameTaker {
     } catch (error) {
       this.#fail(error);
     }
-    // Once for each read, which may contain thousands of settings.
+    // Update the streams once per read rather than per setting, since one read may contain thousands of
+    // settings.
     if (this.#hasNewWindow) for (const stream of this.#streams.values()) stream.allow(0);
     this.#hasNewWindow = false;
     return true;
@@ -77,7 +85,10 @@ export class Http2Connection implements SocketHandler, FrameTaker {
     this.flush();
   }
 
-  /** The client has closed its side. It can allow no more bytes, and no client of gRPC still reads then. */
+  /**
+   * Called when the client half-closes. It can send no more window updates, and no gRPC client keeps reading
+   * after that, so the connection is closed.
+   */
   ended(): void {
     this.destroy();
   }
@@ -89,26 +100,27 @@ export class Http2Connection implements SocketHandler, FrameTaker {
     this.#host.closed(this, error);
   }
 
-  /** Takes no more streams, and closes when those that are open have ended. */
+  /** Sends GOAWAY, rejects new streams, and closes once the open streams have finished. */
   closeWhenAnswered(): void {
     if (this.#isClosing) return;
     this.#isClosing = true;
     this.#goAway(errorCodes.none, "");
   }
 
-  /** Closes at once, without sending what waits. */
+  /** Closes immediately and discards unsent data. */
   destroy(): void {
     this.#socket.destroy();
     this.closed(undefined);
   }
 
-  /** At the end of a turn: sends what the client takes. */
+  /** Writes pending frames to the socket, as far as flow control allows. */
   flush(): void {
     if (this.#isGone) return;
     this.#outlet.flush();
     const { unsentBytes } = this.#outlet;
     const unsentMax = this.#host.isStranger?.() ? limits.outputHighWaterBytes : limits.http2UnsentBytesMax;
-    // Bodies wait for room. So what is unsent beyond it answers pings, settings and refused streams, and the client reads none.
+    // DATA frames respect backpressure, so any excess consists of replies to pings, settings and refused
+    // streams that the client is not reading.
     if (unsentBytes > unsentMax) this.destroy();
     else if (this.#isClosing && this.#streams.size === 0 && unsentBytes === 0) {
       this.#isGone = true;
@@ -134,10 +146,10 @@ export class Http2Connection implements SocketHandler, FrameTaker {
     else if (type === frameTypes.settings) this.#settings(flagBits, bytes, from, to);
     else if (type === frameTypes.ping) this.#ping(flagBits, bytes, from, to);
     else if (type === frameTypes.push) throw new FrameError(errorCodes.protocol, "a push from a client");
-    // Other frames mean nothing here: priorities, a client that goes away, and types that are not known.
+    // Other frames are ignored: PRIORITY, GOAWAY and unknown types.
   }
 
-  /** A header is whole: it opens a stream, or ends one as its trailer. */
+  /** Handles a complete header block, which either opens a stream or ends it as a trailer. */
   #headed(): void {
     const { stream: id, isLast, bytes, from, to } = this.#header;
     if (id <= this.#lastId) {
@@ -169,7 +181,7 @@ export class Http2Connection implements SocketHandler, FrameTaker {
     const stream = this.#streams.get(id);
     const isLast = (flagBits & flags.endStream) !== 0;
     this.#receivedBytes = this.#allowMore(0, this.#receivedBytes + to - from);
-    // If the stream has ended, the client did not know yet.
+    // Ignore data for a closed stream: the client may have sent it before it learned of the close.
     if (stream === undefined || stream.hasClientEnded) return;
     if (!isLast) stream.receivedBytes = this.#allowMore(id, stream.receivedBytes + to - from);
     const padding = flagBits & flags.padded ? (bytes[from] ?? 0) + 1 : 0;
@@ -186,8 +198,8 @@ export class Http2Connection implements SocketHandler, FrameTaker {
   }
 
   /**
-   * Every body is processed as it comes, so the client is allowed more as soon as half of a window is used. Returns the bytes
-   * that it was not told about yet.
+   * Sends a WINDOW_UPDATE once half of a window is used, which is safe because bodies are processed on
+   * arrival. Returns the number of received bytes not yet credited.
    */
   #allowMore(id: number, receivedBytes: number): number {
     if (receivedBytes < limits.http2WindowBytes / 2) return receivedBytes;
@@ -197,7 +209,7 @@ export class Http2Connection implements SocketHandler, FrameTaker {
 
   #allow(id: number, bytes: number): void {
     if (bytes === 0) throw new FrameError(errorCodes.protocol, "an empty window update");
-    // The client may not know yet that a stream has ended.
+    // Ignore updates for unknown streams: the client may not know yet that a stream has closed.
     const isRight = id === 0 ? this.#outlet.allow(bytes) : (this.#streams.get(id)?.allow(bytes) ?? true);
     if (!isRight) throw new FrameError(errorCodes.flowControl, "a window that is too large");
   }
@@ -252,7 +264,7 @@ export class Http2Connection implements SocketHandler, FrameTaker {
     out.bytes(text, 0, text.length);
   }
 
-  /** The client's frames cannot be read: says so, and closes. */
+  /** Handles a connection error: sends GOAWAY with the reason and aborts all streams. */
   #fail(error: unknown): void {
     if (!(error instanceof FrameError || error instanceof HpackError)) throw error;
     this.#isBroken = true;

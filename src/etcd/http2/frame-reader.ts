@@ -1,6 +1,6 @@
 import { errorCodes, frameHeaderBytes, framePayloadMax, preface } from "./frames.ts";
 
-/** An error in the client's frames that ends the connection. */
+/** An HTTP/2 connection error caused by the client's frames. */
 export class FrameError extends Error {
   override readonly name = "FrameError";
   /** One of `errorCodes`. */
@@ -12,17 +12,17 @@ export class FrameError extends Error {
   }
 }
 
-/** Takes whole frames, whose payload is bytes[from, to). The bytes are valid until this returns. */
+/** Receives complete frames. The payload is bytes[from, to) and is valid only during the call. */
 export interface FrameTaker {
   frame(type: number, flagBits: number, stream: number, bytes: Buffer, from: number, to: number): void;
 }
 
 /**
- * Finds frames in the bytes of a connection. A frame that came as a whole is read where it lies; only one that is split between
- * two reads is copied.
+ * Splits a connection's bytes into frames. A complete frame is read in place; only a frame that spans two
+ * reads is copied.
  */
 export class FrameReader {
-  /** The beginning of a frame whose rest has not come: partial[0, length). */
+  /** The start of an incomplete frame, in partial[0, length). */
   #partial: Buffer = none;
   #length = 0;
   #hasBegun = false;
@@ -41,7 +41,10 @@ export class FrameReader {
     }
   }
 
-  /** The size of what begins at bytes[at]: the preface, or a frame. Of a header that is not whole, the size of headers. */
+  /**
+   * Returns the size of the preface or frame that starts at bytes[at]. If the frame header is incomplete,
+   * returns the header size.
+   */
   #sizeOf(bytes: Buffer, at: number, end: number): number {
     if (!this.#hasBegun) return preface.length;
     if (end - at < frameHeaderBytes) return frameHeaderBytes;
@@ -61,7 +64,10 @@ export class FrameReader {
     taker.frame(bytes[at + 3]!, bytes[at + 4]!, stream, bytes, at + frameHeaderBytes, at + size);
   }
 
-  /** Adds bytes to the partial frame until it is whole, and takes it. Returns the position behind it. */
+  /**
+   * Appends bytes to the partial frame and dispatches it once it is complete. Returns the number of bytes
+   * consumed.
+   */
   #complete(bytes: Buffer, length: number, taker: FrameTaker): number {
     let at = 0;
     for (;;) {

@@ -1,13 +1,14 @@
 import type { OutputPool } from "../../protocol/reply-writer.ts";
 
-/** What a client sends before its first frame. */
+/** The connection preface, which a client sends before its first frame. */
 export const preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
 /**
- * A frame of HTTP/2 (RFC 9113): three bytes length, type, flags, four bytes stream, then the payload. Stream 0 is the connection.
+ * The size of an HTTP/2 frame header (RFC 9113): length (3 bytes), type, flags and stream ID (4 bytes).
+ * Stream 0 is the connection itself.
  */
 export const frameHeaderBytes = 9;
-/** The longest payload of a frame, which both sides keep to unless the other allows more. */
+/** The default maximum frame payload size, which applies unless the peer allows more. */
 export const framePayloadMax = 16_384;
 
 export const frameTypes = {
@@ -27,7 +28,7 @@ export const flags = { endStream: 1, ack: 1, endHeaders: 4, padded: 8, priority:
 
 export const settingIds = { table: 1, streams: 3, window: 4, frame: 5, headerList: 6 } as const;
 
-/** Why a stream is reset or a connection ends. */
+/** The error codes for RST_STREAM and GOAWAY frames. */
 export const errorCodes = {
   none: 0,
   protocol: 1,
@@ -40,9 +41,9 @@ export const errorCodes = {
   calm: 11,
 } as const;
 
-/** Collects the frames that wait to be sent on one connection. */
+/** Buffers the outgoing frames of one connection. */
 export class FrameWriter {
-  /** The frames that wait: buffer[0, length). */
+  /** The buffered frames are in buffer[0, length). */
   buffer: Buffer = none;
   length = 0;
   readonly #pool: OutputPool;
@@ -52,7 +53,7 @@ export class FrameWriter {
     this.#pool = pool;
   }
 
-  /** Begins a frame, whose `size` bytes of payload the caller writes next. */
+  /** Writes a frame header. The caller must then write `size` bytes of payload. */
   frame(type: number, flagBits: number, stream: number, size: number): void {
     this.#room(frameHeaderBytes + size);
     const { buffer } = this;
@@ -90,8 +91,8 @@ export class FrameWriter {
   }
 
   /**
-   * Hands all frames to `send`. If it returns true, it is done with the bytes, and their buffer is used again; else the buffer
-   * belongs to `send` from then on.
+   * Passes all buffered frames to `send`. If it returns true, the buffer goes back to the pool; otherwise
+   * `send` takes ownership of it.
    */
   flush(send: (bytes: Buffer) => boolean): void {
     const output = this.#output;

@@ -2,11 +2,14 @@ import { limits } from "../../base/limits.ts";
 import { FrameError } from "./frame-reader.ts";
 import { errorCodes, flags } from "./frames.ts";
 
-/** Joins the frames of one header. When `isWhole`, its packed fields are bytes[from, to). */
+/**
+ * Reassembles a header block from HEADERS and CONTINUATION frames. Once `isWhole` is true, the HPACK data is
+ * bytes[from, to).
+ */
 export class HeaderBlock {
   isWhole = true;
   stream = 0;
-  /** The client sends nothing behind this header. */
+  /** Whether the END_STREAM flag is set: the client sends nothing after this header block. */
   isLast = false;
   bytes: Buffer = none;
   from = 0;
@@ -14,7 +17,7 @@ export class HeaderBlock {
   #parts: Buffer[] = [];
   #size = 0;
 
-  /** Takes a frame of the type headers. */
+  /** Starts a block with a HEADERS frame. */
   begin(flagBits: number, stream: number, bytes: Buffer, from: number, to: number): void {
     this.stream = stream;
     this.isLast = (flagBits & flags.endStream) !== 0;
@@ -23,7 +26,7 @@ export class HeaderBlock {
     this.from = from;
     this.to = to;
     if (flagBits & flags.padded) this.to -= bytes[this.from++] ?? 0;
-    // The weight of the stream and the one on which it depends: ignored, as RFC 9113 wants.
+    // Skip the stream dependency and weight, which RFC 9113 deprecates.
     if (flagBits & flags.priority) this.from += 5;
     if (this.to < this.from) throw new FrameError(errorCodes.protocol, "a padding that is too long");
     if (this.isWhole) return;
@@ -31,10 +34,10 @@ export class HeaderBlock {
     this.#size = this.to - this.from;
   }
 
-  /** Takes a frame of the type continuation. */
+  /** Adds a CONTINUATION frame. */
   goOn(flagBits: number, bytes: Buffer, from: number, to: number): void {
     if (this.isWhole) throw new FrameError(errorCodes.protocol, "a continuation of nothing");
-    // A frame may be empty, and counts for a little more than it has.
+    // Charge 64 extra bytes per frame, so that a flood of empty frames also reaches the limit.
     this.#size += to - from + 64;
     if (this.#size > limits.http2HeaderBytesMax)
       throw new FrameError(errorCodes.calm, "a header that is too long");

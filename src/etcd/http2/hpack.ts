@@ -1,17 +1,17 @@
 import { limits } from "../../base/limits.ts";
 import { decodeHuffman, HpackError } from "./huffman.ts";
 
-/** Takes the fields of a header one after the other. */
+/** Receives the decoded fields of a header block, in order. */
 export interface Fields {
   field(name: string, value: string): void;
 }
 
 /**
- * Reads headers as HTTP/2 packs them (HPACK, RFC 7541). What a client sends often, it sends once: both sides keep it in a table,
- * and later headers name its place. Places up to 61 are the same in all connections, the newest own entry is 62.
+ * Decodes HPACK header blocks (RFC 7541). Fields can refer to table entries by index: 1 to 61 are the static
+ * table, and the per-connection dynamic table follows, with its newest entry at 62.
  */
 export class HpackDecoder {
-  /** Own entries, the oldest first. Those before `#head` have left the table. */
+  /** The dynamic table, oldest entry first. Entries before `#head` have been evicted. */
   #names: string[] = [];
   #values: string[] = [];
   #head = 0;
@@ -22,7 +22,7 @@ export class HpackDecoder {
   #at = 0;
   #end = 0;
 
-  /** Reads bytes[from, to), one whole header. Throws HpackError. */
+  /** Decodes the complete header block in bytes[from, to). Throws `HpackError`. */
   decode(bytes: Buffer, from: number, to: number, fields: Fields): void {
     this.#bytes = bytes;
     this.#at = from;
@@ -48,7 +48,7 @@ export class HpackDecoder {
         value = this.#text();
         if (isKept) this.#keep(name, value);
       }
-      // A byte can name an entry of 4 KiB, so the bytes that came do not bound the header.
+      // Limit the decoded size, since a single input byte can refer to a 4 KiB table entry.
       listBytes += sizeOf(name, value);
       if (listBytes > limits.http2HeaderBytesMax) throw new HpackError("a header that is too long");
       fields.field(name, value);
@@ -93,7 +93,7 @@ export class HpackDecoder {
     this.#head = 0;
   }
 
-  /** A whole number that begins in the low bits of the present byte, which `mask` selects. */
+  /** Decodes an HPACK integer whose prefix is the bits of the current byte selected by `mask`. */
   #number(mask: number): number {
     let value = this.#byte() & mask;
     if (value < mask) return value;
@@ -122,17 +122,17 @@ export class HpackDecoder {
   }
 }
 
-/** What an entry counts for in the table (RFC 7541, section 4.1). */
+/** The size of a table entry as defined in RFC 7541, section 4.1. */
 function sizeOf(name: string, value: string): number {
   return name.length + value.length + 32;
 }
 
 const notThere = "a field that is not in the table";
 const none: Buffer = Buffer.alloc(0);
-/** The size that HTTP/2 gives the table unless a server asks for another. */
+/** The default size of the dynamic table (SETTINGS_HEADER_TABLE_SIZE). */
 export const tableBytesMax = 4096;
 
-/** The table that all connections share (RFC 7541, appendix A): names, some with a value. */
+/** The static table (RFC 7541, appendix A): names, some with a value. */
 const staticFields: readonly (readonly [name: string, value: string])[] = [
   ":authority|:method GET|:method POST|:path /|:path /index.html|:scheme http|:scheme https|:status 200",
   ":status 204|:status 206|:status 304|:status 400|:status 404|:status 500|accept-charset",

@@ -1,13 +1,16 @@
-/** A header that cannot be read: HPACK's tables are of no use from then on, so the connection ends. */
+/**
+ * A header block that cannot be decoded. It leaves the HPACK tables out of sync, so the connection must be
+ * closed.
+ */
 export class HpackError extends Error {
   override readonly name = "HpackError";
 }
 
 /**
- * Reads text in the Huffman code of HPACK (RFC 7541, appendix B).
+ * Decodes a string in HPACK's Huffman code (RFC 7541, appendix B).
  *
- * The code is canonical: among codes of one length, the next symbol has the next number, and each length begins where the one
- * before it ended. So the lengths alone say which bits stand for which symbol.
+ * The code is canonical: codes of the same length are consecutive in symbol order, and each length starts
+ * where the previous one ended. The code lengths alone therefore determine the whole code.
  */
 export function decodeHuffman(bytes: Buffer, from: number, to: number): string {
   let text = "";
@@ -26,12 +29,12 @@ export function decodeHuffman(bytes: Buffer, from: number, to: number): string {
       length = 0;
     }
   }
-  // The last byte is filled up with ones.
+  // The last byte must be padded with one bits.
   if (length > 7 || code !== (1 << length) - 1) throw new HpackError("a text that ends within a symbol");
   return text;
 }
 
-/** Bits of the code of each byte, and of the end of the text. */
+/** The code length in bits for each byte value, and finally for the EOS symbol. */
 const lengths: readonly number[] = [
   ...[13, 23, 28, 28, 28, 28, 28, 28, 28, 24, 30, 28, 28, 30, 28, 28],
   ...[28, 28, 28, 28, 28, 28, 30, 28, 28, 28, 28, 28, 28, 28, 28, 28],
@@ -54,7 +57,10 @@ const lengths: readonly number[] = [
 const endOfText = 256;
 const lengthMax = 30;
 
-/** Symbols in the order of their codes. Those of one length begin at `firstPlace`, and their codes at `firstCode`. */
+/**
+ * The symbols in code order. For each code length, `firstIndex` is its first position here and `firstCode`
+ * its first code.
+ */
 const symbols: number[] = [];
 const firstPlace = new Uint16Array(lengthMax + 1);
 const firstCode = new Int32Array(lengthMax + 1);

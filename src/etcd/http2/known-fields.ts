@@ -1,34 +1,38 @@
 /**
- * A header of an answer: packed fields, and behind them maybe one that many answers have. The client keeps that one in its table
- * (RFC 7541, section 2.3), so that from the second time on a single byte says it.
+ * A response header block: HPACK-encoded fields, optionally followed by one field that many responses share.
+ * That field is added to the client's dynamic table (RFC 7541, section 2.3), so that it takes a single byte
+ * after its first use.
  */
 export interface Header {
   readonly start: Buffer;
-  /** Name and value, each behind its length. Empty: there is none. */
+  /** The shared field's name and value, each prefixed with its length. Empty if there is none. */
   readonly field: Buffer;
 }
 
-/** Which fields a client has in its table, and where. */
+/** Tracks the fields in the client's HPACK dynamic table and their indexes. */
 export class KnownFields {
   readonly #numbers = new Map<Buffer, number>();
   #hasTable = true;
-  /** The client has to hear that the table is not used any more, at the beginning of a header. */
+  /** Whether the next header block must start with a table size update of 0. */
   mustClear = false;
 
-  /** The client wants a smaller table than usual: it gets none. */
+  /** Disables the dynamic table. Called if the client asks for a table smaller than the default. */
   forbid(): void {
     this.mustClear ||= this.#hasTable;
     this.#hasTable = false;
   }
 
-  /** The byte that stands for a field; 0: the client does not have it. */
+  /** Returns the one-byte indexed representation of a field, or 0 if it is not in the client's table. */
   placeOf(field: Buffer): number {
     const number = this.#hasTable ? this.#numbers.get(field) : undefined;
-    // The newest field has the place 62, behind those that everybody knows.
+    // The newest entry has index 62, directly after the static table.
     return number === undefined ? 0 : 0x80 | (62 + this.#numbers.size - number);
   }
 
-  /** The byte in front of a field that is sent in full: it says whether the client is to keep it. */
+  /**
+   * Returns the prefix byte for a literal field, which tells the client whether to add it to its table, and
+   * records the addition.
+   */
   introduce(field: Buffer): number {
     if (!this.#hasTable) return 0;
     this.#numbers.set(field, this.#numbers.size + 1);

@@ -6,8 +6,9 @@ import { type Header, KnownFields } from "./known-fields.ts";
 import type { Http2Stream } from "./stream.ts";
 
 /**
- * Sends the frames of one connection, in one write a turn. Bodies go out as far as the client and the socket take them; streams
- * with more wait here, and each sends one frame in its turn.
+ * Sends the frames of one HTTP/2 connection, batched into one socket write per flush. DATA is sent as far as
+ * flow control and the socket allow. Streams with more data wait here and are served round-robin, one frame
+ * at a time.
  */
 export class Outlet {
   readonly #socket: Stream;
@@ -16,16 +17,19 @@ export class Outlet {
   readonly #waiting = new Set<Http2Stream>();
   readonly #write: (bytes: Buffer) => boolean;
   readonly known: KnownFields = new KnownFields();
-  /** Bytes that the client allows for a new stream. */
+  /** The client's initial flow-control window for each stream. */
   streamWindow: number = initialWindow;
-  /** Memory of the bodies that wait, of all streams. */
+  /** The memory held by the queued body data of all streams. */
   #waitingBytes = 0;
   readonly #overflowed: () => void;
-  /** Bytes of bodies that the client allows for all streams together. */
+  /** The connection-level flow-control window. */
   #window = initialWindow;
   #isFlushing = false;
 
-  /** `flushSoon` has `flush` called at the end of this turn. `overflowed` is called when too much waits for the client. */
+  /**
+   * `flushSoon` must schedule a call to `flush`. `overflowed` is called when too much data is queued for the
+   * client.
+   */
   constructor(socket: Stream, pool: OutputPool, flushSoon: () => void, overflowed: () => void) {
     this.#overflowed = overflowed;
     this.#socket = socket;
@@ -34,7 +38,7 @@ export class Outlet {
     this.#write = (bytes) => socket.write(bytes);
   }
 
-  /** Begins a frame. The caller writes its `size` bytes of payload into the result. */
+  /** Starts a frame. The caller must write `size` bytes of payload to the returned writer. */
   frame(type: number, flagBits: number, stream: number, size: number): FrameWriter {
     this.#wantsFlush();
     this.#out.frame(type, flagBits, stream, size);
@@ -60,12 +64,12 @@ export class Outlet {
     if (place === 0) out.bytes(field, 0, field.length);
   }
 
-  /** A frame whose payload is one number: a reset, or a window update. */
+  /** Writes a frame whose payload is one 32-bit number: RST_STREAM or WINDOW_UPDATE. */
   number(type: number, stream: number, value: number): void {
     this.frame(type, 0, stream, 4).uint32(value);
   }
 
-  /** Bytes of bodies that may be sent now. */
+  /** The number of DATA bytes that can be sent now. */
   get roomBytes(): number {
     return Math.min(this.#window, limits.outputHighWaterBytes - this.unsentBytes);
   }
@@ -74,20 +78,20 @@ export class Outlet {
     return this.#out.length + this.#socket.unsentBytes;
   }
 
-  /** The client allows more bytes. Returns false if that is more than a window may have. */
+  /** Applies a connection-level WINDOW_UPDATE. Returns false if the window exceeds the protocol's maximum. */
   allow(bytes: number): boolean {
     this.#window += bytes;
     if (this.#waiting.size > 0) this.#wantsFlush();
     return this.#window <= windowMax;
   }
 
-  /** The stream has bytes that wait for room. */
+  /** Registers a stream that has data waiting to be sent. */
   waits(stream: Http2Stream): void {
     this.#waiting.add(stream);
     this.#wantsFlush();
   }
 
-  /** Counts memory that a stream holds for the client; negative: that it has released. */
+  /** Accounts for memory that a stream has queued for the client. A negative value releases it. */
   hold(bytes: number): void {
     this.#waitingBytes += bytes;
     if (bytes > 0 && this.#waitingBytes > limits.outputBytesMax) this.#overflowed();
@@ -102,10 +106,11 @@ export class Outlet {
     for (const stream of this.#waiting) {
       if (this.roomBytes <= 0) break;
       this.#waiting.delete(stream);
-      // Added again, it stands behind the others.
+      // Re-adding moves the stream to the back of the queue.
       if (stream.sendNext()) this.#waiting.add(stream);
     }
-    // While the socket has unsent bytes, frames gather here: handed over one by one, each would keep a whole buffer.
+    // While the socket has unsent bytes, keep batching frames here. Each separate write would pin a whole
+    // pooled buffer.
     if (this.#socket.unsentBytes === 0) this.#out.flush(this.#write);
     if (this.#waiting.size > 0 && this.roomBytes > 0) this.#wantsFlush();
   }
@@ -117,8 +122,8 @@ export class Outlet {
   }
 }
 
-/** What both sides allow before they say more, and the most that they can allow. */
+/** The default initial flow-control window. `windowMax` is the largest that the protocol allows. */
 export const initialWindow = 65_535;
 export const windowMax = 0x7fffffff;
-/** Says in a header that the table has no room from now on. */
+/** The HPACK instruction that sets the dynamic table size to 0. */
 const emptyTable = 0x20;

@@ -4,61 +4,64 @@ import type { Fields } from "./hpack.ts";
 import type { Header } from "./known-fields.ts";
 import { type Outlet, windowMax } from "./outlet.ts";
 
-/** Takes what a client sends on one stream: the fields of the header, `opened`, then the body. */
+/** Receives what a client sends on one stream: the header fields, then `opened`, then the body. */
 export interface StreamHandler extends Fields {
-  /** The whole header has come. */
+  /** Called when the header block is complete. */
   opened(): void;
   /**
-   * The next part of the body is bytes[from, to), which may be empty and are valid until this returns. `isLast`: the client sends
-   * no more.
+   * Called with the next chunk of the body, bytes[from, to), which may be empty and is valid only during the
+   * call. `isLast` means that the client has ended the stream.
    */
   received(bytes: Buffer, from: number, to: number, isLast: boolean): void;
-  /** The client has taken everything that waited after a `write` that returned false. */
+  /** Called when all queued data has been sent after a `write` that returned false. */
   drained(): void;
-  /** The client has given the stream up, or is gone. No other call follows. */
+  /** Called when the client resets the stream or disconnects. No further calls follow. */
   aborted(): void;
 }
 
 /**
- * The server's side of one stream. The client allows a number of bytes for each stream and for the connection; what goes beyond
- * waits here until it allows more.
+ * The server side of one HTTP/2 stream. Data that exceeds the stream's or the connection's flow-control
+ * window is queued here until the client extends it.
  */
 export class Http2Stream {
   readonly id: number;
-  /** Takes what the client sends. */
+  /** Receives the client's headers and data. */
   handler: StreamHandler = nobody;
-  /** Bytes of the body since the client was last allowed more. */
+  /** The DATA bytes received since the last WINDOW_UPDATE was sent for this stream. */
   receivedBytes = 0;
   hasClientEnded = false;
-  /** Bytes that wait for the client. */
+  /** The number of queued bytes not yet sent. */
   waitingBytes = 0;
 
   readonly #outlet: Outlet;
   readonly #over: (stream: Http2Stream) => void;
-  /** Bytes that the client has allowed by window updates, less those sent. Its window is this plus `Outlet.streamWindow`. */
+  /**
+   * The bytes granted by WINDOW_UPDATE frames minus the bytes sent. The stream's window is this plus
+   * `Outlet.streamWindow`.
+   */
   #credit = 0;
-  /** Parts of the body that wait. Of the first one, `#sent` bytes are sent. */
+  /** The queued body chunks. `#sent` bytes of the first one have been sent. */
   #waiting: Fifo<Buffer> | undefined;
   #sent = 0;
-  /** The last header, which waits for the body. */
+  /** The trailer to send once the queued body has been sent. */
   #last: Header | undefined;
   #hasEnded = false;
 
-  /** `over` is called when the answer is complete, or the stream was reset. */
+  /** `over` is called when the response is complete or the stream has been reset. */
   constructor(id: number, outlet: Outlet, over: (stream: Http2Stream) => void) {
     this.id = id;
     this.#outlet = outlet;
     this.#over = over;
   }
 
-  /** Sends the first header. */
+  /** Sends the response header. */
   respond(header: Header): void {
     if (!this.#hasEnded) this.#outlet.header(this.id, header, flags.endHeaders);
   }
 
   /**
-   * Sends bytes[from, to) of the body. Returns false if some of them wait for the client. They are copied then, unless
-   * `isLasting` says that nobody changes them.
+   * Sends bytes[from, to) of the body. Returns false if some bytes had to be queued. Queued bytes are copied,
+   * unless `isImmutable` promises that they will not change.
    */
   write(bytes: Buffer, from: number, to: number, isLasting: boolean): boolean {
     if (this.#hasEnded) return true;
@@ -72,7 +75,7 @@ export class Http2Stream {
     return false;
   }
 
-  /** Ends the stream with a last header, behind the body. */
+  /** Ends the stream with a trailer, which is sent after any queued body data. */
   end(header: Header): void {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
@@ -80,14 +83,14 @@ export class Http2Stream {
     else this.#finish(header);
   }
 
-  /** Ends the stream at once. What waits is dropped. */
+  /** Resets the stream immediately and discards queued data. */
   reset(code: number): void {
     this.#outlet.number(frameTypes.reset, this.id, code);
     this.drop();
     this.#over(this);
   }
 
-  /** Sends nothing any more. */
+  /** Discards queued data and stops sending. */
   drop(): void {
     this.#hasEnded = true;
     this.#wait(-this.waitingBytes, -(this.#waiting?.size ?? 0));
@@ -96,14 +99,14 @@ export class Http2Stream {
     this.#outlet.forget(this);
   }
 
-  /** The client allows more bytes. Returns false if that is more than a window may have. */
+  /** Applies a WINDOW_UPDATE for this stream. Returns false if the window exceeds the protocol's maximum. */
   allow(bytes: number): boolean {
     this.#credit += bytes;
     if (this.waitingBytes > 0) this.#outlet.waits(this);
     return this.#window <= windowMax;
   }
 
-  /** Sends one frame of what waits. Returns whether the next one may follow in its turn. */
+  /** Sends one frame of queued data. Returns whether the stream should be scheduled again. */
   sendNext(): boolean {
     const part = this.#waiting?.peek();
     if (part === undefined) return false;
@@ -121,7 +124,7 @@ export class Http2Stream {
     return false;
   }
 
-  /** Sends as much of bytes[from, to) as may be sent now. Returns where the rest begins. */
+  /** Sends as much of bytes[from, to) as flow control allows. Returns the offset of the first unsent byte. */
   #send(bytes: Buffer, from: number, to: number): number {
     let at = from;
     while (at < to) {
@@ -134,7 +137,7 @@ export class Http2Stream {
     return at;
   }
 
-  /** Bytes that the client allows. Negative after it has lowered its setting. */
+  /** The stream's flow-control window. It can be negative after the client lowers its initial window size. */
   get #window(): number {
     return this.#outlet.streamWindow + this.#credit;
   }
@@ -146,16 +149,16 @@ export class Http2Stream {
 
   #finish(header: Header): void {
     this.#outlet.header(this.id, header, flags.endHeaders | flags.endStream);
-    // The client need not send the rest of a request that is answered.
+    // Tell the client to stop sending the request, since the response is complete.
     if (!this.hasClientEnded) this.#outlet.number(frameTypes.reset, this.id, 0);
     this.#over(this);
   }
 }
 
-/** Memory of a waiting buffer besides its bytes. */
+/** The memory overhead of one queued buffer. */
 const partOverheadBytes = 128;
 
-/** Ignores everything. */
+/** A handler that ignores all events. */
 export const nobody: StreamHandler = {
   field() {},
   opened() {},

@@ -1,4 +1,4 @@
-/** Messages about the cluster, its members and its users. */
+/** The protobuf messages of etcd's Cluster, Maintenance and Auth services. */
 export const administrationMessages = {
   HashKVRequest: { revision: [1, "int64"] },
   HashKVResponse: {

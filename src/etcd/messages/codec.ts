@@ -14,7 +14,7 @@ export function decode<Name extends MessageName>(
   return read(name, bytes, from, to, 0) as Message<Name>;
 }
 
-/** Writes a message behind what the writer has. */
+/** Encodes a message and appends it to `writer`. */
 export function encode<Name extends MessageName>(
   name: Name,
   message: Draft<Name>,
@@ -29,7 +29,7 @@ export function encode<Name extends MessageName>(
   }
 }
 
-/** Whether a value is what a field has when it does not come. */
+/** Whether a value is its type's protobuf default, which an absent field has. */
 export function isDefault(value: unknown): boolean {
   return value === 0 || value === 0n || value === false || (value as { length?: number }).length === 0;
 }
@@ -79,13 +79,16 @@ function readValue({ scalar, message }: Field, reader: ProtobufReader, depth: nu
   return scalar === "int64" ? value : BigInt.asUintN(64, value);
 }
 
-/** A list of an enum's values, which have one byte each. */
+/** Reads a packed list of enum values, each of which fits in one byte. */
 function readPacked(reader: ProtobufReader, numbers: number[]): void {
   reader.range();
   for (let at = reader.from; at < reader.to; at++) numbers.push(reader.buffer[at]!);
 }
 
-/** Writes a list. Its items count also where they have the default value, which a single field would leave out. */
+/**
+ * Writes a repeated field. Unlike a singular field, its items are written even if they have the default
+ * value.
+ */
 function writeList(field: Field, items: readonly unknown[], writer: ProtobufWriter): void {
   if (field.words !== undefined) writer.bytes(field.number, Buffer.from(items as readonly number[]));
   else if (field.message !== "") for (const item of items) write(field, item, writer);
@@ -112,5 +115,8 @@ function write({ number, scalar, message }: Field, value: unknown, writer: Proto
   } else writer.number(number, value as number);
 }
 
-/** Each nested transaction adds two levels, and the operations of the innermost one a few more. */
+/**
+ * The maximum message nesting depth. Each nested transaction adds two levels, and the innermost operations
+ * add a few more.
+ */
 export const depthMax: number = 2 * limits.etcdOperationsMax + 8;

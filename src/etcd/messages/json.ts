@@ -2,14 +2,14 @@ import { depthMax, isDefault } from "./codec.ts";
 import { forEachToken } from "./json-tokens.ts";
 import { type Draft, type Field, fieldsOf, type Message, type MessageName } from "./schema.ts";
 
-/** JSON that does not describe the message that was expected. */
+/** JSON input that does not match the expected message type. */
 export class JsonError extends Error {
   override readonly name = "JsonError";
 }
 
 /**
- * A message as the gateway answers it: fields by their names in etcd's protocol, 64-bit numbers and bytes (base64) as text, enums
- * by name. Defaults are left out.
+ * Serializes a message as etcd's gateway does: protobuf field names, 64-bit integers as strings, bytes as
+ * base64, and enums by name. Default values are omitted.
  */
 export function toJson<Name extends MessageName>(name: Name, message: Message<Name> | Draft<Name>): string {
   const values = message as Readonly<Record<string, unknown>>;
@@ -39,8 +39,8 @@ function textOf({ message, scalar, words }: Field, value: unknown): string {
 }
 
 /**
- * Reads what clients of the gateway send. They may write a field in snake_case or camelCase, numbers as numbers or as text, and
- * enums by name or number. Throws JsonError.
+ * Parses a gateway request. Field names may be in snake_case or camelCase, integers may be numbers or
+ * strings, and enums may be names or numbers. Throws `JsonError`.
  */
 export function fromJson<Name extends MessageName>(name: Name, text: string): Draft<Name> {
   return readObject(name, parse(text), 0) as Draft<Name>;
@@ -48,7 +48,7 @@ export function fromJson<Name extends MessageName>(name: Name, text: string): Dr
 
 function parse(text: string): unknown {
   if (text.trim() === "") return {};
-  // JSON.parse rounds numbers of more than 53 bits, such as the id of a lease. As text they stay whole.
+  // JSON.parse rounds integers above 53 bits, such as lease IDs. Quote them first to keep them exact.
   let quoted = "";
   let copied = 0;
   forEachToken(text, (token, index) => {
@@ -70,7 +70,7 @@ function readObject(name: MessageName, value: unknown, depth: number): Record<st
   const values: Record<string, unknown> = {};
   for (const [key, given] of Object.entries(value)) {
     const field = fieldsOf[name].find((one) => one.name === key || one.camelName === key);
-    // As in etcd, fields that are not known are passed over: newer clients may send some.
+    // As in etcd, unknown fields are ignored, since newer clients may send them.
     if (field === undefined || given === null) continue;
     if (!field.isList) values[field.name] = readValue(field, given, depth);
     else if (Array.isArray(given)) values[field.name] = given.map((item) => readValue(field, item, depth));
@@ -106,8 +106,8 @@ function readValue({ name, message, scalar, words }: Field, given: unknown, dept
   throw new JsonError(`${name}: ${JSON.stringify(given).slice(0, shownMax)} is no ${expected}`);
 }
 
-/** Characters of a wrong value that an error repeats. */
+/** The maximum number of characters of an invalid value quoted in an error. */
 const shownMax = 100;
 
-/** A character that does not belong into base64, in the alphabet of files and URLs, too. */
+/** Matches a character that is invalid in both standard and URL-safe base64, or misplaced padding. */
 const notBase64 = /[^\w+/=-]|=(?=[^=])/;

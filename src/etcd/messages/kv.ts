@@ -1,8 +1,8 @@
-/** Messages about keys. Each row has a message, and of each field its number and the kind of its value (schema.ts). */
+/** The protobuf messages of etcd's KV service. Each field is [field number, type]; see schema.ts. */
 export const kvMessages = {
   /** A message without fields. */
   Nothing: {},
-  /** An answer that only says at which revision. */
+  /** A response that contains only the header. */
   HeaderOnly: { header: [1, "ResponseHeader"] },
   KeyValue: {
     key: [1, "bytes"],

@@ -20,7 +20,10 @@ type Tables = typeof kvMessages & typeof waitingMessages & typeof administration
 export type MessageName = keyof Tables;
 type EnumName = keyof typeof enums;
 
-/** The kind of a field's value: a scalar, the name of an enum or of a message, or with "[]" before it a list of those. */
+/**
+ * The scalar field types. A field's type is one of these or the name of an enum or message; the prefix "[]"
+ * makes it repeated.
+ */
 interface Scalars {
   bytes: Buffer;
   string: string;
@@ -44,14 +47,16 @@ type ItemOf<Kind> = Kind extends keyof Scalars
       ? Message<Kind>
       : never;
 
-/** A message as an object. Fields that did not come have their default: 0, an empty text, no message. */
+/**
+ * A decoded message. Absent fields have their default: 0, an empty string, or undefined for a nested message.
+ */
 export type Message<Name extends MessageName> = {
   readonly [Field in keyof Tables[Name]]: Tables[Name][Field] extends readonly [number, infer Kind]
     ? ValueOf<Kind>
     : never;
 };
 
-/** A message to be written: fields that are left out have their default. */
+/** A message to be encoded. Omitted fields have their default. */
 export type Draft<Name extends MessageName> = {
   readonly [Field in keyof Tables[Name]]?: Tables[Name][Field] extends readonly [number, infer Kind]
     ? DraftOf<Kind>
@@ -64,17 +69,17 @@ type DraftOf<Kind> = Kind extends `[]${infer Item}`
     ? Draft<Kind> | undefined
     : ItemOf<Kind>;
 
-/** A field, as the codecs use it. */
+/** A field definition as used by the protobuf and JSON codecs. */
 export interface Field {
   readonly name: string;
-  /** The name in JSON by which clients may give it, too: createRevision. */
+  /** The camelCase name that JSON clients may also use, such as createRevision. */
   readonly camelName: string;
   readonly number: number;
   readonly isList: boolean;
   readonly scalar: keyof Scalars | undefined;
-  /** The names of its values, if it is an enum. */
+  /** The names of the enum's values, if the field is an enum. */
   readonly words: readonly string[] | undefined;
-  /** The message that it is; "" if it is none. */
+  /** The field's message type, or "" if it is not a message. */
   readonly message: MessageName | "";
 }
 

@@ -1,4 +1,4 @@
-/** Messages about what takes time: watches, leases, locks and elections. */
+/** The protobuf messages of etcd's Watch, Lease, Lock and Election services. */
 export const waitingMessages = {
   WatchRequest: {
     create_request: [1, "WatchCreateRequest"],
@@ -33,7 +33,7 @@ export const waitingMessages = {
     TTL: [3, "int64"],
     error: [4, "string"],
   },
-  /** Kvorum's own: a lease that was granted elsewhere, and how many seconds it has left. */
+  /** A kvorum extension for imports: a lease granted elsewhere, with its remaining TTL in seconds. */
   LeaseCopyRequest: { TTL: [1, "int64"], ID: [2, "int64"], left: [3, "int64"] },
   LeaseRevokeRequest: { ID: [1, "int64"] },
   LeaseKeepAliveRequest: { ID: [1, "int64"] },

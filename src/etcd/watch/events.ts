@@ -4,19 +4,20 @@ import type { KeyChange, KeyState } from "../../engine/state/history/change-read
 import type { ChangeBatch } from "../../watches/contract.ts";
 import type { Answers } from "../calls/answers.ts";
 
-/** Which changes a watch wants, and how. */
+/** The options of a watch that determine which events it gets and in what form. */
 export interface Wishes {
   readonly wantsPuts: boolean;
   readonly wantsDeletes: boolean;
-  /** With the key as it was before. */
+  /** Whether events include the key's previous state (prev_kv). */
   readonly wantsPrevious: boolean;
-  /** A long message may come in parts. */
+  /** Whether a large response may be split into fragments. */
   readonly takesParts: boolean;
 }
 
 /**
- * Turns changes into messages for watches. Ten thousand watches of one prefix get the same batch, so what is made of it is kept
- * with it: the events for each kind of wishes, and the whole message for watches with the number 0, which most clients have.
+ * Encodes changes as watch responses. Thousands of watches on one prefix receive the same batch, so the
+ * encoding is cached per batch: the events for each combination of options, and the complete response for
+ * watch ID 0, which most clients use.
  */
 export class WatchEvents {
   readonly #answers: Answers;
@@ -26,7 +27,9 @@ export class WatchEvents {
     this.#answers = answers;
   }
 
-  /** The messages, each in its frame, for a watch. There are none if it wants none of the changes. */
+  /**
+   * Returns the framed gRPC messages for one watch. The result is empty if the watch filters out all changes.
+   */
   framesOf(batch: ChangeBatch, watchId: bigint, wishes: Wishes): readonly Buffer[] {
     const kind = kindOf(wishes);
     let kinds = this.#made.get(batch);
@@ -42,7 +45,7 @@ export class WatchEvents {
   }
 
   #frames({ changes }: ChangeBatch, parts: readonly Buffer[], watchId: bigint): Buffer[] {
-    // The last revision that the message has: what came after it is still to be told.
+    // The header carries the last revision in this batch, since later changes have not been delivered yet.
     const { revision } = changes.at(-1)!;
     return parts.map((events, i) => {
       fields.int64(watchIdField, Number(watchId >> 32n), Number(watchId & 0xffffffffn));
@@ -56,9 +59,9 @@ export class WatchEvents {
 }
 
 interface Made {
-  /** Events as they stand in a message; several parts if the client takes them and they are long. */
+  /** The encoded events. There are several parts if they are large and the watch accepts fragments. */
   readonly parts: readonly Buffer[];
-  /** The messages for watches with the number 0. */
+  /** The cached frames for watch ID 0. */
   frames: readonly Buffer[] | undefined;
 }
 
@@ -75,7 +78,7 @@ function eventsIn({ changes }: ChangeBatch, wishes: Wishes): Buffer[] {
     const before = events.length;
     writeEvent(change, wishes.wantsPrevious);
     if (!wishes.takesParts || before === 0 || events.length <= limits.etcdRequestBytesMax) continue;
-    // The event that was one too many begins the next part.
+    // The event that exceeded the size limit starts the next fragment.
     const whole = events.take();
     parts.push(whole.subarray(0, before));
     events.raw(whole.subarray(before));
@@ -114,7 +117,7 @@ function writeKeyValue(out: ProtobufWriter, key: Buffer, state: KeyState): void 
 const events = new ProtobufWriter(65_536);
 const fields = new ProtobufWriter(65_536);
 const deleted = 1;
-/** Fields of a WatchResponse. */
+/** The protobuf field numbers of WatchResponse. */
 const watchIdField = 2;
 const fragmentField = 7;
 const eventsField = 11;

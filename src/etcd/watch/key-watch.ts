@@ -3,20 +3,20 @@ import type { Message } from "../messages/schema.ts";
 import type { Wishes } from "./events.ts";
 import type { WatchStream } from "./watch-stream.ts";
 
-/** A watch of a client. */
+/** One etcd watch within a Watch stream. */
 export class KeyWatch implements Watcher {
   readonly id: bigint;
   readonly wishes: Wishes;
-  /** The client knows that the watch is there. */
+  /** Whether the "created" response has been sent to the client. */
   hasBegun = false;
-  /** Answers to later requests, which wait until the client knows. */
+  /** Responses to later requests, which are deferred until the "created" response has been sent. */
   readonly answersBehind: (() => void)[] = [];
   readonly #stream: WatchStream;
   readonly #wantsProgress: boolean;
   #watch: Watch | undefined;
-  /** The client has not taken everything yet. */
+  /** Whether the watch is paused because the client has not read all its events. */
   #isBehind = false;
-  /** Whether there were changes since `isQuiet` was asked. */
+  /** Whether there have been changes since the last call to `isQuiet`. */
   #wasBusy = true;
 
   constructor(id: bigint, request: Message<"WatchCreateRequest">, stream: WatchStream) {
@@ -73,7 +73,10 @@ export class KeyWatch implements Watcher {
     this.#watch = undefined;
   }
 
-  /** Whether the client wants to hear of progress, and has heard nothing since this was last asked. */
+  /**
+   * Whether a progress notification is due: the client asked for them, and has had no events since the last
+   * call.
+   */
   isQuiet(): boolean {
     const isQuiet = this.#wantsProgress && !this.#wasBusy && this.#watch !== undefined && !this.#isBehind;
     this.#wasBusy = false;
@@ -81,12 +84,15 @@ export class KeyWatch implements Watcher {
   }
 }
 
-/** Filters of a watch. */
+/** The values of etcd's watch FilterType enum. */
 const noPut = 0;
 const noDelete = 1;
 const zero: Buffer = Buffer.from([0]);
 
-/** The keys that a request names; undefined if there can be none. No end means the one key, and a zero all keys from it on. */
+/**
+ * Returns the key range of a request, or undefined if it is empty. An empty range_end means the single key,
+ * and a zero byte means all keys from `key` onward.
+ */
 export function rangeOf(request: { readonly key: Buffer; readonly range_end: Buffer }): KeyRange | undefined {
   const from = request.key.length === 0 ? zero : request.key;
   const end = request.range_end;

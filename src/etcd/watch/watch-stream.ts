@@ -9,36 +9,39 @@ import type { Draft, Message } from "../messages/schema.ts";
 import type { WatchEvents } from "./events.ts";
 import { KeyWatch, rangeOf } from "./key-watch.ts";
 
-/** What the watch calls of a node share. */
+/** The dependencies shared by all Watch streams of a node. */
 export interface WatchHost {
   readonly answers: Answers;
   readonly events: WatchEvents;
   readonly watches: Watches;
   readonly clock: Clock;
-  /** The open ones. */
+  /** All open Watch streams. */
   readonly streams: Set<WatchStream>;
-  /** The revision of this member's state now. */
+  /** This member's current revision. */
   readonly revision: number;
 }
 
 /**
- * The watches that a client has in one call. Its messages create and cancel them; the answers tell the changes of all of them, each
- * with the number of its watch.
+ * One bidirectional Watch stream. The client's messages create and cancel watches, and the responses carry
+ * the events of all of them, each tagged with its watch ID.
  */
 export class WatchStream implements Inbox {
   readonly #call: Call;
   readonly #host: WatchHost;
   readonly #watches = new Map<bigint, KeyWatch>();
-  /** The watch that was asked for last. */
+  /** The most recently created watch. */
   #newest: KeyWatch | undefined;
   #nextId = 0n;
-  /** The client wants to know when everything up to this revision was sent. */
+  /**
+   * The revision at which the client requested progress. A notification is due once all events up to it have
+   * been sent.
+   */
   #owedFrom: number | undefined;
-  /** A timer is about to check again whether that is so. */
+  /** Whether a timer is scheduled to check again if the progress notification can be sent. */
   #isWaitingForProgress = false;
   /** All watches have sent the changes up to this revision. */
   #sentUpTo = -1;
-  /** Watches that wait until the client has read what was sent. */
+  /** The watches that are paused until the client has read its pending events. */
   #paused = new Set<KeyWatch>();
   /** Bytes of events that were sent since the client fell behind. */
   #unreadBytes = 0;
@@ -66,7 +69,7 @@ export class WatchStream implements Inbox {
     }
   }
 
-  /** Watches go on although the client has nothing more to ask. */
+  /** Does nothing: watches continue after the client half-closes the stream. */
   ended(): void {}
 
   close(): void {
@@ -76,7 +79,10 @@ export class WatchStream implements Inbox {
     this.#owedFrom = undefined;
   }
 
-  /** Sends the changes that a watch wants. Returns false if the client is behind. */
+  /**
+   * Sends a batch of changes for one watch. Returns false, and pauses the watch, if the client is not keeping
+   * up.
+   */
   send(batch: ChangeBatch, watch: KeyWatch): boolean {
     let isTaken = true;
     for (const frame of this.#host.events.framesOf(batch, watch.id, watch.wishes)) {
@@ -87,21 +93,25 @@ export class WatchStream implements Inbox {
     return isTaken;
   }
 
-  /** Pauses a watch if the client has too much unread. Each watch of a call gets its own copy of an event. */
+  /**
+   * Pauses a watch and returns true if the client has too much unread data. Each watch in a stream gets its
+   * own copy of an event.
+   */
   postpones(watch: KeyWatch): boolean {
     if (this.#unreadBytes <= unreadBytesMax) return false;
     this.#paused.add(watch);
     return true;
   }
 
-  /** A watch is closed. */
+  /** Removes a closed watch from the paused set. */
   forget(watch: KeyWatch): void {
     this.#paused.delete(watch);
   }
 
   /**
-   * A watch has ended by itself. If its history is gone, the client must read the keys anew. Else it can go on where it was, here
-   * or at another member, which clients do by themselves when the whole call ends.
+   * Handles a watch that the server has ended. If its revision was compacted, the client must read the keys
+   * again. Otherwise the whole stream is closed, which makes clients resume automatically on this or another
+   * member.
    */
   watchEnded({ id }: KeyWatch, end: WatchEnd): void {
     if (end.reason === "compacted") {
@@ -110,7 +120,8 @@ export class WatchStream implements Inbox {
       return;
     }
     this.close();
-    // Go's client gives a watch up for want of a leader, and resumes it after any other error. So only who asked is told.
+    // The Go client abandons a watch on a "no leader" error but resumes after any other. So send that error
+    // only to clients that required a leader.
     this.#call.refused(this.#call.needsLeader ? noLeader : stopped);
   }
 
@@ -119,7 +130,7 @@ export class WatchStream implements Inbox {
     this.#call.send(buffer, 0, length, false);
   }
 
-  /** Sends the note that the client asked for, as soon as no watch has older changes to come. */
+  /** Sends the requested progress notification as soon as no watch has older events pending. */
   tellProgress(): void {
     if (this.#owedFrom === undefined || this.#isWaitingForProgress) return;
     let revision = this.#host.revision;
@@ -138,7 +149,7 @@ export class WatchStream implements Inbox {
     this.tell(revision, { watch_id: noWatch });
   }
 
-  /** Tells watches that wanted it, and had no changes for a while, up to which revision they know all. */
+  /** Sends a periodic progress notification to each idle watch that asked for them. */
   tellQuiet(): void {
     for (const watch of this.#watches.values())
       if (watch.isQuiet()) this.tell(watch.upTo, { watch_id: watch.id });
@@ -176,10 +187,13 @@ export class WatchStream implements Inbox {
     });
   }
 
-  /** Answers when all watches that the client has asked for before are created: it expects the answers in that order. */
-  #inTurn(answer: () => void): void {
-    if (this.#newest === undefined || this.#newest.hasBegun) answer();
-    else this.#newest.answersBehind.push(answer);
+  /**
+   * Runs `respond` once all previously requested watches have been created, because the client expects
+   * responses in request order.
+   */
+  #inTurn(respond: () => void): void {
+    if (this.#newest === undefined || this.#newest.hasBegun) respond();
+    else this.#newest.answersBehind.push(respond);
   }
 
   #newId(): bigint {
@@ -188,9 +202,15 @@ export class WatchStream implements Inbox {
   }
 }
 
-/** Stands for all watches of a call, or for one that was not created. */
+/** The watch ID for a response that concerns all watches of a stream, or a watch that was not created. */
 const noWatch = -1n;
-/** How soon to look again whether all changes were sent: they come within ms. */
+/**
+ * The delay before checking again whether all events have been sent. They normally arrive within
+ * milliseconds.
+ */
 const lookMs = 10;
-/** Bytes of unread events beyond which the other watches of a call leave their changes in the history. */
+/**
+ * The limit on unread event bytes. Beyond it, the stream's other watches pause and later catch up from the
+ * history.
+ */
 const unreadBytesMax = 8_388_608;
