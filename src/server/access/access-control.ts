@@ -19,8 +19,9 @@ import { type Caller, Logins } from "./logins.ts";
 import { Passwords } from "./passwords.ts";
 
 /**
- * Decides what the clients of this node may do, by the users of the cluster. Until somebody changes users there is one, "default",
- * who may do everything and whose password is the setting `requirepass`; checks then cost one comparison.
+ * Decides what this node's clients may do, based on the cluster's ACL users. Until users are changed there is
+ * only "default", which is unrestricted and whose password is `requirepass`; a check then costs one
+ * comparison.
  */
 export class AccessControl {
   readonly log: AccessLog = new AccessLog();
@@ -29,21 +30,21 @@ export class AccessControl {
   readonly #server: ServerContext;
   #users: Map<string, User> = new Map();
   #roles: Map<string, UserRules> = new Map();
-  /** `changes` of the replica's users when they were read. */
+  /** The users' change counter when they were last loaded. */
   #seen = -1;
   /** The user "default" was changed: its password is no longer the setting `requirepass`. */
   #isDefaultChanged = false;
-  /** No user has less than all rights. */
+  /** Every user is unrestricted. */
   #isOpen = true;
-  /** Clients may be connected whose user has lost rights. */
+  /** There may be connected clients whose user has lost permissions. */
   #mustEnforce = false;
-  /** Users whose rights have changed since `enforce`, and are less than all. */
+  /** Restricted users whose permissions have changed since the last `enforce`. */
   readonly #restricted: Set<string> = new Set();
-  /** The names in the certificates of clients. */
+  /** The names in the clients' TLS certificates. */
   readonly #certifiedNames = new WeakMap<ClientState, string>();
   /**
-   * Clients that are "default" for want of something better: their certificate named no user, or they came while the users were being
-   * loaded. They are greeted again when a login is needed.
+   * Clients that are provisionally "default": their certificate named no user, or they connected while the
+   * users were loading. Their user is determined again once a login is required.
    */
   readonly #provisional = new WeakSet<ClientState>();
 
@@ -60,7 +61,10 @@ export class AccessControl {
     return this.users.size > 0 && this.#isDefaultChanged;
   }
 
-  /** Every user may do everything, as far as this is known: false also stands for rules that were not read since they changed. */
+  /**
+   * Whether every user is known to be unrestricted. Also false if the users have changed since they were last
+   * loaded.
+   */
   get isOpen(): boolean {
     return this.#isOpen && this.#server.replica.store.users.changes === this.#seen;
   }
@@ -102,32 +106,33 @@ export class AccessControl {
     return this.#roles;
   }
 
-  /** Whether a new client must give a password before it does anything else. */
+  /** Whether a new client must authenticate before any other command. */
   get needsPassword(): boolean {
     const { rules } = this.users.get(defaultUser)!;
     if (!this.#isDefaultChanged) return this.#server.settings.requirepass !== "";
     return !rules.isOn || !rules.needsNoPassword;
   }
 
-  /** Whether a client of another machine is let in only because the users are not loaded yet, who may turn out to need a password. */
+  /**
+   * Whether a remote client is accepted only because the users, which may require a password, are not loaded
+   * yet.
+   */
   isUnproven(state: ClientState): boolean {
     const isOpen = this.#server.settings.requirepass === "";
     return isOpen && this.#provisional.has(state) && !isLoopback(hostOf(state.remoteAddress));
   }
 
-  /** Whether nobody can log in as this user without knowing something: not so where any password is taken. */
+  /** Whether logging in as this user requires a secret. False if any password is accepted. */
   isSecured(name: string): boolean {
     if (name === defaultUser) return this.needsPassword;
     return this.users.get(name)?.rules.needsNoPassword !== true;
   }
 
-  /** Checks a password that has come to another port than that of Redis. A wrong one is noted for ACL LOG, with `port` as its object. */
-  async checkLogin(
-    port: "etcd" | "http" | "sentinel",
-    stream: Stream,
-    name: string,
-    password: Buffer,
-  ): Promise<boolean> {
+  /**
+   * Checks a password received over the etcd or HTTP port. A wrong one is added to ACL LOG, with `port` as
+   * its object.
+   */
+  async checkLogin(port: "etcd" | "http", stream: Stream, name: string, password: Buffer): Promise<boolean> {
     const { clock, settings } = this.#server;
     if (await this.logins.check(stream, name, password)) return true;
     const client = `addr=${stream.remoteAddress} laddr=${stream.localAddress}`;
@@ -138,17 +143,17 @@ export class AccessControl {
     return false;
   }
 
-  /** The user whom the name in a certificate means, whether it is on or off. */
+  /** The user that a certificate name refers to, whether enabled or not. */
   userNamedBy(certifiedName: string | undefined): User | undefined {
-    // Names of users have one character for each byte.
+    // User names have one character per byte.
     return certifiedName === undefined
       ? undefined
       : this.users.get(Buffer.from(certifiedName).toString("latin1"));
   }
 
   /**
-   * The user of a connection that has given no password; undefined: a stranger. A certificate that names a user makes its holder that
-   * user or a stranger, and never "default".
+   * The user of a connection that has sent no password; undefined if it is unauthenticated. A certificate
+   * that names a user yields that user or none, never "default".
    */
   userWithoutLogin(certifiedName: string | undefined): string | undefined {
     const named = this.userNamedBy(certifiedName);
@@ -156,12 +161,12 @@ export class AccessControl {
     return this.needsPassword ? undefined : defaultUser;
   }
 
-  /** Whether a connection with this certificate, or with none, is a stranger until it has a user. */
+  /** Whether a connection with this certificate, or without one, has to authenticate as a user. */
   needsLogin(certifiedName: string | undefined): boolean {
     return this.needsPassword || this.userNamedBy(certifiedName) !== undefined;
   }
 
-  /** Gives a client the user that it has without a password: when it comes, and after RESET. */
+  /** Assigns the user that a client has without a password. Called on connect and after RESET. */
   greet(state: ClientState, certifiedName: string | undefined = this.#certifiedNames.get(state)): void {
     const user = this.userWithoutLogin(certifiedName);
     state.user = user ?? defaultUser;
@@ -173,7 +178,7 @@ export class AccessControl {
     else this.#provisional.delete(state);
   }
 
-  /** A client has given the password of a user. */
+  /** Records that a client has authenticated as `user`. */
   logIn(state: ClientState, user: string): void {
     state.user = user;
     state.isAuthenticated = true;
@@ -189,7 +194,7 @@ export class AccessControl {
     return !state.isAuthenticated && this.needsLogin(this.#certifiedNames.get(state));
   }
 
-  /** Why a client may not carry out a command, as an error; "" if it may. */
+  /** The NOPERM error if the client may not execute a command; "" if it may. */
   refusalOf(client: ClientContext, command: Command, args: Arguments): string {
     const { users } = this;
     if (this.#isOpen) return "";
@@ -202,8 +207,8 @@ export class AccessControl {
   }
 
   /**
-   * Puts the name of a user in front of a script: members check by it what the script does. Everything else stays as it is, and so do scripts
-   * of users who may do everything, unless memory is full.
+   * Prefixes a script with the user's name, so that every member checks its commands against that user. Other
+   * commands are returned unchanged, and so are the scripts of unrestricted users unless memory is full.
    */
   named(user: string, command: Command, args: Arguments, isMemoryFull: boolean = false): Arguments {
     const at = command.carriesAt ?? 0;
@@ -220,8 +225,8 @@ export class AccessControl {
   }
 
   /**
-   * The commands of a transaction as they stand in the log: `named`. A text tells why the user may not carry one of them out any more, since
-   * the rules have changed after it was queued.
+   * Returns the commands of a transaction as they go into the log, each passed through `named`. Returns an
+   * error instead if the user has lost the permission for one of them since it was queued.
    */
   admit(client: ClientContext, queued: readonly Queued[]): readonly Queued[] | string {
     const mayBeFull = this.#server.settings.maxmemoryBytes > 0 || this.#server.replica.store.isFull;
@@ -241,7 +246,7 @@ export class AccessControl {
     return admitted;
   }
 
-  /** Notes something that was denied for ACL LOG. */
+  /** Adds a denial to ACL LOG. */
   note(
     client: ClientContext,
     reason: DeniedEntry["reason"],
@@ -254,8 +259,9 @@ export class AccessControl {
   }
 
   /**
-   * Disconnects clients whose user is gone, listeners that turn out to need a login, subscribers that may no longer hear a channel,
-   * and watchers of keys whose rights have changed: these are checked when they ask again.
+   * Disconnects clients whose user was removed, listeners that now need a login, subscribers that have lost
+   * access to a channel, and key watchers whose permissions have changed. Watchers are checked again when
+   * they reconnect.
    */
   enforce(): void {
     const { users } = this;
@@ -275,7 +281,7 @@ function selectorsOf({ rules }: User): string {
   return rules.selectors.map(({ text }) => text).join("\n");
 }
 
-/** Whether the client is told things without asking again. */
+/** Whether the client receives data without sending further commands. */
 function listens(client: ClientContext): boolean {
   const { isMonitor, isSubscribed, tracker } = client.state;
   return isMonitor || isSubscribed || tracker?.isOn === true || watchesKeys(client);

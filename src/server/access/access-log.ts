@@ -1,24 +1,24 @@
 import { limits } from "../../base/limits.ts";
 import type { Denial } from "../../engine/state/users/permissions.ts";
 
-/** Something that was denied, for ACL LOG. Texts are latin1. */
+/** An entry of ACL LOG. Strings are latin1. */
 export interface DeniedEntry {
   /** How often it was denied. */
   count: number;
   readonly reason: Denial["reason"] | "auth";
-  /** Where the command stood. */
+  /** The context in which the command ran. */
   readonly context: "toplevel" | "multi" | "lua";
   /** The command, the key or the channel. */
   readonly object: string;
   readonly user: string;
-  /** When it was denied last, in monotonic ms, and the line of CLIENT LIST of that client. */
+  /** The monotonic time of the last denial in ms. `client` is that client's CLIENT LIST line. */
   atMs: number;
   client: string;
 }
 
-/** The latest denied commands and logins. The same thing within a minute is one entry. */
+/** The most recently denied commands and logins. Identical denials within a minute share one entry. */
 export class AccessLog {
-  /** The latest one first. */
+  /** The entries, newest first. */
   #entries: DeniedEntry[] = [];
 
   get entries(): readonly DeniedEntry[] {
@@ -56,5 +56,5 @@ function shortened(text: string): string {
   return Buffer.from(text.slice(0, limits.keyBytesMax), "latin1").toString("latin1");
 }
 
-/** Entries that are compared with a new one. */
+/** The number of recent entries that a new denial is compared with. */
 const looked = 10;

@@ -3,14 +3,17 @@ import { limits } from "../../base/limits.ts";
 import { hostOf } from "./host.ts";
 
 /**
- * Slows down the search for a password: after some wrong ones in a row for one user from one host, each further one is checked later
- * than the one before. Only the right password of that user ends that.
+ * Slows down password guessing. After several consecutive failures for one user from one host, each further
+ * attempt is delayed more than the previous one. Only that user's correct password resets the count.
  */
 export class FailedLogins {
-  /** Wrong passwords in a row, by host and user, with the time of the last one. */
+  /** Consecutive failures by host and user, with the time of the last one. */
   readonly #failures: Map<string, { count: number; atMs: number }> = new Map();
 
-  /** After how many ms to check the next password. A delay behind the check would hold up nobody: silence would mean "wrong". */
+  /**
+   * The delay before checking the next password, in ms. A delay after the check would be useless, since
+   * silence would reveal a failure.
+   */
   delayMs(address: string, user: string, nowMs: number): number {
     const count = this.#failures.size === 0 ? 0 : this.#countOf(keyOf(address, user), nowMs);
     return count < freeFailures ? 0 : Math.min(longestMs, 2 ** (count - freeFailures) * 100);
@@ -37,13 +40,16 @@ export class FailedLogins {
   }
 }
 
-/** A stranger chooses the name, which may be long. */
+/** The user name is hashed, because an unauthenticated client chooses it and it may be long. */
 function keyOf(address: string, user: string): string {
   return `${hostOf(address)} ${createHash("sha256").update(user).digest("base64")}`;
 }
 
-/** Somebody who mistypes a password waits for nothing. */
+/** The number of failures without a delay, so that a typo costs nothing. */
 const freeFailures = 5;
-/** Long enough against guessing, and short for a program that has an old password and asks again and again. */
+/**
+ * The maximum delay: long enough against guessing, and short enough for a program that keeps retrying an
+ * outdated password.
+ */
 const longestMs = 1_000;
 const forgottenAfterMs = 60_000;

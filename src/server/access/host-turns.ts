@@ -1,13 +1,19 @@
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 
-/** Runs slow jobs one at a time. Hosts take turns, so a host with many jobs holds up another one for one job only. */
+/**
+ * Runs slow jobs one at a time, round-robin across hosts, so that a host with many jobs delays another by
+ * only one job.
+ */
 export class HostTurns {
-  /** The jobs of each host. The first job of the first host runs. */
+  /** The queued jobs of each host. The first job of the first host is running. */
   readonly #lines = new Map<string, (() => void)[]>();
   #waiting = 0;
 
-  /** Resolves with the result of `job`. Rejects with BUSY if too many wait, of this host or of all. */
+  /**
+   * Resolves with the result of `job`. Rejects with BUSY if too many jobs are queued, for this host or in
+   * total.
+   */
   async run<Result>(host: string, job: () => Promise<Result>): Promise<Result> {
     const line = this.#lines.get(host) ?? [];
     if (line.length >= limits.hashesOfHostMax || this.#waiting >= limits.hashesWaitingMax)

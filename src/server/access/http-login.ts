@@ -6,7 +6,7 @@ import type { Stream } from "../../platform/net/net.ts";
 import { commandNamed } from "../../protocol/commands/table.ts";
 import type { ServerContext } from "../context.ts";
 
-/** A name with its password, as HTTP's Basic authentication brings them. */
+/** The credentials of HTTP Basic authentication. */
 export interface Login {
   readonly user: string;
   readonly password: Buffer;
@@ -15,21 +15,21 @@ export interface Login {
 export function loginOf({ headers }: IncomingMessage): Login | undefined {
   const [, encoded] = /^Basic +([\w+/=]+)$/i.exec(headers.authorization ?? "") ?? [];
   if (encoded === undefined) return undefined;
-  // One character for each byte, as in the names of users.
+  // One character per byte, as in user names.
   const text = Buffer.from(encoded, "base64").toString("latin1");
   const [name = "", ...rest] = text.split(":");
   return { user: name === "" ? defaultUser : name, password: Buffer.from(rest.join(":"), "latin1") };
 }
 
-/** What a request may see: all, or why not. */
+/** Whether a request is allowed, unauthenticated ("unknown") or lacks permission. */
 export type Access = "allowed" | "unknown" | "forbidden";
 
-/** Asks a browser or a program for a name and a password. */
+/** The header that asks the client for Basic credentials. */
 export const loginChallenge = { "www-authenticate": 'Basic realm="kvorum", charset="UTF-8"' } as const;
 
 /**
- * The user who sends a request; undefined: a stranger. The name and the password come as HTTP's Basic authentication, or the name is
- * that of a certificate.
+ * The user who sent a request, from Basic authentication or the client certificate; undefined if it is
+ * unauthenticated.
  */
 export async function senderOf(
   { access }: ServerContext,
@@ -42,7 +42,7 @@ export async function senderOf(
   return access.userWithoutLogin(stream.certifiedName);
 }
 
-/** Whether the sender of a request may see figures of the node: a user who may use INFO. */
+/** Whether the sender of a request may read the node's metrics, which requires permission for INFO. */
 export async function accessOf(
   server: ServerContext,
   request: IncomingMessage,

@@ -1,7 +1,7 @@
 import type { Clock } from "../../platform/clock.ts";
 import type { Logger } from "../../platform/logger.ts";
 
-/** Writes failed logins to the node's log: the first at once, then one line a minute at most, which counts the others. */
+/** Logs failed logins: the first at once, then at most one line per minute with a count. */
 export class LoginReport {
   readonly #logger: Logger;
   readonly #clock: Clock;
@@ -14,7 +14,7 @@ export class LoginReport {
     this.#clock = clock;
   }
 
-  /** `who` names the user and the addresses. */
+  /** Records a failure. `who` names the user and the addresses. */
   failed(who: string): void {
     this.#last = who;
     this.#untold++;

@@ -8,10 +8,10 @@ import { FailedLogins } from "./failed-logins.ts";
 import { hostOf } from "./host.ts";
 import { LoginReport } from "./login-report.ts";
 
-/** The connection on which a password has come. */
+/** The connection on which a password was received. */
 export type Caller = Pick<Stream, "remoteAddress" | "localAddress" | "certifiedName">;
 
-/** Checks the passwords that come to any port, and slows down, counts and logs the wrong ones. */
+/** Checks passwords for all ports, and delays, counts and logs failed attempts. */
 export class Logins {
   readonly #server: ServerContext;
   readonly #failures = new FailedLogins();
@@ -22,12 +22,12 @@ export class Logins {
     this.#report = new LoginReport(server.parts.logger, server.clock);
   }
 
-  /** Whether `check` would answer at once. */
+  /** Whether `check` would return synchronously. */
   isPrompt(caller: Caller, name: string): boolean {
     return this.#delayMs(caller, name) === 0 && !this.#needsHash(name);
   }
 
-  /** Whether a user may log in with a password. Rejects with BUSY if too many wait for that. */
+  /** Whether the password is valid for the user. Rejects with BUSY if too many checks are queued. */
   check(caller: Caller, name: string, password: Buffer): boolean | Promise<boolean> {
     const delayMs = this.#delayMs(caller, name);
     if (delayMs === 0) return this.#checkNow(caller, name, password);
@@ -38,7 +38,10 @@ export class Logins {
     return this.#failures.delayMs(remoteAddress, name, this.#server.clock.monotonicMs());
   }
 
-  /** An unknown name takes as long as a known one, once there are names to hide. */
+  /**
+   * Whether the check needs a slow hash. Once there are user names to hide, an unknown name takes as long as
+   * a known one.
+   */
   #needsHash(name: string): boolean {
     const { users, isDefaultChanged } = this.#server.access;
     const rules = users.get(name)?.rules;
@@ -62,12 +65,15 @@ export class Logins {
     );
   }
 
-  /** For users without hashes. The holder of a user's certificate becomes another user only with a password. */
+  /**
+   * Checks a user that has no stored hash. The holder of a user's certificate can become another user only
+   * with a password.
+   */
   #isRight({ certifiedName }: Caller, name: string, password: Buffer): boolean {
     const { access, settings } = this.#server;
     if (!access.users.has(name)) return false;
     if (!access.isSecured(name)) return (access.userNamedBy(certifiedName)?.name ?? name) === name;
-    // Digests are compared in constant time, so that a client cannot find the password out by measuring time.
+    // Digests are compared in constant time, to prevent timing attacks.
     return timingSafeEqual(digest(Buffer.from(settings.requirepass)), digest(password));
   }
 

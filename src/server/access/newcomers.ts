@@ -8,13 +8,13 @@ export interface Newcomer {
   timeOut(): void;
 }
 
-/** Bounds what a port gives to those who may be anybody: connections from one address, and time before the login. */
+/** Limits what unauthenticated peers can use on a port: connections per address, and time until login. */
 export class Newcomers<Client extends Newcomer> {
   readonly #settings: Settings;
   readonly #stats: Stats;
   readonly #counted = new Set<Client>();
   readonly #byHost = new Map<string, number>();
-  /** Clients that have to log in. */
+  /** Clients that may still have to authenticate. */
   readonly #strangers = new Set<Client>();
   readonly #timedOut = new WeakSet<Client>();
 
@@ -23,7 +23,7 @@ export class Newcomers<Client extends Newcomer> {
     this.#settings = settings;
   }
 
-  /** Whether one more connection may come from the host of this address. Counts the refusal if not. */
+  /** Whether another connection from this address's host is allowed. Counts the rejection if not. */
   hasRoomFor(address: string): boolean {
     const { maxclientsPerAddress: most } = this.#settings;
     if (most === 0 || (this.#byHost.get(hostOf(address)) ?? 0) < most) return true;
@@ -38,7 +38,7 @@ export class Newcomers<Client extends Newcomer> {
     this.#strangers.add(connection);
   }
 
-  /** Forgets a client that has left, if it came by this port. */
+  /** Removes a disconnected client, if it came through this port. */
   remove(connection: Client): void {
     if (!this.#counted.delete(connection)) return;
     const host = hostOf(connection.state.remoteAddress);
@@ -49,7 +49,7 @@ export class Newcomers<Client extends Newcomer> {
     this.#strangers.delete(connection);
   }
 
-  /** Disconnects who has taken too long to log in. `isStranger` tells who still has to. */
+  /** Disconnects clients that have not authenticated within `login-timeout`. */
   enforce(nowMs: number, isStranger: (connection: Client) => boolean): void {
     const { loginMsMax } = this.#settings;
     for (const connection of this.#strangers) {

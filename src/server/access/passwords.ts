@@ -3,18 +3,19 @@ import { limits } from "../../base/limits.ts";
 import { HostTurns } from "./host-turns.ts";
 
 /**
- * Hashes passwords slowly, so that stolen hashes are of little use, and checks them. One is hashed at a time: all threads that Node.js
- * has for this also write to the disk. A password that was right once is recognised quickly, since clients open many connections.
+ * Hashes and verifies passwords with scrypt, so that stolen hashes are of little use. Only one hash runs at a
+ * time, because Node.js uses the same thread pool for disk writes. Verified passwords are cached, since
+ * clients open many connections.
  */
 export class Passwords {
-  /** Marks of passwords that were right, with a key that only this process knows. */
+  /** HMACs of verified passwords, under a key that only this process knows. */
   readonly #known: Set<string> = new Set();
   readonly #key: Buffer = randomBytes(32);
   readonly #turns = new HostTurns();
-  /** Slow hashes under way, by mark: the connections of a pool log in side by side, and share one. */
+  /** Slow hashes in flight, by host and HMAC. The connections of a pool log in concurrently and share one. */
   readonly #underWay = new Map<string, Promise<Buffer>>();
 
-  /** The hash of a new password, with a salt of its own. */
+  /** Hashes a new password with a random salt. */
   async hash(password: Buffer): Promise<string> {
     const salt = randomBytes(16);
     const digest = await this.#turns.run(thisNode, () => slowDigest(password, salt));
@@ -22,8 +23,8 @@ export class Passwords {
   }
 
   /**
-   * Finds the hash of a password among others; undefined: there is none. `host` is who asks. Rejects with BUSY if too many wait for
-   * that.
+   * Returns the hash among `hashes` that matches the password, or undefined. `host` is the requesting host.
+   * Rejects with BUSY if too many hashes are queued.
    */
   async find(
     password: Buffer,
@@ -53,8 +54,8 @@ export class Passwords {
   }
 
   /**
-   * Whether a password has one of the hashes of a user. A wrong one takes a slow hash also where there is none to compare it with, so
-   * that the time does not tell who is a user.
+   * Whether the password matches one of a user's hashes. A wrong password always costs a slow hash, even if
+   * there is none to compare with, so that timing does not reveal which users exist.
    */
   async isRight(name: string, password: Buffer, hashes: readonly string[], host: string): Promise<boolean> {
     const salt = createHmac("sha256", this.#key).update(name).digest("hex");
@@ -72,14 +73,14 @@ export class Passwords {
   }
 }
 
-/** Stands for a host where users are changed. */
+/** The host under which the node's own hashing is queued, as when users are changed. */
 const thisNode = "";
 
 function isSlow(hash: string): boolean {
   return hash.startsWith("scrypt-");
 }
 
-/** About 30 ms and 16 MiB for each guess: Node.js' own costs. */
+/** Hashes with Node.js' default scrypt parameters: about 30 ms and 16 MiB per guess. */
 function slowDigest(password: Buffer, salt: Buffer): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     scrypt(password, salt, 32, (error, digest) => (error === null ? resolve(digest) : reject(error)));

@@ -6,7 +6,10 @@ interface Guest extends Newcomer {
   readonly isStranger: () => boolean;
 }
 
-/** Holds another port to the settings of the one for Redis: `maxclients`, `clients-per-address` and `login-timeout`. */
+/**
+ * Applies the Redis port's connection limits to another port: `maxclients`, `clients-per-address` and
+ * `login-timeout`.
+ */
 export class PortGuard {
   readonly #server: ServerContext;
   readonly #newcomers: Newcomers<Guest>;
@@ -17,7 +20,10 @@ export class PortGuard {
     this.#newcomers = new Newcomers(server.settings, server.stats);
   }
 
-  /** Counts a new connection and returns "", or returns why there is no room. `isStranger` tells whether it still has to log in. */
+  /**
+   * Counts a new connection and returns "", or returns the error for an exceeded limit. `isUnauthenticated`
+   * returns whether it still has to log in.
+   */
   enter(stream: Stream, isStranger: () => boolean): string {
     const { settings, clock, stats } = this.#server;
     const { remoteAddress } = stream;

@@ -3,7 +3,7 @@ import { standingOf } from "./standing.ts";
 
 export const noLeader = "no leader is known";
 
-/** Why this node cannot take reads and writes at the moment; "" if it can. */
+/** The reason why this node cannot serve reads and writes now; "" if it can. */
 export function unreadiness(server: ServerContext): string {
   const { trouble } = server.replica;
   const reason = trouble?.everything ?? trouble?.everyWrite;

@@ -6,8 +6,8 @@ import type { NodeStatus, PeerStatus } from "../../raft/raw-node.ts";
 import type { ServerContext } from "../context.ts";
 
 /**
- * The members of the cluster and their leader, as this node knows them at one moment. CLUSTER, MOVED, ROLE, INFO, HELLO and
- * the text protocol answer from one `Standing` each, so that no reply mixes two terms.
+ * A snapshot of the members and the leader as this node knows them. Each reply of CLUSTER, MOVED, ROLE, INFO,
+ * HELLO and the text protocol is built from one snapshot, so that it never mixes two terms.
  */
 export interface Standing {
   /** Whether this node presents itself as a Redis Cluster. A node that has always been alone does not. */
@@ -31,15 +31,21 @@ export interface MemberStanding {
   readonly etcd: Address | undefined;
   /** Address for clients of Sentinel; undefined if the member has none, or this node does not know it. */
   readonly sentinel: Address | undefined;
-  /** Address for browsers; undefined if the member serves none, or this node does not know it. */
+  /** The HTTP address; undefined if the member has none, or this node does not know it. */
   readonly http: Address | undefined;
   /** Address for other members; undefined if this node does not know it. */
   readonly peer: Address | undefined;
   /** Port for other members; 0: not known. */
   readonly peerPort: number;
-  /** Last log entry that the member is known to have on disk; for this node as leader, the last one of its log. 0: not known. */
+  /**
+   * The last log index known to be on the member's disk; for this node as leader, its last index. 0 if
+   * unknown.
+   */
   readonly index: number;
-  /** As the leader sees it: entries arrive, a snapshot is being sent, or no answer comes. On other nodes always "online". */
+  /**
+   * The replication state as the leader sees it: receiving entries, receiving a snapshot, or unresponsive.
+   * Always "online" on other nodes.
+   */
   readonly link: "online" | "loading" | "lost";
   /** Ms since the leader last heard from this member. Always 0 on other nodes. */
   readonly silentMs: number;
@@ -49,7 +55,7 @@ const tickMs = 10;
 /** A member that the leader probes and that has been silent for longer is reported as lost. */
 const silentMsMax = 1_000;
 
-/** What this node knows about leader and members now. Undefined while it is loading and knows none. */
+/** The current topology; undefined while the node is loading. */
 export function standingOf(server: ServerContext): Standing | undefined {
   const { replica, parts } = server;
   const { status } = replica;
@@ -106,13 +112,13 @@ function memberStanding(server: ServerContext, status: NodeStatus, member: Membe
   };
 }
 
-/** The leader probes a member whose connection was lost, and for a moment after its own election every member. */
+/** The state of the link to a peer. Probing alone is no failure: a new leader briefly probes every member. */
 function linkTo({ state, ticksSinceHeard }: PeerStatus): MemberStanding["link"] {
   if (state === "snapshot") return "loading";
   return state === "probe" && ticksSinceHeard * tickMs > silentMsMax ? "lost" : "online";
 }
 
-/** The address in `text`, unless it stands for all interfaces (0.0.0.0 or ::), where no client can connect to. */
+/** Parses an address; undefined for a wildcard address (0.0.0.0 or ::), to which no client can connect. */
 function reachable(text: string | undefined): Address | undefined {
   const address = parseAddress(text ?? "");
   return address === undefined || isEverywhere(address.host) ? undefined : address;
@@ -122,7 +128,7 @@ function ownAddress({ host, port }: ServerContext): Address | undefined {
   return isEverywhere(host) ? undefined : { host, port };
 }
 
-/** The standing of a node with --memory: it leads itself, and its index is the number of its writes. */
+/** The topology of a node with --memory. It is its own leader, and its index is the number of its writes. */
 function aloneInMemory(server: ServerContext, id: string): Standing {
   const self: MemberStanding = {
     id,

@@ -16,7 +16,10 @@ export function mustGoElsewhere({ replica }: ServerContext): boolean {
   return replica.status !== undefined && !replica.leads && replica.trouble?.everyWrite === undefined;
 }
 
-/** Answer to STATUS in the text protocol. A node with --memory leads itself, and its writes count as entries. */
+/**
+ * The reply to STATUS in the text protocol. A node with --memory is its own leader, and its writes count as
+ * entries.
+ */
 export function statusLine(server: ServerContext): string {
   const { replica, parts } = server;
   const { status } = replica;
@@ -40,7 +43,7 @@ export function roleOf({ replica, parts }: ServerContext): string {
   return status.role === "follower" && !isVoter ? "learner" : roleWords[status.role];
 }
 
-/** Raft's roles in the words that clients see: a member that asks for pre-votes is shown as a candidate. */
+/** The names that clients see for Raft's roles. A pre-candidate is shown as a candidate. */
 const roleWords = {
   leader: "leader",
   follower: "follower",

@@ -14,7 +14,7 @@ import { type CallArgument, call, catchUp } from "../../replica/caller.ts";
 import type { ClientContext, LocalHandler, ServerContext } from "../context.ts";
 import { errorOf, integerAt, notAnInteger } from "./reading.ts";
 
-/** ACL: the users of the cluster, and what they may do. */
+/** ACL: manages the cluster's users and their permissions. */
 export const aclHandlers: Readonly<Record<string, LocalHandler>> = {
   "acl|cat": cat,
   "acl|deluser": deleteUsers,
@@ -75,7 +75,10 @@ async function leavesDefaultUnchanged(client: ClientContext, rules: readonly str
   return (await catchUp(client.server.replica)) === "" && !access.isDefaultChanged;
 }
 
-/** Writes a command to the log, and answers when it is applied here. `command` gives the command, or undefined if there is nothing to write, or rejects with the error. */
+/**
+ * Writes a user change to the log, and replies once it is applied here. `command` resolves with the command,
+ * or with undefined if there is nothing to write, or rejects with the error.
+ */
 function changeUsers(
   { late, out, mayAnswerLater, server }: ClientContext,
   command: () => Promise<readonly CallArgument[] | undefined>,
@@ -113,7 +116,9 @@ async function changeNow(server: ServerContext, args: readonly CallArgument[]): 
   if (reply instanceof ReplyError) throw new KvorumError("ERR", reply.message);
 }
 
-/** The command that changes a user, with hashes in the place of passwords. Rejects if a rule is wrong. */
+/**
+ * Builds the command that changes a user, with passwords replaced by hashes. Rejects if a rule is invalid.
+ */
 async function wordsFor(server: ServerContext, name: string, rules: readonly string[]): Promise<Buffer[]> {
   const { access, settings } = server;
   const { passwords } = access;
@@ -121,7 +126,7 @@ async function wordsFor(server: ServerContext, name: string, rules: readonly str
     access.users.get(name)?.rules.text ?? server.replica.store.users.find(name) ?? "",
   );
   const changed: string[] = [];
-  // Who changes the user "default" for the first time keeps its password.
+  // The first change to "default" copies its password from `requirepass`.
   if (name === defaultUser && !access.isDefaultChanged && settings.requirepass !== "")
     changed.push("resetpass", `#${await passwords.hash(Buffer.from(settings.requirepass))}`);
   for (const rule of changed) trial.apply(rule);
@@ -140,7 +145,7 @@ async function wordsFor(server: ServerContext, name: string, rules: readonly str
   return ["KVORUM", "USER", name, ...changed].map((word) => Buffer.from(word, "latin1"));
 }
 
-/** What is wrong with the command and category names in one valid rule, or "". */
+/** The error for an unknown command or category in a syntactically valid rule, or "". */
 function unknownInRule(rule: string): string {
   const user = new UserRules();
   user.apply(rule);
@@ -151,7 +156,10 @@ function wrongRule(rule: string, problem: string): KvorumError {
   return new KvorumError("ERR", `Error in ACL SETUSER modifier '${rule.split("\0", 1)[0]}': ${problem}`);
 }
 
-/** Joins selectors that came in several words, "(+get" and "~a*)". Returns an error if a parenthesis stays open. */
+/**
+ * Joins selectors that span several arguments, such as "(+get" and "~a*)". Returns an error for an unmatched
+ * parenthesis.
+ */
 function joinSelectors(words: readonly string[]): string[] | string {
   const rules: string[] = [];
   let open: string[] = [];

@@ -4,7 +4,7 @@ import type { ClientContext, LocalHandler } from "../context.ts";
 import { isNotCurrent, takeBackup } from "../take-backup.ts";
 import { integerAt, notAnInteger, syntaxError } from "./reading.ts";
 
-/** BACKUP: `kvorum backup` reads a snapshot in pieces over the client port. */
+/** BACKUP: `kvorum backup` reads a snapshot in chunks over the client port. */
 export const backupHandlers: Readonly<Record<string, LocalHandler>> = {
   "backup|begin": begin,
   "backup|read": read,
@@ -16,8 +16,8 @@ const noSuchBackup =
   "ERR no such backup on this connection: it has ended, or nothing was read from it for a minute";
 
 /**
- * BACKUP BEGIN [STALE]: takes a snapshot, and answers its id, its length and the index of its last entry. Only this client waits.
- * Without STALE the node first confirms that its data is current.
+ * BACKUP BEGIN [STALE]: takes a snapshot and returns its ID, its size and the index of its last entry. Only
+ * this client waits. Without STALE, the node first confirms that its data is current.
  */
 function begin(connection: ClientContext, args: Arguments): void {
   const { out, server } = connection;

@@ -10,7 +10,7 @@ import type { KeyWatches } from "./key-watches.ts";
 import { slotOf } from "./redirect.ts";
 import { Watches } from "./watches.ts";
 
-/** What a client has told its connection (database, name, password, MULTI …), and what CLIENT LIST shows about it. */
+/** The per-connection state (database, name, user, MULTI queue …), including what CLIENT LIST shows. */
 export class ClientState {
   readonly id: number;
   readonly remoteAddress: string;
@@ -24,7 +24,7 @@ export class ClientState {
   libraryName = "";
   libraryVersion = "";
   isAuthenticated = false;
-  /** The user whose rights the client has. */
+  /** The user whose permissions apply to the client. */
   user: string = defaultUser;
   /** Full name of the last command. */
   lastCommand = "NULL";
@@ -34,19 +34,22 @@ export class ClientState {
   noTouch = false;
   /** The client has sent MONITOR. */
   isMonitor = false;
-  /** Set by CLIENT REPLY. "skip": the next command gets no reply; "skipping": the command that runs now gets none. */
+  /**
+   * Set by CLIENT REPLY. "skip" suppresses the reply to the next command, and "skipping" that of the running
+   * one.
+   */
   replyMode: "on" | "off" | "skip" | "skipping" = "on";
   /** Set between MULTI and EXEC. */
   transaction: Transaction | undefined;
-  /** Keys of WATCH: EXEC carries out nothing if one of them has changed. */
+  /** The keys of WATCH. EXEC executes nothing if one of them has changed. */
   readonly watched: Watches = new Watches();
-  /** Watches whose changes are pushed to the client: WATCHKEYS. */
+  /** The client's WATCHKEYS subscriptions. */
   keyWatches: KeyWatches | undefined;
 
-  /** What the client has subscribed to; undefined until its first SUBSCRIBE. */
+  /** The client's Pub/Sub subscriptions; undefined until its first SUBSCRIBE. */
   subscriptions: Subscriptions | undefined;
 
-  /** What the client has asked for with CLIENT TRACKING; undefined until it does. */
+  /** The client's CLIENT TRACKING options; undefined until it sends that command. */
   tracker: Tracker | undefined;
 
   constructor(id: number, stream: Stream, nowMs: number) {
@@ -66,7 +69,7 @@ export class ClientState {
     this.keyWatches = undefined;
   }
 
-  /** Memory of the client's state and of its connection object. */
+  /** The memory used by this state and the connection object. */
   get heldBytes(): number {
     const names = this.name.length + this.libraryName.length + this.libraryVersion.length;
     const subscriptions = this.subscriptions?.heldBytes ?? 0;
@@ -80,17 +83,17 @@ export class ClientState {
 export class Transaction {
   readonly queued: Queued[] = [];
   bytes = 0;
-  /** The database that a SELECT among the queued commands has chosen. */
+  /** The database for the next queued command, which a queued SELECT changes. */
   db: number;
   /** Cluster slot of the first key in the queued commands; -1 if they name no key. */
   slot = -1;
-  /** Some queued commands, such as SELECT, are carried out by the connection and may change its state. */
+  /** Some queued commands, such as SELECT, are executed by the connection and may change its state. */
   hasLocalCommands = false;
-  /** Some queued commands may write: CLIENT PAUSE WRITE holds up EXEC then. */
+  /** Some queued commands may write, so CLIENT PAUSE WRITE holds EXEC. */
   mayWrite = false;
   /** Some queued commands are refused while memory is over maxmemory, and so is this transaction. */
   denyOom = false;
-  /** The queued commands stand behind IF, or behind its ELSE; "": IF has not come. */
+  /** The branch that the next queued command belongs to; "" before IF. */
   branch: "" | "if" | "else" = "";
   /** A command was refused when it was queued: EXEC will answer EXECABORT. */
   isBroken = false;
@@ -113,11 +116,14 @@ export class Transaction {
     if (command.route === "local" || command.route === "transaction") this.hasLocalCommands = true;
   }
 
-  /** SELECT was queued: the commands queued after it use this database, unless SELECT will fail. */
+  /**
+   * Applies a queued SELECT to the commands queued after it. A string is the error with which SELECT will
+   * fail.
+   */
   select(database: number | string): void {
     if (typeof database === "number") this.db = database;
   }
 }
 
-/** Memory of a queued command beside its bytes: two objects, and often a buffer of its own. */
+/** The overhead of a queued command: two objects, and often a separate buffer. */
 const queuedBytes = 256;

@@ -22,13 +22,13 @@ import { ReplyQueue } from "./reply-queue.ts";
 import { TextFace } from "./text-face.ts";
 
 /**
- * What the connection waits for before it decodes the next command. Every wait ends through "turn", so that kept bytes are
- * processed once and in order:
+ * What the connection waits for before it decodes the next command. Every wait ends through "turn", so that
+ * buffered input is processed exactly once and in order:
  *
- *     nothing ─► replies   the connection itself answers the next command, and replies to earlier ones are still to come
- *             ─► replica   the replica is full, and will call `drain`
- *             ─► client    the client does not take its replies
- *             ─► turn      the next turn of the event loop: the other connections come first
+ *   nothing ─► replies   the next command is answered locally, and earlier replies are outstanding
+ *           ─► replica   the replica is full or admission holds the command; `drain` will be called
+ *           ─► client    the client is not reading its replies
+ *           ─► turn      the next event loop iteration, so that other connections are served first
  */
 type Wait = "nothing" | "replies" | "replica" | "client" | "turn";
 
@@ -41,20 +41,20 @@ export interface Port {
   closed?(connection: Connection): void;
 }
 
-/** An error of the decoder. */
+/** A protocol error reported by the decoder. */
 interface Fault {
-  /** The decoder cannot find the next command any more: the connection has to close. */
+  /** The decoder cannot find the start of the next command, so the connection must close. */
   readonly isBroken: boolean;
   readonly error: string;
 }
 
 /**
- * The life of a connection, which only goes forward:
+ * The states of a connection, which only advance:
  *
- *     open ─► ending    the client sends no more, or the node stops: what came is answered, then the connection closes
- *          ─► closing   nothing more is carried out: the connection closes as soon as its replies are sent
- *          ─► closed    the stream has all replies, and closes when it has sent them
- *          ─► gone      the stream is closed
+ *   open ─► ending    the client has closed its side, or the node is stopping: received commands are answered
+ *        ─► closing   no more commands are executed; the connection closes once its replies are sent
+ *        ─► closed    the stream has all replies, and closes after sending them
+ *        ─► gone      the stream is closed
  */
 const OPEN = 0;
 const ENDING = 1;
@@ -64,14 +64,15 @@ const GONE = 4;
 type Life = typeof OPEN | typeof ENDING | typeof CLOSING | typeof CLOSED | typeof GONE;
 
 /**
- * The connection of one client: takes its bytes, hands its commands to dispatch, and sends the replies in order.
+ * The connection of one client. It decodes the input, passes commands to dispatch, and sends the replies in
+ * order.
  *
- *     received ─► [kept bytes] ─► decoder ─► dispatch ─► replica ─► out ─► one write at the end of the turn
- *                      ▲                        │
- *                      └── stays here while ────┘ FULL, or while too many replies are unsent
+ *   received ─► [input buffer] ─► decoder ─► dispatch ─► replica ─► out ─► one write per event loop iteration
+ *                     ▲                         │
+ *                     └── stays here while ─────┘ FULL, or while too many replies are unsent
  *
- * Invariant: the client gets replies in the order of its commands. What the connection answers by itself either waits
- * until the replica has answered all commands before it, or is answered ahead of its turn and held (reply-queue.ts).
+ * Invariant: replies arrive in command order. A local command either waits until the replica has answered all
+ * earlier commands, or runs early and has its reply held (reply-queue.ts).
  */
 export class Connection implements StreamHandler, Origin, ClientContext {
   readonly out: ClientReplies;
@@ -85,9 +86,9 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   countedBytes = 0;
   /** Plain commands may bypass admission, except for the ACL and memory checks: see `refreshFastPath`. */
   canUseFastPath = false;
-  /** The client's user, if there is something that this user may not do. */
+  /** The client's user if it has restricted permissions, otherwise undefined. */
   limited: User | undefined = undefined;
-  /** Answers a local command later, such as WAIT. */
+  /** Lets a local command such as WAIT reply later. */
   readonly late: LateAnswer;
 
   readonly #port: Port;
@@ -97,18 +98,18 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   readonly #replies: ReplyQueue;
   readonly #outputWatch = new OutputWatch();
   #waitsFor: Wait = "nothing";
-  /** An error of the decoder, held until the commands before it are answered. */
+  /** A protocol error that is held until the earlier commands are answered. */
   #heldFault: Fault | undefined;
   #life: Life = OPEN;
-  /** The last command may wait for a key, for ever. */
+  /** The last command may block on a key indefinitely. */
   #mayWait = false;
-  /** The server will call `flush` at the end of this turn. */
+  /** The server will call `flush` at the end of this event loop iteration. */
   #isFlushing = false;
-  /** Commands are being carried out. */
+  /** Commands are being decoded and executed. */
   #isWorking = false;
-  /** Time that timed commands have taken in this turn. */
+  /** The time that timed commands have taken in this event loop iteration. */
   #spentMs = 0;
-  /** Bytes that were read in this turn. With TLS they come in many small reads. */
+  /** The bytes read in this event loop iteration. With TLS they arrive in many small reads. */
   #turnBytes = 0;
   readonly #send: (bytes: Buffer) => boolean;
 
@@ -148,7 +149,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
 
   received(buffer: Buffer, length: number): boolean {
     this.server.stats.receivedBytes += length;
-    // Keep reading, and drop the bytes: a client that cannot finish sending might not read its replies.
+    // Keep reading and discard the bytes: a client that cannot finish sending might never read its replies.
     if (this.isClosing) return true;
     this.state.lastActiveMs = this.server.coarseMs;
     if (this.#input.kept.length === 0) {
@@ -164,12 +165,15 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     if (this.#waitsFor !== "nothing") return false;
     this.#turnBytes += length;
     if (this.#turnBytes < limits.turnBytesMax) return true;
-    // Probably more has come. The other connections come first.
+    // More input is probably waiting. Serve the other connections first.
     this.#goOnSoon();
     return false;
   }
 
-  /** A blocked client may wait for ever. Its socket is read all the same, within a limit, to notice that it disconnects. */
+  /**
+   * Whether to keep reading, within a limit, although the client is blocked. This detects a disconnect during
+   * an indefinite wait.
+   */
   get #readsOn(): boolean {
     return this.late.isBlocked || this.#mayWait;
   }
@@ -197,7 +201,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     this.#port.closed?.(this);
   }
 
-  /** The next command is decoded again after a call of `drain`. */
+  /** Suspends decoding until `drain` is called. The current command is then decoded again. */
   waitForDrain(): void {
     this.#waitsFor = "replica";
   }
@@ -223,7 +227,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
 
   perform(command: Command, args: Arguments): void {
     if (this.isGone) {
-      // What the client has sent before it disconnected is carried out, as far as it concerns others.
+      // Commands sent before the disconnect are still executed if they affect other clients.
       if (!this.server.mayQueue(command)) return;
       this.out.muted = true;
     }
@@ -234,13 +238,15 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     return !this.local.isWithinExec;
   }
 
-  /** The local command that runs now will be answered later, with a call of `answered`. The commands behind it wait. */
+  /**
+   * Declares that the running local command replies later, by calling `answered`. Subsequent commands wait.
+   */
   answersLater(): void {
     this.#replies.owe();
     this.waitForReplies();
   }
 
-  /** Sends a message that answers no command: behind the replies so far, and never within one. */
+  /** Sends a push message after the replies written so far, never inside one. */
   push(message: PushMessage): void {
     if (this.isClosing) return;
     this.out.pushMessage(message);
@@ -265,14 +271,20 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     this.#flushSoon();
   }
 
-  /** A command took `ms`. Past the limit for one turn, the other connections come first. */
+  /**
+   * Records that a command took `ms`. Yields to other connections once the budget of this event loop
+   * iteration is used up.
+   */
   spent(ms: number): void {
     this.#spentMs += ms;
     if (this.#spentMs >= limits.turnMsMax && this.#isWorking && this.#waitsFor === "nothing")
       this.#goOnSoon();
   }
 
-  /** At the end of a turn: sends the waiting replies. If none are still to come, goes on with what waited for them. */
+  /**
+   * Sends the pending replies at the end of an event loop iteration. If none are outstanding, resumes
+   * whatever waited for them.
+   */
   flush(): void {
     this.#isFlushing = false;
     this.#turnBytes = 0;
@@ -288,14 +300,15 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     this.server.flushSoon(this);
   }
 
-  /** Brings this client's share in `server.clientMemory` up to date. */
+  /** Updates this client's share in `server.clientMemory`. */
   count(): void {
     if (!this.isGone) this.server.clientMemory.count(this, this.memory.heldBytes);
   }
 
   /**
-   * Hands the waiting replies to the stream: at the end of a turn, or before if there are many. While the stream has unsent
-   * bytes, replies gather in `out`: handed over one by one, even a short reply would keep a whole buffer.
+   * Writes the pending replies to the stream, at the end of an event loop iteration or earlier if there are
+   * many. While the stream has unsent bytes, replies accumulate in `out`: written one by one, even a short
+   * reply would pin a whole buffer.
    */
   sendReplies(): void {
     const { length, heldBytes, overflowed } = this.out;
@@ -304,7 +317,10 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     this.checkOutput();
   }
 
-  /** Cuts the client off if too much waits for it. If much waits, reads no more commands until it has taken that. */
+  /**
+   * Enforces the output buffer limits: disconnects the client above a limit, and stops reading its commands
+   * above the high-water mark.
+   */
   checkOutput(): void {
     const { server, out } = this;
     const { waitingBytes } = this.memory;
@@ -329,20 +345,20 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     }
   }
 
-  /** Closes at once, without sending what waits, and logs the reason. */
+  /** Closes at once, discards pending replies, and logs the reason. */
   cutOff(reason: string): void {
     this.#become(GONE);
     this.#input.clear();
     this.server.cutOff(this, reason);
   }
 
-  /** The client has been idle for too long: closes. If it did not take the replies of an earlier close, cuts it off. */
+  /** Closes an idle connection. If it is already closing and has not read its last replies, destroys it. */
   timeOut(): void {
     if (this.isClosing) this.cutOff("it is idle and takes no replies");
     else this.closeWhenSent();
   }
 
-  /** Carries out no more commands, and closes when the replies so far are sent. */
+  /** Executes no more commands, and closes once the pending replies are sent. */
   closeWhenSent(): void {
     this.#become(CLOSING);
     this.#flushSoon();
@@ -357,7 +373,10 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     this.#flushSoon();
   }
 
-  /** The client sends no more, or the node stops: WAIT is answered. BLPOP is not, and nothing behind it is carried out. */
+  /**
+   * Ends blocking commands when the client closes its side or the node stops. WAIT gets its reply. BLPOP does
+   * not, and nothing after it is executed.
+   */
   #endWaiting(): void {
     this.late.unblock();
     if (!this.#mayWait) return;
@@ -377,7 +396,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     return this.#text !== undefined;
   }
 
-  /** Whether commands were taken whose replies are still to come. */
+  /** Whether replies to accepted commands are outstanding. */
   get isWaiting(): boolean {
     return this.#replies.owed > 0;
   }
@@ -402,7 +421,10 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     if (life > this.#life) this.#life = life;
   }
 
-  /** Offers `request` to the replica. False: the replica is full; the command is decoded again later. */
+  /**
+   * Submits `request` to the replica. Returns false if the replica is full; the command is then decoded again
+   * later.
+   */
   submit(): boolean {
     const verdict: Verdict = this.server.replica.submit(this.request);
     if (verdict === FULL) {
@@ -425,12 +447,17 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     this.memory.sendingRoomBytes += this.out.flush(this.#send);
   }
 
-  /** Decodes no more until all replies are given: the next command depends on them. */
+  /**
+   * Suspends decoding until all outstanding replies are written, because the next command depends on them.
+   */
   waitForReplies(): void {
     if (this.isWaiting) this.#waitsFor = "replies";
   }
 
-  /** Carries out the commands in bytes [at, end), as far as possible now. Returns the position of the first byte to keep. */
+  /**
+   * Executes as many of the commands in bytes [at, end) as possible now. Returns the offset of the first
+   * unprocessed byte.
+   */
   #work(bytes: Buffer, at: number, end: number): number {
     assert(!this.#isWorking, "the commands of a connection are not decoded reentrantly");
     this.#isWorking = true;
@@ -447,13 +474,15 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     const { decoder } = input;
     if (decoder === undefined) return p;
     const from = p;
-    // Lines kept until the protocol was known can be far more than one read: take them in parts, so that others get a turn.
+    // Lines buffered during protocol detection can far exceed one read. Process them in parts, so that other
+    // clients are served.
     let stop = Math.min(end, from + 2 * limits.turnBytesMax);
     while (this.#waitsFor === "nothing" && !this.isClosing) {
       const found = decoder.next(bytes, p, stop);
       if (found === COMMAND) {
         if (!this.#carryOut(decoder.args)) {
-          // The replica was not full, so the connection itself answers this command, after the replies before it.
+          // Unless the command waits for `drain`, it is answered locally and has to follow the outstanding
+          // replies.
           if (this.#waitsFor === "nothing") this.#waitsFor = "replies";
           return p;
         }
@@ -461,7 +490,8 @@ export class Connection implements StreamHandler, Origin, ClientContext {
         if (!this.canUseFastPath && this.#steersNext) this.#endCommand();
         if (this.out.length > limits.outputFlushBytes) {
           this.sendReplies();
-          // Many clients with long replies would add up to a long turn, so each sends one such piece in a turn.
+          // Many clients with large replies would block the event loop, so each sends one such chunk per
+          // iteration.
           if (this.#waitsFor === "nothing" && p < end) this.#goOnSoon();
         }
         continue;
@@ -484,14 +514,14 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     return args.count === 0 || this.#port.dispatch(this, args);
   }
 
-  /** CLIENT REPLY or CLIENT CACHING has said something about the next command. */
+  /** Whether CLIENT REPLY or CLIENT CACHING affects the next command. */
   get #steersNext(): boolean {
     return this.state.replyMode !== "on" || this.state.tracker?.isNextChosen === true;
   }
 
   /**
-   * A command has ended: moves CLIENT REPLY SKIP on by one, and ends CLIENT CACHING. If that command answers later, the next one waits
-   * for it.
+   * Advances CLIENT REPLY SKIP and resets CLIENT CACHING after a command. If that command replies later, the
+   * next one waits for it.
    */
   #endCommand(): void {
     const { state, out } = this;
@@ -507,7 +537,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     out.muted = state.replyMode === "skipping";
   }
 
-  /** Answers an error of the decoder, after the replies to the commands before it. */
+  /** Reports a protocol error, after the replies to earlier commands. */
   #reject(fault: Fault): void {
     if (this.isWaiting) {
       this.#heldFault = fault;
@@ -515,7 +545,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
       return;
     }
     const { isBroken, error } = fault;
-    // An error inside MULTI makes EXEC refuse the transaction, which would lack this command.
+    // An error inside MULTI aborts the transaction, which would otherwise lack this command.
     if (this.state.transaction !== undefined) this.state.transaction.isBroken = true;
     if (this.#text === undefined) this.out.error(error);
     else if (error !== "") this.#text.error(error);
@@ -534,7 +564,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     if (done > start) this.#input.kept.drop(done - start);
   }
 
-  /** All commands taken so far are answered: goes on with the error, the command or the close that waited for that. */
+  /** Continues with the error, command or close that waited until all accepted commands were answered. */
   #afterReplies(): void {
     if (this.#heldFault !== undefined) {
       const fault = this.#heldFault;
@@ -565,7 +595,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   }
 
   #goOn(): void {
-    // Since this call was planned, the connection has closed, or waits for something else.
+    // Since this call was scheduled, the connection has closed or started waiting for something else.
     if (this.isGone || this.#waitsFor !== "turn") return;
     if (this.stream.unsentBytes > 0 && this.memory.waitingBytes > limits.outputHighWaterBytes) {
       this.#waitsFor = "client";

@@ -78,7 +78,8 @@ function route(connection: Connection, command: Command, args: Arguments): boole
     return connection.local.performInTurn(command, args);
   }
   if (command.route === "transaction") return carryOutTransactional(connection, command, args);
-  // A script may only read or delete, so its commands are refused when it runs. A cache makes room for it now.
+  // A script may turn out only to read or delete, so its commands are refused individually as it runs. A
+  // cache evicts for it now.
   const carried = command.carriesAt === undefined ? command : findCommand(args, command.carriesAt)!;
   const isMemoryFull = isScript(carried) && server.admission.isOverMemory(carried, args);
   const named = server.access.named(
@@ -93,7 +94,7 @@ function route(connection: Connection, command: Command, args: Arguments): boole
   return connection.submit();
 }
 
-/** Offers a local command to the replica, which has the connection perform it when the commands before it are answered. */
+/** Queues a local command in the replica, which calls `perform` once the earlier commands are answered. */
 function queueBehindWrites(connection: Connection, command: Command, args: Arguments): boolean {
   const { request, state } = connection;
   const { readMode } = request;
@@ -115,7 +116,7 @@ function refuse(
   const { server, state, out } = connection;
   if (command !== undefined) server.stats.rejected[command.id]!++;
   if (command === committing || (command?.carriesAt && args.is(command.carriesAt, committing.name))) {
-    // EXECABORT would tell the client that nothing was applied, and hide where or whether to try again.
+    // EXECABORT would claim that nothing was applied, and hide where or whether to retry.
     if (/^(MOVED|NOSESSION|TRYAGAIN) /.test(refusal)) giveUp(connection, refusal);
     else abort(connection, refusal);
     return;

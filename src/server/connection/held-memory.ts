@@ -24,28 +24,28 @@ export class HeldMemory {
     this.#replies = replies;
   }
 
-  /** Bytes that the client has sent, of commands that are not carried out yet. */
+  /** Received bytes of commands that are not executed yet. */
   get keptBytes(): number {
     return this.#input.kept.length;
   }
 
-  /** Size of the buffer that holds the kept bytes. */
+  /** The capacity of the input buffer. */
   get keptRoomBytes(): number {
     return this.#input.kept.roomBytes;
   }
 
-  /** Memory for the positions of the arguments of the command that is being decoded. */
+  /** The memory for the argument offsets of the command being decoded. */
   get argumentsRoomBytes(): number {
     return this.#input.argumentsRoomBytes;
   }
 
-  /** Bytes of replies and messages that the client has not taken. */
+  /** Bytes of replies and push messages that the client has not read. */
   get waitingBytes(): number {
     const { out, stream } = this.#connection;
     return out.length + out.lentBytes + out.heldBytes + stream.unsentBytes;
   }
 
-  /** All memory together. */
+  /** The client's total memory. */
   get heldBytes(): number {
     const { state, out } = this.#connection;
     return (

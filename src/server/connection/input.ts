@@ -9,42 +9,45 @@ const STAR = 42;
 
 export interface InputParts {
   readonly clock: Clock;
-  /** The protocol of a client that begins with lines: the setting `inline-protocol`. */
+  /** The protocol of a client that starts with inline commands: the setting `inline-protocol`. */
   readonly inlineProtocol: Protocol | "auto";
-  /** Whether the client has still to give its password. */
+  /** Whether the client still has to authenticate. */
   readonly isStranger: () => boolean;
   /** Called when the client turns out to speak the text protocol. */
   readonly onText: (decoder: TextDecoder) => void;
   /** Called for a PING before the protocol is known: both protocols answer it with the same bytes. */
   readonly onPing: () => void;
-  /** Called when the protocol is decided without new bytes: the kept lines can be carried out. */
+  /** Called when the protocol is decided without new input, so that the buffered lines can be executed. */
   readonly onOpened: () => void;
 }
 
-/** Holds the bytes of a client that are not processed yet, and finds out in which protocol to read them. */
+/** Buffers a client's unprocessed input and detects its protocol. */
 export class Input {
   readonly kept: KeptBytes = new KeptBytes();
   /** Undefined until the client's protocol is known. */
   decoder: RequestDecoder | TextDecoder | undefined;
   readonly #parts: InputParts;
-  /** Finds out the protocol of a connection that does not begin with `*`, the first byte of a RESP command. */
+  /** Detects the protocol of a connection that does not start with `*`, the first byte of a RESP command. */
   #firstLines: FirstLines | undefined;
 
   constructor(parts: InputParts) {
     this.#parts = parts;
   }
 
-  /** Memory for the positions of the arguments of the command that is being decoded. */
+  /** The memory for the argument offsets of the command being decoded. */
   get argumentsRoomBytes(): number {
     return this.decoder?.args.roomBytes ?? 0;
   }
 
-  /** Copies bytes [from, to) to those that are kept. True: the buffer had to grow. */
+  /** Appends bytes [from, to) to the input buffer. Returns true if the buffer had to grow. */
   keep(buffer: Buffer, from: number, to: number): boolean {
     return this.kept.add(buffer, from, to, this.decoder?.wanted ?? 0);
   }
 
-  /** Looks for the client's protocol in its first bytes. Returns the position of the first byte that is not answered. */
+  /**
+   * Detects the protocol from the first bytes, answering any PING meanwhile. Returns the offset of the first
+   * unprocessed byte.
+   */
   open(bytes: Buffer, at: number, end: number): number {
     let p = at;
     while (p < end) {
@@ -67,14 +70,17 @@ export class Input {
     return p;
   }
 
-  /** The client waits for an answer, or sends no more: lines that both protocols know are read as the text protocol. */
+  /**
+   * Ends detection because the client is waiting or has closed its side. Lines that are valid in both
+   * protocols are read as text.
+   */
   endFirstLines(): void {
     if (this.decoder !== undefined || this.kept.length === 0) return;
     this.#speak("text");
     this.#parts.onOpened();
   }
 
-  /** Frees everything: the connection is gone. */
+  /** Releases the buffer and timer of a closed connection. */
   clear(): void {
     this.#firstLines?.cancel();
     this.kept.clear();

@@ -1,6 +1,6 @@
 import { limits } from "../../base/limits.ts";
 
-/** Bytes of a client that are not processed yet: [start, end) of a buffer that grows and shrinks with them. */
+/** A client's unprocessed input: the range [start, end) of a buffer that grows and shrinks as needed. */
 export class KeptBytes {
   bytes: Buffer = nothing;
   start = 0;
@@ -15,7 +15,10 @@ export class KeptBytes {
     return this.bytes.length;
   }
 
-  /** Adds bytes [from, to). `announced`: the length that the command's header gives, or 0. True: the buffer had to grow. */
+  /**
+   * Appends bytes [from, to). `announced` is the length from the command's header, or 0. Returns true if the
+   * buffer had to grow.
+   */
   add(buffer: Buffer, from: number, to: number, announced: number): boolean {
     const length = this.length + to - from;
     const isGrowing = length > this.bytes.length;
@@ -27,8 +30,8 @@ export class KeptBytes {
   }
 
   /**
-   * Forgets the first `count` bytes, which are processed. Does nothing if the connection has closed meanwhile. The replica may
-   * keep the memory of a long command, so the rest then moves to another buffer.
+   * Discards the first `count` bytes; does nothing if the connection has closed meanwhile. The replica may
+   * keep referencing the memory of a large command, so the remainder then moves to a new buffer.
    */
   drop(count: number): void {
     if (this.length === 0) return;
@@ -50,7 +53,10 @@ export class KeptBytes {
     this.bytes = room;
   }
 
-  /** Doubles the buffer each time. Takes the announced length at once when an eighth of it has come, which saves copies. */
+  /**
+   * The next capacity: twice the current one, or the announced length once an eighth of it has arrived, which
+   * saves copies.
+   */
   #roomFor(length: number, announced: number): number {
     if (announced >= length && announced <= length * 8) return announced;
     return Math.max(length, this.bytes.length * 2, roomBytesMin);
@@ -63,5 +69,5 @@ export class KeptBytes {
 }
 
 const nothing: Buffer = Buffer.alloc(0);
-/** Most requests that are split by a read fit into this. */
+/** The minimum capacity. Most requests that are split across reads fit into it. */
 const roomBytesMin = 1024;

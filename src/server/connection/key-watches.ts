@@ -6,7 +6,7 @@ import { ReplyWriter } from "../../protocol/reply-writer.ts";
 import type { ChangeBatch, KeyRange, Watch, WatchEnd, Watcher } from "../../watches/contract.ts";
 import type { ClientContext } from "../context.ts";
 
-/** The watches of one client, which gets a push message for each batch of changes: WATCHKEYS. */
+/** The WATCHKEYS subscriptions of one client, which gets a push message for each batch of changes. */
 export class KeyWatches {
   readonly client: ClientContext;
   readonly #watches = new Map<number, PushedWatch>();
@@ -24,7 +24,7 @@ export class KeyWatches {
     return this.#watches.size;
   }
 
-  /** Begins a watch, and returns its number. `begun` is called later: when the watch has begun, or with why it could not. */
+  /** Starts a watch and returns its ID. `begun` is called later, when the watch has started or failed to. */
   add(range: KeyRange, fromRevision: number, begun: (answer: Begun | WatchEnd) => void): number {
     const watch = new PushedWatch(this, ++this.#lastId, begun);
     this.#watches.set(watch.id, watch);
@@ -32,13 +32,13 @@ export class KeyWatches {
     return watch.id;
   }
 
-  /** Ends a watch. Returns false if there is none with this number. */
+  /** Ends a watch. Returns false if there is none with this ID. */
   remove(id: number): boolean {
     this.#watches.get(id)?.close();
     return this.#watches.delete(id);
   }
 
-  /** The client has taken what was sent: goes on with watches that wait for that. */
+  /** Resumes the watches that were suspended, if the client has read enough of its output. */
   resume(): void {
     if (this.isBehind) return;
     for (const watch of this.#watches.values()) watch.resume();
@@ -54,7 +54,7 @@ export class KeyWatches {
   }
 }
 
-/** The answer to WATCHKEYS: changes behind this revision will be told. */
+/** The reply to WATCHKEYS. Changes after `revision` will be pushed. */
 export interface Begun {
   readonly id: number;
   readonly revision: number;
@@ -67,7 +67,7 @@ class PushedWatch implements Watcher {
   #watch: Watch | undefined;
   #hasBegun = false;
   #isBehind = false;
-  /** Whether something was told since the last look of `tellQuiet`. */
+  /** Whether a change was pushed since the last call of `sendProgress`. */
   #wasBusy = true;
 
   constructor(all: KeyWatches, id: number, answer: (answer: Begun | WatchEnd) => void) {
@@ -104,7 +104,7 @@ class PushedWatch implements Watcher {
     this.#watch?.resume();
   }
 
-  /** Tells a client that has heard nothing for a while from which revision it could go on elsewhere. */
+  /** Sends an idle client the revision from which it could resume at another member. */
   tellQuiet(): void {
     const isQuiet = this.#hasBegun && !this.#wasBusy && !this.#isBehind;
     this.#wasBusy = false;
@@ -117,7 +117,7 @@ class PushedWatch implements Watcher {
   }
 }
 
-/** Clients whose watches have the same number and range get the same bytes. */
+/** Encodes a batch once for all clients whose watches have the same ID and range. */
 function messageFor(id: number, batch: ChangeBatch): PushMessage {
   const made = messages.get(batch) ?? new Map<number, PushMessage>();
   messages.set(batch, made);
@@ -162,7 +162,7 @@ export function writeChanges(out: ReplyWriter, changes: ChangeBatch["changes"]):
   }
 }
 
-/** Why a watch has ended by itself, and how the client goes on. */
+/** The error for a watch that has ended by itself, which says how the client can continue. */
 export function endText(end: WatchEnd): string {
   if (end.reason === "compacted")
     return `COMPACTED the changes behind revision ${end.next - 1} are forgotten, up to ${end.oldest - 1}: read the keys, then go on from there`;

@@ -10,16 +10,17 @@ interface Connection {
 }
 
 /**
- * Lets a local command answer later: after a delay, when some work is done, or when the event comes for which it blocks.
- * Only its own connection waits, for one command at a time. If the connection closes first, there is no answer.
+ * Lets a local command reply later: after a delay, when asynchronous work is done, or when the event occurs
+ * that it blocks on. Only its own connection waits, for one command at a time. If the connection closes
+ * first, there is no reply.
  */
 export class LateAnswer {
   readonly #connection: Connection;
   readonly #clock: Clock;
   #timer: Timer | undefined;
-  /** Writes the reply of the blocked command. Undefined while none blocks. */
+  /** Writes the reply of the blocked command; undefined while none is blocked. */
   #onUnblock: (() => void) | undefined;
-  /** Called when the blocking ends: by the event, the timeout, CLIENT UNBLOCK, or a closed connection. */
+  /** Called when the command stops blocking: by its event, the timeout, CLIENT UNBLOCK or a disconnect. */
   #release: () => void = nothing;
 
   constructor(connection: Connection, clock: Clock) {
@@ -27,18 +28,18 @@ export class LateAnswer {
     this.#connection = connection;
   }
 
-  /** Whether a command blocks that CLIENT UNBLOCK can end. */
+  /** Whether a command is blocked that CLIENT UNBLOCK can end. */
   get isBlocked(): boolean {
     return this.#onUnblock !== undefined;
   }
 
-  /** Answers after `delayMs`. CLIENT UNBLOCK does not shorten that. */
+  /** Replies after `delayMs`. CLIENT UNBLOCK has no effect on this. */
   after(delayMs: number, answer: () => void): void {
     this.#begin();
     this.#timer = this.#clock.after(delayMs, () => this.#end(answer));
   }
 
-  /** Answers when `work` is done or has failed. */
+  /** Replies when `work` settles. */
   when(work: Promise<void>, answer: (failure: Error | undefined) => void): void {
     this.#begin();
     work.then(
@@ -47,7 +48,10 @@ export class LateAnswer {
     );
   }
 
-  /** Blocks: calls `onUnblock` to answer after `timeoutMs` (0: never), or when unblocked before. Then calls `release`. */
+  /**
+   * Blocks the client. `onUnblock` writes the reply after `timeoutMs` (0 means never) or when unblocked
+   * earlier. `release` is called when blocking ends for any reason.
+   */
   block(timeoutMs: number, onUnblock: () => void, release: () => void = nothing): void {
     this.#begin();
     this.#onUnblock = onUnblock;
@@ -55,7 +59,9 @@ export class LateAnswer {
     if (timeoutMs > 0) this.#timer = longTimer(this.#clock, timeoutMs, () => this.unblock());
   }
 
-  /** Ends the blocking with `answer`, by default the one of the timeout. False: no command blocks. */
+  /**
+   * Unblocks the client with `answer`, by default the timeout reply. Returns false if no command is blocked.
+   */
   unblock(answer: (() => void) | undefined = this.#onUnblock): boolean {
     if (this.#onUnblock === undefined || answer === undefined) return false;
     this.cancel();
@@ -63,17 +69,17 @@ export class LateAnswer {
     return true;
   }
 
-  /** Whether the blocking that was begun with `onUnblock` still lasts. */
+  /** Whether the command that blocked with `onUnblock` is still blocked. */
   isBlockedWith(onUnblock: () => void): boolean {
     return this.#onUnblock === onUnblock;
   }
 
-  /** Ends the blocking that was begun with `onUnblock`, with `answer`. Does nothing if another command blocks by now. */
+  /** Unblocks the command that blocked with `onUnblock`. Does nothing if it is no longer the blocked one. */
   unblockFrom(onUnblock: () => void, answer: () => void = onUnblock): void {
     if (this.isBlockedWith(onUnblock)) this.unblock(answer);
   }
 
-  /** Ends the blocking without an answer. */
+  /** Stops blocking without a reply. */
   cancel(): void {
     this.#onUnblock = undefined;
     this.#timer?.cancel();

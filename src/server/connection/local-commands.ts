@@ -5,15 +5,18 @@ import type { Connection } from "./connection.ts";
 import type { ReplyQueue } from "./reply-queue.ts";
 
 /**
- * Carries out the commands that a connection answers by itself (PING, CLIENT, MULTI …), so that their replies come in the order of
- * the client's commands: a local command waits for the replies before it, or its own reply is held until those are given.
+ * Executes local commands (PING, CLIENT, MULTI …) so that their replies stay in command order: a command
+ * either waits for the earlier replies, or its own reply is held until they are written.
  */
 export class LocalCommands {
-  /** A local command runs as a part of EXEC. It must answer at once, since the reply to EXEC is being written. */
+  /**
+   * A local command is running as part of EXEC. It must reply at once, since the reply to EXEC is being
+   * written.
+   */
   isWithinExec = false;
   readonly #connection: Connection;
   readonly #replies: ReplyQueue;
-  /** Ends the statistics of a command that answers later. */
+  /** Completes the statistics of a command that replies later. */
   #onAnswer: (() => void) | undefined;
 
   constructor(connection: Connection, replies: ReplyQueue) {
@@ -21,10 +24,13 @@ export class LocalCommands {
     this.#replies = replies;
   }
 
-  /** Carries out a command as a part of EXEC, or WATCH when the replica says that the state may be read. */
+  /**
+   * Executes a command when the replica calls for it: as part of EXEC, or WATCH once the state may be read.
+   */
   perform(command: Command, args: Arguments): void {
     const { out, server } = this.#connection;
-    // Replies to prompt commands (PING, SELECT) are as short as the request. INFO or COMMAND may answer far more.
+    // Replies to prompt commands (PING, SELECT) are no longer than the request. INFO or COMMAND may return
+    // far more.
     const isLong = command.route === "local" && !server.isPrompt(command);
     if (isLong && out.ownReplyBytes > limits.transactionOwnReplyBytesMax) {
       out.error(tooMuchAskedFor);
@@ -39,7 +45,10 @@ export class LocalCommands {
     if (isLong) out.ownReplyBytes += out.length - before;
   }
 
-  /** Carries out a command that the client has sent. False: it has to wait until the commands before it are answered. */
+  /**
+   * Executes a command received from the client. Returns false if it has to wait for the replies to earlier
+   * commands.
+   */
   performInTurn(command: Command, args: Arguments): boolean {
     const connection = this.#connection;
     const { out, server } = connection;
@@ -55,17 +64,17 @@ export class LocalCommands {
     return true;
   }
 
-  /** Whether a command may be answered now, although the replica has not answered the commands before it. */
+  /** Whether a command may be answered while replies to earlier commands are outstanding. */
   get mayReplyEarly(): boolean {
     return this.#connection.state.replyMode === "on" && !this.#replies.isFull;
   }
 
-  /** The connection itself has written a reply, from `before` on. Holds it back while earlier replies are still to come. */
+  /** Holds the locally written reply that starts at offset `before`, if earlier replies are outstanding. */
   replied(before: number): void {
     if (this.#connection.isWaiting) this.#replies.hold(before);
   }
 
-  /** All replies are given, also that of a command that answered later. */
+  /** Called when all replies are written, including that of a command that replied later. */
   answered(): void {
     this.#onAnswer?.();
     this.#onAnswer = undefined;

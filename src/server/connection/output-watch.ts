@@ -1,14 +1,14 @@
 import type { OutputLimit } from "../settings.ts";
 
 /**
- * Tells when a client takes its replies and messages too slowly: at once above the hard limit, or when it has been above the soft
- * one for too long. Redis calls this client-output-buffer-limit.
+ * Implements client-output-buffer-limit. A client is over the limit as soon as it exceeds the hard limit, or
+ * once it has exceeded the soft limit for too long.
  */
 export class OutputWatch {
-  /** Since when the client has been above the soft limit, in monotonic ms. */
+  /** The monotonic time at which the client exceeded the soft limit, in ms. */
   #overSinceMs: number | undefined;
 
-  /** Whether the client is above the soft limit, and will be cut off unless it takes enough in time. */
+  /** Whether the client is above the soft limit, and will be disconnected unless it catches up in time. */
   get isRunning(): boolean {
     return this.#overSinceMs !== undefined;
   }

@@ -4,12 +4,14 @@ import type { Command } from "../../protocol/commands/row.ts";
 import { integerAt } from "../commands/reading.ts";
 import type { ClientContext } from "../context.ts";
 
-/** The client's user, if there is something that this user may not do. Such a user has only the sessions that it has opened. */
+/**
+ * The client's user if it has restricted permissions. Such a user may use only the sessions that it opened.
+ */
 function limitedUser({ server: { access }, state: { user } }: ClientContext): string | undefined {
   return access.isOpen || access.users.get(user)?.isAll === true ? undefined : user;
 }
 
-/** SESSION OPEN as it stands in the log: with the name of the user, if that has limited rights. */
+/** Rewrites SESSION OPEN for the log to include the user's name, if the user has restricted permissions. */
 export function withSessionOwner(client: ClientContext, command: Command, args: Arguments): Arguments {
   const user = command.session === "opens" ? limitedUser(client) : undefined;
   if (user === undefined) return args;
@@ -17,7 +19,10 @@ export function withSessionOwner(client: ClientContext, command: Command, args: 
   return encodeArguments([kvorum!, session!, args.copyOf(2), name!]);
 }
 
-/** Why a client may not use the session that its command names; "": it may. A session never gets another owner. */
+/**
+ * The error if the client may not use the session that its command names; "" if it may. A session's owner
+ * never changes.
+ */
 export function refusalOfSession(client: ClientContext, command: Command, args: Arguments): string {
   const user = command.session === "names" ? limitedUser(client) : undefined;
   const id = user === undefined ? undefined : integerAt(args, 2);

@@ -6,14 +6,14 @@ import { standingOf } from "../cluster/standing.ts";
 import type { ClientContext } from "../context.ts";
 
 /**
- * With `redirect: moved`, clients connect to the leader themselves. Returns "MOVED slot host:port" for a command with keys
- * that needs the leader, and "" for any other. A command without keys is forwarded all the same. While no leader is known,
- * commands wait for the end of the election; if that takes too long, they are refused with CLUSTERDOWN.
+ * With `redirect: moved`, clients connect to the leader themselves. Returns "MOVED slot host:port" for a
+ * command with keys that needs the leader, otherwise "". Commands without keys are still forwarded. While no
+ * leader is known, commands wait for the election, and are refused with CLUSTERDOWN if it takes too long.
  */
 export function redirection(client: ClientContext, command: Command, args: Arguments): string {
   const { server, state, request } = client;
   if (server.settings.redirect !== "moved" || server.replica.leads) return "";
-  // A message reaches the subscribers of all members from any one.
+  // A message published at any member reaches the subscribers of all members.
   if (command.group === "pubsub") return "";
   const slot = command.insideMulti === "commit" ? (state.transaction?.slot ?? -1) : slotOf(command, args);
   if (slot < 0) return "";

@@ -12,33 +12,34 @@ import type { ClientState } from "./client-state.ts";
 import type { Connection } from "./connection.ts";
 
 /**
- * Writes the replies to a client, and counts the commands that they answer: calls, errors, and the time of those that may be
- * slow. Every command passes here when it is carried out, at once or later, alone or in a transaction.
+ * The reply buffer of a client. It also records command statistics: calls, errors, and the duration of
+ * commands that may be slow. Every executed command passes through here, whether it runs at once, later or in
+ * a transaction.
  */
 export class ClientReplies extends ReplyWriter {
   readonly #server: Server;
   readonly #stats: Stats;
   readonly #monitors: Monitors;
   readonly #connection: Connection;
-  /** Bytes that local commands such as INFO have answered in the transaction that is carried out. */
+  /** The reply bytes of local commands such as INFO in the running transaction. */
   ownReplyBytes = 0;
   #isInTransaction = false;
-  /** The running command does not count as a use of its keys: CLIENT NO-TOUCH. */
+  /** The running command does not count as an access to its keys (CLIENT NO-TOUCH). */
   #mutesUses = false;
-  /** Commands that are being carried out, one within the other: their replies may be unfinished. */
+  /** The nesting depth of running commands, whose replies may be incomplete. */
   #depth = 0;
-  /** A long read writes its reply in slices. Short commands of the same client may be carried out in between. */
+  /** A long read is writing its reply in slices. Short commands of the same client may run in between. */
   #isInSlices = false;
-  /** What waits for the end of the reply that is being written. */
+  /** Push messages and other output that wait until the current reply is complete. */
   #held: (PushMessage | (() => void))[] = [];
-  /** Bytes of the messages that wait. */
+  /** Bytes of the held push messages. */
   heldBytes = 0;
-  /** For how many commands the time of the one that runs now stands; 0: it is not timed. */
+  /** The number of commands that the running command's duration represents; 0 if it is not timed. */
   #timing = 0;
   #startMs = 0;
   #errorsBefore = 0;
   #transactionStartMs = 0;
-  /** How the connection answered before the transaction. */
+  /** The connection state before the transaction, for rolling back. */
   #before: Pick<ClientState, "db" | "replyMode"> & { readonly protocol: number; readonly muted: boolean } = {
     db: 0,
     replyMode: "on",
@@ -63,7 +64,7 @@ export class ClientReplies extends ReplyWriter {
     this.#stats.noteError(text);
   }
 
-  /** Sends a message that answers no command: at once, or behind the reply that is being written. */
+  /** Sends a push message, at once or after the reply that is being written. */
   override pushMessage(message: PushMessage): void {
     if (this.#depth === 0 && !this.#isInTransaction && !this.#isInSlices) {
       super.pushMessage(message);
@@ -73,23 +74,23 @@ export class ClientReplies extends ReplyWriter {
     this.heldBytes += message.body.length;
   }
 
-  /** Writes what answers no command: at once, or behind the reply that is being written. */
+  /** Writes output that is not a reply, at once or after the reply that is being written. */
   between(write: () => void): void {
     if (this.#depth === 0 && !this.#isInTransaction && !this.#isInSlices) write();
     else this.#held.push(write);
   }
 
-  /** Whether the command that runs is a part of another one, or of a transaction, which may still be undone. */
+  /** Whether the running command is part of a script or transaction that may still be rolled back. */
   get isWithinAnother(): boolean {
     return this.#isInTransaction || this.#depth > 1;
   }
 
-  /** Calls `action` when the running transaction is carried out, and not at all if it is undone. */
+  /** Calls `action` when the running transaction commits, and never if it is rolled back. */
   afterReply(action: () => void): void {
     this.#server.replica.store.events.messages.whenCommitted(action);
   }
 
-  /** A reply is complete: goes on with what waited for it, unless another reply around it is not complete. */
+  /** Writes the held output after a reply, unless an enclosing reply is still incomplete. */
   #release(): void {
     if (this.#depth > 0 || this.#isInTransaction || this.#isInSlices) return;
     const held = this.#held;
@@ -106,7 +107,7 @@ export class ClientReplies extends ReplyWriter {
     const { tracker, noTouch } = this.#connection.state;
     if (noTouch) this.#muteUses(true);
     if (tracker?.isOn) this.#server.tracking.reads(tracker, command, args);
-    // People who watch see a script in front of its commands.
+    // Monitors see a script before the commands that it runs.
     if (this.#monitors.areThere && command.script !== undefined) this.#showScript(command, args);
     this.#errorsBefore = this.errors;
     this.#timing = this.#server.timingOf(command, args);
@@ -162,7 +163,10 @@ export class ClientReplies extends ReplyWriter {
     };
   }
 
-  /** For a local command that answers later: returns what to call then. Copies the arguments, whose buffer is reused. */
+  /**
+   * Returns the function that a local command calls when it replies later. Copies the arguments, since their
+   * buffer is reused.
+   */
   endsLater(command: Command, args: Arguments): () => void {
     const kept = args.copy();
     this.#depth--;
@@ -171,7 +175,8 @@ export class ClientReplies extends ReplyWriter {
     const spentMs = clock.monotonicMs() - this.#startMs;
     return () => {
       this.#depth++;
-      // The wait holds up nobody else, so it does not count. That of DEBUG SLEEP does: it stands for a slow command.
+      // The wait blocks no other client, so it is not timed. DEBUG SLEEP is, since it simulates a slow
+      // command.
       if (!command.fullName.startsWith("debug")) this.#startMs = clock.monotonicMs() - spentMs;
       this.ends(command, kept);
     };
@@ -186,7 +191,10 @@ export class ClientReplies extends ReplyWriter {
     this.#transactionStartMs = this.#server.clock.monotonicMs();
   }
 
-  /** Answers as before the transaction, in case it had SELECT, HELLO or CLIENT REPLY. */
+  /**
+   * Restores the connection state from before the transaction, which SELECT, HELLO or CLIENT REPLY may have
+   * changed.
+   */
   override undoesTransaction(): void {
     super.undoesTransaction();
     const { db, replyMode, protocol, muted } = this.#before;
@@ -206,7 +214,7 @@ export class ClientReplies extends ReplyWriter {
   }
 
   #muteUses(isMuted: boolean): void {
-    // A script goes on after each of its commands.
+    // Stay muted inside a script, which continues after each of its commands.
     this.#mutesUses = isMuted || this.#depth > 0;
     this.#server.replica.store.eviction.accesses.isMuted = this.#mutesUses;
   }
@@ -230,5 +238,5 @@ export class ClientReplies extends ReplyWriter {
   }
 }
 
-/** A transaction is one item of the log. To people who watch, its end is the word that the client has sent. */
+/** What monitors see at the end of a transaction, instead of the log item that contains all its commands. */
 const execAlone: Arguments = encodeArguments([Buffer.from("exec")]);

@@ -4,33 +4,37 @@ import { limits } from "../../base/limits.ts";
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
 
 /**
- * Keeps the replies to a client in the order of its commands. The replica writes its replies into `out`, at once or later.
- * When the connection answers a command before that, its reply is held until the replica has answered the earlier commands:
+ * Keeps a client's replies in command order. The replica writes its replies into `out`, at once or later.
+ * When the connection answers a command earlier than that, the reply is held until the replica has answered
+ * the preceding commands:
  *
- *     commands   SET a 1   MULTI   INCR a   EXEC   PING
- *     replica    owes 1                     owes 2
- *     held                 behind 1         …      behind 2
+ *   commands   SET a 1   MULTI     INCR a   EXEC     PING
+ *   replica    owes 1                       owes 2
+ *   held                 after 1   …                 after 2
  */
 export class ReplyQueue {
-  /** Number of commands that were taken and whose replies are still to come. */
+  /** The number of accepted commands whose replies are outstanding. */
   owed = 0;
   /** Memory of the held replies. */
   heldBytes = 0;
   readonly #out: ReplyWriter;
   readonly #held: Fifo<HeldReply> = new Fifo();
-  /** Number of owed replies that were given, since the connection began. */
+  /** The number of owed replies written since the connection opened. */
   #given = 0;
 
   constructor(out: ReplyWriter) {
     this.#out = out;
   }
 
-  /** Whether the held replies have reached their limit: the next local command has to wait for the replies before it. */
+  /**
+   * Whether the held replies have reached their limit, so that the next local command has to wait for earlier
+   * replies.
+   */
   get isFull(): boolean {
     return this.heldBytes >= limits.heldReplyBytesMax;
   }
 
-  /** Notes a command that was taken and will be answered later. */
+  /** Records an accepted command that will be answered later. */
   owe(): void {
     this.owed++;
   }
@@ -47,7 +51,10 @@ export class ReplyQueue {
     }
   }
 
-  /** Cuts the reply to the latest command, which begins at `before`, out of `out` and holds it behind all owed replies. */
+  /**
+   * Removes the latest reply, which starts at offset `before`, from `out` and holds it until all owed replies
+   * are written.
+   */
   hold(before: number): void {
     assert(this.owed > 0, "a reply is held only while earlier ones are outstanding");
     const held = { behind: this.#given + this.owed, reply: this.#out.cut(before) };
@@ -57,7 +64,7 @@ export class ReplyQueue {
 }
 
 interface HeldReply {
-  /** Number of the owed reply that comes right before this one, counted since the connection began. */
+  /** The sequence number of the owed reply that this one follows. */
   readonly behind: number;
   readonly reply: Buffer;
 }

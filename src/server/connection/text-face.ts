@@ -14,13 +14,17 @@ PING                       +PONG
 AUTH password              OK
 QUIT                       closes the connection`;
 
-/** Speaks the text protocol on a connection: carries out its verbs, and translates RESP replies into lines. */
+/**
+ * Implements the text protocol on a connection: executes its verbs and translates RESP replies into lines.
+ */
 export class TextFace {
   readonly #connection: Connection;
   readonly #decoder: TextDecoder;
   /** Position in `out` of the RESP reply to translate next. */
   #mark = 0;
-  /** The verb that this reply answers. Kept, since the decoder is at the next line when the reply comes later. */
+  /**
+   * The verb that the reply belongs to. The decoder may be at the next line by the time the reply arrives.
+   */
   #verb: TextVerb = "PING";
   #isTranslating = false;
   #hasHadLine = false;
@@ -30,7 +34,10 @@ export class TextFace {
     this.#decoder = decoder;
   }
 
-  /** Carries out a line. False: the reply to the line before is still to come, and there is one command at a time. */
+  /**
+   * Executes a line. Returns false while the previous reply is outstanding, since only one command runs at a
+   * time.
+   */
   carryOut(args: Arguments): boolean {
     const connection = this.#connection;
     this.#hasHadLine = true;
@@ -48,7 +55,7 @@ export class TextFace {
     return true;
   }
 
-  /** All behind AUTH is the password, spaces included, unless its first word is the name of a user. */
+  /** Everything after AUTH is the password, including spaces, unless its first word is a user name. */
   #withUser(args: Arguments): Arguments {
     const { access, settings } = this.#connection.server;
     const [, user = "", password = ""] = /^([^ ]+) (.+)$/s.exec(args.text(1)) ?? [];
@@ -56,32 +63,36 @@ export class TextFace {
     return encodeArguments(["AUTH", user, password].map((word) => Buffer.from(word, "latin1")));
   }
 
-  /** Whether `out` may hold a reply that is not translated yet. Nothing must be sent then. */
+  /** Whether `out` may contain an untranslated reply, which must not be sent. */
   get isTranslating(): boolean {
     return this.#isTranslating;
   }
 
-  /** The reply to a command that was answered later is complete: translates it. */
+  /** Translates the reply of a command that was answered later. */
   settled(): void {
     this.#isTranslating = false;
     this.#translate();
   }
 
   /**
-   * The client has ended in the middle of a line. The line is not carried out, since `SET a 5` may be half of `SET a 50`.
-   * A client that has sent nothing else, such as `printf 'SET a 5' | nc`, is told: it would get no answer at all.
+   * Handles input that ends in the middle of a line. The line is not executed, since `SET a 5` may be a
+   * truncated `SET a 50`. A client that has sent nothing else, such as `printf 'SET a 5' | nc`, gets an error
+   * rather than no reply at all.
    */
   endedWithinLine(): void {
     if (!this.#hasHadLine) this.error("the last line has no end, so it was not carried out");
   }
 
-  /** Answers an error of the decoder. */
+  /** Writes an error line. */
   error(reason: string): void {
     this.#hasHadLine = true;
     this.#connection.out.raw(textLine(`ERROR ${reason}`));
   }
 
-  /** Answers a write with NOT_LEADER if another node leads: the text protocol forwards no writes. False: not such a write. */
+  /**
+   * Replies NOT_LEADER to a write if another node leads, since the text protocol does not forward writes.
+   * Returns whether it replied.
+   */
   #isForLeader(): boolean {
     const { out, server, state } = this.#connection;
     const { verb } = this.#decoder;

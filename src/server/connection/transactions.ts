@@ -11,10 +11,13 @@ import { isSeenByOthers } from "../pause.ts";
 import { Transaction } from "./client-state.ts";
 import type { Connection } from "./connection.ts";
 
-/** Carries out MULTI, EXEC, DISCARD, WATCH or UNWATCH. False: the command has to wait, and is decoded again later. */
+/**
+ * Executes MULTI, EXEC, DISCARD, WATCH or UNWATCH. Returns false if the command has to wait; it is then
+ * decoded again later.
+ */
 export function carryOutTransactional(connection: Connection, command: Command, args: Arguments): boolean {
   if (command === committing) return exec(connection, command, args);
-  // WATCH reads the revisions of keys, so the replica decides when, as for any read. Inside MULTI it is refused at once.
+  // WATCH reads key revisions, so the replica schedules it like any read. Inside MULTI it is refused at once.
   if (command.firstKey > 0 && connection.state.transaction === undefined)
     return watchInTurn(connection, command, args);
   return connection.local.performInTurn(command, args);
@@ -29,7 +32,7 @@ export function multi({ state, out }: ClientContext): void {
   out.ok();
 }
 
-/** Queues a command for EXEC. False: the command has to wait, and is decoded again later. */
+/** Queues a command for EXEC. Returns false if it has to wait; it is then decoded again later. */
 export function queueCommand(
   connection: Connection,
   transaction: Transaction,
@@ -66,7 +69,7 @@ function queueRefusal(transaction: Transaction, command: Command, args: Argument
   return command.insideMulti === undefined ? "" : branchRefusal(transaction, command, args);
 }
 
-/** Why IF or ELSE cannot stand where it does, or SELECT behind them. "": it can. */
+/** The error for a misplaced IF or ELSE, or for SELECT after them; "" if there is none. */
 function branchRefusal(transaction: Transaction, { name, insideMulti }: Command, args: Arguments): string {
   const { branch } = transaction;
   if (insideMulti === "select")
@@ -85,8 +88,8 @@ function branchRefusal(transaction: Transaction, { name, insideMulti }: Command,
 }
 
 /**
- * Carries out EXEC, alone or behind SESSION ID: the replica gets the whole transaction as one item (engine/transaction.ts).
- * False: the command has to wait, and is decoded again later.
+ * Executes EXEC, alone or after SESSION ID, by submitting the whole transaction as one log item. Returns
+ * false if the command has to wait; it is then decoded again later.
  */
 export function exec(connection: Connection, command: Command, args: Arguments): boolean {
   const { state } = connection;
@@ -109,7 +112,10 @@ export function exec(connection: Connection, command: Command, args: Arguments):
   return true;
 }
 
-/** Offers a transaction to the replica as one item. `number`: the words of SESSION ID before EXEC, if there are any. */
+/**
+ * Submits a transaction to the replica as one item. `number` holds the SESSION ID arguments before EXEC, if
+ * any.
+ */
 function propose(
   connection: Connection,
   transaction: Transaction,
@@ -126,17 +132,17 @@ function propose(
     state.transaction = transaction;
     return false;
   }
-  // A SELECT in the transaction changes what the next command means, if the transaction is carried out at all.
+  // A SELECT in the transaction affects the next command, but only if the transaction is executed.
   if (transaction.hasLocalCommands) connection.waitForReplies();
   return true;
 }
 
-/** Refuses EXEC and gives the transaction up, because its commands cannot be carried out now. */
+/** Discards the transaction with EXECABORT, because its commands cannot be executed now. */
 export function abort(connection: Connection, refusal: string): void {
   giveUp(connection, `EXECABORT Transaction discarded because of: ${refusal.replace(/^ERR /, "")}`);
 }
 
-/** Gives the transaction up, with `answer` as the error for the client. */
+/** Discards the transaction, with `answer` as the error. */
 export function giveUp({ state, out }: Connection, answer: string): void {
   state.transaction = undefined;
   state.watched.clear();
@@ -159,7 +165,10 @@ export function discard({ state, out }: ClientContext): void {
   out.ok();
 }
 
-/** Offers WATCH to the replica. The next commands wait for its reply, since a transaction must know the watched keys. */
+/**
+ * Submits WATCH to the replica. Subsequent commands wait for its reply, since a transaction must know the
+ * watched keys.
+ */
 function watchInTurn(connection: Connection, command: Command, args: Arguments): boolean {
   const { state, request } = connection;
   request.command = command;
@@ -170,7 +179,7 @@ function watchInTurn(connection: Connection, command: Command, args: Arguments):
   return true;
 }
 
-/** Notes the revisions of the keys. Called when the replica says that they may be read. */
+/** Records the revisions of the keys. The replica calls this once they may be read. */
 export function watch({ state, out, server }: ClientContext, args: Arguments): void {
   if (state.transaction !== undefined) {
     out.error("ERR WATCH inside MULTI is not allowed");

@@ -5,7 +5,7 @@ import type { Arguments } from "../../protocol/arguments.ts";
 
 /** The keys that a connection watches, each once, with its revision at the time of WATCH. */
 export class Watches {
-  /** Length of all keys together. */
+  /** The total length of the watched keys. */
   bytes = 0;
   /** The watched keys by "DB KEY". */
   #keys: Map<string, Watched> = new Map();

@@ -4,9 +4,12 @@ import { type Forgetting, overdueChanges } from "../../watches/history-limit.ts"
 import type { Settings } from "../settings.ts";
 import type { Stats } from "../stats/stats.ts";
 
-/** Says what counts towards maxmemory, and how much of that the history of keys may take. Clients have a limit of their own. */
+/**
+ * Determines what counts towards maxmemory, and how much of it the change history may use. Client buffers
+ * have a separate limit.
+ */
 export class MemoryBudget {
-  /** The node was started with --cache, whose size is that of the data. */
+  /** The node was started with --cache, whose size limits only the data. */
   isCache = false;
   readonly #replica: Replica;
   readonly #settings: Settings;
@@ -19,8 +22,8 @@ export class MemoryBudget {
   }
 
   /**
-   * Bytes of the program itself that count. A cache whose limit has no room for the program, such as the usual 64mb of Redis, would
-   * have to evict every key. Its limit is therefore that of the data alone.
+   * The memory of the process itself that counts towards the limit. A cache whose limit is smaller than that,
+   * such as the 64mb common with Redis, would have to evict every key, so its limit applies only to the data.
    */
   get programBytes(): number {
     const { maxmemoryBytes, maxmemoryPolicy } = this.#settings;
@@ -33,7 +36,10 @@ export class MemoryBudget {
     return this.programBytes + this.#replica.store.residentBytes;
   }
 
-  /** Bytes that are left below maxmemory. Empty pages that are kept for reuse are given back before a write is refused for them. */
+  /**
+   * The free bytes below maxmemory. Spare empty pages are released before they would cause a write to be
+   * refused.
+   */
   roomBytes(): number {
     const roomBytes = this.#settings.maxmemoryBytes - this.countedBytes;
     if (roomBytes >= 0) return roomBytes;
@@ -41,12 +47,15 @@ export class MemoryBudget {
     return this.#settings.maxmemoryBytes - this.countedBytes;
   }
 
-  /** Bytes by which the history is over its bound. They are about to be forgotten, so no key has to be evicted for them. */
+  /**
+   * The bytes by which the history exceeds its limit. They are about to be trimmed, so no key has to be
+   * evicted for them.
+   */
   get overdueBytes(): number {
     return Math.max(0, this.#replica.store.history.bytes - this.#historyBytesMax);
   }
 
-  /** What the history has to forget. */
+  /** The revisions up to which the history has to be trimmed. */
   overdueChanges(): Forgetting[] {
     const bounds = { bytesMax: this.#historyBytesMax, msMax: this.#settings.historyMsMax };
     return overdueChanges(this.#replica.store.history, bounds);
@@ -59,7 +68,9 @@ export class MemoryBudget {
   }
 }
 
-/** Below this Redis has no room for data either. Its users set `maxmemory 1` to have every write refused. */
+/**
+ * Below this limit, Redis has no space for data either. Its users set `maxmemory 1` to refuse every write.
+ */
 const smallestCacheBytes = 1_048_576;
-/** The part of the data's memory that the history may take. */
+/** The fraction of the data's memory that the history may use. */
 const historyShare = 0.1;

@@ -3,12 +3,13 @@ import type { Connection } from "../connection/connection.ts";
 import type { Server } from "../server.ts";
 
 /**
- * Counts the memory of all clients: incomplete commands, queued transactions, watched keys, replies that they have not taken.
- * Each connection reports at the end of its turn and when one of its buffers grows, so a single command costs nothing. Above
- * `maxmemory-clients`, the clients that hold the most are disconnected, as in Redis.
+ * Tracks the memory of all clients: incomplete commands, queued transactions, watched keys and unread
+ * replies. Each connection reports at the end of an event loop iteration and when one of its buffers grows,
+ * so a single command costs nothing. Above `maxmemory-clients`, the largest clients are disconnected, as in
+ * Redis.
  *
- * Buffers grow with the bytes that come, not with the length that a client announces. So the total exceeds the limit by the
- * last growth of one buffer at most.
+ * Buffers grow with the bytes received, not with the length that a client announces, so the total exceeds the
+ * limit by at most the last growth of one buffer.
  */
 export class ClientMemory {
   bytes = 0;
@@ -20,7 +21,7 @@ export class ClientMemory {
     this.#server = server;
   }
 
-  /** Sets what `client` holds now. */
+  /** Sets the current memory use of `client`. */
   count(client: Connection, bytes: number): void {
     if (client.countedBytes === 0) this.#clients.add(client);
     this.bytes += bytes - client.countedBytes;
@@ -28,7 +29,7 @@ export class ClientMemory {
     if (this.bytes > this.#server.settings.clientBytesMax) this.enforce();
   }
 
-  /** Counts a client no more: it has disconnected, or is about to. */
+  /** Stops counting a client that has disconnected or is about to. */
   release(client: Connection): void {
     this.bytes -= client.countedBytes;
     client.countedBytes = 0;

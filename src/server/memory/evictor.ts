@@ -7,30 +7,31 @@ import type { Settings } from "../settings.ts";
 import type { MemoryBudget } from "./budget.ts";
 import { EvictionQueue } from "./eviction-queue.ts";
 
-/** The settings that decide how much memory there is, and which keys make room. */
+/** The settings for the memory limit and the eviction policy. */
 type MemorySettings = Pick<
   Settings,
   "maxmemoryBytes" | "maxmemoryPolicy" | "maxmemorySamples" | "lfuLogFactor" | "lfuDecayMinutes" | "onChange"
 >;
 
-/** What the evictor asks about memory: memory-budget.ts. */
+/** What the evictor needs from the memory budget. */
 type Budget = Pick<MemoryBudget, "countedBytes" | "overdueBytes" | "overdueChanges">;
 
 /**
- * Keeps the data below maxmemory by removing keys that are not used, if the setting `maxmemory-policy` allows it. The member that
- * takes a write makes room for it: it chooses keys and offers their removal to the replica, in front of the write. So the log carries
- * the removal, all members remove the same keys, and eviction keeps pace at whichever member clients write:
+ * Keeps the data below maxmemory by evicting keys, if `maxmemory-policy` allows it. The member that receives
+ * a write evicts for it: it chooses keys and submits their removal before the write. The log carries the
+ * removal, so all members evict the same keys, and eviction keeps pace wherever clients write:
  *
- *     a write ─► admits ─► Eviction.choose ─► KVORUM EVICT key …, the write ─► log ─► all members
+ *   a write ─► admits ─► Eviction.choose ─► KVORUM EVICT key …, the write ─► log ─► all members
  *
- * A member cannot see what the others have on the way. So each has a window, a small part of the limit. Its clients' writes wait
- * while more than that is on its way, or while the data is over the limit by more than that.
+ * A member cannot see the other members' writes in flight, so each has a window: a small fraction of the
+ * limit. Its clients' writes wait while more than that is in flight, or while the data exceeds the limit by
+ * more than that.
  *
- * Only the leader evicts without a write, and other members evict only if the leader's policy does. So the settings of one replica
- * cannot empty a store that is no cache.
+ * Only the leader evicts without a write, and other members evict only if the leader's policy does. The
+ * settings of one follower therefore cannot empty a store that is not a cache.
  */
 export class Evictor {
-  /** Writes that may take memory have to wait: see `hold`. */
+  /** Eviction is behind, so writes that may allocate memory have to wait: see `hold`. */
   isBehind = false;
   /** Whether the policy of the leader evicts; undefined until this member has heard from a leader. */
   leaderEvicts: boolean | undefined;
@@ -40,12 +41,12 @@ export class Evictor {
   readonly #budget: Budget;
   readonly #queue: EvictionQueue;
   #held = new Set<Waiter>();
-  /** Bytes of writes that are admitted before memory is added up again. */
+  /** The bytes of writes that are admitted before memory use is computed again. */
   #creditBytes = 0;
-  /** By how much the data is over a limit that was lowered. Writes do not wait until all that is evicted. */
+  /** The excess over a limit that was lowered. Writes do not wait for all of it to be evicted. */
   #backlogBytes = 0;
   #members = 1;
-  /** The last search found no key that may go. */
+  /** The last search found no evictable key. */
   #isExhausted = false;
   /** Monotonic time at which this member first knew a leader. */
   #leaderKnownMs: number | undefined;
@@ -93,8 +94,8 @@ export class Evictor {
   }
 
   /**
-   * Makes room for a write. Returns false if the data is over the limit and no key can go: then the write is refused. `isBounded`:
-   * the write stores no more than its request.
+   * Evicts for a write. Returns false if the data is over the limit and no key can be evicted; the write must
+   * then be refused. `isBounded` means that the write stores no more than its request size.
    */
   admits(requestBytes: number, isBounded: boolean): boolean {
     const bytes = requestBytes + recordOverheadBytes;
@@ -118,7 +119,10 @@ export class Evictor {
     this.#held.add(client);
   }
 
-  /** Does what no write asks for: follows a lower limit, gives memory back, and tells other members which keys are read here. */
+  /**
+   * Does the periodic work: evicts down to a lowered limit, releases memory, and reports the keys read here
+   * to the other members.
+   */
   tick(): void {
     if (this.awaitsLeader && this.#replica.status?.leaderId !== undefined)
       this.#leaderKnownMs ??= this.#clock.monotonicMs();
@@ -131,7 +135,7 @@ export class Evictor {
     this.#tighten();
     if (status !== undefined && status.leaderId === undefined) return;
     const queue = this.#queue;
-    // After a failure, an empty command finds out whether the log takes commands again.
+    // After a failure, an empty command probes whether the log accepts commands again.
     const isInDoubt = queue.outcome !== "applied";
     if (queue.isFull || (isInDoubt && queue.isWaiting)) return;
     const news = eviction.accesses.takeNews();
@@ -143,7 +147,10 @@ export class Evictor {
     this.#isOpen = false;
   }
 
-  /** By how much the data is over the limit. Gaps do not count, since evicting would only add to them. */
+  /**
+   * The bytes by which the data exceeds the limit. Fragmentation is excluded, since evicting would only add
+   * to it.
+   */
   get #overBytes(): number {
     const { countedBytes, overdueBytes } = this.#budget;
     return (
@@ -159,29 +166,31 @@ export class Evictor {
     return this.#overBytes > this.#backlogBytes + this.#windowBytes;
   }
 
-  /** Evicts for the writes on their way and for some to come, and gives those their credit. */
+  /** Evicts for the writes in flight and for some future ones, and grants those their credit. */
   #makeRoom(): void {
     this.#shortenHistory();
     const { comingBytes, goingBytes } = this.#queue;
     const lackingBytes = this.#overBytes + Math.min(comingBytes, this.#windowBytes) - goingBytes;
     const freedBytes = lackingBytes > 0 ? this.#evict(lackingBytes) : 0;
-    // While room is lacking, writes get half of what is freed.
+    // While memory is short, writes get half of what is freed.
     this.#creditBytes = Math.min(Math.max(freedBytes - lackingBytes, freedBytes / 2), this.#windowBytes / 4);
   }
 
-  /** Keys that are evicted or overwritten go into the history, faster than the leader's tick would shorten it. */
+  /**
+   * Trims the history, which evicted and overwritten keys fill faster than the leader's tick would trim it.
+   */
   #shortenHistory(): void {
     if (this.#budget.overdueBytes === 0) return;
     for (const { db, revision } of this.#budget.overdueChanges())
       this.#queue.offer("forget", db, [Buffer.from(String(revision))], 0);
   }
 
-  /** Does one short step towards freeing so many bytes. Returns the bytes of the keys that it has chosen. */
+  /** Takes one short step towards freeing `bytes`. Returns the size of the keys chosen for eviction. */
   #evict(bytes: number): number {
     const { eviction } = this.#replica.store;
     this.#isExhausted = false;
     if (this.#queue.isFull) return 0;
-    // A large collection is freed bit by bit. Evicting for its memory meanwhile would empty the cache.
+    // A large collection is freed incrementally. Evicting for its memory meanwhile would empty the cache.
     if (eviction.hasGarbage) eviction.tidy();
     if (eviction.hasGarbage) return 0;
     this.#tighten();
@@ -195,13 +204,13 @@ export class Evictor {
     return freedBytes;
   }
 
-  /** Decides whether writes wait, behind one of `nextBytes` that is not offered yet. */
+  /** Decides whether writes have to wait, counting a write of `nextBytes` that is about to be submitted. */
   #pace(nextBytes: number): void {
     const queue = this.#queue;
     if (queue.unmarkedBytes > this.#windowBytes / 2) queue.offer("used", 0, [Buffer.alloc(0)], 0);
     const isEvicting = this.#isFarOver && (!this.#isExhausted || queue.isWaiting);
     const isBehind = queue.isFull || queue.comingBytes + nextBytes > this.#windowBytes || isEvicting;
-    // While the log takes nothing, writes go on to get its error.
+    // While the log accepts nothing, writes proceed so that they get its error.
     if (isBehind && queue.outcome === "applied") this.isBehind = true;
     else this.#release();
   }
@@ -213,7 +222,10 @@ export class Evictor {
     for (const client of held) client.drain();
   }
 
-  /** Evicts a little in each turn while the data is over the limit, and lets writes go on that need not wait any more. */
+  /**
+   * Evicts a little in each event loop iteration while the data is over the limit, and releases writes that
+   * no longer have to wait.
+   */
   #goOn(): void {
     const { leads, trouble } = this.#replica;
     const queue = this.#queue;
@@ -225,7 +237,7 @@ export class Evictor {
       this.#release();
       return;
     }
-    // A small excess is left to the leader, or all members would evict for it.
+    // A small excess is left to the leader; otherwise all members would evict for it.
     const lackingBytes = this.#overBytes - queue.goingBytes - (leads ? 0 : this.#windowBytes);
     const isAsked = leads || this.#held.size > 0;
     if (isAsked && lackingBytes > 0 && queue.goingBytes < this.#windowBytes && !queue.isFull) {
@@ -246,7 +258,7 @@ export class Evictor {
     });
   }
 
-  /** Near the limit, has gaps closed sooner. Over the limit, gives empty memory back. */
+  /** Defragments sooner near the limit, and releases spare memory above it. */
   #tighten(): void {
     const { eviction } = this.#replica.store;
     const share = this.isOn ? this.#budget.countedBytes / this.#settings.maxmemoryBytes : 0;
@@ -266,9 +278,12 @@ export class Evictor {
 
 /** Added to the length of each request: a record has a header and an entry in the index. */
 const recordOverheadBytes = 16;
-/** Bytes that one step evicts at most, beside its last key: closing their gaps may move many times as much. */
+/**
+ * The most bytes that one step evicts, not counting its last key. Defragmenting afterwards may move many
+ * times as much.
+ */
 const stepBytesMax = 262_144;
 /** A leader announces its policy within a tick. One of release 0.1.0 says nothing if it does not evict. */
 const policyMsMax = 1_000;
-/** The part of maxmemory from which on memory is tight. */
+/** The fraction of maxmemory above which memory counts as tight. */
 const tightShare = 0.9;

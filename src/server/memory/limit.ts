@@ -3,13 +3,14 @@ import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/row.ts";
 
 /**
- * Tells whether memory is over maxmemory. Adding up the memory in use takes longer than a small write, so one sum serves many
- * writes: it gives a credit for requests that are sure to fit. The next sum is made when the credit is used up or the turn is
- * over. So one command at most goes over the limit, as if the sum had been made before each.
+ * Checks whether memory is over maxmemory. Computing the memory in use takes longer than a small write, so
+ * one computation grants a credit for requests that are certain to fit. It is repeated when the credit is
+ * used up or the event loop iteration ends. At most one command therefore exceeds the limit, as if memory
+ * were computed before each.
  */
 export class MemoryLimit {
   readonly #roomBytes: () => number;
-  /** Bytes of requests that are sure to fit. */
+  /** The bytes of requests that are certain to fit. */
   #credit = 0;
   /** The limit for which the credit was given: CONFIG SET may change it. */
   #limitBytes = 0;
@@ -18,7 +19,7 @@ export class MemoryLimit {
     this.#roomBytes = roomBytes;
   }
 
-  /** Whether a command that may take memory has to be refused, because the limit is passed. */
+  /** Whether the limit is exceeded, so that a command that may allocate memory has to be refused. */
   isPassed(limitBytes: number, command: Command, args: Arguments): boolean {
     const bytes = growsWithRequest(command) ? args.to - args.from + smallBytes : Number.POSITIVE_INFINITY;
     if (bytes <= this.#credit && limitBytes === this.#limitBytes) {
@@ -31,7 +32,7 @@ export class MemoryLimit {
     return roomBytes < 0;
   }
 
-  /** Drops the credit at the end of a turn, since the memory in use may have changed. */
+  /** Drops the credit at the end of an event loop iteration, since the memory in use may have changed. */
   forget(): void {
     this.#credit = 0;
   }
@@ -46,8 +47,8 @@ const smallBytes = 64;
 const growthMax = 4;
 
 /**
- * Whether the length of a request bounds the memory that the command takes. Not so for COPY, which stores a value that is
- * already there, and for EXEC, which carries out other commands.
+ * Whether the request's length bounds the memory that the command allocates. This is false for COPY, which
+ * duplicates a stored value, and for EXEC, which executes other commands.
  */
 export function growsWithRequest({ id }: Command): boolean {
   return commandsById[id]?.room === "request";

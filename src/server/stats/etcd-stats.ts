@@ -2,21 +2,21 @@ import { Histogram } from "../../base/histogram.ts";
 import type { MetricsText, Sample } from "../../base/metrics-text.ts";
 
 interface MethodStats {
-  /** Such as KV/Put. */
+  /** The method's name, such as KV/Put. */
   readonly method: string;
   calls: number;
   failed: number;
   readonly times: Histogram;
 }
 
-/** The calls and connections of etcd's API, by gRPC and by the gateway. */
+/** Metrics for the calls and connections of the etcd API, over gRPC and the JSON gateway. */
 export class EtcdStats {
   connections = 0;
   openConnections = 0;
-  /** By the paths of methods that exist and were called. */
+  /** Metrics by method path, for the existing methods that were called. */
   readonly #methods = new Map<string, MethodStats>();
 
-  /** A call of a method has come. */
+  /** Records the start of a call. */
   began(path: string): void {
     const known = this.#methods.get(path);
     if (known !== undefined) known.calls++;
@@ -29,7 +29,9 @@ export class EtcdStats {
       });
   }
 
-  /** A call is answered. `ms` is undefined where its time says nothing about the node. */
+  /**
+   * Records the end of a call. `ms` is undefined if the duration says nothing about the node, as for streams.
+   */
   ended(path: string, isFailed: boolean, ms: number | undefined): void {
     const known = this.#methods.get(path);
     if (known === undefined) return;

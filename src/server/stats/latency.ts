@@ -11,9 +11,9 @@ export interface LatencySample {
 /** Slow events of one kind, as LATENCY shows them. */
 export class LatencyEvent {
   readonly name: string;
-  /** The longest since the last reset, even if its sample is dropped by now. */
+  /** The highest latency since the last reset, even if its sample has been dropped. */
   worstMs = 0;
-  /** At most one sample for each second, with its longest event. The oldest comes first. */
+  /** At most one sample per second, holding that second's highest latency; oldest first. */
   readonly samples: LatencySample[] = [];
 
   constructor(name: string) {
@@ -32,7 +32,7 @@ export class LatencyEvent {
   }
 }
 
-/** Collects slow events for LATENCY, by Redis' names for them. */
+/** Collects slow events for LATENCY, under Redis' event names. */
 export class LatencyMonitor {
   readonly events: Map<string, LatencyEvent> = new Map();
 

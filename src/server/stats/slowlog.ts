@@ -3,12 +3,12 @@ import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/row.ts";
 import type { ClientState } from "../connection/client-state.ts";
 
-/** One slow command. Its texts are latin1: one character for each byte. */
+/** An entry of the slow log. Its strings are latin1. */
 export interface SlowLogEntry {
   readonly id: number;
   readonly wallMs: number;
   readonly micros: number;
-  /** The command's words, shortened as in Redis. */
+  /** The command's arguments, truncated as in Redis. */
   readonly words: readonly string[];
   readonly remoteAddress: string;
   readonly clientName: string;
@@ -55,7 +55,7 @@ export class SlowLog {
   }
 }
 
-/** The words of a command. If they are too many, the last one says how many more there were. */
+/** The arguments to show. If there are too many, the last one says how many were omitted. */
 function wordsOf(args: Arguments, secret: Command["secret"]): string[] {
   const { count } = args;
   const shown = count > limits.slowlogArguments ? limits.slowlogArguments - 1 : count;
@@ -73,7 +73,7 @@ function wordOf(args: Arguments, index: number): string {
   return `${head}... (${more} more bytes)`;
 }
 
-/** Whether an argument is a password, or the user name beside it. */
+/** Whether an argument is a password or its user name. */
 export function isSecret(args: Arguments, index: number, secret: Command["secret"]): boolean {
   if (secret === undefined || secret === "all") return secret === "all" && index > 0;
   const { behind, count } = secret;

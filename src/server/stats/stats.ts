@@ -6,24 +6,27 @@ import { commands } from "../../protocol/commands/table.ts";
 import type { Store } from "../../replica/contract.ts";
 import type { EtcdStats } from "./etcd-stats.ts";
 
-/** Counters that INFO shows. CONFIG RESETSTAT sets them back. */
+/** The counters that INFO shows and CONFIG RESETSTAT resets. */
 export class Stats {
   readonly startedMs: number;
   readonly startedWallMs: number;
-  /** Memory of the process before it held anything. */
+  /** The memory of the process before it held any data. */
   emptyProcessBytes = 0;
   /** The highest memory use of all samples. */
   peakBytes = 0;
   acceptedClients = 0;
   rejectedClients = 0;
-  /** Those of the rejected clients whose host had `clients-per-address` connections. */
+  /** Rejected clients whose host had reached `clients-per-address`. */
   rejectedForAddress = 0;
   /** Clients that were disconnected because they did not log in in time. */
   loginTimeouts = 0;
-  /** Logins at any port with a wrong name or password, and those for whose slow hash too many others waited. */
+  /**
+   * Logins at any port with a wrong name or password. `busyLogins` counts those refused because too many
+   * hashes were queued.
+   */
   wrongLogins = 0;
   busyLogins = 0;
-  /** Clients that were disconnected because they did not take their replies. */
+  /** Clients that were disconnected for exceeding their output buffer limit. */
   overflowedClients = 0;
   /** Clients that were disconnected because all clients together held too much memory. */
   evictedClients = 0;
@@ -37,13 +40,16 @@ export class Stats {
   /** Key reads of clients that have disconnected: hits found a key, misses did not. */
   hitsBefore = 0;
   missesBefore = 0;
-  /** How often each command was carried out, by command id. */
+  /** Executions by command ID. */
   readonly calls: Float64Array = new Float64Array(commands.length);
-  /** Time that each command has taken, by command id. That of small fast commands is estimated from a part of them. */
+  /** Durations by command ID. Those of small, fast commands are estimated from samples. */
   readonly durations: (Histogram | undefined)[] = [];
-  /** How often each command was carried out and answered an error. */
+  /** Executions that returned an error, by command ID. */
   readonly failed: Float64Array = new Float64Array(commands.length);
-  /** How often each command was refused before it began: wrong number of arguments, no password, no memory. */
+  /**
+   * Commands refused before execution (wrong number of arguments, not authenticated, out of memory), by
+   * command ID.
+   */
   readonly rejected: Float64Array = new Float64Array(commands.length);
   /** Error replies by their code. */
   readonly errors: Map<string, number> = new Map();
@@ -77,13 +83,13 @@ export class Stats {
     this.errors.set(code, (this.errors.get(code) ?? 0) + 1);
   }
 
-  /** `times` commands like this one took `ms` each. */
+  /** Records `times` executions of a command that took `ms` each. */
   noteTime({ id }: Command, ms: number, times: number): void {
     this.durations[id] ??= new Histogram();
     this.durations[id].add(ms, times);
   }
 
-  /** Called ten times a second: rates are taken from the last samples. */
+  /** Takes a sample for the peak memory and the rates. Called ten times per second. */
   sample(nowMs: number, usedBytes: number): void {
     this.peakBytes = Math.max(this.peakBytes, usedBytes);
     this.commandRate.sample(nowMs, this.commandsProcessed);
@@ -124,7 +130,7 @@ export class Stats {
   }
 }
 
-/** How fast a counter grows: the mean of the last samples, as in Redis. */
+/** The rate of a counter, averaged over the last samples, as in Redis. */
 class Rate {
   readonly #perSecond = new Float64Array(rateSamples);
   #next = 0;
@@ -148,7 +154,7 @@ class Rate {
     this.#lastCount = count;
   }
 
-  /** The counter begins at 0 again. */
+  /** Called when the counter is reset to 0. */
   reset(): void {
     this.#perSecond.fill(0);
     this.#lastCount = 0;
