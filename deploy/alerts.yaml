@@ -6,12 +6,12 @@ groups:
         expr: kvorum_has_leader == 0
         for: 10s
         labels: { severity: critical }
-        annotations: { summary: "{{ $labels.instance }} knows no leader: writes wait, then fail" }
+        annotations: { summary: "{{ $labels.instance }} has no leader: writes wait, then fail" }
       - alert: KvorumMemberIsDown
         expr: up{job="kvorum"} == 0
         for: 1m
         labels: { severity: warning }
-        annotations: { summary: "{{ $labels.instance }} does not answer: the cluster bears fewer losses" }
+        annotations: { summary: "{{ $labels.instance }} is unreachable: the cluster tolerates fewer failures" }
       - alert: KvorumElectsOften
         expr: changes(kvorum_term[10m]) > 3
         labels: { severity: warning }
@@ -20,15 +20,15 @@ groups:
         expr: kvorum_member_lag_entries > 10000 and deriv(kvorum_member_lag_entries[5m]) > 0
         for: 5m
         labels: { severity: warning }
-        annotations: { summary: "{{ $labels.member }} falls behind its leader" }
+        annotations: { summary: "{{ $labels.member }} has growing replication lag" }
       - alert: KvorumDiskFailed
         expr: kvorum_disk_ok == 0
         labels: { severity: critical }
-        annotations: { summary: "the disk of {{ $labels.instance }} has refused a write" }
+        annotations: { summary: "the disk of {{ $labels.instance }} failed a write" }
       - alert: KvorumDiskIsFull
         expr: kvorum_disk_full == 1
         labels: { severity: critical }
-        annotations: { summary: "the disk of {{ $labels.instance }} has no room for writes" }
+        annotations: { summary: "the disk of {{ $labels.instance }} is full" }
       - alert: KvorumSnapshotFailed
         expr: kvorum_snapshot_ok == 0
         for: 15m
@@ -40,11 +40,11 @@ groups:
         labels: { severity: warning }
         annotations: { summary: "{{ $labels.instance }} cannot write backups" }
       - alert: KvorumBackupIsOld
-        # Twice the default of backup-interval.
+        # Twice the default backup-interval.
         expr: time() - kvorum_backup_time_seconds > 2 * 86400
         for: 1h
         labels: { severity: warning }
-        annotations: { summary: "{{ $labels.instance }} has no backup of the last two days" }
+        annotations: { summary: "{{ $labels.instance }} has had no backup for two days" }
       - alert: KvorumDataDiffers
         expr: kvorum_state_corrupt == 1 or kvorum_state_mismatch == 1
         labels: { severity: critical }
@@ -59,7 +59,7 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          { summary: "one of a hundred writes takes the disk of {{ $labels.instance }} over 50 ms" }
+          { summary: "the p99 disk write latency of {{ $labels.instance }} has been over 50 ms" }
       - alert: KvorumMemoryIsFull
         expr: kvorum_memory_max_bytes > 0 and kvorum_memory_used_bytes > 0.95 * kvorum_memory_max_bytes
         for: 5m
@@ -69,12 +69,12 @@ groups:
         expr: rate(kvorum_connections_ended_total[5m]) > 0
         for: 5m
         labels: { severity: info }
-        annotations: { summary: "{{ $labels.instance }} refuses or cuts off clients: {{ $labels.reason }}" }
+        annotations: { summary: "{{ $labels.instance }} rejects or disconnects clients: {{ $labels.reason }}" }
       - alert: KvorumLoginsFail
         expr: rate(kvorum_logins_failed_total[5m]) > 0.1
         for: 10m
         labels: { severity: info }
-        annotations: { summary: "logins at {{ $labels.instance }} keep failing: {{ $labels.reason }}" }
+        annotations: { summary: "logins on {{ $labels.instance }} keep failing: {{ $labels.reason }}" }
       - alert: KvorumCertificateExpires
         expr: kvorum_certificate_expiry_time_seconds - time() < 14 * 86400
         labels: { severity: warning }

@@ -1,4 +1,4 @@
-# Three members on one machine, to try out. Set both secrets first:
+# Three members on one machine, for development. Set both secrets first:
 #   export KVORUM_REQUIREPASS=… KVORUM_CLUSTER_SECRET=…
 #   docker compose -f deploy/compose.yaml up
 name: kvorum
@@ -9,7 +9,7 @@ x-member: &member
     context: ..
     dockerfile: deploy/Dockerfile
   restart: unless-stopped
-  # A leader hands over before it stops.
+  # Allows a leader to transfer leadership before it stops.
   stop_grace_period: 30s
 
 x-environment: &environment

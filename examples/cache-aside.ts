@@ -1,5 +1,5 @@
 /**
- * A cache beside a database: who misses reads the database, and leaves what was found for a minute.
+ * Cache-aside: on a cache miss, read the database and cache the result for a minute.
  *
  *     node dist/examples/cache-aside.js
  */
@@ -21,13 +21,13 @@ async function product(id: string): Promise<Product> {
   const cached = await cache.get(id);
   if (cached !== null) return JSON.parse(cached);
   const found = await readDatabase(id);
-  // ifAbsent: of those who miss together the first to answer is kept. One that has read before a change, and was slow, may
-  // still leave the old answer behind it, for a minute at most: the ttl is how old an answer may ever be.
+  // With ifAbsent, the first of several concurrent misses wins. A slow reader can still cache a value that it
+  // read before a change, so the TTL limits how stale a value can be.
   await cache.set(id, JSON.stringify(found), { ttl: minute, ifAbsent: true });
   return found;
 }
 
-/** The database is right; the cache forgets. */
+/** Updates the database, which is the source of truth, and invalidates the cached value. */
 async function changePrice(id: string, price: number): Promise<void> {
   database.set(id, { ...(await readDatabase(id)), price });
   await cache.delete(id);

@@ -15,7 +15,7 @@ const schema = z.object({
 await using client = new KvClient(process.env.KVORUM_CONNECT);
 await using config = await client.config("shop/", {
   schema,
-  // Somebody has set what the schema refuses: the program goes on with the last good configuration.
+  // The schema rejected a new value. The program keeps the last valid configuration.
   onRefused: ({ message }) => console.log(message),
 });
 

@@ -1,5 +1,5 @@
 /**
- * Feature flags that are on for a part of the users. Each server has them in its memory, and hears of a change within milliseconds:
+ * Feature flags for a percentage of users. Each server keeps them in memory and sees a change within milliseconds:
  *
  *     node dist/examples/feature-flags.js
  *     redis-cli set flags/dark-mode 20
@@ -11,12 +11,14 @@ await using client = new KvClient(process.env.KVORUM_CONNECT);
 /** The percentage of users for each flag. */
 await using flags = await client.config<Record<string, number>>("flags/");
 
-/** Asks no server, so it may stand in any request. */
+/** Reads only local memory, so it is cheap enough for every request. */
 function isOn(flag: string, user: string): boolean {
   return percentileOf(flag, user) < (flags.current[flag] ?? 0);
 }
 
-/** 0 to 99, always the same for a user: those who have a feature keep it while more get it. */
+/**
+ * Returns a stable number from 0 to 99 for a user, so that users keep a feature when its percentage grows.
+ */
 function percentileOf(flag: string, user: string): number {
   return createHash("sha256").update(`${flag}/${user}`).digest().readUInt32BE() % 100;
 }

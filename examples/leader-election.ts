@@ -1,5 +1,5 @@
 /**
- * One of many servers leads, and all know which one. Start it in several terminals, then stop the leader:
+ * Elects one of several servers as the leader. Start it in several terminals, then stop the leader:
  *
  *     node dist/examples/leader-election.js server-1
  */
@@ -13,15 +13,15 @@ for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => stop.abor
 await using client = new KvClient(process.env.KVORUM_CONNECT);
 const election = client.election("scheduler");
 
-/** Each server follows who leads, for instance to pass requests on. */
+/** Tracks the current leader, for example to forward requests to it. */
 async function follow(): Promise<void> {
   for await (const leader of election.leaders(stop.signal)) console.log(`leader: ${leader ?? "none"}`);
 }
 
-/** What only the leader does, until it has lost its place or is stopped. */
+/** Does the leader's work until leadership is lost or the program is stopped. */
 async function lead(signal: AbortSignal): Promise<void> {
   while (!signal.aborted) {
-    // … hand out work …
+    // … assign work …
     await sleep(1_000, undefined, { signal }).catch(() => {});
   }
 }

@@ -1,6 +1,6 @@
 /**
- * The metadata of a store of files: what a file is, who owns it, and how much each owner may still store. Whatever happens at the same
- * time, a file is never overwritten by accident, and no owner stores more than allowed.
+ * Metadata for a file store: names, owners and quotas. Even under concurrent changes, no file is overwritten by accident and no
+ * owner exceeds the quota.
  *
  *     node dist/examples/metadata-catalogue.js
  */
@@ -16,7 +16,7 @@ const prefix = "example:files:";
 await using client = new KvClient(process.env.KVORUM_CONNECT);
 const files = client.prefix(prefix);
 
-/** Adds a file. False: there is one with this name, or its owner has no room left. */
+/** Adds a file. Returns false if the name exists or the owner's quota would be exceeded. */
 async function add(path: string, file: File): Promise<boolean> {
   const { held } = await files
     .transaction()
@@ -27,7 +27,7 @@ async function add(path: string, file: File): Promise<boolean> {
   return held;
 }
 
-/** Moves a file. False: somebody has changed it meanwhile, or there is one with the new name. */
+/** Moves a file. Returns false if it is missing or was changed concurrently, or if the new name exists. */
 async function move(from: string, to: string): Promise<boolean> {
   const seen = await files.getWithRevision(from);
   if (seen === null) return false;
@@ -40,7 +40,7 @@ async function move(from: string, to: string): Promise<boolean> {
   return held;
 }
 
-/** The files of a folder in their order. They are read page by page, so a folder may have millions. */
+/** Lists a folder's files in order. The range is fetched in pages, so a folder can have millions of files. */
 async function list(folder: string): Promise<string[]> {
   const paths: string[] = [];
   for await (const { key } of client.range(prefix + folder, { history: true }))

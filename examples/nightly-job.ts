@@ -6,7 +6,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { KvClient } from "kvorum";
 
-/** Every five seconds, so that there is something to see. A nightly job has 24 * 60 * 60_000. */
+/** Five seconds by default, for the demonstration. A nightly job would use 24 * 60 * 60_000. */
 const periodMs = Number(process.argv[2] ?? 5_000);
 
 await using client = new KvClient(process.env.KVORUM_CONNECT);
@@ -16,12 +16,14 @@ async function writeReport(run: number, signal: AbortSignal): Promise<void> {
   await sleep(periodMs / 10, undefined, { signal });
 }
 
-/** All servers come here, one after the other. The first one does the work, and the others see that it is done. */
+/**
+ * Every server calls this under the lock. The first one does the work, and the others see that it is done.
+ */
 async function runOnce(run: number): Promise<void> {
   await using lock = await client.lock("report/lock", { ttl: 2_000 });
   if (Number(await client.get("report/done")) >= run) return;
   await writeReport(run, lock.signal);
-  // A server that was suspended and has lost the lock meanwhile must not say that the work is done.
+  // A server that lost the lock while it was suspended must not mark the work as done.
   const { held } = await client
     .transaction()
     .if(lock.key, "created", "=", lock.token)

@@ -1,5 +1,5 @@
 /**
- * So many requests a minute for each user, counted over all servers of an application.
+ * Limits each user's requests per minute, across all servers of an application.
  *
  *     node dist/examples/rate-limiter.js
  */
@@ -11,9 +11,12 @@ const windowMs = 60_000;
 await using client = new KvClient(process.env.KVORUM_CONNECT);
 const counters = client.prefix("example:rate:");
 
-/** Counts a request, and says whether it may pass. An increment is applied once, also where a node dies under it. */
+/**
+ * Counts a request and returns whether it is allowed. The increment is applied exactly once, even during a
+ * failover.
+ */
 async function mayPass(user: string): Promise<boolean> {
-  // The window begins with the first request, which alone gives the counter its end.
+  // The first request starts the window by creating the counter with a TTL.
   const [, count] = await counters
     .transaction()
     .set(user, 0, { ifAbsent: true, ttl: windowMs })

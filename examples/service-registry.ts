@@ -1,6 +1,6 @@
 /**
- * An HTTP service whose instances find each other. Start it in several terminals, then stop one: the others notice, and three seconds
- * later even if it was killed.
+ * An HTTP service whose instances discover each other. Start it in several terminals, then stop one. The others notice immediately,
+ * or after three seconds if it was killed.
  *
  *     node dist/examples/service-registry.js
  */
@@ -21,7 +21,7 @@ const greeter = client.service("greeter");
 const registration = await greeter.register({ address }, { ttl: 3_000 });
 console.log(`${address} is there`);
 
-// Callers of the service do the same: they always know where to send the next request.
+// Callers of the service follow the same list to choose an instance for each request.
 for await (const instances of greeter.instances(stop.signal))
   console.log(`running: ${instances.map((instance) => instance.address).join(" ")}`);
 

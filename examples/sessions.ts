@@ -1,5 +1,5 @@
 /**
- * Sessions of a web application: they end when nobody comes for a while, whichever server was asked last.
+ * Web sessions that are shared by all servers and expire after a period of inactivity.
  *
  *     node dist/examples/sessions.js
  */
@@ -17,7 +17,7 @@ async function logIn(user: string): Promise<string> {
   return id;
 }
 
-/** The session's user, and another half an hour. */
+/** Returns the session's user and resets its TTL to half an hour. */
 async function userOf(id: string): Promise<string | undefined> {
   const [text] = await sessions.transaction().get(id).expire(id, halfHour).commit();
   return text === null ? undefined : JSON.parse(text).user;

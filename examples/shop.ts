@@ -1,18 +1,18 @@
 /**
- * A shop: a cart for each customer, what they looked at last, and what sells best.
+ * A shop with carts, recently viewed products and a bestseller list.
  *
  *     node dist/examples/shop.js
  */
 import { KvClient } from "kvorum";
 
-/** Products with their numbers. */
+/** The quantity of each product. */
 type Cart = Record<string, number>;
 
 await using client = new KvClient(process.env.KVORUM_CONNECT);
 const shop = client.prefix("example:shop:");
 const bestsellers = shop.sortedSet("bestsellers");
 
-/** Shows a product, which then stands first among the latest three. */
+/** Records a product view at the front of the customer's three most recent products. */
 async function look(customer: string, product: string): Promise<void> {
   const key = `recent:${customer}`;
   await shop
@@ -23,7 +23,9 @@ async function look(customer: string, product: string): Promise<void> {
     .commit();
 }
 
-/** Takes the cart and empties it at once, so that nothing is bought twice or added in between and lost. */
+/**
+ * Reads and empties the cart atomically, so that no item is bought twice and no concurrent addition is lost.
+ */
 async function buy(customer: string): Promise<string[]> {
   const [cart] = await shop
     .transaction()

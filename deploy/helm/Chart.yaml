@@ -1,6 +1,6 @@
 apiVersion: v2
 name: kvorum
-description: A distributed, replicated key-value store that speaks Redis and etcd
+description: A distributed, replicated key-value store for Redis and etcd clients
 type: application
 version: 0.2.0
 appVersion: "0.2.0"

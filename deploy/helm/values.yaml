@@ -1,4 +1,4 @@
-# Members of the cluster. An odd number: three bear the loss of one, five that of two.
+# The number of members. Use an odd number: three tolerate one failure, and five tolerate two.
 members: 3
 
 image:
@@ -6,18 +6,18 @@ image:
   tag: ""
   pullPolicy: IfNotPresent
 
-# Passwords of clients and members. Empty: they are made at the first installation, and kept.
+# The client password and the cluster secret. If empty, they are generated at the first installation and then kept.
 password: ""
 clusterSecret: ""
-# The name of a Secret of your own with the keys `password` and `cluster-secret`, instead of the two above.
+# The name of an existing Secret with the keys `password` and `cluster-secret`, instead of the two above.
 # With serviceMonitor it also needs the key `user`, with the value "default".
 existingSecret: ""
 
-# Settings of kvorum (docs/reference/configuration.md), as in { maxmemory: 2gb, history-age: 600 }.
+# kvorum settings (docs/reference/configuration.md), such as { maxmemory: 2gb, history-age: 600 }.
 settings: {}
 
 tls:
-  # The name of a Secret with the keys `tls.crt`, `tls.key` and `ca.crt`, as cert-manager makes it. Empty: no TLS.
+  # The name of a Secret with the keys `tls.crt`, `tls.key` and `ca.crt`, as cert-manager creates it. Empty disables TLS.
   # The certificate must name the service, RELEASE.NAMESPACE.svc, and the members, *.RELEASE-members.NAMESPACE.svc.
   secret: ""
   # The settings tls-plain, tls-auth-clients and tls-cluster (docs/operations/tls.md).
@@ -25,7 +25,7 @@ tls:
   authClients: "no"
   cluster: "yes"
 
-# More for the container, in the words of Kubernetes: envFrom: [{ secretRef: { name: aws } }] gives backups their keys for S3.
+# Additional Kubernetes container fields. For example, envFrom: [{ secretRef: { name: aws } }] supplies S3 credentials for backups.
 env: []
 envFrom: []
 volumes: []
@@ -39,10 +39,10 @@ resources:
   requests: { cpu: 500m, memory: 1Gi }
   limits: { memory: 2Gi }
 
-# Whether two members may never run on one machine, or only should not.
+# Whether running members on different machines is required or only preferred.
 antiAffinity: required
 
-# A ServiceMonitor for the operator of Prometheus.
+# A ServiceMonitor for the Prometheus Operator.
 serviceMonitor: false
-# With TLS, more for its tlsConfig: `cert` and `keySecret` where authClients is "yes".
+# With TLS, additional fields for its tlsConfig: `cert` and `keySecret` if authClients is "yes".
 serviceMonitorTls: {}

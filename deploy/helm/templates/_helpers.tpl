@@ -7,14 +7,14 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{ .Values.existingSecret | default .Release.Name }}
 {{- end }}
 
-{{/* The members, as --cluster wants them. */}}
+{{/* The member list in the format of --cluster. */}}
 {{- define "kvorum.cluster" -}}
 {{- range $i := until (int .Values.members) }}
 {{- if $i }},{{ end }}{{ $.Release.Name }}-{{ $i }}={{ $.Release.Name }}-{{ $i }}.{{ $.Release.Name }}-members.{{ $.Release.Namespace }}.svc:16379
 {{- end }}
 {{- end }}
 
-{{/* The word of a setting, in quotes. YAML reads a bare yes or no as true or false. */}}
+{{/* A setting's value as a quoted string, because YAML reads a bare yes or no as true or false. */}}
 {{- define "kvorum.word" -}}
 {{ kindIs "bool" . | ternary (eq (toString .) "true" | ternary "yes" "no") (toString .) | quote }}
 {{- end }}

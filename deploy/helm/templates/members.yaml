@@ -14,7 +14,7 @@ spec:
     metadata:
       labels: {{- include "kvorum.labels" . | nindent 8 }}
     spec:
-      # A leader hands over before it stops, and all accepted commands are answered.
+      # Allows time to transfer leadership and to complete accepted commands.
       terminationGracePeriodSeconds: 30
       securityContext: { runAsNonRoot: true, runAsUser: 1000, runAsGroup: 1000, fsGroup: 1000 }
       affinity:
@@ -66,7 +66,7 @@ spec:
             - { name: peers, containerPort: 16379 }
             - { name: etcd, containerPort: 2379 }
             - { name: http, containerPort: 8379 }
-          # Both pages are answered without TLS, whatever the port asks of others.
+          # Both probe endpoints are served without TLS, regardless of the TLS settings.
           livenessProbe:
             httpGet: { path: /healthz, port: http }
             periodSeconds: 10

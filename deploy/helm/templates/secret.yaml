@@ -6,7 +6,7 @@ metadata:
   name: {{ .Release.Name }}
   labels: {{- include "kvorum.labels" . | nindent 4 }}
 data:
-  # The user whom the password belongs to.
+  # The user that the password authenticates.
   user: {{ "default" | b64enc }}
   password: {{ .Values.password | default (get $old "password" | b64dec) | default (randAlphaNum 32) | b64enc }}
   cluster-secret: {{ .Values.clusterSecret | default (get $old "cluster-secret" | b64dec) | default (randAlphaNum 32) | b64enc }}

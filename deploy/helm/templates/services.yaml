@@ -1,4 +1,4 @@
-# Clients connect here: any member serves them.
+# The client service. Any member can serve any client.
 apiVersion: v1
 kind: Service
 metadata:
@@ -11,7 +11,7 @@ spec:
     - { name: etcd, port: 2379 }
     - { name: http, port: 8379 }
 ---
-# Gives each member a name of its own, also before it is ready: members find each other by it.
+# Gives each member a DNS name, even before it is ready, so that members can find each other.
 apiVersion: v1
 kind: Service
 metadata:
