@@ -55,6 +55,8 @@ export const stepsPerListedRegister = 30;
 
 /** Each element that a command reads or skips. */
 export const stepsPerElement = 50;
+/** The typical total for one short element. Converts limits.elementsPerSlice to steps. */
+export const stepsPerShortElement = 400;
 /** Each byte of an element that is hashed. Copying a byte costs one step. */
 export const stepsPerHashedByte = 2;
 /** Looking up one element in a large collection. */

@@ -9,13 +9,14 @@ import { calendarDeadline } from "../../storage/keys/deadline.ts";
 import { kindOf, kinds } from "../../storage/trees/head.ts";
 import { broughtBy } from "../../version.ts";
 import { findKey, hasPassed, readInteger, readKey, removeRecord, syntaxError } from "../shared/access.ts";
-import { KeptExecution, type Steps } from "../shared/long-work.ts";
-import { givesUp, needsSlices } from "../shared/pace.ts";
 import { refuseTime } from "../string/options.ts";
 import { continueStream, putStream, takeStream, writeStream } from "./dumped-stream.ts";
 import { DumpSize, dumpBytesMaxOf, giveValue, hasFieldDeadlines } from "./dumped-value.ts";
 import { GatheredValue } from "./gathered-value.ts";
 import { RestoredValue, ValueCheck } from "./restored-value.ts";
+import type { Steps, Budget } from "../../executor/long/budget.ts";
+import { runJob, runsInSlices } from "../../executor/long/runner.ts";
+import { givesUp } from "../../executor/work.ts";
 
 /** Commands that give a value in Redis' own format, and take one. */
 export const dumpCommands: EngineCommands = {
@@ -135,13 +136,13 @@ function roundsIntegers({ state }: Execution): boolean {
 function putChecked(x: Execution, old: number, deadline: number): void {
   const { args } = x;
   if (deadline === 0 || !hasPassed(x, deadline)) {
-    if (x.maySlice && needsSlices(check.elements, check.bytes) && !check.hasDeadlines) {
-      const own = new KeptExecution(x);
-      const steps = putInSlices(own, deadline, { ...options });
-      x.slice = x.executor.sliceOfWrite(own, () => steps.next().done === true);
+    const { elements, bytes, hasDeadlines } = check;
+    if (runsInSlices(x, elements, bytes) && !hasDeadlines) {
+      const given = { ...options };
+      runJob(x, { isolation: "write", elements, bytes, steps: (own, budget) => putInSlices(own, budget, deadline, given) });
       return;
     }
-    x.work += check.elements * stepsPerChange + check.bytes * stepsPerHashedByte;
+    x.work += elements * stepsPerChange + bytes * stepsPerHashedByte;
     if (givesUp(x)) return;
     restored.begins(x, deadline);
     decodeDump(args.bytes, args.start[3]!, args.end[3]!, restored, undefined, roundsIntegers(x));
@@ -152,13 +153,13 @@ function putChecked(x: Execution, old: number, deadline: number): void {
   x.out.ok();
 }
 
-function* putInSlices(x: Execution, deadline: number, given: typeof options): Steps {
+function* putInSlices(x: Execution, budget: Budget, deadline: number, given: typeof options): Steps {
   const { args } = x;
   // The first slice shares its turn with the check of the payload.
-  yield "reading";
+  yield;
   const value = new GatheredValue(x);
   decodeDump(args.bytes, args.start[3]!, args.end[3]!, value, undefined, roundsIntegers(x));
-  yield* value.store(deadline);
+  yield* value.store(budget, deadline);
   noteUse(x, given);
   x.out.ok();
 }

@@ -11,7 +11,7 @@ import { Hash } from "../../structures/collections/hash.ts";
 import { List } from "../../structures/collections/list.ts";
 import { MemberSet } from "../../structures/collections/member-set.ts";
 import { SortedSet } from "../../structures/collections/sorted-set.ts";
-import { hasNoWorkLeft, takesTooLong } from "../shared/pace.ts";
+import { isOutOfWork, takesTooLong } from "../../executor/work.ts";
 
 const list = new List();
 const set = new MemberSet();
@@ -119,7 +119,7 @@ export class DumpSize {
   addBytes(bytes: number): void {
     this.#bytes += bytes;
     this.#x.work += bytes * stepsPerDumpedByte;
-    if (hasNoWorkLeft(this.#x)) throw new KvorumError("TOO_LARGE", takesTooLong(this.#x));
+    if (isOutOfWork(this.#x)) throw new KvorumError("TOO_LARGE", takesTooLong(this.#x));
     const { dumpElementsMax } = limits;
     const dumpBytesMax = dumpBytesMaxOf(this.#x);
     if (this.#elements <= dumpElementsMax && this.#bytes <= dumpBytesMax) return;

@@ -2,10 +2,9 @@ import type { ValueKind, ValueSink } from "../../../rdb/value.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { GatheredMembers } from "../set/gathered-members.ts";
-import type { Steps } from "../shared/long-work.ts";
-import { Pace } from "../shared/pace.ts";
 import { storeHash, storeList, storeSet, storeSortedSet } from "../shared/stored-members.ts";
 import { ScoredMembers } from "../sorted-set/scored-members.ts";
+import type { Steps, Budget } from "../../executor/long/budget.ts";
 
 /** Gathers a large collection that RESTORE has checked, and then stores it in slices. Not for hashes with fields that expire. */
 export class GatheredValue implements ValueSink {
@@ -46,11 +45,11 @@ export class GatheredValue implements ValueSink {
   unknown(): void {}
 
   /** Puts the collection in the place of the first key. `deadline` is that of the key; 0: none. */
-  store(deadline: number): Steps {
-    const [x, elements, pace] = [this.#x, this.#elements, new Pace(this.#x)];
-    if (this.#kind === "set") return storeSet(x, 1, elements, pace, deadline);
-    if (this.#kind === "zset") return storeSortedSet(x, 1, elements, pace, deadline);
-    if (this.#kind === "hash") return storeHash(x, 1, elements, this.#values, pace, deadline);
-    return storeList(x, 1, elements.count, (index, into) => elements.read(index, into), pace, deadline);
+  store(budget: Budget, deadline: number): Steps {
+    const [x, elements] = [this.#x, this.#elements];
+    if (this.#kind === "set") return storeSet(x, 1, elements, budget, deadline);
+    if (this.#kind === "zset") return storeSortedSet(x, 1, elements, budget, deadline);
+    if (this.#kind === "hash") return storeHash(x, 1, elements, this.#values, budget, deadline);
+    return storeList(x, 1, elements.count, (index, into) => elements.read(index, into), budget, deadline);
   }
 }

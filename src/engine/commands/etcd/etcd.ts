@@ -10,7 +10,7 @@ import { putsKeys, readDelete, readLease, readPut, readRange, readTransaction } 
 import { EtcdTransaction } from "../../etcd/transaction.ts";
 import { EtcdWrites } from "../../etcd/writes.ts";
 import type { EngineCommands, Execution, Slice } from "../../executor/execution.ts";
-import { inOrder } from "../shared/long-work.ts";
+import { inOrder } from "../shared/key-order.ts";
 
 /**
  * Carries out requests of etcd's API as its clients sent them, in Protocol Buffers. The reply is one bulk: the store's revision in

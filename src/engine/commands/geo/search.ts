@@ -1,14 +1,12 @@
 import { limits } from "../../../base/limits.ts";
 import { stepsPerElement, stepsPerGeoMember, stepsPerGeoNumber } from "../../costs.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands, Execution, Handler } from "../../executor/execution.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { SortedSet } from "../../structures/collections/sorted-set.ts";
 import { sortByWords, unordered } from "../keys/sort-by-words.ts";
 import { stepsToGather } from "../set/gathered-members.ts";
 import { replySpan, wrongType } from "../shared/access.ts";
 import { tooLong } from "../shared/element-reply.ts";
-import { carryOut, forEachBelow, type LongWork, type Steps } from "../shared/long-work.ts";
-import { isLongRange, needsSlices, type Pace } from "../shared/pace.ts";
 import { storeSortedSet } from "../shared/stored-members.ts";
 import type { Part } from "../sorted-set/bounds.ts";
 import { orderedHalf, ScoredMembers } from "../sorted-set/scored-members.ts";
@@ -16,6 +14,9 @@ import { type Area, distanceWithin, scoresWithin } from "./area.ts";
 import { placeOf } from "./geohash.ts";
 import { Search, type SearchForm } from "./options.ts";
 import { replyDistance, replyPlace } from "./text.ts";
+import { type Steps, type Budget, forEachIndex } from "../../executor/long/budget.ts";
+import type { RetryJob } from "../../executor/long/job.ts";
+import { runJob, isLargeRange } from "../../executor/long/runner.ts";
 
 /** Commands that find the places in an area. */
 export const geoSearchCommands: EngineCommands = {
@@ -41,51 +42,53 @@ function search(x: Execution, form: SearchForm): void {
   else out.hits++;
   const asked = new Search(x, form, opened);
   if (!asked.read(form)) return;
-  carryOut(new SearchTask(x, key, asked), (again) => search(again, form));
+  runJob(x, new SearchTask(x, (again) => search(again, form), key, asked));
 }
 
 /** One search on its way through a sorted set. */
-class SearchTask implements LongWork {
-  x: Execution;
+class SearchTask implements RetryJob {
+  readonly isolation = "retry";
+  readonly handler: Handler;
   readonly firstKey: number;
-  readonly endOfKeys: number;
+  readonly endKey: number;
   /** Places that have to be compared with the area. */
+  readonly lookups: number;
   readonly elements: number;
-  readonly isLong: boolean;
+  isReading = true;
   readonly #asked: Search;
   readonly #zset = new SortedSet();
   readonly #parts: readonly Part[];
   readonly #found = new FoundPlaces();
 
-  constructor(x: Execution, key: number, asked: Search) {
-    this.x = x;
+  constructor(x: Execution, handler: Handler, key: number, asked: Search) {
+    this.handler = handler;
     this.firstKey = key;
-    this.endOfKeys = key + 1;
+    this.endKey = key + 1;
     this.#asked = asked;
-    this.reopen();
+    this.reopen(x);
     this.#parts = this.#zset.count === 0 ? [] : partsWithin(this.#zset, asked.area);
-    this.elements = this.#parts.reduce((sum, { from, to }) => sum + to - from, 0);
-    this.isLong =
-      needsSlices(this.elements, 0) ||
-      this.#parts.some(({ from, to }) => isLongRange(this.#zset.elements, from, to - from));
+    this.lookups = this.#parts.reduce((sum, { from, to }) => sum + to - from, 0);
+    const hasLargePart = this.#parts.some(({ from, to }) => isLargeRange(this.#zset.elements, from, to - from));
+    this.elements = hasLargePart ? Number.POSITIVE_INFINITY : this.lookups;
   }
 
-  reopen(): void {
-    this.#zset.open(this.x, this.firstKey);
+  reopen(x: Execution): void {
+    this.#zset.open(x, this.firstKey);
   }
 
-  *steps(pace: Pace): Steps {
+  *steps(x: Execution, budget: Budget): Steps {
     const found = this.#found;
     const { direction, count, storeKey } = this.#asked;
-    yield* this.#find(pace);
-    const order = yield* found.byDistance(direction, pace);
+    yield* this.#find(budget);
+    this.isReading = false;
+    const order = yield* found.byDistance(direction, budget);
     const chosen = order.subarray(0, Math.min(count, order.length));
-    if (storeKey > 0) yield* this.#store(chosen, pace);
-    else yield* this.#answer(chosen, pace);
+    if (storeKey > 0) yield* this.#store(x, chosen, budget);
+    else yield* this.#answer(x, chosen, budget);
   }
 
   /** Finds the places in the area, or as many as are wanted if any will do. */
-  *#find(pace: Pace): Generator<"reading", void> {
+  *#find(budget: Budget): Steps {
     const { isAny, count } = this.#asked;
     const { area } = this.#asked;
     const found = this.#found;
@@ -97,22 +100,21 @@ class SearchTask implements LongWork {
         const distance = distanceWithin(area, placeOf(score));
         if (distance >= 0) found.addPlace(place, score, distance);
         return (
-          found.count < wanted && !pace.isDueAfter(stepsPerGeoMember + (distance >= 0 ? place.length : 0))
+          found.count < wanted && !budget.spend(stepsPerGeoMember + (distance >= 0 ? place.length : 0))
         );
       };
       while (!this.#zset.forEach(rank, to, false, compare)) {
         if (found.count >= wanted) return;
-        yield "reading";
+        yield;
       }
     }
   }
 
-  *#store(order: Uint32Array, pace: Pace): Steps {
-    const { x } = this;
+  *#store(x: Execution, order: Uint32Array, budget: Budget): Steps {
     const { storeKey, storesDistance, unit } = this.#asked;
     const found = this.#found;
     const stored = new ScoredMembers();
-    yield* forEachBelow(order.length, pace, (i) => {
+    yield* forEachIndex(order.length, budget, (i) => {
       const index = order[i]!;
       const score = storesDistance ? found.distances[index]! / unit : found.scores[index]!;
       stored.addScored(
@@ -122,12 +124,11 @@ class SearchTask implements LongWork {
       );
       return stepsToGather(member);
     });
-    yield* storeSortedSet(x, storeKey, stored, pace);
+    yield* storeSortedSet(x, storeKey, stored, budget);
     x.out.integer(stored.count);
   }
 
-  *#answer(order: Uint32Array, pace: Pace): Steps {
-    const { x } = this;
+  *#answer(x: Execution, order: Uint32Array, budget: Budget): Steps {
     const { out, command } = x;
     const { hasDistance, hasHash, hasPlace, unit } = this.#asked;
     const found = this.#found;
@@ -137,7 +138,7 @@ class SearchTask implements LongWork {
       return;
     }
     out.array(order.length);
-    yield* forEachBelow(order.length, pace, (i) => {
+    yield* forEachIndex(order.length, budget, (i) => {
       const index = order[i]!;
       if (parts > 1) out.array(parts);
       replySpan(x, found.read(index, member));
@@ -171,12 +172,12 @@ class FoundPlaces extends ScoredMembers {
   }
 
   /** The indexes of all places in the order that the client wants. Places at the same distance stay as they were found. */
-  byDistance(direction: Search["direction"], pace: Pace): Generator<"replying", Uint32Array> {
+  byDistance(direction: Search["direction"], budget: Budget): Steps<Uint32Array> {
     const halves = new Uint32Array(this.distances.buffer);
     const wordAt = (index: number, place: number): number =>
       place > 1 ? 0 : orderedHalf(halves[index * 2 + 1]!, halves[index * 2]!, place);
     const things = direction === 0 ? unordered : { leastWords: 2, wordAt };
-    return sortByWords(this.count, things, pace, direction < 0);
+    return sortByWords(this.count, things, budget, direction < 0);
   }
 }
 

@@ -9,15 +9,10 @@ import type { Pack } from "../../storage/trees/pack.ts";
 import { Hash } from "../../structures/collections/hash.ts";
 import { openToRead } from "../shared/access.ts";
 import { scanElements } from "../shared/element-scan.ts";
-import {
-  answerInSlices,
-  isLongListing,
-  type Listing,
-  writeKey,
-  writeValue as writeValueOf,
-} from "../shared/long-listing.ts";
-import { givesUp } from "../shared/pace.ts";
+import { type Listing, writeKey, writeValue as writeValueOf, listInSlices } from "../shared/listing.ts";
+import { givesUp } from "../../executor/work.ts";
 import { readCursor, readScanOptions } from "../shared/scan-options.ts";
+import { runsRangeInSlices } from "../../executor/long/runner.ts";
 
 /** Commands that answer fields of a hash which the request does not name. */
 export const hashListingCommands: EngineCommands = {
@@ -52,8 +47,8 @@ function hgetall(x: Execution): void {
   const { out } = x;
   const start = out.length;
   const { count } = hash;
-  if (isLongListing(x, hash.elements, count)) {
-    listInSlices(x, (to) => to.map(count), writePair);
+  if (runsRangeInSlices(x, hash.elements, 0, count)) {
+    listFields(x, (to) => to.map(count), writePair);
     return;
   }
   out.map(count);
@@ -89,8 +84,8 @@ function list(x: Execution, write: Write, writeOf: Listing["write"]): void {
   if (!openToRead(x, hash)) return;
   const start = x.out.length;
   const { count } = hash;
-  if (isLongListing(x, hash.elements, count)) {
-    listInSlices(x, (to) => to.array(count), writeOf);
+  if (runsRangeInSlices(x, hash.elements, 0, count)) {
+    listFields(x, (to) => to.array(count), writeOf);
     return;
   }
   x.out.array(count);
@@ -98,10 +93,10 @@ function list(x: Execution, write: Write, writeOf: Listing["write"]): void {
 }
 
 /** Answers something of each field in slices. Fields that expire meanwhile are there to the end, as at the beginning. */
-function listInSlices(x: Execution, begin: Listing["begin"], write: Listing["write"]): void {
+function listFields(x: Execution, begin: Listing["begin"], write: Listing["write"]): void {
   const { elements } = hash;
   const isOver = expiredAsOf(x.state.context);
-  answerInSlices(x, elements, {
+  listInSlices(x, elements, {
     from: 0,
     to: elements.count,
     advice: "use HSCAN",

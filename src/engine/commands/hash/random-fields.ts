@@ -1,5 +1,5 @@
 import { limits } from "../../../base/limits.ts";
-import { stepsPerDraw } from "../../costs.ts";
+import { stepsPerDraw, stepsPerLookup } from "../../costs.ts";
 import type { EngineCommands, Execution } from "../../executor/execution.ts";
 import { expiredAsOf } from "../../storage/keys/apply-context.ts";
 import { Span } from "../../storage/trees/item.ts";
@@ -7,9 +7,9 @@ import type { Elements } from "../../structures/collections/elements.ts";
 import { Hash } from "../../structures/collections/hash.ts";
 import { openToRead, replySpan } from "../shared/access.ts";
 import { ElementReply } from "../shared/element-reply.ts";
-import { type Paused, pausesAfter, walk } from "../shared/long-walk.ts";
-import { Pace } from "../shared/pace.ts";
 import { drawBelow, drawDifferent, readDraws } from "../shared/random.ts";
+import type { Steps, Budget } from "../../executor/long/budget.ts";
+import { runJob } from "../../executor/long/runner.ts";
 
 /** The command that chooses fields of a hash at random. */
 export const hashDrawCommands: EngineCommands = {
@@ -63,23 +63,23 @@ function drawSeveral(x: Execution): void {
   const drawn = wanted < 0 ? -wanted : Math.min(wanted, count);
   const expired = hash.elements.count - count;
   const draws = { drawn, areDifferent: wanted > 0, expired, isOver: expiredAsOf(x.state.context) };
-  walk(x, hash, {
+  runJob(x, {
+isolation: "snapshot", collection: hash,
     elements: drawn + expired,
-    steps: (own, { elements }) => answerDrawn(own, elements, draws),
+    steps: (own, budget, { elements }) => answerDrawn(own, budget, elements, draws),
   });
 }
 
-function* answerDrawn(x: Execution, elements: Elements, draws: Draws): Paused {
+function* answerDrawn(x: Execution, budget: Budget, elements: Elements, draws: Draws): Steps {
   const { drawn, areDifferent, isOver } = draws;
   const hasValues = x.args.count === 4;
   const isNested = hasValues && x.out.protocol > 2;
   const reply = new ElementReply("use HSCAN");
   reply.begin(x);
   x.out.array(hasValues && !isNested ? drawn * 2 : drawn);
-  const ranks = areDifferent ? yield* drawRanks(x, elements, draws) : undefined;
-  const pace = new Pace(x);
+  const ranks = areDifferent ? yield* drawRanks(x, budget, elements, draws) : undefined;
   for (let i = 0; i < drawn; i++) {
-    if (pace.isDueAfter(stepsPerDraw)) yield;
+    if (budget.spend(stepsPerDraw)) yield;
     if (ranks === undefined) goToAny(x, elements, isOver);
     else elements.seekRank(ranks[i]!);
     if (isNested) x.out.array(2);
@@ -109,15 +109,15 @@ const triesMax = 100;
 
 /** Draws different fields at random, and returns their ranks. */
 function* drawRanks(
-  x: Execution,
+  x: Execution, budget: Budget,
   elements: Elements,
   { drawn, expired, isOver }: Draws,
-): Paused<ArrayLike<number>> {
-  const ranks = yield* drawDifferent(x, drawn + expired, elements.count);
+): Steps<ArrayLike<number>> {
+  const ranks = yield* drawDifferent(x, budget, drawn + expired, elements.count);
   if (expired === 0) return ranks;
   const live: number[] = [];
-  for (const [i, rank] of ranks.entries()) {
-    if (pausesAfter(i)) yield;
+  for (const rank of ranks) {
+    if (budget.spendUncounted(stepsPerLookup)) yield;
     if (goTo(elements, rank, isOver)) live.push(rank);
   }
   while (live.length > drawn) {

@@ -8,21 +8,10 @@ import { Span } from "../../storage/trees/item.ts";
 import { addWork } from "../../structures/added-work.ts";
 import { treeBytesOf } from "../../structures/collections/size.ts";
 import { TreeCopy } from "../../structures/collections/tree-copy.ts";
-import {
-  copyRecord,
-  databaseOutOfRange,
-  findKey,
-  leaseOf,
-  readArgument,
-  readDatabase,
-  readKey,
-  removeRecord,
-  sameArguments,
-  sameObjects,
-  syntaxError,
-} from "../shared/access.ts";
-import { KeptExecution } from "../shared/long-work.ts";
-import { givesUp, needsSlices } from "../shared/pace.ts";
+import { copyRecord, databaseOutOfRange, findKey, leaseOf, readArgument, readDatabase, readKey, removeRecord, sameArguments, sameObjects, syntaxError } from "../shared/access.ts";
+import { givesUp } from "../../executor/work.ts";
+import type { Steps } from "../../executor/long/budget.ts";
+import { runJob } from "../../executor/long/runner.ts";
 
 /** Commands on whole databases, or on keys in two of them. */
 export const databaseCommands: EngineCommands = {
@@ -98,18 +87,13 @@ function copyTrees(x: Execution, source: number, target: Keyspace, finish: typeo
   x.work += count * stepsPerElement + bytes;
   if (count > 0 && givesUp(x)) return;
   const trees = new TreeCopy(keyspace, source, target);
-  const steps = trees.steps();
-  if (!x.maySlice || !needsSlices(count, bytes)) {
-    while (steps.next().done !== true);
-    finish(x, source, target, trees);
-    return;
-  }
-  const own = new KeptExecution(x);
-  x.slice = x.executor.sliceOfWrite(own, () => {
-    if (steps.next().done !== true) return false;
-    finish(own, findKey(own, 1), target, trees);
-    return true;
-  });
+  runJob(x, { isolation: "write", elements: count, bytes, steps: (own) => copyAndFinish(own, own === x ? source : 0, target, trees, finish) });
+}
+
+/** `source` is the record of the first key, or 0 if it may move between slices. */
+function* copyAndFinish(x: Execution, source: number, target: Keyspace, trees: TreeCopy, finish: typeof finishCopy): Steps {
+  yield* trees.steps();
+  finish(x, source || findKey(x, 1), target, trees);
 }
 
 function holds(x: Execution, keyspace: Keyspace, key: number): boolean {

@@ -7,6 +7,8 @@ import { bytesOf, keyLength, keyStart, viewOfPage } from "../../storage/memory/r
 import { findKey } from "../shared/access.ts";
 import { draw, mix } from "../shared/random.ts";
 import { KeyWalk, patternTooCostly, readPattern } from "./key-walk.ts";
+import type { Steps } from "../../executor/long/budget.ts";
+import { runJob } from "../../executor/long/runner.ts";
 
 /** Commands that answer keys which the request does not name. */
 export const keyListingCommands: EngineCommands = {
@@ -24,50 +26,27 @@ function keys(x: Execution): void {
     return;
   }
   const walk = new KeyWalk(x.keyspace, 0, glob, new ReplyWriter());
-  const listing = new KeyListing(walk, glob, x.out);
-  const isDone = listing.go();
+  const steps = listKeys(walk, glob, x.out);
+  const { done } = steps.next();
   x.work += walk.work;
-  if (isDone) return;
-  if (x.maySlice) {
-    x.slice = (isGone) => isGone === true || listing.go();
-    return;
-  }
-  x.out.error(
-    `ERR KEYS over more than ${limits.keysPerSlice} keys is not allowed in a transaction, use SCAN`,
-  );
+  if (done === true) return;
+  const error = `ERR KEYS over more than ${limits.keysPerSlice} keys is not allowed in a transaction, use SCAN`;
+  runJob(x, { isolation: "none", elements: Number.POSITIVE_INFINITY, atOnceMax: { steps: 0, error }, steps: () => steps });
 }
 
-/** Answers KEYS in slices. Finds all keys before it writes any, since the array's length comes first. */
-class KeyListing {
-  readonly #walk: KeyWalk;
-  readonly #glob: Glob;
-  readonly #out: ReplyWriter;
-  #walked = false;
-
-  constructor(walk: KeyWalk, glob: Glob, out: ReplyWriter) {
-    this.#walk = walk;
-    this.#glob = glob;
-    this.#out = out;
-  }
-
-  /** Does one slice. Returns true when the reply is written. */
-  go(): boolean {
-    const walk = this.#walk;
-    if (!this.#walked) {
-      const over = walk.go(limits.keysPerSlice);
-      if (this.#glob.gaveUp) return this.#refuse(patternTooCostly);
-      if (walk.bytes + headerBytes > limits.outputBytesMax) return this.#refuse(tooLarge);
-      if (!over) return false;
-      this.#walked = true;
-      this.#out.array(walk.count);
+/** Finds all keys before it writes any, since the length of the array comes first. */
+function* listKeys(walk: KeyWalk, glob: Glob, out: ReplyWriter): Steps {
+  for (;;) {
+    const isOver = walk.go(limits.keysPerSlice);
+    if (glob.gaveUp || walk.bytes + headerBytes > limits.outputBytesMax) {
+      out.error(glob.gaveUp ? patternTooCostly : tooLarge);
+      return;
     }
-    return walk.writeTo(this.#out, writtenBytesMax);
+    if (isOver) break;
+    yield;
   }
-
-  #refuse(error: string): true {
-    this.#out.error(error);
-    return true;
-  }
+  out.array(walk.count);
+  while (!walk.writeTo(out, writtenBytesMax)) yield;
 }
 
 const headerBytes = 32;

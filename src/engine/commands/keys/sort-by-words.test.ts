@@ -1,10 +1,10 @@
-import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Chance } from "../../../../test/support/chance.ts";
 import { Span } from "../../storage/trees/item.ts";
-import { Pace } from "../shared/pace.ts";
 import { ScoredMembers } from "../sorted-set/scored-members.ts";
 import { sortByWords } from "./sort-by-words.ts";
+import { Budget } from "../../executor/long/budget.ts";
+import assert from "node:assert/strict";
 
 /** Texts that differ in their ends, in zero bytes, or not at all. */
 function textOf(chance: Chance): Buffer {
@@ -43,7 +43,7 @@ test("members are sorted by scores and bytes, and equal ones stay in their order
     const all = Array.from({ length: count }, () => ({ text: textOf(chance), score: scoreOf(chance) }));
     for (const { text, score } of all) members.addScored(new Span().set(text, 0, text.length), score);
     const most = chance.pick([7, 100, Number.POSITIVE_INFINITY]);
-    const { result, pauses } = finish(members.order(new Pace({ work: 0 }, most / 20)));
+    const { result, pauses } = finish(members.order(new Budget({ work: 0 }, most / 20)));
     const expected = all.map((_, i) => i);
     expected.sort((a, b) => {
       const [one, other] = [all[a]!, all[b]!];
@@ -62,7 +62,7 @@ test("the other direction keeps the order of equal ones, too", () => {
     leastWords: 1,
     wordAt: (index: number, place: number) => (place === 0 ? numbers[index]! : 0),
   };
-  const { result } = finish(sortByWords(numbers.length, things, new Pace({ work: 0 }, 5), true));
+  const { result } = finish(sortByWords(numbers.length, things, new Budget({ work: 0 }, 5), true));
   const expected = numbers.map((_, i) => i).sort((a, b) => numbers[b]! - numbers[a]! || a - b);
   assert.deepEqual([...result], expected);
 });

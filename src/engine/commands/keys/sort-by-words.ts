@@ -1,5 +1,5 @@
 import { stepsPerRadixBucket, stepsPerRadixMove, stepsPerRadixWord } from "../../costs.ts";
-import type { Pace } from "../shared/pace.ts";
+import type { Steps, Budget } from "../../executor/long/budget.ts";
 
 /**
  * Things with numbers from 0 on that are ordered by words of 32 bits: by the first word, where that is the same by the second one,
@@ -20,16 +20,16 @@ export const unordered: Worded = { leastWords: 0, wordAt: () => 0 };
 export function* sortByWords(
   count: number,
   things: Worded,
-  pace: Pace,
+  budget: Budget,
   isDescending: boolean = false,
-): Generator<"replying", Uint32Array> {
+): Steps<Uint32Array> {
   const order = new Uint32Array(count);
   for (let i = 0; i < count; i++) order[i] = isDescending ? count - 1 - i : i;
-  yield* sort(order, things, pace);
+  yield* sort(order, things, budget);
   return isDescending ? order.reverse() : order;
 }
 
-function* sort(order: Uint32Array, things: Worded, pace: Pace): Generator<"replying", void> {
+function* sort(order: Uint32Array, things: Worded, budget: Budget): Steps {
   const words = new Uint32Array(order.length);
   const sorting: Sorting = { order, words, order2: new Uint32Array(0), words2: new Uint32Array(0) };
   // Runs of things that are the same up to a place: where each begins and ends, and that place.
@@ -45,7 +45,7 @@ function* sort(order: Uint32Array, things: Worded, pace: Pace): Generator<"reply
         let at = i;
         for (; at > from; at--) {
           const compared = compare(things, order[at - 1]!, moving, place);
-          if (pace.isDueAfter(Math.abs(compared) * 2 * stepsPerRadixWord)) yield "replying";
+          if (budget.spend(Math.abs(compared) * 2 * stepsPerRadixWord)) yield;
           if (compared < 0) break;
           order[at] = order[at - 1]!;
         }
@@ -60,9 +60,9 @@ function* sort(order: Uint32Array, things: Worded, pace: Pace): Generator<"reply
         words[i] = word;
         differing |= word ^ first;
         if (i > from && words[i - 1]! > word) isSorted = false;
-        if (pace.isDueAfter(stepsPerRadixWord)) yield "replying";
+        if (budget.spend(stepsPerRadixWord)) yield;
       }
-      if (!isSorted) yield* sortRun(sorting, from, to, differing, pace);
+      if (!isSorted) yield* sortRun(sorting, from, to, differing, budget);
       for (let start = from; start < to; ) {
         const word = words[start]!;
         let end = start + 1;
@@ -89,8 +89,8 @@ function* sortRun(
   from: number,
   to: number,
   differing: number,
-  pace: Pace,
-): Generator<"replying", void> {
+  budget: Budget,
+): Steps {
   const { order, words } = sorting;
   const length = to - from;
   if (sorting.order2.length < length) {
@@ -103,7 +103,7 @@ function* sortRun(
   const places = new Uint32Array(mask + 1);
   for (let shift = 0; shift < 32; shift += bits) {
     if (((differing >>> shift) & mask) === 0) continue;
-    if (pace.isDueAfter(places.length * stepsPerRadixBucket)) yield "replying";
+    if (budget.spend(places.length * stepsPerRadixBucket)) yield;
     places.fill(0);
     for (let i = from; i < to; i++) places[(words[i]! >>> shift) & mask]!++;
     let sum = 0;
@@ -117,7 +117,7 @@ function* sortRun(
       const place = places[(word >>> shift) & mask]!++;
       words2[place] = word;
       order2[place] = order[i]!;
-      if (pace.isDueAfter(stepsPerRadixMove)) yield "replying";
+      if (budget.spend(stepsPerRadixMove)) yield;
     }
     words.set(words2.subarray(0, length), from);
     order.set(order2.subarray(0, length), from);

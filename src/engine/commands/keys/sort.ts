@@ -1,12 +1,7 @@
 import { limits } from "../../../base/limits.ts";
 import { parseTextDouble } from "../../../base/parse-double.ts";
-import {
-  stepsPerElement,
-  stepsPerHashedByte,
-  stepsPerPatternKey,
-  stepsPerSortedElement,
-} from "../../costs.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import { stepsPerElement, stepsPerHashedByte, stepsPerPatternKey, stepsPerSortedElement } from "../../costs.ts";
+import type { EngineCommands, Execution, Handler } from "../../executor/execution.ts";
 import { client } from "../../scripts/redis-library.ts";
 import { bytesOf, valueLength, valueStart } from "../../storage/memory/record.ts";
 import { kindOf, kinds } from "../../storage/trees/head.ts";
@@ -18,11 +13,12 @@ import { broughtBy } from "../../version.ts";
 import { GatheredMembers } from "../set/gathered-members.ts";
 import { sumOf } from "../set/merged-sets.ts";
 import { findKey, readInteger, readKey, replySpan, syntaxError, wrongType } from "../shared/access.ts";
-import { carryOut, forEachBelow, type LongWork, type Steps } from "../shared/long-work.ts";
-import { needsSlices, Pace } from "../shared/pace.ts";
+import { type Steps, type Budget, forEachIndex } from "../../executor/long/budget.ts";
 import { storeList } from "../shared/stored-members.ts";
 import { orderedHalf } from "../sorted-set/scored-members.ts";
 import { sortByWords, unordered, type Worded } from "./sort-by-words.ts";
+import type { RetryJob } from "../../executor/long/job.ts";
+import { runJob } from "../../executor/long/runner.ts";
 
 export const sortCommands: EngineCommands = {
   sort: { run: sort, room: "result", changes: "sortstore", since: broughtBy.collections, isLong: sumOf },
@@ -60,36 +56,30 @@ function sort(x: Execution): void {
   // The order of a set differs from Redis', and a stored result or a script must not depend on it.
   if (kind === kinds.set && options.isUnsorted && (options.store > 0 || x.out === client.out))
     Object.assign(options, { isUnsorted: false, isAlpha: true, by: undefined });
-  const task = new SortTask(x, kind, handle, options);
-  // Values of other keys must all be read at one moment: beside a read in slices, they could change.
-  if (readsKeys(options) && !x.command.isWrite && x.maySlice) sortAtOnce(task);
-  else carryOut(task, sort);
+  runJob(x, new SortTask(x, kind, handle, options));
 }
 
 function readsKeys({ by, gets }: SortOptions): boolean {
   return [by, ...gets].some((pattern) => pattern?.readsKeys);
 }
 
-/** Sorts without slices, and refuses to go on if others would wait too long. */
-function sortAtOnce(task: SortTask): void {
-  const { x } = task;
-  const start = x.out.length;
-  const steps = task.steps(new Pace(x));
-  while (steps.next().done !== true) {
-    if (x.work <= limits.sortAtOnceWorkMax) continue;
-    x.out.truncate(start);
-    x.out.error("TOO_LARGE SORT_RO would read too many other keys at once: use SORT, which works in slices");
-    return;
-  }
-}
+const sortAtOnceMax = {
+  get steps(): number { return limits.sortAtOnceWorkMax; },
+  error: "TOO_LARGE SORT_RO would read too many other keys at once: use SORT, which works in slices",
+};
 
 /** One SORT on its way. */
-class SortTask implements LongWork {
-  x: Execution;
+class SortTask implements RetryJob {
+  readonly isolation = "retry";
+  readonly handler: Handler = sort;
   readonly firstKey = 1;
-  readonly endOfKeys = 2;
-  readonly elements: number;
-  readonly isLong: boolean;
+  readonly endKey = 2;
+  readonly elements: number = 0;
+  readonly bytes: number = 0;
+  readonly lookups: number = 0;
+  readonly atOnceMax: RetryJob["atOnceMax"];
+  isReading = true;
+  readonly #count: number;
   readonly #collection: Elements;
   readonly #options: SortOptions;
   readonly #found = new GatheredMembers();
@@ -100,31 +90,35 @@ class SortTask implements LongWork {
   #patternBytes = 0;
 
   constructor(x: Execution, kind: 1 | 2 | 4, handle: number, options: SortOptions) {
-    this.x = x;
     this.#collection = new Elements(kind);
     this.#collection.openRecord(x.keyspace, handle);
-    this.elements = this.#collection.count;
-    // Each GET makes one more answer of each element. The values of other keys may have any length.
-    const times = Math.max(1, options.gets.length);
-    this.isLong = readsKeys(options) || needsSlices(this.elements * times, this.#collection.bytes * times);
+    this.#count = this.#collection.count;
+    // A read in slices cannot tell whether the keys behind its patterns change, so it must read them all at once.
+    if (readsKeys(options) && !x.command.isWrite && x.maySlice) this.atOnceMax = sortAtOnceMax;
+    else {
+      // Each GET adds one result per element. The values of other keys may have any length.
+      const times = Math.max(1, options.gets.length);
+      this.lookups = this.#count;
+      this.elements = readsKeys(options) ? Number.POSITIVE_INFINITY : this.#count * times;
+      this.bytes = this.#collection.bytes * times;
+    }
     this.#options = options;
-    this.#scores = new Float64Array(options.isAlpha || options.isUnsorted ? 0 : this.elements);
+    this.#scores = new Float64Array(options.isAlpha || options.isUnsorted ? 0 : this.#count);
   }
 
-  reopen(): void {
-    this.#collection.openRecord(this.x.keyspace, findKey(this.x, 1));
+  reopen(x: Execution): void {
+    this.#collection.openRecord(x.keyspace, findKey(x, 1));
   }
 
-  *steps(pace: Pace): Steps {
-    const { x } = this;
+  *steps(x: Execution, budget: Budget): Steps {
     const found = this.#found;
     const { isDescending, offset, count, gets, store: target } = this.#options;
-    if (isContained(x) && hasTooManyLookups(this.elements, this.#options)) {
+    if (isContained(x) && hasTooManyLookups(this.#count, this.#options)) {
       x.out.error(tooManyLookups);
       return;
     }
-    while (found.count < this.elements) {
-      if (!this.#weigh(pace)) {
+    while (found.count < this.#count) {
+      if (!this.#weigh(x, budget)) {
         x.out.error("ERR One or more scores can't be converted into double");
         return;
       }
@@ -132,10 +126,11 @@ class SortTask implements LongWork {
         x.out.error(tooManyBytes);
         return;
       }
-      if (found.count < this.elements) yield "reading";
+      if (found.count < this.#count) yield;
     }
+    this.isReading = false;
     const { isUnsorted } = this.#options;
-    const order = yield* sortByWords(found.count, this.#order(), pace, isDescending && !isUnsorted);
+    const order = yield* sortByWords(found.count, this.#order(), budget, isDescending && !isUnsorted);
     // A set has no order that could be turned round.
     if (isUnsorted && isDescending && this.#collection.kind !== kinds.set) order.reverse();
     const from = Math.min(Math.max(offset, 0), order.length);
@@ -148,16 +143,16 @@ class SortTask implements LongWork {
     const answers = chosen.length * parts;
     if (target > 0) {
       // A list that is being built cannot be abandoned, so it is measured first. In a transaction, the work limit bounds it.
-      if (gets.length > 0 && x.maySlice && isContained(x) && !(yield* fits(answers, read, pace))) {
+      if (gets.length > 0 && x.maySlice && isContained(x) && !(yield* fits(answers, read, budget))) {
         x.out.error(tooManyBytes);
         return;
       }
-      yield* storeList(x, target, answers, (i, into) => read(i, into) || into.set(none, 0, 0), pace);
+      yield* storeList(x, target, answers, (i, into) => read(i, into) || into.set(none, 0, 0), budget);
       x.out.integer(answers);
       return;
     }
     x.out.array(answers);
-    yield* forEachBelow(answers, pace, (i) => {
+    yield* forEachIndex(answers, budget, (i) => {
       if (read(i, span)) replySpan(x, span);
       else x.out.null();
       return stepsPerElement + span.length;
@@ -165,12 +160,11 @@ class SortTask implements LongWork {
   }
 
   /** Copies and weighs the next elements, up to the next pause. Returns false if a weight is no number. */
-  #weigh(pace: Pace): boolean {
-    const { x } = this;
+  #weigh(x: Execution, budget: Budget): boolean {
     const { isAlpha, isUnsorted, by, store: target } = this.#options;
     const elements = this.#collection;
     const found = this.#found;
-    for (elements.seekRank(found.count); elements.isAtElement && !pace.isDue(); elements.forward()) {
+    for (elements.seekRank(found.count); elements.isAtElement && !budget.isSpent(); elements.forward()) {
       elements.pack.readKey(elements.pack.at, span);
       const index = found.count;
       found.add(span);
@@ -225,12 +219,12 @@ function hasTooManyLookups(elements: number, { by, gets, count }: SortOptions): 
 function* fits(
   count: number,
   read: (index: number, into: Span) => boolean,
-  pace: Pace,
-): Generator<"reading", boolean> {
+  budget: Budget,
+): Steps<boolean> {
   for (let i = 0, bytes = 0; i < count; i++) {
     if (read(i, span)) bytes += span.length;
     if (bytes > limits.sortBytesMax) return false;
-    if (pace.isDueAfter(stepsPerElement)) yield "reading";
+    if (budget.spend(stepsPerElement)) yield;
   }
   return true;
 }

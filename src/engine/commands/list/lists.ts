@@ -6,9 +6,10 @@ import { Span } from "../../storage/trees/item.ts";
 import { List } from "../../structures/collections/list.ts";
 import { openToRead, openToWrite, readArgument, readInteger, replySpan } from "../shared/access.ts";
 import { ElementReply } from "../shared/element-reply.ts";
-import { answerInSlices, countBetweenRanks, isLongListing, writeKey } from "../shared/long-listing.ts";
-import { type Paused, walk } from "../shared/long-walk.ts";
 import { removeElements } from "../sorted-set/range-removal.ts";
+import type { Steps } from "../../executor/long/budget.ts";
+import { runJob, runsRangeInSlices } from "../../executor/long/runner.ts";
+import { listInSlices, writeKey, countBetweenRanks } from "../shared/listing.ts";
 
 /** Commands that read or change a list by indexes. See also list-ends.ts and list-searches.ts. */
 export const listCommands: EngineCommands = {
@@ -52,9 +53,9 @@ function lrange(x: Execution): void {
   if (!readRange(x) || !openToRead(x, list)) return;
   cutRange();
   const { from, to } = range;
-  if (isLongListing(x, list.elements, to - from, from)) {
+  if (runsRangeInSlices(x, list.elements, from, to - from)) {
     const begin = (out: ReplyWriter): void => out.array(to - from);
-    answerInSlices(x, list.elements, { from, to, advice, begin, write: writeKey });
+    listInSlices(x, list.elements, { from, to, advice, begin, write: writeKey });
     return;
   }
   reply.begin(x);
@@ -69,7 +70,8 @@ function ltrim(x: Execution): void {
   cutRange();
   const { from, to } = range;
   if (from < to) {
-    walk(x, list, { elements: list.count - to + from, steps: (own, opened) => keep(own, opened, from, to) });
+    runJob(x, {
+isolation: "write", collection: list, elements: list.count - to + from, steps: (own, _, opened) => keep(own, opened, from, to) });
     return;
   }
   if (list.count > 0) list.elements.empty();
@@ -77,7 +79,7 @@ function ltrim(x: Execution): void {
 }
 
 /** Removes all elements but [from, to). */
-function* keep(x: Execution, opened: List, from: number, to: number): Paused {
+function* keep(x: Execution, opened: List, from: number, to: number): Steps {
   x.work += (opened.count - to + from) * stepsPerElement;
   // Redis tells of a change, and WATCH sees one, even if all elements stay.
   opened.elements.touch();

@@ -1,20 +1,12 @@
 import type { EngineCommands, Execution } from "../../executor/execution.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { List } from "../../structures/collections/list.ts";
-import {
-  nameChanges,
-  openToWrite,
-  readArgument,
-  readCount,
-  replySpan,
-  sameArguments,
-  syntaxError,
-  wrongType,
-} from "../shared/access.ts";
+import { openToWrite, readArgument, readCount, replySpan, sameArguments, syntaxError, wrongType } from "../shared/access.ts";
 import { ElementReply } from "../shared/element-reply.ts";
-import { mostToPop, type Paused, walk } from "../shared/long-walk.ts";
-import { Pace } from "../shared/pace.ts";
 import { removeElements } from "../sorted-set/range-removal.ts";
+import type { Steps, Budget } from "../../executor/long/budget.ts";
+import { runJob, mostToPop } from "../../executor/long/runner.ts";
+import { setEvent } from "../../executor/events.ts";
 
 /** Commands that add elements at an end of a list, take them out there, or both. */
 export const listEndCommands: EngineCommands = {
@@ -79,15 +71,16 @@ function rankAt(end: End): number {
  */
 function take(x: Execution, end: End, most: number, key: number): void {
   const count = Math.min(most, list.count);
-  walk(x, list, {
+  runJob(x, {
+isolation: "write", collection: list,
     elements: count,
     from: end === "left" ? 0 : list.count - count,
     event: end === "left" ? "lpop" : "rpop",
-    steps: (own, opened) => answerAndRemove(own, opened, end, count, key),
+    steps: (own, budget, opened) => answerAndRemove(own, budget, opened, end, count, key),
   });
 }
 
-function* answerAndRemove(x: Execution, opened: List, end: End, count: number, key: number): Paused {
+function* answerAndRemove(x: Execution, budget: Budget, opened: List, end: End, count: number, key: number): Steps {
   const reply = new ElementReply("take fewer elements at a time");
   reply.begin(x);
   if (key > 0) {
@@ -96,9 +89,8 @@ function* answerAndRemove(x: Execution, opened: List, end: End, count: number, k
   }
   x.out.array(count);
   opened.elements.seekRank(end === "left" ? 0 : opened.count - 1);
-  const pace = new Pace(x);
   for (let done = 0; done < count; done++) {
-    if (pace.isDue()) yield;
+    if (budget.isSpent()) yield;
     if (!reply.write(opened.read(element))) return;
     if (end === "left") opened.next();
     else opened.elements.back();
@@ -193,9 +185,9 @@ export function move(x: Execution, from: End, to: End): boolean {
   if (isSame) element.set(element.copy(), 0, element.length);
   replySpan(x, element);
   // The element is added first: a list of one that turns round keeps its key and its deadline. Redis tells of it in this order.
-  nameChanges(x, to === "left" ? "lpush" : "rpush");
+  setEvent(x, to === "left" ? "lpush" : "rpush");
   target.insert(to === "left" ? 0 : target.count, element);
-  nameChanges(x, from === "left" ? "lpop" : "rpop");
+  setEvent(x, from === "left" ? "lpop" : "rpop");
   if (isSame) list.open(x, 1);
   list.remove(rankAt(from), 1);
   return true;

@@ -1,19 +1,12 @@
 import { limits } from "../../../base/limits.ts";
-import { stepsPerElement, stepsPerListRemoval } from "../../costs.ts";
+import { stepsPerElement, stepsPerListRemoval, stepsPerShortElement } from "../../costs.ts";
 import type { EngineCommands, Execution } from "../../executor/execution.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { List } from "../../structures/collections/list.ts";
-import {
-  openToRead,
-  openToWrite,
-  readArgument,
-  readCount,
-  readInteger,
-  syntaxError,
-} from "../shared/access.ts";
+import { openToRead, openToWrite, readArgument, readCount, readInteger, syntaxError } from "../shared/access.ts";
 import { tooLong } from "../shared/element-reply.ts";
-import { type Paused, pausesAfter, walk } from "../shared/long-walk.ts";
-import { Pace } from "../shared/pace.ts";
+import type { Steps, Budget } from "../../executor/long/budget.ts";
+import { runJob, runsInSlices } from "../../executor/long/runner.ts";
 
 /** Commands that go through a list in search of an element. */
 export const listSearchCommands: EngineCommands = {
@@ -31,7 +24,7 @@ const element = new Span();
  */
 function reachOf(x: Execution, index: number, matches: number, isFromEnd: boolean): number {
   const { count } = list;
-  if (count <= limits.elementsAtOnce || matches > limits.elementsPerSlice || !x.maySlice) return count;
+  if (!runsInSlices(x, count, 0) || matches > limits.elementsPerSlice) return count;
   readArgument(x, index, element);
   for (let passed = 0, found = 0; passed < limits.elementsPerSlice; passed++) {
     step(list, passed, isFromEnd);
@@ -59,14 +52,14 @@ function linsert(x: Execution): void {
   }
   if (!openToWrite(x, list)) return;
   if (list.count === 0) x.out.integer(0);
-  else walk(x, list, { elements: reachOf(x, 3, 1, false), steps: insertAtPivot });
+  else runJob(x, {
+isolation: "write", collection: list, elements: reachOf(x, 3, 1, false), steps: insertAtPivot });
 }
 
-function* insertAtPivot(x: Execution, opened: List): Paused {
+function* insertAtPivot(x: Execution, budget: Budget, opened: List): Steps {
   const pivot = readArgument(x, 3, new Span());
-  const pace = new Pace(x);
   for (let rank = 0; rank < opened.count; rank++) {
-    if (pace.isDueAfter(stepsToCompare(pivot)) || pausesAfter(rank)) yield;
+    if (budget.spend(stepsToCompare(pivot))) yield;
     step(opened, rank, false);
     if (!opened.isAt(pivot)) continue;
     opened.insert(x.args.is(2, "after") ? rank + 1 : rank, readArgument(x, 4, element));
@@ -80,21 +73,21 @@ function lrem(x: Execution): void {
   const wanted = readInteger(x, 2);
   if (wanted === undefined || !openToWrite(x, list)) return;
   const most = wanted === 0 ? list.count : Math.min(list.count, Math.abs(Number(wanted)));
-  walk(x, list, {
+  runJob(x, {
+isolation: "write", collection: list,
     elements: reachOf(x, 3, most, wanted < 0),
-    steps: (own, opened) => removeEqual(own, opened, most, wanted < 0),
+    steps: (own, budget, opened) => removeEqual(own, budget, opened, most, wanted < 0),
   });
 }
 
 /** Removes up to `most` elements that are equal to that of the request, from the front or from the end. */
-function* removeEqual(x: Execution, opened: List, most: number, isFromEnd: boolean): Paused {
+function* removeEqual(x: Execution, budget: Budget, opened: List, most: number, isFromEnd: boolean): Steps {
   const { elements } = opened;
   const sought = readArgument(x, 3, new Span());
-  const pace = new Pace(x);
   let removed = 0;
   elements.seekRank(isFromEnd ? opened.count : 0);
-  for (let passed = 0; removed < most && (isFromEnd ? elements.back() : elements.isAtElement); passed++) {
-    if (pace.isDueAfter(stepsToCompare(sought)) || pausesAfter(passed)) yield;
+  while (removed < most && (isFromEnd ? elements.back() : elements.isAtElement)) {
+    if (budget.spend(stepsToCompare(sought))) yield;
     if (opened.isAt(sought)) {
       const { rank } = elements;
       elements.remove();
@@ -121,15 +114,16 @@ function lpos(x: Execution): void {
   if (search === undefined || !openToRead(x, list)) return;
   const { rank, count = 1, most } = search;
   const reach = reachOf(x, 2, Math.abs(rank) - 1 + (count || list.count), rank < 0);
-  walk(x, list, {
+  runJob(x, {
+isolation: "snapshot", collection: list,
     elements: Math.min(reach, most || reach),
-    steps: (own, opened) => answerMatches(own, opened, search),
+    steps: (own, budget, opened) => answerMatches(own, budget, opened, search),
   });
 }
 
-function* answerMatches(x: Execution, opened: List, search: Search): Paused {
+function* answerMatches(x: Execution, budget: Budget, opened: List, search: Search): Steps {
   const { out } = x;
-  const found = yield* findMatches(x, opened, search);
+  const found = yield* findMatches(x, budget, opened, search);
   // An index has a colon in front and a line end behind.
   if (found.length * (String(opened.count).length + 3) > limits.listingBytesMax) {
     out.error(tooLong("lpos", "use COUNT"));
@@ -138,23 +132,22 @@ function* answerMatches(x: Execution, opened: List, search: Search): Paused {
   if (search.count !== undefined) out.array(found.length);
   else if (found.length === 0) out.null();
   for (let i = 0; i < found.length; i++) {
-    if (pausesAfter(i)) yield;
+    if (budget.spendUncounted(stepsPerShortElement)) yield;
     out.integer(found[i]!);
   }
 }
 
 /** Finds the indexes of matches. */
-function* findMatches(x: Execution, opened: List, { rank, count = 1, most }: Search): Paused<number[]> {
+function* findMatches(x: Execution, budget: Budget, opened: List, { rank, count = 1, most }: Search): Steps<number[]> {
   const isFromEnd = rank < 0;
   const compared = Math.min(most || opened.count, opened.count);
   // More matches fit into no reply: an index takes 4 bytes there at least.
   const wanted = Math.min(count || opened.count, limits.listingBytesMax / 4 + 1);
   const sought = readArgument(x, 2, new Span());
   const found: number[] = [];
-  const pace = new Pace(x);
   let skipped = Math.abs(rank) - 1;
   for (let passed = 0; passed < compared && found.length < wanted; passed++) {
-    if (pace.isDueAfter(stepsToCompare(sought)) || pausesAfter(passed)) yield;
+    if (budget.spend(stepsToCompare(sought))) yield;
     step(opened, passed, isFromEnd);
     if (opened.isAt(sought) && skipped-- <= 0) found.push(isFromEnd ? opened.count - passed - 1 : passed);
   }

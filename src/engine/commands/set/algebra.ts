@@ -6,31 +6,22 @@ import type { HashMerge } from "../../structures/collections/hash-merge.ts";
 import { MemberSet } from "../../structures/collections/member-set.ts";
 import { readCount, replySpan, syntaxError, wrongType } from "../shared/access.ts";
 import { bulkBytes, tooLong } from "../shared/element-reply.ts";
-import { carryOut, forEachBelow, type LongWork, type Steps } from "../shared/long-work.ts";
-import type { Pace } from "../shared/pace.ts";
 import { storeSet } from "../shared/stored-members.ts";
 import { MemberTable } from "./member-table.ts";
-import {
-  eachMerged,
-  fewMembers,
-  isLongWork,
-  isQuicker,
-  stepsToLookUp,
-  sumOf,
-  workOfDifference,
-  workOfIntersection,
-  workOfMerge,
-} from "./merged-sets.ts";
+import { eachMerged, fewMembers, isQuicker, stepsToLookUp, sumOf, workOfDifference, workOfIntersection, workOfMerge, bytesOfLookups, elementsOfLookups } from "./merged-sets.ts";
+import { type Steps, type Budget, forEachIndex } from "../../executor/long/budget.ts";
+import type { RetryJob } from "../../executor/long/job.ts";
+import { runJob } from "../../executor/long/runner.ts";
 
 /** Makes one set of several: merged-sets.ts. */
 interface Operation {
   /** The work in sets of these sizes, counted in members that are looked for. */
   readonly elements: (counts: readonly number[]) => number;
   /** Gathers the members of the result in `task.result`. The result is false after an error, which is answered then. */
-  readonly gather: (task: SetTask, pace: Pace) => Gathering;
+  readonly gather: (task: SetTask, budget: Budget) => Gathering;
 }
 
-type Gathering = Generator<"reading", boolean>;
+type Gathering = Steps<boolean>;
 
 const intersection: Operation = { elements: workOfIntersection, gather: intersect };
 const union: Operation = { elements: workOfMerge, gather: unite };
@@ -64,7 +55,7 @@ function storing(operation: Operation): Handler {
 }
 
 /** What a command does with the result in place of answering its members. */
-type Ending = (task: SetTask, pace: Pace) => Steps | [];
+type Ending = (task: SetTask, budget: Budget) => Steps | [];
 
 /** Opens the sets of several keys and carries out the command. If a key holds something else, answers the error. */
 function begin(
@@ -77,7 +68,7 @@ function begin(
 ): void {
   const task = spare ?? new SetTask();
   spare = undefined;
-  if (task.open(x, firstKey, keys, operation, ending)) carryOut(task, run);
+  if (task.open(x, run, firstKey, keys, operation, ending)) runJob(x, task);
   if (x.slice === undefined) {
     task.close();
     spare = task;
@@ -85,12 +76,16 @@ function begin(
 }
 
 /** One command on its way through its sets. */
-class SetTask implements LongWork {
+class SetTask implements RetryJob {
+  readonly isolation = "retry";
   x!: Execution;
+  handler!: Handler;
   firstKey = 0;
-  endOfKeys = 0;
+  endKey = 0;
   elements = 0;
-  isLong = false;
+  bytes = 0;
+  lookups = 0;
+  isReading = true;
   /** In the order of their keys, absent ones as empty sets. */
   readonly sets: MemberSet[] = [];
   counts: readonly number[] = [];
@@ -101,11 +96,12 @@ class SetTask implements LongWork {
   #ending: Ending | undefined;
 
   /** Opens the sets. If a key holds something else, answers the error and returns false. */
-  open(x: Execution, firstKey: number, keys: number, operation: Operation, ending?: Ending): boolean {
+  open(x: Execution, handler: Handler, firstKey: number, keys: number, operation: Operation, ending?: Ending): boolean {
     const { sets } = this;
-    this.x = x;
+    this.handler = handler;
+    this.isReading = true;
     this.firstKey = firstKey;
-    this.endOfKeys = firstKey + keys;
+    this.endKey = firstKey + keys;
     this.#operation = operation;
     this.#ending = ending;
     for (let key = firstKey; key < firstKey + keys; key++) {
@@ -119,17 +115,14 @@ class SetTask implements LongWork {
       else x.out.hits++;
     }
     this.counts = sets.map(({ count }) => count);
-    this.elements = operation.elements(this.counts);
-    this.isLong = isLongWork(
-      x,
-      sets.map(({ elements }) => elements.handle),
-      this.elements,
-    );
+    this.lookups = operation.elements(this.counts);
+    this.elements = elementsOfLookups(x, this.lookups);
+    this.bytes = bytesOfLookups(x, sets.map(({ elements }) => elements.handle), this.lookups);
     return true;
   }
 
-  reopen(): void {
-    for (const [i, set] of this.sets.entries()) set.open(this.x, this.firstKey + i);
+  reopen(x: Execution): void {
+    for (const [i, set] of this.sets.entries()) set.open(x, this.firstKey + i);
   }
 
   /** Makes the task ready for another command. */
@@ -139,15 +132,17 @@ class SetTask implements LongWork {
     this.result.clear();
   }
 
-  *steps(pace: Pace): Steps {
-    if (!(yield* this.#operation.gather(this, pace))) return;
+  *steps(x: Execution, budget: Budget): Steps {
+    this.x = x;
+    if (!(yield* this.#operation.gather(this, budget))) return;
+    this.isReading = false;
     if (this.#ending !== undefined) {
-      yield* this.#ending(this, pace);
+      yield* this.#ending(this, budget);
       return;
     }
-    const { x, result } = this;
+    const { result } = this;
     x.out.set(result.count);
-    yield* forEachBelow(result.count, pace, (i) => {
+    yield* forEachIndex(result.count, budget, (i) => {
       replySpan(x, result.read(i, member));
       return stepsPerElement + member.length;
     });
@@ -168,9 +163,9 @@ class SetTask implements LongWork {
 }
 
 /** Gives the first key the members of the result, whatever it held. */
-function* store({ x, result }: SetTask, pace: Pace): Steps {
-  yield "replying";
-  yield* storeSet(x, 1, result, pace);
+function* store({ x, result }: SetTask, budget: Budget): Steps {
+  yield;
+  yield* storeSet(x, 1, result, budget);
   x.out.integer(result.count);
 }
 
@@ -187,8 +182,8 @@ function sintercard(x: Execution): void {
   let found = 0;
   const counting: Operation = {
     elements: workOfIntersection,
-    *gather(task, pace) {
-      yield* eachCommon(task, pace, () => ++found < limit);
+    *gather(task, budget) {
+      yield* eachCommon(task, budget, () => ++found < limit);
       return true;
     },
   };
@@ -215,34 +210,34 @@ function readLimit(x: Execution, first: number): number | undefined {
 }
 
 /** Visits the members of a set until `visit` returns false; then the result is false. It looks for each in `lookups` other sets. */
-function* eachMember(set: MemberSet, lookups: number, pace: Pace, visit: () => boolean): Gathering {
+function* eachMember(set: MemberSet, lookups: number, budget: Budget, visit: () => boolean): Gathering {
   set.elements.seekRank(0);
   for (let rank = 1; set.elements.isAtElement; rank++) {
     set.read(member);
     if (!visit()) return false;
     set.elements.forward();
-    if (!pace.isDueAfter(stepsToLookUp(member, lookups))) continue;
-    yield "reading";
+    if (!budget.spend(stepsToLookUp(member, lookups))) continue;
+    yield;
     set.elements.seekRank(rank);
   }
   return true;
 }
 
 /** Visits the members of all sets, each once, in the order of their hashes: `eachMerged`. */
-function merged({ x, sets }: SetTask, pace: Pace, visit: (merge: HashMerge) => boolean): Gathering {
-  return eachMerged(x, sets.length, (i) => sets[i]!.elements.handle, pace, visit);
+function merged({ x, sets }: SetTask, budget: Budget, visit: (merge: HashMerge) => boolean): Gathering {
+  return eachMerged(x, sets.length, (i) => sets[i]!.elements.handle, budget, visit);
 }
 
-function* unite(task: SetTask, pace: Pace): Gathering {
+function* unite(task: SetTask, budget: Budget): Gathering {
   const { sets, counts, result } = task;
   if (sumOf(counts) > fewMembers) {
-    return yield* merged(task, pace, (merge) => {
+    return yield* merged(task, budget, (merge) => {
       merge.read(member);
       return task.gather(merge.hash);
     });
   }
   for (const set of sets) {
-    yield* eachMember(set, 1, pace, () => {
+    yield* eachMember(set, 1, budget, () => {
       result.addNew(member, set.hash);
       return true;
     });
@@ -250,12 +245,12 @@ function* unite(task: SetTask, pace: Pace): Gathering {
   return !task.isTooLong();
 }
 
-function intersect(task: SetTask, pace: Pace): Gathering {
-  return eachCommon(task, pace, (hash) => task.gather(hash));
+function intersect(task: SetTask, budget: Budget): Gathering {
+  return eachCommon(task, budget, (hash) => task.gather(hash));
 }
 
 /** Calls `take` for each member that all sets have, with its hash, until it returns false; then the result is false. */
-function eachCommon(task: SetTask, pace: Pace, take: (hash: number) => boolean): Gathering {
+function eachCommon(task: SetTask, budget: Budget, take: (hash: number) => boolean): Gathering {
   const { sets, counts } = task;
   // The smallest set leads. A member is missed soonest in the next smallest ones.
   const [smallest, ...others] = sets.toSorted((a, b) => a.count - b.count);
@@ -264,11 +259,11 @@ function eachCommon(task: SetTask, pace: Pace, take: (hash: number) => boolean):
     return eachMember(
       smallest!,
       lookups,
-      pace,
+      budget,
       () => !others.every((set) => set.has(member)) || take(smallest!.hash),
     );
   }
-  return merged(task, pace, (merge) => {
+  return merged(task, budget, (merge) => {
     if (merge.found < sets.length) return true;
     merge.read(member);
     return take(merge.hash);
@@ -276,18 +271,18 @@ function eachCommon(task: SetTask, pace: Pace, take: (hash: number) => boolean):
 }
 
 /** Gathers the members of the first set that no other one has. */
-function subtract(task: SetTask, pace: Pace): Gathering {
+function subtract(task: SetTask, budget: Budget): Gathering {
   const { sets, counts } = task;
   const [first, ...others] = sets;
   if (isQuicker(counts[0]! * others.length, counts)) {
     return eachMember(
       first!,
       Math.max(1, others.length),
-      pace,
+      budget,
       () => others.some((set) => set.has(member)) || task.gather(first!.hash),
     );
   }
-  return merged(task, pace, (merge) => {
+  return merged(task, budget, (merge) => {
     if (merge.found > 1 || merge.having[0]!.index > 0) return true;
     merge.read(member);
     return task.gather(merge.hash);

@@ -2,7 +2,7 @@ import { copyRange, viewOf } from "../../../base/words.ts";
 import { stepsPerElement, stepsPerHashedByte } from "../../costs.ts";
 import type { Span } from "../../storage/trees/item.ts";
 import { sortByWords, type Worded } from "../keys/sort-by-words.ts";
-import type { Pace } from "../shared/pace.ts";
+import type { Steps, Budget } from "../../executor/long/budget.ts";
 
 /**
  * Members on their way from collections into a reply or into a new collection. They stand side by side in a few buffers, so that
@@ -88,8 +88,8 @@ export class GatheredMembers {
   }
 
   /** The indexes of all members in the order of their hashes. */
-  orderByHash(pace: Pace): Generator<"replying", Uint32Array> {
-    return sortByWords(this.count, new ByHash(this), pace);
+  orderByHash(budget: Budget): Steps<Uint32Array> {
+    return sortByWords(this.count, new ByHash(this), budget);
   }
 
   #addChunk(length: number): void {

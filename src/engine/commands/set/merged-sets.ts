@@ -4,7 +4,7 @@ import { countOf, isTree, itemBytesOf } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { HashMerge } from "../../structures/collections/hash-merge.ts";
 import { HashWalk } from "../../structures/collections/hash-walk.ts";
-import { needsSlices, type Pace } from "../shared/pace.ts";
+import type { Steps, Budget } from "../../executor/long/budget.ts";
 
 /**
  * Commands that make one set of several have two ways. They look for the members of one set in the others, or they go through all
@@ -27,18 +27,22 @@ export function workOfDifference(counts: readonly number[]): number {
   return Math.min(counts[0]! * Math.max(1, counts.length - 1), workOfMerge(counts));
 }
 
-/** Whether work for so many lookups in the sets of these records is too much for one turn; 0: a key is absent. */
-export function isLongWork(
-  { keyspace: { arena }, command }: Execution,
+/** Estimates the bytes that `lookups` read in the sets with these records. The handle of an absent key is 0. */
+export function bytesOfLookups(
+  { keyspace: { arena } }: Execution,
   handles: readonly number[],
   lookups: number,
-): boolean {
+): number {
   let bytes = 0;
   for (const handle of handles)
     if (handle !== 0)
       bytes += itemBytesOf(arena, handle) * Math.min(1, (lookups * mergedPerLookup) / countOf(arena, handle));
-  // To store a result takes several times as long as to find it.
-  return needsSlices(command.isWrite ? 4 * lookups : lookups, bytes);
+  return bytes;
+}
+
+/** The size of a job with `lookups`, in elements. Storing a result takes several times as long as finding it. */
+export function elementsOfLookups({ command }: Execution, lookups: number): number {
+  return command.isWrite ? 4 * lookups : lookups;
 }
 
 /** Steps to read a member, and to look for it in so many sets. */
@@ -63,9 +67,9 @@ export function* eachMerged(
   { keyspace }: Execution,
   sets: number,
   handleOf: (index: number) => number,
-  pace: Pace,
+  budget: Budget,
   visit: (merge: HashMerge) => boolean,
-): Generator<"reading", boolean> {
+): Steps<boolean> {
   const merge = new HashMerge();
   for (let i = 0; i < sets; i++) {
     const handle = handleOf(i);
@@ -74,12 +78,12 @@ export function* eachMerged(
     merge.add(walk);
     // The members of a small set have been brought into the order of their hashes.
     const ordered = isTree(keyspace.arena, handle) ? 1 : walk.pack.count;
-    if (pace.isDueAfter(ordered * stepsPerLookup)) yield "reading";
+    if (budget.spend(ordered * stepsPerLookup)) yield;
   }
   const stepsPerMerged = stepsPerElement * (1 + Math.ceil(Math.log2(sets)));
   while (merge.next()) {
     if (!visit(merge)) return false;
-    if (pace.isDueAfter(merge.found * (stepsPerMerged + merge.read(member).length))) yield "reading";
+    if (budget.spend(merge.found * (stepsPerMerged + merge.read(member).length))) yield;
   }
   return true;
 }

@@ -5,9 +5,9 @@ import { Span } from "../../storage/trees/item.ts";
 import { MemberSet } from "../../structures/collections/member-set.ts";
 import { openToRead, openToWrite, readCount, readInteger, replySpan, syntaxError } from "../shared/access.ts";
 import { ElementReply } from "../shared/element-reply.ts";
-import { type Paused, pausesAfter, walk } from "../shared/long-walk.ts";
-import { Pace } from "../shared/pace.ts";
 import { drawBelow, drawDifferent, seedWrite } from "../shared/random.ts";
+import type { Steps, Budget } from "../../executor/long/budget.ts";
+import { runJob } from "../../executor/long/runner.ts";
 
 /** Commands that choose members of a set at random. */
 export const setDrawCommands: EngineCommands = {
@@ -34,27 +34,27 @@ function spop(x: Execution): void {
   }
   const drawn = Math.min(wanted, count);
   if (drawn < count && isTooMany(x, drawn)) return;
-  walk(x, set, { elements: drawn, steps: (own, opened) => answerAndRemove(own, opened, drawn) });
+  runJob(x, {
+isolation: "write", collection: set, elements: drawn, steps: (own, budget, opened) => answerAndRemove(own, budget, opened, drawn) });
 }
 
-function* answerAndRemove(x: Execution, opened: MemberSet, drawn: number): Paused {
+function* answerAndRemove(x: Execution, budget: Budget, opened: MemberSet, drawn: number): Steps {
   const { elements, count } = opened;
   seedWrite(x);
   const reply = beginReply(x);
   if (x.args.count > 2) x.out.set(drawn);
   if (drawn === count) {
-    if ((yield* replyAll(x, opened, reply)) && count > 0) elements.empty();
+    if ((yield* replyAll(budget, opened, reply)) && count > 0) elements.empty();
     return;
   }
-  const ranks = yield* drawDifferent(x, drawn, count);
-  const pace = new Pace(x);
+  const ranks = yield* drawDifferent(x, budget, drawn, count);
   for (let i = 0; i < drawn; i++) {
-    if (pausesAfter(i) || pace.isDue()) yield;
+    if (budget.isSpent()) yield;
     if (!reply.write(opened.readAt(ranks[i]!, member))) return;
   }
   // From the last to the first, so that the others keep their ranks.
   for (let i = drawn - 1; i >= 0; i--) {
-    if (i > 0 && pace.isDueAfter(stepsPerLookup)) yield;
+    if (i > 0 && budget.spend(stepsPerLookup)) yield;
     elements.seekRank(ranks[i]!);
     elements.remove();
   }
@@ -98,30 +98,29 @@ function drawSeveral(x: Execution): void {
   const drawn = count === 0 ? 0 : given < 0 ? wanted : Math.min(wanted, count);
   const isAll = given > 0 && drawn === count;
   if (!isAll && isTooMany(x, drawn)) return;
-  walk(x, set, { elements: drawn, steps: (own, opened) => answerDrawn(own, opened, drawn, given > 0) });
+  runJob(x, {
+isolation: "snapshot", collection: set, elements: drawn, steps: (own, budget, opened) => answerDrawn(own, budget, opened, drawn, given > 0) });
 }
 
-function* answerDrawn(x: Execution, opened: MemberSet, drawn: number, areDifferent: boolean): Paused {
+function* answerDrawn(x: Execution, budget: Budget, opened: MemberSet, drawn: number, areDifferent: boolean): Steps {
   const { count } = opened;
   const reply = beginReply(x);
   x.out.array(drawn);
   if (areDifferent && drawn === count) {
-    yield* replyAll(x, opened, reply);
+    yield* replyAll(budget, opened, reply);
     return;
   }
-  const ranks = areDifferent ? yield* drawDifferent(x, drawn, count) : undefined;
-  const pace = new Pace(x);
+  const ranks = areDifferent ? yield* drawDifferent(x, budget, drawn, count) : undefined;
   for (let i = 0; i < drawn; i++) {
-    if (pausesAfter(i) || pace.isDue()) yield;
+    if (budget.isSpent()) yield;
     if (!reply.write(opened.readAt(ranks?.[i] ?? drawBelow(x, count), member))) return;
   }
 }
 
 /** Writes all members. Returns false if they are too long for a reply. */
-function* replyAll(x: Execution, opened: MemberSet, reply: ElementReply): Paused<boolean> {
-  const pace = new Pace(x);
-  for (let isThere = opened.first(), passed = 0; isThere; isThere = opened.next(), passed++) {
-    if (pausesAfter(passed) || pace.isDue()) yield;
+function* replyAll(budget: Budget, opened: MemberSet, reply: ElementReply): Steps<boolean> {
+  for (let isThere = opened.first(); isThere; isThere = opened.next()) {
+    if (budget.isSpent()) yield;
     if (!reply.write(opened.read(member))) return false;
   }
   return true;

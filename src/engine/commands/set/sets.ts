@@ -2,18 +2,13 @@ import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import type { EngineCommands, Execution } from "../../executor/execution.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { MemberSet } from "../../structures/collections/member-set.ts";
-import {
-  nameChanges,
-  openToRead,
-  openToWrite,
-  readArgument,
-  sameArguments,
-  wrongType,
-} from "../shared/access.ts";
+import { openToRead, openToWrite, readArgument, sameArguments, wrongType } from "../shared/access.ts";
 import { ElementReply } from "../shared/element-reply.ts";
 import { scanElements } from "../shared/element-scan.ts";
-import { answerInSlices, isLongListing, writeKey } from "../shared/long-listing.ts";
 import { readCursor, readScanOptions } from "../shared/scan-options.ts";
+import { runsRangeInSlices } from "../../executor/long/runner.ts";
+import { setEvent } from "../../executor/events.ts";
+import { listInSlices, writeKey } from "../shared/listing.ts";
 
 /** Commands on one set, and SMOVE. */
 export const memberSetCommands: EngineCommands = {
@@ -66,9 +61,9 @@ function scard(x: Execution): void {
 function smembers(x: Execution): void {
   if (!openToRead(x, set)) return;
   const { elements, count } = set;
-  if (isLongListing(x, elements, count)) {
+  if (runsRangeInSlices(x, elements, 0, count)) {
     const begin = (out: ReplyWriter): void => out.set(count);
-    answerInSlices(x, elements, { from: 0, to: count, advice: "use SSCAN", begin, write: writeKey });
+    listInSlices(x, elements, { from: 0, to: count, advice: "use SSCAN", begin, write: writeKey });
     return;
   }
   reply.begin(x);
@@ -90,7 +85,7 @@ function smove(x: Execution): void {
   x.out.integer(isThere ? 1 : 0);
   if (!isThere || sameArguments(x, 1, 2)) return;
   set.elements.remove();
-  nameChanges(x, "sadd");
+  setEvent(x, "sadd");
   target.add(member);
 }
 

@@ -1,27 +1,16 @@
 import { type Int64, parseInt64 } from "../../../base/int64.ts";
 import { limits } from "../../../base/limits.ts";
 import type { Execution } from "../../executor/execution.ts";
-import { usualRemoval } from "../../state/changes.ts";
 import type { LeaseId } from "../../state/leases.ts";
 import { fitsRecord } from "../../state/long-arguments/joined-command.ts";
 import { clusterTimeOf } from "../../storage/keys/deadline.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
-import {
-  bytesOf,
-  deadlineOf,
-  flagsOf,
-  isCollection,
-  isEtcdKey,
-  markRaw,
-  setFlagsAndLength,
-  valueLength,
-  valueStart,
-  viewOfPage,
-} from "../../storage/memory/record.ts";
+import { bytesOf, deadlineOf, flagsOf, isCollection, isEtcdKey, markRaw, setFlagsAndLength, valueLength, valueStart, viewOfPage } from "../../storage/memory/record.ts";
 import { mayExpireInPart } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
 import type { TreeCopy } from "../../structures/collections/tree-copy.ts";
 import type { Stream } from "../../structures/streams/stream.ts";
+import { setEvent } from "../../executor/events.ts";
 
 export const syntaxError = "ERR syntax error";
 export const notAnInteger = "ERR value is not an integer or out of range";
@@ -182,15 +171,10 @@ function moveDeadline(x: Execution, handle: number, deadline: number): void {
 export function clearDeadline(x: Execution, handle: number): boolean {
   if (deadlineOf(x.keyspace.arena, handle) === 0) return false;
   // GETEX … PERSIST reports the same event as PERSIST.
-  nameChanges(x, "persist");
+  setEvent(x, "persist");
   moveDeadline(x, handle, 0);
   x.changed = true;
   return true;
-}
-
-/** Names the changes that follow, for a command whose changes have more than one name. */
-export function nameChanges(x: Execution, event: string): void {
-  if (x.state.changes.isHeard) x.state.changes.namedBy({ set: event, removed: usualRemoval });
 }
 
 /** Writes a record's value as a bulk. */

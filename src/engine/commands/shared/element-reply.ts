@@ -5,7 +5,7 @@ import { Span } from "../../storage/trees/item.ts";
 import type { Pack } from "../../storage/trees/pack.ts";
 import type { Elements } from "../../structures/collections/elements.ts";
 import { replySpan } from "./access.ts";
-import { givesUp } from "./pace.ts";
+import { givesUp } from "../../executor/work.ts";
 
 /**
  * Writes the elements of a reply, and refuses a reply that becomes too long. Counts the bytes itself: on members that only

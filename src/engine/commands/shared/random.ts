@@ -1,8 +1,8 @@
 import { limits } from "../../../base/limits.ts";
-import { stepsPerDraw } from "../../costs.ts";
+import { stepsPerDraw, stepsPerShortElement } from "../../costs.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { readInteger, syntaxError } from "./access.ts";
-import { type Paused, pausesAfter } from "./long-walk.ts";
+import type { Steps, Budget } from "../../executor/long/budget.ts";
 
 /**
  * Random choices of commands. A number comes from the time and the count of draws, so that a transaction draws the same on
@@ -30,8 +30,8 @@ export function drawBelow(x: Execution, end: number): number {
 }
 
 /** Draws `count` different numbers below `end`, each set of them equally likely (Floyd). Answers them in rising order. */
-export function* drawDifferent(x: Execution, count: number, end: number): Paused<Float64Array> {
-  if (count > limits.elementsPerSlice) return yield* drawMany(x, count, end);
+export function* drawDifferent(x: Execution, budget: Budget, count: number, end: number): Steps<Float64Array> {
+  if (count > limits.elementsPerSlice) return yield* drawMany(x, budget, count, end);
   const drawn = new Set<number>();
   for (let last = end - count; last < end; last++) {
     const number = drawBelow(x, last + 1);
@@ -41,17 +41,17 @@ export function* drawDifferent(x: Execution, count: number, end: number): Paused
 }
 
 /** Draws the same numbers as `drawDifferent`, and notes them as bits: a large Set cannot grow or be sorted in slices. */
-function* drawMany(x: Execution, count: number, end: number): Paused<Float64Array> {
+function* drawMany(x: Execution, budget: Budget, count: number, end: number): Steps<Float64Array> {
   const bits = new Int32Array(Math.ceil(end / 32));
   for (let last = end - count; last < end; last++) {
-    if (pausesAfter(last)) yield;
+    if (budget.isSpent()) yield;
     const number = drawBelow(x, last + 1);
     const chosen = (bits[number >>> 5]! & (1 << number)) === 0 ? number : last;
     bits[chosen >>> 5]! |= 1 << chosen;
   }
   const drawn = new Float64Array(count);
   for (let word = 0, found = 0; found < count; word++) {
-    if (pausesAfter(word)) yield;
+    if (budget.spendUncounted(stepsPerShortElement)) yield;
     for (let rest = bits[word]!; rest !== 0; rest &= rest - 1)
       drawn[found++] = word * 32 + 31 - Math.clz32(rest & -rest);
   }

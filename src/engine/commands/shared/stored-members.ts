@@ -12,8 +12,7 @@ import { SortedSet } from "../../structures/collections/sorted-set.ts";
 import type { GatheredMembers } from "../set/gathered-members.ts";
 import type { ScoredMembers } from "../sorted-set/scored-members.ts";
 import { findKey, removeRecord } from "./access.ts";
-import { forEachBelow, type Steps } from "./long-work.ts";
-import type { Pace } from "./pace.ts";
+import { type Steps, type Budget, forEachIndex } from "../../executor/long/budget.ts";
 
 /**
  * Stores gathered elements as a new collection, in the place of whatever the key holds that an argument names. Without elements the
@@ -24,14 +23,14 @@ export function* storeSet(
   x: Execution,
   key: number,
   members: GatheredMembers,
-  pace: Pace,
+  budget: Budget,
   deadline: number = 0,
 ): Steps {
   const { count, hashes } = members;
-  if (isLarge(count, members.bytes)) {
-    const order = yield* members.orderByHash(pace);
+  if (isLargeResult(count, members.bytes)) {
+    const order = yield* members.orderByHash(budget);
     const made = new NewCollection(x.keyspace, kinds.set);
-    yield* forEachBelow(count, pace, (i) => {
+    yield* forEachIndex(count, budget, (i) => {
       const index = order[i]!;
       members.read(index, item.key);
       item.high = hashes[index]!;
@@ -48,22 +47,22 @@ export function* storeSortedSet(
   x: Execution,
   key: number,
   members: ScoredMembers,
-  pace: Pace,
+  budget: Budget,
   deadline: number = 0,
 ): Steps {
   const { count, scores, hashes } = members;
-  const order = yield* members.order(pace);
-  if (isLarge(count, members.bytes)) {
+  const order = yield* members.order(budget);
+  if (isLargeResult(count, members.bytes)) {
     const made = new NewCollection(x.keyspace, kinds.zset);
-    yield* forEachBelow(count, pace, (i) => {
+    yield* forEachIndex(count, budget, (i) => {
       const index = order[i]!;
       members.read(index, item.key);
       setScore(item, scores[index]!);
       return add(made.elements, item);
     });
-    yield "replying";
-    const byHash = yield* members.orderByHash(pace);
-    yield* forEachBelow(count, pace, (i) => {
+    yield;
+    const byHash = yield* members.orderByHash(budget);
+    yield* forEachIndex(count, budget, (i) => {
       const index = byHash[i]!;
       members.read(index, item.key);
       setScore(item, scores[index]!);
@@ -85,13 +84,13 @@ export function* storeHash(
   key: number,
   fields: GatheredMembers,
   values: GatheredMembers,
-  pace: Pace,
+  budget: Budget,
   deadline: number,
 ): Steps {
-  const order = yield* fields.orderByHash(pace);
+  const order = yield* fields.orderByHash(budget);
   const made = new NewCollection(x.keyspace, kinds.hash);
   const pair = new Item();
-  yield* forEachBelow(fields.count, pace, (i) => {
+  yield* forEachIndex(fields.count, budget, (i) => {
     const index = order[i]!;
     fields.read(index, pair.key);
     values.read(index, pair.value);
@@ -107,17 +106,17 @@ export function* storeList(
   key: number,
   count: number,
   read: (index: number, into: Span) => void,
-  pace: Pace,
+  budget: Budget,
   deadline: number = 0,
 ): Steps {
   let bytes = 0;
-  for (let i = 0; i < count && !isLarge(count, bytes); i++) {
+  for (let i = 0; i < count && !isLargeResult(count, bytes); i++) {
     read(i, member);
     bytes += member.length;
   }
-  if (isLarge(count, bytes)) {
+  if (isLargeResult(count, bytes)) {
     const made = new NewCollection(x.keyspace, kinds.list);
-    yield* forEachBelow(count, pace, (i) => {
+    yield* forEachIndex(count, budget, (i) => {
       read(i, item.key);
       return add(made.elements, item);
     });
@@ -137,7 +136,7 @@ function add(tree: TreeBuilder, added: Item): number {
 }
 
 /** Whether a result has too many elements for Redis' small forms, or one that is too long for them. */
-function isLarge(count: number, bytes: number): boolean {
+function isLargeResult(count: number, bytes: number): boolean {
   return count > few || bytes > few * shortBytes;
 }
 

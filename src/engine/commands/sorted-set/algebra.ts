@@ -1,36 +1,27 @@
 import type { EngineCommands, Execution, Handler } from "../../executor/execution.ts";
 import { Span } from "../../storage/trees/item.ts";
 import type { HashMerge } from "../../structures/collections/hash-merge.ts";
-import {
-  eachMerged,
-  fewMembers,
-  isLongWork,
-  isQuicker,
-  stepsToLookUp,
-  sumOf,
-  workOfDifference,
-  workOfIntersection,
-  workOfMerge,
-} from "../set/merged-sets.ts";
+import { eachMerged, fewMembers, isQuicker, stepsToLookUp, sumOf, workOfDifference, workOfIntersection, workOfMerge, bytesOfLookups, elementsOfLookups } from "../set/merged-sets.ts";
 import { findKey, readCount, readInteger, readKey, syntaxError, wrongType } from "../shared/access.ts";
-import { carryOut, forEachBelow, type LongWork, type Steps } from "../shared/long-work.ts";
-import type { Pace } from "../shared/pace.ts";
 import { storeSortedSet } from "../shared/stored-members.ts";
 import { isTooLong, MemberReply } from "./member-reply.ts";
 import { ScoredMembers } from "./scored-members.ts";
 import { ScoredSet } from "./scored-set.ts";
 import { readDouble } from "./sorted-sets.ts";
+import { type Steps, type Budget, forEachIndex } from "../../executor/long/budget.ts";
+import type { RetryJob } from "../../executor/long/job.ts";
+import { runJob } from "../../executor/long/runner.ts";
 
 /** Makes one sorted set of several. */
 interface Operation {
   /** How many members it looks at, in sets of these sizes. */
   readonly elements: (counts: readonly number[]) => number;
   /** Puts the members into the task's result. */
-  readonly gather: (task: UnionTask, pace: Pace) => Gathering;
+  readonly gather: (task: UnionTask, budget: Budget) => Gathering;
   readonly isWeighed: boolean;
 }
 
-type Gathering = Generator<"reading", void>;
+type Gathering = Steps;
 
 const union: Operation = { elements: workOfMerge, gather: unite, isWeighed: true };
 const intersection: Operation = { elements: workOfIntersection, gather: intersect, isWeighed: true };
@@ -80,37 +71,39 @@ function combining(operation: Operation): Handler {
     if (sources === undefined) return;
     const options = readOptions(x, first + 1 + sources.length, sources, operation.isWeighed);
     if (options === undefined) return;
-    begin(x, run, new UnionTask(x, sources, operation, options));
+    begin(x, new UnionTask(x, run, sources, operation, options));
   };
 }
 
-function begin(x: Execution, run: Handler, task: UnionTask): void {
-  carryOut(task, run);
+function begin(x: Execution, task: UnionTask): void {
+  runJob(x, task);
   if (x.slice !== undefined) return;
   task.result.clear();
   spare = task.result;
 }
 
 /** One command on its way through its sets. */
-class UnionTask implements LongWork {
+class UnionTask implements RetryJob {
+  readonly isolation = "retry";
+  readonly handler: Handler;
   x: Execution;
   readonly sources: readonly Source[];
   readonly elements: number;
-  readonly isLong: boolean;
+  readonly bytes: number;
+  readonly lookups: number;
+  isReading = true;
   readonly result: ScoredMembers = spare ?? new ScoredMembers();
   readonly options: Options;
   readonly #operation: Operation;
 
-  constructor(x: Execution, sources: readonly Source[], operation: Operation, options: Options) {
+  constructor(x: Execution, handler: Handler, sources: readonly Source[], operation: Operation, options: Options) {
     spare = undefined;
     this.x = x;
     this.sources = sources;
-    this.elements = operation.elements(sources.map(({ count }) => count));
-    this.isLong = isLongWork(
-      x,
-      sources.map(({ handle }) => handle),
-      this.elements,
-    );
+    this.handler = handler;
+    this.lookups = operation.elements(countsOf(sources));
+    this.elements = elementsOfLookups(x, this.lookups);
+    this.bytes = bytesOfLookups(x, sources.map(({ handle }) => handle), this.lookups);
     this.options = options;
     this.#operation = operation;
   }
@@ -119,27 +112,28 @@ class UnionTask implements LongWork {
     return this.sources[0]!.key;
   }
 
-  get endOfKeys(): number {
+  get endKey(): number {
     return this.firstKey + this.sources.length;
   }
 
-  reopen(): void {
-    for (const source of this.sources) source.handle = findKey(this.x, source.key);
+  reopen(x: Execution): void {
+    for (const source of this.sources) source.handle = findKey(x, source.key);
   }
 
-  *steps(pace: Pace): Steps {
+  *steps(x: Execution, budget: Budget): Steps {
+    this.x = x;
     const { result, options } = this;
-    yield* this.#operation.gather(this, pace);
-    const { x } = this;
+    yield* this.#operation.gather(this, budget);
+    this.isReading = false;
     if (options.ending !== undefined) options.ending(x);
     else if (x.command.isWrite) {
-      yield* storeSortedSet(x, 1, result, pace);
+      yield* storeSortedSet(x, 1, result, budget);
       x.out.integer(result.count);
     } else if (!isTooLong(x, result.bytes, result.count)) {
-      const order = yield* result.order(pace);
+      const order = yield* result.order(budget);
       const reply = new MemberReply();
       reply.begin(x, result.count, options.hasScores);
-      yield* forEachBelow(order.length, pace, (i) => {
+      yield* forEachIndex(order.length, budget, (i) => {
         reply.write(result.read(order[i]!, member), result.scores[order[i]!]!);
         return 0;
       });
@@ -226,16 +220,16 @@ function countsOf(sources: readonly Source[]): number[] {
   return sources.map(({ count }) => count);
 }
 
-function unite({ x, sources, result, options }: UnionTask, pace: Pace): Gathering {
+function unite({ x, sources, result, options }: UnionTask, budget: Budget): Gathering {
   const { aggregate } = options;
   const ordered = bySize(sources);
   if (sumOf(countsOf(sources)) > fewMembers) {
-    return merged(x, ordered, pace, (merge) => {
+    return merged(x, ordered, budget, (merge) => {
       const sum = aggregateOf(merge, ordered, aggregate, orZero);
       return result.addScored(merge.read(member), sum, merge.hash);
     });
   }
-  return eachMember(x, ordered, 1, pace, (found, score, { weight }) => {
+  return eachMember(x, ordered, 1, budget, (found, score, { weight }) => {
     result.merge(found, hashOf(x, found), orZero(score * weight), aggregate);
     return true;
   });
@@ -256,19 +250,19 @@ function aggregateOf(
   return sum;
 }
 
-function intersect({ x, sources, result, options }: UnionTask, pace: Pace): Gathering {
+function intersect({ x, sources, result, options }: UnionTask, budget: Budget): Gathering {
   const { aggregate } = options;
   const ordered = bySize(sources);
   const [smallest, ...others] = ordered;
   const lookups = Math.max(1, others.length);
   if (!isQuicker(smallest!.count * lookups, countsOf(sources))) {
-    return merged(x, ordered, pace, (merge) => {
+    return merged(x, ordered, budget, (merge) => {
       if (merge.found < ordered.length) return true;
       const sum = aggregateOf(merge, ordered, aggregate, (score) => score);
       return result.addScored(merge.read(member), sum, merge.hash);
     });
   }
-  return eachMember(x, [smallest!], lookups, pace, (found, score) => {
+  return eachMember(x, [smallest!], lookups, budget, (found, score) => {
     let sum = orZero(score * smallest!.weight);
     for (const { handle, weight } of others) {
       const other = scoreIn(x, handle, found);
@@ -279,16 +273,16 @@ function intersect({ x, sources, result, options }: UnionTask, pace: Pace): Gath
   });
 }
 
-function subtract({ x, sources, result }: UnionTask, pace: Pace): Gathering {
+function subtract({ x, sources, result }: UnionTask, budget: Budget): Gathering {
   const [first, ...others] = sources;
   if (!isQuicker(first!.count * others.length, countsOf(sources))) {
-    return merged(x, sources, pace, (merge) => {
+    return merged(x, sources, budget, (merge) => {
       const { score, index } = merge.having[0]!;
       if (merge.found > 1 || index > 0) return true;
       return result.addScored(merge.read(member), score, merge.hash);
     });
   }
-  return eachMember(x, [first!], Math.max(1, others.length), pace, (found, score) => {
+  return eachMember(x, [first!], Math.max(1, others.length), budget, (found, score) => {
     const isElsewhere = others.some(({ handle }) => scoreIn(x, handle, found) !== undefined);
     return isElsewhere || result.addScored(found, score, hashOf(x, found));
   });
@@ -302,10 +296,10 @@ function hashOf({ keyspace }: Execution, { bytes, from, to }: Span): number {
 function* merged(
   x: Execution,
   sources: readonly Source[],
-  pace: Pace,
+  budget: Budget,
   visit: (merge: HashMerge) => boolean,
 ): Gathering {
-  yield* eachMerged(x, sources.length, (i) => sources[i]!.handle, pace, visit);
+  yield* eachMerged(x, sources.length, (i) => sources[i]!.handle, budget, visit);
 }
 
 /** Visits the members of some sets until `visit` returns false. It looks for each in `lookups` other sets. */
@@ -313,7 +307,7 @@ function* eachMember(
   { keyspace }: Execution,
   sources: readonly Source[],
   lookups: number,
-  pace: Pace,
+  budget: Budget,
   visit: (found: Span, score: number, source: Source) => boolean,
 ): Gathering {
   for (const source of sources) {
@@ -323,10 +317,10 @@ function* eachMember(
       const isAtEnd = walked.forEach(rank, source.count, (found, score) => {
         rank++;
         goesOn = visit(found, score, source);
-        return goesOn && !pace.isDueAfter(stepsToLookUp(found, lookups));
+        return goesOn && !budget.spend(stepsToLookUp(found, lookups));
       });
       if (!goesOn) return;
-      if (!isAtEnd) yield "reading";
+      if (!isAtEnd) yield;
     }
   }
 }
@@ -346,7 +340,7 @@ function zintercard(x: Execution): void {
   let count = 0;
   const counting: Operation = {
     ...intersection,
-    gather({ x: own, sources: all }, pace) {
+    gather({ x: own, sources: all }, budget) {
       const [smallest, ...others] = bySize(all);
       const lookups = Math.max(1, others.length);
       const take = (isCommon: boolean): boolean => {
@@ -354,14 +348,14 @@ function zintercard(x: Execution): void {
         return count !== limit || limit === 0;
       };
       if (!isQuicker(smallest!.count * lookups, countsOf(all)))
-        return merged(own, all, pace, ({ found }) => take(found === all.length));
-      return eachMember(own, [smallest!], lookups, pace, (found) =>
+        return merged(own, all, budget, ({ found }) => take(found === all.length));
+      return eachMember(own, [smallest!], lookups, budget, (found) =>
         take(others.every(({ handle }) => scoreIn(own, handle, found) !== undefined)),
       );
     },
   };
   const options: Options = { aggregate: Math.max, hasScores: false, ending: ({ out }) => out.integer(count) };
-  begin(x, zintercard, new UnionTask(x, sources, counting, options));
+  begin(x, new UnionTask(x, zintercard, sources, counting, options));
 }
 
 /** Reads `[LIMIT limit]`; 0: none. If something is wrong, answers the error and returns undefined. */

@@ -6,11 +6,11 @@ import { Item, Span } from "../../storage/trees/item.ts";
 import { SortedSet } from "../../structures/collections/sorted-set.ts";
 import { openToRead, replySpan } from "../shared/access.ts";
 import { type Scanned, scanElements } from "../shared/element-scan.ts";
-import { type Paused, walk } from "../shared/long-walk.ts";
-import { Pace } from "../shared/pace.ts";
 import { drawBelow, drawDifferent, readDraws } from "../shared/random.ts";
 import { readCursor, readScanOptions, type ScanOptions } from "../shared/scan-options.ts";
 import { MemberReply } from "./member-reply.ts";
+import type { Steps, Budget } from "../../executor/long/budget.ts";
+import { runJob } from "../../executor/long/runner.ts";
 
 /** Commands that answer members of a sorted set which the request does not name. */
 export const sortedSetListingCommands: EngineCommands = {
@@ -45,16 +45,16 @@ function drawSeveral(x: Execution): void {
     return;
   }
   const drawn = zset.count === 0 ? 0 : count < 0 ? -count : Math.min(count, zset.count);
-  walk(x, zset, { elements: drawn, steps: (own, opened) => answerDrawn(own, opened, drawn, count > 0) });
+  runJob(x, {
+isolation: "snapshot", collection: zset, elements: drawn, steps: (own, budget, opened) => answerDrawn(own, budget, opened, drawn, count > 0) });
 }
 
-function* answerDrawn(x: Execution, opened: SortedSet, drawn: number, areDifferent: boolean): Paused {
+function* answerDrawn(x: Execution, budget: Budget, opened: SortedSet, drawn: number, areDifferent: boolean): Steps {
   const reply = new MemberReply();
   reply.begin(x, drawn, x.args.count === 4);
-  const ranks = areDifferent ? yield* drawDifferent(x, drawn, opened.count) : undefined;
-  const pace = new Pace(x);
+  const ranks = areDifferent ? yield* drawDifferent(x, budget, drawn, opened.count) : undefined;
   for (let i = 0; i < drawn; i++) {
-    if (pace.isDueAfter(stepsPerDraw)) yield;
+    if (budget.spend(stepsPerDraw)) yield;
     opened.elements.seekRank(ranks?.[i] ?? drawBelow(x, opened.count));
     opened.readMember(member);
     opened.readScore();

@@ -5,9 +5,9 @@ import type { Execution } from "../../executor/execution.ts";
 import type { Span } from "../../storage/trees/item.ts";
 import { scoreOf } from "../../storage/trees/scores.ts";
 import type { Elements } from "../../structures/collections/elements.ts";
-import { answerInSlices, writeKey } from "../shared/long-listing.ts";
-import { givesUp } from "../shared/pace.ts";
 import type { Part } from "./bounds.ts";
+import { givesUp } from "../../executor/work.ts";
+import { listInSlices, writeKey } from "../shared/listing.ts";
 
 /**
  * Answers members of a sorted set, with or without their scores, and refuses a reply that becomes too long. Counts the bytes
@@ -68,7 +68,7 @@ export function answerMembersInSlices(
   hasScores: boolean,
 ): void {
   const isNested = hasScores && x.out.protocol > 2;
-  answerInSlices(x, elements, {
+  listInSlices(x, elements, {
     from,
     to,
     isReversed,

@@ -2,10 +2,10 @@ import type { EngineCommands, Execution } from "../../executor/execution.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { SortedSet } from "../../structures/collections/sorted-set.ts";
 import { openToWrite, readArgument, readCount, replySpan, syntaxError, wrongType } from "../shared/access.ts";
-import { mostToPop, type Paused, walk } from "../shared/long-walk.ts";
-import { Pace } from "../shared/pace.ts";
 import { MemberReply } from "./member-reply.ts";
 import { removeMembers } from "./range-removal.ts";
+import type { Steps, Budget } from "../../executor/long/budget.ts";
+import { runJob, mostToPop } from "../../executor/long/runner.ts";
 
 /** Commands that take members with the lowest or the highest scores out of a sorted set. */
 export const sortedSetPopCommands: EngineCommands = {
@@ -98,15 +98,16 @@ interface Taking extends Pick<MemberPop, "most" | "isMax"> {
 /** Takes members out of the sorted set that is open, and answers them with their scores. */
 function take(x: Execution, taking: Taking): void {
   const elements = Math.min(taking.most, zset.count);
-  walk(x, zset, {
+  runJob(x, {
+isolation: "write", collection: zset,
     elements,
     from: taking.isMax ? zset.count - elements : 0,
     event: taking.isMax ? "zpopmax" : "zpopmin",
-    steps: (own, opened) => answerAndRemove(own, opened, taking),
+    steps: (own, budget, opened) => answerAndRemove(own, budget, opened, taking),
   });
 }
 
-function* answerAndRemove(x: Execution, opened: SortedSet, { most, isMax, isNested, key }: Taking): Paused {
+function* answerAndRemove(x: Execution, budget: Budget, opened: SortedSet, { most, isMax, isNested, key }: Taking): Steps {
   const count = Math.min(most, opened.count);
   const start = x.out.length;
   if (key > 0) {
@@ -115,10 +116,9 @@ function* answerAndRemove(x: Execution, opened: SortedSet, { most, isMax, isNest
   }
   const reply = new MemberReply();
   reply.begin(x, count, true, isNested, start);
-  const pace = new Pace(x);
   opened.elements.seekRank(isMax ? opened.count - 1 : 0);
   for (let done = 0; done < count && opened.elements.isAtElement; done++) {
-    if (pace.isDue()) yield;
+    if (budget.isSpent()) yield;
     opened.readMember(member);
     opened.readScore();
     if (!reply.write(member, opened.score)) return;

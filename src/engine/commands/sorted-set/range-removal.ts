@@ -3,10 +3,10 @@ import { stepsOfChanges, stepsPerHashedByte } from "../../costs.ts";
 import type { Execution } from "../../executor/execution.ts";
 import type { List } from "../../structures/collections/list.ts";
 import type { SortedSet } from "../../structures/collections/sorted-set.ts";
-import type { Paused } from "../shared/long-walk.ts";
+import type { Steps } from "../../executor/long/budget.ts";
 
 /** Removes members of a sorted set from one rank on. All members go at once, with the key: no pause may follow then. */
-export function* removeMembers(x: Execution, zset: SortedSet, rank: number, count: number): Paused {
+export function* removeMembers(x: Execution, zset: SortedSet, rank: number, count: number): Steps {
   if (count > 0 && count === zset.count) {
     zset.elements.empty();
     return;
@@ -30,7 +30,7 @@ export function* removeMembers(x: Execution, zset: SortedSet, rank: number, coun
 const bytesPerSlice = 262_144;
 
 /** Removes elements of a list, as `removeMembers` does those of a sorted set. */
-export function* removeElements(list: List, rank: number, count: number): Paused {
+export function* removeElements(list: List, rank: number, count: number): Steps {
   const most = count === list.count ? count : limits.elementsPerSlice;
   for (let left = count; left > 0; left -= most) {
     if (left < count) yield;

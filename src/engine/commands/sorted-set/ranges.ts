@@ -4,15 +4,14 @@ import type { Span } from "../../storage/trees/item.ts";
 import { SortedSet } from "../../structures/collections/sorted-set.ts";
 import { stepsToGather } from "../set/gathered-members.ts";
 import { openToRead, openToWrite, readInteger, syntaxError, wrongType } from "../shared/access.ts";
-import { countBetweenRanks, isLongListing } from "../shared/long-listing.ts";
-import { type Paused, walk } from "../shared/long-walk.ts";
-import { carryOut, type LongWork, type Steps } from "../shared/long-work.ts";
-import { isLongRange, type Pace } from "../shared/pace.ts";
 import { storeSortedSet } from "../shared/stored-members.ts";
 import { type Bounds, type Part, readMembers, readRanks, readScores } from "./bounds.ts";
 import { answerMembersInSlices, MemberReply } from "./member-reply.ts";
 import { removeMembers } from "./range-removal.ts";
 import { ScoredMembers } from "./scored-members.ts";
+import type { Steps, Budget } from "../../executor/long/budget.ts";
+import { runJob, runsRangeInSlices, isLargeRange } from "../../executor/long/runner.ts";
+import { countBetweenRanks } from "../shared/listing.ts";
 
 /** Commands on the members of a sorted set between two ranks, two scores or two members. */
 export const sortedSetRangeCommands: EngineCommands = {
@@ -65,10 +64,11 @@ function remove(x: Execution, bounds: Bounds | undefined): void {
   if (bounds === undefined || !openToWrite(x, zset)) return;
   const { from, to } = bounds(zset);
   const elements = to - from === zset.count ? 0 : to - from;
-  walk(x, zset, { elements, from, steps: (own, opened) => removeBetween(own, opened, from, to) });
+  runJob(x, {
+isolation: "write", collection: zset, elements, from, steps: (own, _, opened) => removeBetween(own, opened, from, to) });
 }
 
-function* removeBetween(x: Execution, opened: SortedSet, from: number, to: number): Paused {
+function* removeBetween(x: Execution, opened: SortedSet, from: number, to: number): Steps {
   yield* removeMembers(x, opened, from, to - from);
   x.out.integer(to - from);
 }
@@ -77,7 +77,7 @@ function range(x: Execution, order: Order | undefined, isReversed: boolean): voi
   const asked = readRange(x, 1, order, isReversed, false);
   if (asked === undefined || !openToRead(x, zset)) return;
   const { from, to } = partOf(asked);
-  if (isLongListing(x, zset.elements, to - from, from)) {
+  if (runsRangeInSlices(x, zset.elements, from, to - from)) {
     answerMembersInSlices(x, zset.elements, { from, to }, asked.isReversed, asked.hasScores);
     return;
   }
@@ -105,44 +105,23 @@ function zrangestore(x: Execution): void {
   if (zset.count === 0) x.out.misses++;
   else x.out.hits++;
   const part = partOf(asked);
-  carryOut(new StoringTask(x, part), zrangestore);
+  const { from, to } = part;
+  const source = new SortedSet();
+  source.open(x, 2);
+  runJob(x, {
+ isolation: "write", elements: isLargeRange(source.elements, from, to - from) ? Number.POSITIVE_INFINITY : to - from, lookups: to - from, steps: (own, budget) => storeRange(own, budget, source, part) });
 }
 
-/** One ZRANGESTORE on its way. */
-class StoringTask implements LongWork {
-  x: Execution;
-  readonly firstKey = 2;
-  readonly endOfKeys = 3;
-  readonly elements: number;
-  readonly isLong: boolean;
-  readonly #part: Part;
-  readonly #zset = new SortedSet();
-
-  constructor(x: Execution, part: Part) {
-    this.x = x;
-    this.#part = part;
-    this.elements = part.to - part.from;
-    this.reopen();
-    this.isLong = isLongRange(this.#zset.elements, part.from, this.elements);
-  }
-
-  reopen(): void {
-    this.#zset.open(this.x, this.firstKey);
-  }
-
-  *steps(pace: Pace): Steps {
-    const { x } = this;
-    const { from, to } = this.#part;
+function* storeRange(x: Execution, budget: Budget, source: SortedSet, { from, to }: Part): Steps {
     const { keyspace } = x;
     const result = new ScoredMembers();
     const copy = (member: Span, score: number): boolean => {
       result.addScored(member, score, keyspace.hashElement(member.bytes, member.from, member.to));
-      return !pace.isDueAfter(stepsToGather(member));
+      return !budget.spend(stepsToGather(member));
     };
-    while (!this.#zset.forEach(from + result.count, to, false, copy)) yield "reading";
-    yield* storeSortedSet(x, 1, result, pace);
+    while (!source.forEach(from + result.count, to, false, copy)) yield;
+    yield* storeSortedSet(x, 1, result, budget);
     x.out.integer(result.count);
-  }
 }
 
 /** What the bounds of a range are. */

@@ -1,7 +1,7 @@
 import type { Span } from "../../storage/trees/item.ts";
 import { sortByWords, type Worded } from "../keys/sort-by-words.ts";
 import { MemberTable } from "../set/member-table.ts";
-import type { Pace } from "../shared/pace.ts";
+import type { Steps, Budget } from "../../executor/long/budget.ts";
 
 /** Members with scores on their way into a reply or into a new sorted set. */
 export class ScoredMembers extends MemberTable {
@@ -29,8 +29,8 @@ export class ScoredMembers extends MemberTable {
   }
 
   /** The indexes of all members in the order of a sorted set. */
-  order(pace: Pace): Generator<"replying", Uint32Array> {
-    return sortByWords(this.count, new ByScore(this), pace);
+  order(budget: Budget): Steps<Uint32Array> {
+    return sortByWords(this.count, new ByScore(this), budget);
   }
 
   #makeRoom(): void {

@@ -14,7 +14,7 @@ import { Stream } from "../../structures/streams/stream.ts";
 import { openToWrite, readArgument, syntaxError } from "../shared/access.ts";
 import { readEnd, readId } from "./arguments.ts";
 import { replyEntry, replyId } from "./reply.ts";
-import { isOutOfWork } from "./work.ts";
+import { isOutOfWork } from "../../executor/work.ts";
 
 /** Commands by which a consumer takes over what others have pending. */
 export const streamClaimCommands: EngineCommands = {

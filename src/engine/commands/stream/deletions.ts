@@ -9,9 +9,10 @@ import { Pending } from "../../structures/streams/pending.ts";
 import { isNeeded, type Reader, readGroups } from "../../structures/streams/references.ts";
 import { Stream } from "../../structures/streams/stream.ts";
 import { type References, references } from "../../structures/streams/trim.ts";
-import { nameChanges, openToWrite, readArgument, syntaxError } from "../shared/access.ts";
-import { mayTake } from "../shared/long-work.ts";
+import { openToWrite, readArgument, syntaxError } from "../shared/access.ts";
 import { readIds } from "./arguments.ts";
+import { admitLookups } from "../../executor/long/runner.ts";
+import { setEvent } from "../../executor/events.ts";
 
 /** Commands that delete entries with regard to the groups of the stream, as Redis 8.6 does. */
 export const streamDeletionCommands: EngineCommands = {
@@ -98,7 +99,7 @@ function answerEach(x: Execution, each: (id: StreamId, groups: readonly Reader[]
   const ids = isThere ? readIds(x, firstId, firstId + count) : [];
   if (ids === undefined) return;
   const groups = request.references === "keepref" ? [] : readGroups(stream);
-  if (groups.length > 0 && !mayTake(x, groups.length * count)) return;
+  if (groups.length > 0 && !admitLookups(x, groups.length * count)) return;
   lastEvent = undefined;
   out.array(count);
   for (const id of ids) out.integer(each(id, groups));
@@ -120,7 +121,7 @@ function remove(x: Execution, id: StreamId, groups: readonly Reader[]): Outcome 
 function acknowledge(x: Execution, groupNumber: number, id: StreamId): boolean {
   if (!pending.find(stream, groupNumber, id)) return false;
   lastEvent ??= "xack";
-  nameChanges(x, lastEvent);
+  setEvent(x, lastEvent);
   stream.touch();
   pending.find(stream, groupNumber, id);
   pending.remove(stream);

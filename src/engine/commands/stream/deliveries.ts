@@ -21,7 +21,7 @@ import { openToWrite, readArgument, replySpan, wrongType } from "../shared/acces
 import { readId, readIds } from "./arguments.ts";
 import { type ReadOptions, readReadOptions } from "./read-options.ts";
 import { replyEntry, replyId } from "./reply.ts";
-import { isOutOfWork } from "./work.ts";
+import { isOutOfWork } from "../../executor/work.ts";
 
 /** Commands by which consumers get entries of their group, and acknowledge them. */
 export const streamDeliveryCommands: EngineCommands = {

@@ -14,7 +14,7 @@ import { openToReadStream, readArgument, readInteger, replyInteger, replySpan } 
 import { noGroupOf, refuseSyntax } from "./groups.ts";
 import { replyNameOf } from "./pending.ts";
 import { replyEntry, replyId } from "./reply.ts";
-import { isOutOfWork } from "./work.ts";
+import { isOutOfWork } from "../../executor/work.ts";
 
 /** XINFO, which tells all about a stream, its groups and their consumers. */
 export const streamInfoCommands: EngineCommands = {

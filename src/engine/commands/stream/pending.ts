@@ -8,17 +8,10 @@ import { Pending } from "../../structures/streams/pending.ts";
 import { IdKey } from "../../structures/streams/rows.ts";
 import { Stream } from "../../structures/streams/stream.ts";
 import { isTooLong } from "../hash/listing.ts";
-import {
-  openToReadStream,
-  readArgument,
-  readInteger,
-  replyInteger,
-  replySpan,
-  syntaxError,
-} from "../shared/access.ts";
+import { openToReadStream, readArgument, readInteger, replyInteger, replySpan, syntaxError } from "../shared/access.ts";
 import { readEnd } from "./arguments.ts";
 import { replyId } from "./reply.ts";
-import { isOutOfWork } from "./work.ts";
+import { isOutOfWork } from "../../executor/work.ts";
 
 /** XPENDING, which tells what the consumers of a group have not acknowledged. */
 export const streamPendingCommands: EngineCommands = {

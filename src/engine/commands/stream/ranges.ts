@@ -1,16 +1,16 @@
 import { limits } from "../../../base/limits.ts";
 import { StreamId } from "../../../base/stream-id.ts";
-import { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { stepsPerElement } from "../../costs.ts";
 import type { EngineCommands, Execution } from "../../executor/execution.ts";
 import { EntryWalk } from "../../structures/streams/entry-walk.ts";
 import { Stream } from "../../structures/streams/stream.ts";
-import { isTooLong, refuseLength } from "../hash/listing.ts";
+import { isTooLong } from "../hash/listing.ts";
 import { openToReadStream, readInteger, syntaxError } from "../shared/access.ts";
-import { KeptExecution } from "../shared/long-work.ts";
 import { readEnd } from "./arguments.ts";
 import { replyEntry } from "./reply.ts";
-import { isOutOfWork } from "./work.ts";
+import type { Steps, Budget } from "../../executor/long/budget.ts";
+import { runJob, elementsBeforeSlices } from "../../executor/long/runner.ts";
+import { isOutOfWork } from "../../executor/work.ts";
 
 /** Commands that answer the entries from one id to another. */
 export const streamRangeCommands: EngineCommands = {
@@ -55,7 +55,7 @@ function replyRange(x: Execution, isReversed: boolean, most: number): void {
   const start = out.length;
   const isThere = isReversed ? walk.seekBack(stream, last) : walk.seek(stream, first);
   const rest: Rest = { walk, isReversed, end: isReversed ? first : last, most: isThere ? most : 0, count: 0 };
-  const isDone = replySome(x, rest, x.maySlice ? limits.elementsAtOnce : Number.POSITIVE_INFINITY);
+  const isDone = replySome(x, rest, elementsBeforeSlices(x));
   if (isTooLong(x, start, advice)) return;
   if (isDone) out.enclose(start, rest.count);
   else replyInSlices(x, rest, out.cut(start));
@@ -85,37 +85,28 @@ function replySome(x: Execution, rest: Rest, fields: number): boolean {
   return false;
 }
 
-/** Goes on with a long range in slices, which see the stream as it is now. The client gets the whole reply with the last one. */
+/** Continues a long range in slices, which see the stream as it is now. `written` is the reply so far. */
 function replyInSlices(x: Execution, begun: Rest, written: Buffer): void {
-  const { state, keyspace } = x;
-  const client = new KeptExecution(x);
-  const aside = new KeptExecution(x, new ReplyWriter());
-  // The handlers' own objects open other streams between two slices.
+  // The next command reuses the module's stream, walk and ids.
   const rest: Rest = { ...begun, walk: new EntryWalk(), end: new StreamId().assign(begun.end) };
-  const kept = new Stream();
-  kept.open(x, 1);
-  rest.walk.seek(kept, walk.id);
-  const hold = keyspace.nodes.beginRead(state.revision);
-  const parts = [written];
-  aside.out.bulkBytes = x.out.bulkBytes;
-  x.slice = (isGone = false) => {
-    if (!isGone && !next()) return false;
-    keyspace.nodes.endRead(hold);
-    state.databases.retireUnused(keyspace);
-    return true;
-  };
+  const own = new Stream();
+  own.open(x, 1);
+  rest.walk.seek(own, walk.id);
+  runJob(x, {
+    isolation: "snapshot",
+    elements: Number.POSITIVE_INFINITY,
+    buffersReply: true,
+    writeHeader: (out) => out.array(rest.count),
+    steps: (sliced, budget) => replyRest(sliced, budget, rest, written),
+  });
+}
 
-  function next(): boolean {
-    const isDone = replySome(aside, rest, limits.elementsPerSlice);
-    parts.push(aside.out.cut(0));
-    if (aside.out.bulkBytes > limits.listingBytesMax) refuseLength(client, advice);
-    else if (!isDone) return false;
-    else {
-      client.out.array(rest.count);
-      client.out.expects(aside.out.bulkBytes);
-      for (const part of parts) client.out.raw(part);
-    }
-    return true;
+function* replyRest(x: Execution, budget: Budget, rest: Rest, written: Buffer): Steps {
+  x.out.raw(written);
+  for (;;) {
+    const isDone = replySome(x, rest, 1);
+    if (isTooLong(x, 0, advice) || isDone) return;
+    if (budget.isSpent()) yield;
   }
 }
 

@@ -13,7 +13,7 @@ import { openToReadStream, readArgument, replySpan } from "../shared/access.ts";
 import { readId } from "./arguments.ts";
 import { type ReadOptions, readReadOptions } from "./read-options.ts";
 import { replyEntry } from "./reply.ts";
-import { isOutOfWork } from "./work.ts";
+import { isOutOfWork } from "../../executor/work.ts";
 
 export const streamReadCommands: EngineCommands = {
   xread: { run: xread, serve, room: "none", changes: "nothing" },

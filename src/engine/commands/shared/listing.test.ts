@@ -1,4 +1,3 @@
-import assert from "node:assert/strict";
 import { test } from "node:test";
 import { decode, EngineClient, type Word } from "../../../../test/support/engine/harness.ts";
 import { limits } from "../../../base/limits.ts";
@@ -6,6 +5,7 @@ import { commandNamed } from "../../../protocol/commands/table.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { Engine } from "../../engine.ts";
 import { encodeArguments } from "../../executor/transaction.ts";
+import assert from "node:assert/strict";
 
 /** Small slices, so that a thousand elements take many of them. */
 Object.assign(limits, { elementsAtOnce: 50, elementsPerSlice: 50 });

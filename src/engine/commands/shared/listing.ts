@@ -1,0 +1,105 @@
+import { limits } from "../../../base/limits.ts";
+import type { Arguments } from "../../../protocol/arguments.ts";
+import { ReplyWriter } from "../../../protocol/reply-writer.ts";
+import type { Execution } from "../../executor/execution.ts";
+import { Span } from "../../storage/trees/item.ts";
+import type { Pack } from "../../storage/trees/pack.ts";
+import { Elements } from "../../structures/collections/elements.ts";
+import { tooLong } from "./element-reply.ts";
+import { stepsPerShortElement } from "../../costs.ts";
+import type { Steps, Budget } from "../../executor/long/budget.ts";
+import { runJob } from "../../executor/long/runner.ts";
+
+/** What a command answers of a large collection. */
+export interface Listing {
+  /** The elements with these ranks: from the first one up to, and without, the last one. */
+  readonly from: number;
+  readonly to: number;
+  readonly isReversed?: boolean;
+  /** What a client can do instead if the reply would be too long. */
+  readonly advice: string;
+  /** Writes what stands in front of the elements. */
+  readonly begin: (out: ReplyWriter) => void;
+  /** Writes the present element of a pack. */
+  readonly write: (out: ReplyWriter, pack: Pack) => void;
+}
+
+/** Replies with many elements of a tree, as they are now. For commands for which `runsRangeInSlices` is true. */
+export function listInSlices(x: Execution, { kind, handle }: Elements, listing: Listing): void {
+  const cursor = new Elements(kind);
+  cursor.openRecord(x.keyspace, handle);
+  runJob(x, {
+    isolation: "snapshot",
+    elements: Number.POSITIVE_INFINITY,
+    steps: (own, budget) => list(own, budget, cursor, listing),
+  });
+}
+
+/** Writes a member, a field or an element of a list. */
+export function writeKey(out: ReplyWriter, pack: Pack): void {
+  pack.readKey(pack.at, part);
+  out.bulk(part.bytes, part.from, part.to, part.view);
+}
+
+/** Writes the value of a field. */
+export function writeValue(out: ReplyWriter, pack: Pack): void {
+  pack.readValue(pack.at, part);
+  out.bulk(part.bytes, part.from, part.to, part.view);
+}
+
+const part = new Span();
+
+/** How many elements a command names by two ranks, as LRANGE does, of a collection with `count`; 0 if they are no numbers. */
+export function countBetweenRanks([count = 0]: readonly number[], args: Arguments): number {
+  const [from, to] = [2, 3].map((index) => {
+    const rank = Number(args.text(index));
+    return rank < 0 ? rank + count : rank;
+  }) as [number, number];
+  return Math.max(0, Math.min(count, to + 1) - Math.max(0, from)) || 0;
+}
+
+/** The reply is streamed to the client, so one that might exceed the limit is measured first. */
+function* list({ out, command }: Execution, budget: Budget, cursor: Elements, listing: Listing): Steps {
+  const { from, to, isReversed, begin, write, advice } = listing;
+  const count = to - from;
+  let left = 0;
+
+  function rewind(): void {
+    left = count;
+    cursor.seekRank(isReversed ? to - 1 : from);
+  }
+
+  /** Writes the elements of one slice. Returns true after the last element. */
+  function writeSlice(target: ReplyWriter): boolean {
+    while (left > 0 && cursor.isAtElement) {
+      const before = target.length;
+      write(target, cursor.pack);
+      left--;
+      if (!isReversed) cursor.forward();
+      else if (left > 0) cursor.back();
+      if (budget.spendUncounted(Math.max(stepsPerShortElement, 2 * (target.length - before)))) break;
+    }
+    return left === 0;
+  }
+
+  if (cursor.countWithin(from, count, limits.listingBytesMax - count * framingBytes) < count) {
+    const measured = new ReplyWriter();
+    measured.protocol = out.protocol;
+    rewind();
+    for (let bytes = 0; left > 0; yield) {
+      writeSlice(measured);
+      bytes += measured.length;
+      measured.truncate(0);
+      if (bytes > limits.listingBytesMax) {
+        out.error(tooLong(command.name, advice));
+        return;
+      }
+    }
+  }
+  begin(out);
+  rewind();
+  while (!writeSlice(out)) yield;
+}
+
+/** The most bytes around an element in a reply: lengths, line ends, and the score of a member. */
+const framingBytes = 64;

@@ -1,0 +1,115 @@
+import { stepsPerLookup } from "../../costs.ts";
+import { Budget } from "./budget.ts";
+import type { Collection, Job, RetryJob } from "./job.ts";
+import { runInSlices } from "./slices.ts";
+import { givesUp } from "../work.ts";
+import { setEvent } from "../events.ts";
+import type { Execution } from "../execution.ts";
+import { isContained } from "../../commands/shared/added-work.ts";
+import type { Elements } from "../../structures/collections/elements.ts";
+import { treeBytesOf } from "../../structures/collections/size.ts";
+import { limits } from "../../../base/limits.ts";
+
+/** Runs a job at once, in slices, or not at all. This is the only place that decides between the three. */
+export function runJob<Opened extends Collection | undefined = undefined>(x: Execution, job: Job<Opened>): void {
+  if (job.isolation === "retry" && refusesRepeatedKeys(x, job)) return;
+  const isSliced = canSlice(x) && isLargeJob(job);
+  // A read in slices delays nobody, however many lookups it does.
+  if (job.lookups !== undefined && (!isSliced || x.command.isWrite) && refusesLookups(x, job.lookups)) return;
+  if (isSliced) runInSlices(x, job);
+  else runAtOnce(x, job);
+}
+
+/** Whether `runJob` would slice a job of this size. For handlers that have a faster way to do the work at once. */
+export function runsInSlices(x: Execution, elements: number, bytes: number): boolean {
+  return canSlice(x) && isLarge(elements, bytes);
+}
+
+/** Like `runsInSlices`, for `count` elements from the rank `from` on. Moves the cursor of `elements`. */
+export function runsRangeInSlices(x: Execution, elements: Elements, from: number, count: number): boolean {
+  return elements.isTree && canSlice(x) && isLargeRange(elements, from, count);
+}
+
+/** How many elements a handler that does not know its size may visit before it passes the rest to `runJob`. */
+export function elementsBeforeSlices(x: Execution): number {
+  return canSlice(x) ? limits.elementsAtOnce : Number.POSITIVE_INFINITY;
+}
+
+/** Limits the count of BLMPOP and BZMPOP, which always run at once. */
+export function mostToPop({ command }: Execution, wanted: number): number {
+  return wanted > limits.waitingPopMax && command.flags.includes("blocking") ? limits.waitingPopMax : wanted;
+}
+
+/** Counts `lookups` that a handler is about to do at once. Returns false, and replies with an error, if they are too many. */
+export function admitLookups(x: Execution, lookups: number): boolean {
+  if (refusesLookups(x, lookups)) return false;
+  x.work += lookups * stepsPerLookup;
+  return !givesUp(x);
+}
+
+/** Whether `elements` with `bytes` in total are too much for one event loop iteration. */
+export function isLarge(elements: number, bytes: number): boolean {
+  return elements > limits.elementsAtOnce || bytes > limits.elementBytesAtOnce;
+}
+
+/** Like `isLarge`, for `count` elements from the rank `from` on. Moves the cursor of `elements`. */
+export function isLargeRange(elements: Elements, from: number, count: number): boolean {
+  return isLarge(count, 0) || elements.countWithin(from, count, limits.elementBytesAtOnce) < count;
+}
+
+/** Transactions and scripts are not sliced. Neither is KVORUM WAIT, which wraps the blocking commands. */
+function canSlice(x: Execution): boolean {
+  return x.maySlice && x.state.waiters.caller === undefined;
+}
+
+function isLargeJob({ elements, bytes = 0, collection, from }: Job<Collection | undefined>): boolean {
+  if (collection === undefined) return isLarge(elements, bytes);
+  const opened = collection.elements;
+  if (!opened.isTree || elements <= 1) return false;
+  if (from !== undefined) return isLargeRange(opened, from, elements);
+  return isLarge(elements, (elements * opened.bytes) / opened.count);
+}
+
+/** Nothing else executes at a yield here: it is only where the limits are checked. */
+function runAtOnce<Opened extends Collection | undefined>(x: Execution, job: Job<Opened>): void {
+  const { event, atOnceMax } = job;
+  if (event !== undefined) setEvent(x, event);
+  const start = x.out.length;
+  const steps = job.steps(x, new Budget(x), job.collection as Opened);
+  do {
+    if (atOnceMax !== undefined && x.work > atOnceMax.steps) {
+      x.out.truncate(start);
+      x.out.error(atOnceMax.error);
+      return;
+    }
+  } while (steps.next().done !== true && !givesUp(x, start));
+}
+
+/** Replies with an error, and returns true, if `lookups` are more than one command may do. */
+function refusesLookups({ command, out }: Execution, lookups: number): boolean {
+  if (lookups <= limits.setMembersMax) return false;
+  const name = command.name.toUpperCase();
+  out.error(`TOO_LARGE ${name} may look at ${limits.setMembersMax} members, here it would be ${lookups}`);
+  return true;
+}
+
+/** Replies with an error, and returns true, if a job names large collections so often that its work is out of proportion to the data. */
+function refusesRepeatedKeys(x: Execution, { firstKey, endKey }: RetryJob<unknown>): boolean {
+  if (endKey - firstKey <= fewKeys || !isContained(x)) return false;
+  const { args, keyspace } = x;
+  const seen = new Set<number>();
+  let bytes = 0;
+  for (let key = firstKey; key < endKey; key++) {
+    const handle = keyspace.peek(args.bytes, args.start[key]!, args.end[key]!);
+    if (seen.has(handle)) bytes += treeBytesOf(keyspace, handle);
+    else if (handle !== 0) seen.add(handle);
+  }
+  if (bytes <= limits.repeatedBytesMax) return false;
+  x.out.error(
+    `TOO_LARGE ${x.command.name.toUpperCase()} would read more than ${limits.repeatedBytesMax} bytes from repeated keys: name each key once`,
+  );
+  return true;
+}
+
+/** With up to this many keys, repeating one multiplies the work by a small factor only. */
+const fewKeys = 8;

@@ -1,0 +1,207 @@
+import { Budget } from "./budget.ts";
+import type { Collection, Job, RetryJob } from "./job.ts";
+import { setEvent } from "../events.ts";
+import type { Execution, NestedExecutor, Slice, Handler } from "../execution.ts";
+import type { State } from "../../state/state.ts";
+import type { Keyspace } from "../../storage/keys/keyspace.ts";
+import type { Arguments } from "../../../protocol/arguments.ts";
+import { ReplyWriter } from "../../../protocol/reply-writer.ts";
+import type { Command } from "../../../protocol/commands/row.ts";
+import { limits } from "../../../base/limits.ts";
+
+/** Does one slice of a job. Returns true after the last one. */
+type Advance = () => boolean;
+
+/** Sets `x.slice` to run a job with its isolation (job.ts). */
+export function runInSlices<Opened extends Collection | undefined>(x: Execution, job: Job<Opened>): void {
+  if (x.command.isWrite) x.slice = sliceWrite(x, job);
+  else if (job.isolation === "retry") x.slice = sliceRetry(x, job);
+  else if (job.isolation === "snapshot") x.slice = sliceSnapshot(x, job);
+  else x.slice = sliceUnisolated(x, job);
+}
+
+function sliceWrite<Opened extends Collection | undefined>(x: Execution, job: Job<Opened>): Slice {
+  const own = new SlicedExecution(x, job);
+  const cursor = newCursor(job);
+  cursor?.elements.openAside(own, job.collection!.elements);
+  const advance = own.start(job, cursor);
+  return x.executor.sliceOfWrite(own, () => {
+    // Reads between two slices reset the event.
+    if (job.event !== undefined) setEvent(own, job.event);
+    if (!advance()) return false;
+    cursor?.elements.putInPlace();
+    return true;
+  });
+}
+
+function sliceSnapshot<Opened extends Collection | undefined>(x: Execution, job: Job<Opened>): Slice {
+  const { state, keyspace } = x;
+  const own = new SlicedExecution(x, job);
+  const cursor = newCursor(job);
+  if (cursor !== undefined) {
+    cursor.elements.openRecord(keyspace, job.collection!.elements.handle);
+    // Later commands must not repeat the random draws of this one.
+    own.draws = x.draws;
+    x.draws = (x.draws + job.elements) | 0;
+  }
+  const advance = own.start(job, cursor);
+  const hold = keyspace.nodes.beginRead(state.revision);
+  return (isGone = false) => {
+    if (!isGone && !advance()) return false;
+    keyspace.nodes.endRead(hold);
+    state.databases.retireUnused(keyspace);
+    return true;
+  };
+}
+
+function sliceUnisolated<Opened extends Collection | undefined>(x: Execution, job: Job<Opened>): Slice {
+  const own = new SlicedExecution(x, job);
+  const advance = own.start(job, undefined as Opened);
+  return (isGone = false) => {
+    own.followDatabase();
+    return isGone || advance();
+  };
+}
+
+function sliceRetry<Opened extends Collection | undefined>(x: Execution, job: RetryJob<Opened>): Slice {
+  const own = x instanceof SlicedExecution ? x : new SlicedExecution(x, job);
+  // Each slice looks up all keys again, so it must do at least as much other work.
+  own.elementsPerSlice = Math.max(own.elementsPerSlice, job.endKey - job.firstKey);
+  const advance = own.start(job, undefined as Opened);
+  const keys = new KeyRevisions(own, job);
+  const attempt: Slice = () => {
+    if (job.isReading) {
+      if (keys.haveChanged()) return restart(own, job.handler);
+      job.reopen(own);
+    }
+    return advance();
+  };
+  if (own === x) return attempt;
+  own.slice = attempt;
+  return (isGone = false) => isGone || own.slice!();
+}
+
+/** Runs the handler again, which replaces `own.slice`. Slices grow, so that a read ends even if its keys change all the time. */
+function restart(own: SlicedExecution, handler: Handler): boolean {
+  const { out } = own;
+  const { hits, misses } = out;
+  own.elementsPerSlice *= 4;
+  own.followDatabase();
+  own.slice = undefined;
+  handler(own);
+  out.hits = hits;
+  out.misses = misses;
+  return (own.slice as Slice | undefined)?.() ?? true;
+}
+
+/** Returns an unopened collection of the same class as the job's. The handler's own is reused by the next command. */
+function newCursor<Opened extends Collection | undefined>({ collection }: Job<Opened>): Opened {
+  return (collection && new (collection.constructor as new () => Opened)()) as Opened;
+}
+
+/** The Execution of a job in slices. The executor reuses its own for the commands in between. */
+class SlicedExecution implements Execution {
+  readonly state: State;
+  readonly executor: NestedExecutor;
+  readonly command: Command;
+  readonly args: Arguments;
+  readonly out: ReplyWriter;
+  readonly scratch: ReplyWriter;
+  readonly db: number;
+  readonly maySlice = true;
+  readonly workLeft = 0;
+  keyspace: Keyspace;
+  draws = 0;
+  work = 0;
+  changed = false;
+  slice: Slice | undefined;
+  elementsPerSlice: number = limits.elementsPerSlice;
+  readonly #buffered: BufferedReply | undefined;
+
+  constructor(x: Execution, job: Job<Collection | undefined>) {
+    this.state = x.state;
+    this.executor = x.executor;
+    this.command = x.command;
+    this.args = x.args.copy();
+    this.scratch = x.scratch;
+    this.db = x.db;
+    this.keyspace = x.keyspace;
+    this.#buffered = job.buffersReply || job.collection ? new BufferedReply(x.out) : undefined;
+    this.out = this.#buffered?.out ?? x.out;
+  }
+
+  get now(): number {
+    return this.state.estimate;
+  }
+
+  start<Opened extends Collection | undefined>(job: Job<Opened>, cursor: Opened): Advance {
+    const steps = job.steps(this, new Budget(this, this.elementsPerSlice), cursor);
+    return () => {
+      const isDone = steps.next().done === true;
+      if (isDone) this.#buffered?.deliver(job);
+      else this.#buffered?.endSlice();
+      return isDone;
+    };
+  }
+
+  /** Switches to the current keyspace of the database, which FLUSHDB and SWAPDB replace. */
+  followDatabase(): void {
+    this.keyspace = this.state.keyspaces[this.db]!;
+  }
+}
+
+/** Detects changes of the keys that a job reads. */
+class KeyRevisions {
+  readonly #x: Execution;
+  readonly #keys: readonly Buffer[];
+  readonly #revisions: readonly number[];
+  /** The revision of the store at the last check. */
+  #checkedAt: number;
+
+  constructor(x: Execution, { firstKey, endKey }: RetryJob<unknown>) {
+    this.#x = x;
+    this.#keys = Array.from({ length: endKey - firstKey }, (_, i) => x.args.copyOf(firstKey + i));
+    this.#revisions = this.#keys.map((key) => x.state.revisionOf(x.db, key));
+    this.#checkedAt = x.state.revision;
+  }
+
+  haveChanged(): boolean {
+    const { state, db, keyspace } = this.#x;
+    if (state.revision === this.#checkedAt) return false;
+    this.#checkedAt = state.revision;
+    if (state.keyspaces[db] !== keyspace) return true;
+    return this.#keys.some((key, i) => state.revisionOf(db, key) !== this.#revisions[i]);
+  }
+}
+
+/** Collects a reply in one buffer per slice, so that no slice has to grow and copy all of it. */
+class BufferedReply {
+  readonly out: ReplyWriter = new ReplyWriter();
+  readonly #client: ReplyWriter;
+  readonly #parts: Buffer[] = [];
+
+  constructor(client: ReplyWriter) {
+    this.#client = client;
+    this.out.protocol = client.protocol;
+    this.out.muted = client.muted;
+    this.out.bulkBytes = client.bulkBytes;
+  }
+
+  endSlice(): void {
+    this.#parts.push(this.out.cut(0));
+  }
+
+  /** Writes the reply to the client. An error in the last slice replaces all earlier parts. */
+  deliver(job: Job<Collection | undefined>): void {
+    const client = this.#client;
+    this.endSlice();
+    if (this.out.errors > 0) {
+      const last = this.#parts.at(-1)!;
+      client.error(last.toString("latin1", 1, last.length - 2));
+      return;
+    }
+    job.writeHeader?.(client);
+    client.expects(this.#parts.reduce((bytes, part) => bytes + part.length, 0));
+    for (const part of this.#parts) client.raw(part);
+  }
+}
