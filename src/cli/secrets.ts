@@ -1,7 +1,8 @@
+import { commandNamed } from "../protocol/commands/table.ts";
 import { splitLine, upper } from "./shell/words.ts";
 
-/** Settings of a server whose values are passwords. */
-const secretSettings: readonly string[] = ["REQUIREPASS", "MASTERAUTH", "TLS-KEY-FILE-PASS"];
+/** Words that precede a password in commands and settings of Redis that kvorum does not have, such as MIGRATE. */
+const redisSecretWords: readonly string[] = ["AUTH", "AUTH2", "MASTERAUTH", "TLS-KEY-FILE-PASS"];
 
 /** Whether a line of the shell contains a password, so that the history must not keep it. */
 export function holdsSecret(line: string): boolean {
@@ -12,18 +13,11 @@ export function holdsSecret(line: string): boolean {
       .split(/[\s"']+/)
       .filter(Boolean)
       .map((word) => Buffer.from(word));
-  const [name, second, ...others] = words.map(upper);
-  switch (name) {
-    case "AUTH":
-      return true;
-    case "HELLO":
-    case "MIGRATE":
-      return others.some((word) => word === "AUTH" || word === "AUTH2");
-    case "CONFIG":
-      return second === "SET" && others.some((word) => secretSettings.includes(word));
-    case "ACL":
-      return second === "SETUSER";
-    default:
-      return false;
-  }
+  const [name = "", second = "", ...others] = words.map(upper);
+  const command = commandNamed(`${name}|${second}`.toLowerCase()) ?? commandNamed(name.toLowerCase());
+  const secret = command?.secret;
+  if (command !== undefined && secret === undefined) return false;
+  if (secret === "all") return true;
+  const word = secret?.behind.toUpperCase();
+  return second === word || others.some((other) => other === word || redisSecretWords.includes(other));
 }

@@ -1,4 +1,5 @@
 import { ConnectionError } from "../client/errors.ts";
+import { commandNamed } from "../protocol/commands/table.ts";
 import { upper } from "./shell/words.ts";
 
 /**
@@ -7,7 +8,8 @@ import { upper } from "./shell/words.ts";
  */
 export function refuseStreams(words: readonly Buffer[]): void {
   const [name, second, third] = words.slice(0, 3).map(upper);
-  const isStream = /^(?:MONITOR|SYNC|PSYNC|[PS]?SUBSCRIBE|[PS]?UNSUBSCRIBE)$/.test(name ?? "");
+  const isStream =
+    commandNamed(name?.toLowerCase() ?? "")?.hasManyReplies === true || name === "SYNC" || name === "PSYNC";
   const isMute = name === "CLIENT" && second === "REPLY" && third !== "ON";
   if (!isStream && !isMute) return;
   throw new ConnectionError(

@@ -77,7 +77,7 @@ export class Pause {
  * pause it.
  */
 export function isSeenByOthers(store: Store, command: Command, args: Arguments): boolean {
-  const { fullName, isWrite, publishes, pausesAsWrite } = command;
-  if (fullName === "script|load" || store.isReadOnlyScript(command, args)) return false;
+  const { isWrite, publishes, pausesAsWrite } = command;
+  if (pausesAsWrite === false || store.isReadOnlyScript(command, args)) return false;
   return isWrite || publishes !== undefined || pausesAsWrite === true;
 }

@@ -1,8 +1,8 @@
-import { findKey, putBytes } from "../../src/engine/commands/shared/access.ts";
+import { findKey } from "../../src/engine/commands/shared/lookup.ts";
+import { putBytes } from "../../src/engine/commands/shared/values.ts";
 import { stringCommands } from "../../src/engine/commands/string/strings.ts";
 import type { Execution } from "../../src/engine/executor/execution.ts";
 import { bytesOf, valueLength, valueStart } from "../../src/engine/storage/memory/record.ts";
-import { broughtBy } from "../../src/engine/version.ts";
 import { stringRows } from "../../src/protocol/commands/families/string.ts";
 import type { CommandRow } from "../../src/protocol/commands/row.ts";
 
@@ -42,5 +42,5 @@ function shout(x: Execution): void {
 
 (stringRows as CommandRow[]).push(row);
 Object.assign(stringCommands, {
-  shout: { run: shout, room: "value", changes: "shout", since: broughtBy.collections },
+  shout: { run: shout, since: 4, allocates: "value", event: ["string", "shout"] },
 });

@@ -58,27 +58,16 @@ function kindOf(words: readonly RequestArgument[]): OperationKind {
   return row?.route === "write" && mayBeNumbered(row) ? "write" : "plain";
 }
 
-/** Commands that change the connection's state or do not produce exactly one reply. */
-const changing: ReadonlySet<string> = new Set(
-  (
-    "multi exec discard watch unwatch select auth hello reset quit monitor readonly readwrite asking " +
-    "subscribe psubscribe ssubscribe unsubscribe punsubscribe sunsubscribe sync psync watchkeys unwatchkeys"
-  ).split(" "),
-);
-const changingParts: ReadonlySet<string> = new Set(
-  "client|reply client|tracking client|setname client|no-evict client|no-touch consistency|read consistency|write".split(
-    " ",
-  ),
-);
+/** Commands of Redis that change their connection. kvorum does not have them, so they have no definition. */
+const redisOnly: readonly string[] = ["asking", "sync", "psync"];
 
 /** Whether a command can block its connection, which would delay all commands pipelined after it. */
 export function blocks(words: readonly RequestArgument[]): boolean {
   const row = rowOf(words);
   if (row === undefined) return false;
-  const { name, flags, waitsWith, keysBehind, carriesAt } = row;
+  const { blocksConnection, flags, waitsWith, keysBehind, carriesAt } = row;
   if (carriesAt !== undefined) return blocks(words.slice(carriesAt));
-  // Redis does not flag WAIT and WAITAOF as blocking.
-  if (waitsWith === undefined) return flags.includes("blocking") || name === "wait" || name === "waitaof";
+  if (waitsWith === undefined) return flags.includes("blocking") || blocksConnection === true;
   const keysWord = keysBehind?.word.toLowerCase();
   for (let i = 1; i < words.length && lower(words[i]) !== keysWord; i++) {
     if (lower(words[i]) === waitsWith) return true;
@@ -95,8 +84,7 @@ function rowOf(words: readonly RequestArgument[]): Row | undefined {
 }
 
 export function changesConnection(words: readonly RequestArgument[]): boolean {
-  const name = lower(words[0]);
-  return changing.has(name) || (words.length > 1 && changingParts.has(`${name}|${lower(words[1])}`));
+  return rowOf(words)?.changesConnection === true || redisOnly.includes(lower(words[0]));
 }
 
 function lower(word: RequestArgument | undefined): string {

@@ -1,8 +1,8 @@
 import type { Command } from "../../protocol/commands/row.ts";
 import { commands } from "../../protocol/commands/table.ts";
-import type { CommandTable, EngineCommand, EngineCommands, Handler } from "../executor/execution.ts";
+import type { EngineCommand, EngineCommands, KeyspaceEvent } from "../executor/engine-command.ts";
+import type { CommandTable, Handler } from "../executor/execution.ts";
 import { type ChangeNames, usualRemoval } from "../state/changes.ts";
-import { broughtBy } from "../version.ts";
 import { bitRangeCommands } from "./bitmap/bit-ranges.ts";
 import { bitfieldCommands } from "./bitmap/bitfield.ts";
 import { bitopCommands } from "./bitmap/bitop.ts";
@@ -68,7 +68,7 @@ import { lcsCommands } from "./string/lcs.ts";
 import { setCommands } from "./string/set.ts";
 import { stringCommands } from "./string/strings.ts";
 
-/** Every command of the engine by the full name of its row. A new family is added here. */
+/** Every engine command by its full name. A new family is added here. */
 const engineCommands: EngineCommands = {
   ...stringCommands,
   ...setCommands,
@@ -88,64 +88,53 @@ const engineCommands: EngineCommands = {
   ...longArgumentCommands,
   ...userCommands,
   ...etcdImportCommands,
-  ...since(broughtBy.collections, {
-    ...bitCommands,
-    ...bitRangeCommands,
-    ...bitopCommands,
-    ...bitfieldCommands,
-    ...hyperloglogCommands,
-    ...hyperloglogDebugCommands,
-    ...hashCommands,
-    ...hashCounterCommands,
-    ...hashListingCommands,
-    ...hashDrawCommands,
-    ...fieldDeadlineCommands,
-    ...fieldValueCommands,
-    ...listCommands,
-    ...listEndCommands,
-    ...listSearchCommands,
-    ...memberSetCommands,
-    ...setAlgebraCommands,
-    ...setDrawCommands,
-    ...sortedSetCommands,
-    ...sortedSetRangeCommands,
-    ...sortedSetPopCommands,
-    ...sortedSetUnionCommands,
-    ...sortedSetListingCommands,
-    ...geoCommands,
-    ...geoSearchCommands,
-    ...dumpCommands,
-  }),
-  ...since(broughtBy.applications, {
-    ...streamCommands,
-    ...streamRangeCommands,
-    ...streamReadCommands,
-    ...streamGroupCommands,
-    ...streamDeletionCommands,
-    ...streamDeliveryCommands,
-    ...streamClaimCommands,
-    ...streamPendingCommands,
-    ...streamInfoCommands,
-  }),
-  ...since(broughtBy.history, { ...rangeCommands, ...leaseCommands, ...etcdCommands }),
-  ...since(broughtBy.applications, {
-    ...conditionCommands,
-    ...lockCommands,
-    ...scriptCommands,
-    ...functionCommands,
-    ...scriptUserCommands,
-    ...waitCommands,
-    ...listWaitCommands,
-    ...sortedSetWaitCommands,
-  }),
+  ...bitCommands,
+  ...bitRangeCommands,
+  ...bitopCommands,
+  ...bitfieldCommands,
+  ...hyperloglogCommands,
+  ...hyperloglogDebugCommands,
+  ...hashCommands,
+  ...hashCounterCommands,
+  ...hashListingCommands,
+  ...hashDrawCommands,
+  ...fieldDeadlineCommands,
+  ...fieldValueCommands,
+  ...listCommands,
+  ...listEndCommands,
+  ...listSearchCommands,
+  ...memberSetCommands,
+  ...setAlgebraCommands,
+  ...setDrawCommands,
+  ...sortedSetCommands,
+  ...sortedSetRangeCommands,
+  ...sortedSetPopCommands,
+  ...sortedSetUnionCommands,
+  ...sortedSetListingCommands,
+  ...geoCommands,
+  ...geoSearchCommands,
+  ...dumpCommands,
+  ...streamCommands,
+  ...streamRangeCommands,
+  ...streamReadCommands,
+  ...streamGroupCommands,
+  ...streamDeletionCommands,
+  ...streamDeliveryCommands,
+  ...streamClaimCommands,
+  ...streamPendingCommands,
+  ...streamInfoCommands,
+  ...rangeCommands,
+  ...leaseCommands,
+  ...etcdCommands,
+  ...conditionCommands,
+  ...lockCommands,
+  ...scriptCommands,
+  ...functionCommands,
+  ...scriptUserCommands,
+  ...waitCommands,
+  ...listWaitCommands,
+  ...sortedSetWaitCommands,
 };
-
-/** Whole families that one engine version brings: EngineCommand.since. */
-function since(version: number, families: EngineCommands): EngineCommands {
-  return Object.fromEntries(
-    Object.entries(families).map(([name, command]) => [name, { since: version, ...command }]),
-  );
-}
 
 /** Commands of the engine by id; undefined for a command that the connection or the node carries out. */
 export const commandsById: readonly (EngineCommand | undefined)[] = commands.map(
@@ -161,10 +150,15 @@ export const isTransactionById: readonly boolean[] = commandsById.map(
 );
 
 /** The event names of each command's changes, by command id. */
-export const changeNamesById: readonly ChangeNames[] = commandsById.map((command) => {
-  const changes = command?.changes ?? "nothing";
-  return typeof changes === "string" ? { set: changes, removed: usualRemoval } : changes;
-});
+export const changeNamesById: readonly ChangeNames[] = commandsById.map((command) => ({
+  set: command === undefined || command.event === "none" ? "nothing" : command.event[1],
+  removed: command?.removalEvent?.[1] ?? usualRemoval,
+}));
+
+/** The keyspace events of all commands. */
+export const commandEvents: readonly KeyspaceEvent[] = Object.values(engineCommands)
+  .flatMap(({ event, removalEvent }) => [event, removalEvent])
+  .filter((event) => typeof event === "object");
 
 export const commandTable: CommandTable = { commandsById, handlersById, isTransactionById, changeNamesById };
 
@@ -177,7 +171,7 @@ export function isQuick({ id }: Command): boolean {
 }
 
 const quickById: readonly boolean[] = commands.map(
-  (command) => isFast(command) && commandsById[command.id]?.room !== "value",
+  (command) => isFast(command) && commandsById[command.id]?.allocates !== "value",
 );
 
 /** Whether a command has Redis' flag "fast" or is one on a single string. SET lacks the flag, but is as fast here. */

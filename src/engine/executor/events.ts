@@ -1,5 +1,5 @@
-import type { Execution } from "./execution.ts";
 import { usualRemoval } from "../state/changes.ts";
+import type { Execution } from "./execution.ts";
 
 /** Sets the keyspace event of the changes that follow, for a command that reports more than one. */
 export function setEvent({ state: { changes } }: Execution, event: string): void {

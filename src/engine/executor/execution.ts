@@ -4,8 +4,8 @@ import type { ReplyWriter } from "../../protocol/reply-writer.ts";
 import type { ChangeNames } from "../state/changes.ts";
 import type { State } from "../state/state.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
-import { type Room } from "../storage/memory/demand.ts";
 import type { Branch } from "./branch.ts";
+import type { EngineCommand } from "./engine-command.ts";
 
 /**
  * What a handler sees while it carries out one command. The engine reuses the object, so a handler keeps nothing of it.
@@ -78,40 +78,3 @@ export interface CommandTable {
 /** Does one slice of a long command. Returns true when the reply is written. With `isGone` nobody takes it: a read ends at once. */
 export type Slice = (isGone?: boolean) => boolean;
 export type Handler = (x: Execution) => void;
-
-/**
- * A command of the engine: its handler, and what must be known before and after it runs. Each command states its room
- * and its changes, since a wrong default would go unnoticed until memory is full or a listener misses an event.
- */
-export interface EngineCommand {
-  readonly run: Handler;
-  /**
-   * Carries out a command that has waited, for the key at this place of its arguments. Returns false, and has changed and answered
-   * nothing, if the key has nothing for it: waiting/README.md.
-   */
-  readonly serve?: (x: Execution, key: number) => boolean;
-  readonly room: Room;
-  /**
-   * Event names of its changes, as in Redis' keyspace notifications. A single name is for keys that the command sets;
-   * keys that it removes are then reported as "del".
-   */
-  readonly changes: "nothing" | (string & {}) | ChangeNames;
-  /**
-   * The command may answer in slices: Execution.slice. A function tells how many elements the command looks at in
-   * collections of the given sizes, one for each of its keys; then it answers in slices if they are many.
-   */
-  readonly isLong?: true | ((counts: readonly number[], args: Arguments) => number);
-  /** The command is a transaction of its own: a script. If it takes too much work, all that it has changed is undone. */
-  readonly isTransaction?: true;
-  /** The command reads ranges of keys, and answers in slices while the keys are not in order yet: `inOrder`. */
-  readonly needsOrder?: true;
-  /**
-   * The engine version that all members need before the command may stand in the log, from `broughtBy` (version.ts). A
-   * member that does not know a command stops at it. Reads need it too, since a transaction holds them. Absent for the
-   * commands of the first release, and in families that `commands/index.ts` lists under their version.
-   */
-  readonly since?: number;
-}
-
-/** Commands by the full name of their row. */
-export type EngineCommands = Readonly<Record<string, EngineCommand>>;

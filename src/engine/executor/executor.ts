@@ -266,8 +266,8 @@ export class Executor implements NestedExecutor {
     const demand = this.#demand;
     demand.clear();
     forEachWithin(command, args, (each, its) => {
-      const room = this.table.commandsById[each.id]?.room;
-      if (room !== undefined) demand.add(room, each, its);
+      const allocates = this.table.commandsById[each.id]?.allocates;
+      if (allocates !== undefined) demand.add(allocates, each, its);
     });
     const reserved = demand.grows ? pagesReserved(pages) : 0;
     return demand.pages === 0 || pages.leastLeft - promised - reserved >= demand.pages;

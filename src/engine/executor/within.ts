@@ -1,7 +1,6 @@
 import { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/row.ts";
 import { commandOf } from "../../protocol/commands/table.ts";
-import { commandsById } from "../commands/index.ts";
 import { forEachQueued } from "./transaction.ts";
 
 /**
@@ -23,18 +22,4 @@ export function forEachWithin(
     inner.takeRest(args, command.carriesAt);
     forEachWithin(commandOf(inner), inner, visit);
   } else visit(command, args);
-}
-
-/** The command within an item that needs the highest engine version of all members: EngineCommand.since. */
-export function newestWithin(command: Command, args: Arguments): Command {
-  let newest = command;
-  forEachWithin(command, args, (each) => {
-    if (sinceOf(each) > sinceOf(newest)) newest = each;
-  });
-  return newest;
-}
-
-/** The engine version that all members need before the command may stand in the log. */
-export function sinceOf({ id, queuedSince = 1 }: Command): number {
-  return commandsById[id]?.since ?? queuedSince;
 }

@@ -75,10 +75,25 @@ export interface CommandRow {
   readonly publishes?: "channel" | "shard";
   /** A client of RESP2 may send the command while it is subscribed. */
   readonly whileSubscribed?: true;
-  /** CLIENT PAUSE WRITE holds up this read, since Redis may write for it: PFCOUNT. */
-  readonly pausesAsWrite?: true;
+  /** Overrides whether CLIENT PAUSE WRITE holds the command: it holds PFCOUNT, which may write in Redis, but not SCRIPT LOAD. */
+  readonly pausesAsWrite?: boolean;
   /** CLIENT PAUSE never holds the command. Leases expire during a pause, so holding their renewal would release locks. */
   readonly ignoresPause?: true;
+  /** The command subscribes to all its arguments, which ACL rules for channels must allow. */
+  readonly subscribes?: "channels" | "patterns";
+  /** The command changes the state of its connection, so it cannot be sent on a shared one. */
+  readonly changesConnection?: true;
+  /** The command does not have exactly one reply: SUBSCRIBE, MONITOR. */
+  readonly hasManyReplies?: true;
+  /** The command holds up its connection, although Redis does not give it the flag "blocking": WAIT. */
+  readonly blocksConnection?: true;
+  /** One argument may be longer than limits.elementBytesMax, although the command's group does not allow that. */
+  readonly takesLongArgument?: true;
+  /**
+   * Which keys ACL rules must allow in addition to those that the key specifications name. Required for a command that accesses
+   * data and has no key specification, or has `storeWords` or `unknownKeys`.
+   */
+  readonly reaches?: KeyReach;
   /** The option with which a command of the engine waits for a key. Absent: one with the flag "blocking" always may. */
   readonly waitsWith?: "block";
   /**
@@ -100,6 +115,29 @@ export interface CommandRow {
   readonly categories?: readonly AclCategory[];
   readonly subcommands?: readonly CommandRow[];
 }
+
+/**
+ * Keys that a command accesses without naming them. The checks are in engine/state/users/reached-keys.ts.
+ *
+ *     nothing          none that ACL rules restrict. As in Redis, that includes KEYS and FLUSHALL
+ *     allKeys          any key
+ *     range            the range of keys in its first arguments
+ *     destinations     the key after each of `storeWords`
+ *     sortOptions      the keys of BY, GET and STORE
+ *     …Lease           the keys of the lease in argument 2
+ *     …LockQueue       the keys below the lock name in argument 2. To join, also those of the lease in argument 3
+ */
+export type KeyReach =
+  | "nothing"
+  | "allKeys"
+  | "range"
+  | "destinations"
+  | "sortOptions"
+  | "readsLease"
+  | "writesLease"
+  | "readsLockQueue"
+  | "writesLockQueue"
+  | "joinsLockQueue";
 
 export type CommandGroup =
   | "string"

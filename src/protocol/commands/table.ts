@@ -1,6 +1,5 @@
 import { assert } from "../../base/assert.ts";
-import type { Arguments } from "../arguments.ts";
-import { lower } from "../arguments.ts";
+import { type Arguments, lower } from "../arguments.ts";
 import type { Command, CommandRow } from "./row.ts";
 import { commandRows } from "./rows.ts";
 
@@ -123,6 +122,13 @@ function toCommand(row: CommandRow, id: number, fullName: string, children: Comm
   const isOfEngine = row.route === "read" || row.route === "write";
   const waits = isOfEngine && row.flags.includes("blocking");
   const { carriesAt, storeWords, unknownKeys } = row;
+  const accessesData = isOfEngine || row.flags.includes("readonly") || row.flags.includes("write");
+  const namesAllKeys =
+    (row.keys ?? row.keyCount ?? row.keysBehind) !== undefined && (storeWords ?? unknownKeys) === undefined;
+  assert(
+    !accessesData || namesAllKeys || row.reaches !== undefined,
+    `${fullName} states which keys it reaches`,
+  );
   const looksAtWords = waits || (carriesAt ?? storeWords ?? unknownKeys) !== undefined;
   return {
     id,
@@ -152,6 +158,12 @@ function toCommand(row: CommandRow, id: number, fullName: string, children: Comm
     publishes: row.publishes,
     pausesAsWrite: row.pausesAsWrite,
     ignoresPause: row.ignoresPause,
+    subscribes: row.subscribes,
+    changesConnection: row.changesConnection,
+    hasManyReplies: row.hasManyReplies,
+    blocksConnection: row.blocksConnection,
+    takesLongArgument: row.takesLongArgument,
+    reaches: row.reaches,
     waitsWith: row.waitsWith,
     queuedSince: row.queuedSince,
     keys: row.keys,

@@ -1,5 +1,5 @@
+import { isLongRead, readsAllKeys } from "../../engine/commands/long-reads.ts";
 import type { Engine } from "../../engine/engine.ts";
-import { isLongRead, readsAllKeys } from "../../engine/executor/long-reads.ts";
 import { encodeArguments } from "../../engine/executor/transaction.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Arguments } from "../../protocol/arguments.ts";

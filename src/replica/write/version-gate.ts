@@ -1,5 +1,5 @@
+import { newestWithin, sinceOf } from "../../engine/commands/versions.ts";
 import type { Engine } from "../../engine/engine.ts";
-import { newestWithin, sinceOf } from "../../engine/executor/within.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/row.ts";

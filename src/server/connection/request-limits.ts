@@ -24,13 +24,19 @@ function tooMany({ fullName }: Command, { count }: Arguments): string {
 }
 
 /** Only a string or a payload may be longer than limits.elementBytesMax, and only outside of a transaction, where it comes in parts. */
-function refusalOfLong({ name, group, isWrite }: Command, args: Arguments, isInTransaction: boolean): string {
+function refusalOfLong(
+  { group, isWrite, takesLongArgument }: Command,
+  args: Arguments,
+  isInTransaction: boolean,
+): string {
   let longest = 0;
   for (let i = 1; i < args.count; i++) longest = Math.max(longest, args.lengthOf(i));
   const { elementBytesMax, itemBytesMax } = limits;
   if (longest > elementBytesMax && isInTransaction)
     return `TOO_LARGE an argument in a transaction may have ${elementBytesMax} bytes, this one has ${longest}`;
-  const mayBeLong = isWrite ? groupsOfLong.includes(group) || name === "xrestore" : group === "connection";
+  const mayBeLong = isWrite
+    ? groupsOfLong.includes(group) || takesLongArgument === true
+    : group === "connection";
   if (longest > elementBytesMax && !mayBeLong) {
     const what = group === "pubsub" ? "a message" : "an element";
     return `TOO_LARGE ${what} may have ${elementBytesMax} bytes, this one has ${longest}`;

@@ -51,5 +51,5 @@ const growthMax = 4;
  * duplicates a stored value, and for EXEC, which executes other commands.
  */
 export function growsWithRequest({ id }: Command): boolean {
-  return commandsById[id]?.room === "request";
+  return commandsById[id]?.allocates === "request";
 }

@@ -1,14 +1,17 @@
 import { countBits, findBit } from "../../../base/bits.ts";
 import type { Int64 } from "../../../base/int64.ts";
 import { bitsPerStep } from "../../costs.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
 import { bytesOf, valueLength, valueStart, wordsOf } from "../../storage/memory/record.ts";
-import { readInteger, readString, syntaxError } from "../shared/access.ts";
+import { readInteger } from "../shared/arguments.ts";
+import { syntaxError } from "../shared/errors.ts";
+import { readString } from "../shared/lookup.ts";
 
 /** BITCOUNT and BITPOS, which look at all bits of a value or at a range of them. */
 export const bitRangeCommands: EngineCommands = {
-  bitcount: { run: bitcount, room: "none", changes: "nothing" },
-  bitpos: { run: bitpos, room: "none", changes: "nothing" },
+  bitcount: { run: bitcount, since: 4, allocates: "none", event: "none" },
+  bitpos: { run: bitpos, since: 4, allocates: "none", event: "none" },
 };
 
 /** Redis looks for the key first: where it is absent, wrong arguments are not noticed. */

@@ -1,26 +1,20 @@
 import { readField, writeField } from "../../../base/bit-field.ts";
 import { type Int64, parseInt64, toInt64 } from "../../../base/int64.ts";
 import { stepsPerBitfieldOperation } from "../../costs.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
 import { bytesOf, valueLength, valueStart } from "../../storage/memory/record.ts";
-import {
-  findString,
-  growValue,
-  readInteger,
-  readString,
-  replyInteger,
-  syntaxError,
-} from "../shared/access.ts";
+import { readInteger } from "../shared/arguments.ts";
+import { syntaxError } from "../shared/errors.ts";
+import { findString, readString } from "../shared/lookup.ts";
+import { replyInteger } from "../shared/reply.ts";
+import { growValue } from "../shared/values.ts";
 import { readBitOffset, readBitsMax, writtenBitsMax } from "./bits.ts";
 
 /** BITFIELD and BITFIELD_RO: numbers of any width at any bit of a value. */
 export const bitfieldCommands: EngineCommands = {
-  bitfield: { run: (x) => bitfield(x, true), room: "value", changes: "setbit" },
-  bitfield_ro: {
-    run: (x) => bitfield(x, false),
-    room: "none",
-    changes: "nothing",
-  },
+  bitfield: { run: (x) => bitfield(x, true), since: 4, allocates: "value", event: ["string", "setbit"] },
+  bitfield_ro: { run: (x) => bitfield(x, false), since: 4, allocates: "none", event: "none" },
 };
 
 type Overflow = "wrap" | "sat" | "fail";

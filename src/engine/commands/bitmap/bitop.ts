@@ -2,12 +2,15 @@ import { joinBits } from "../../../base/bits.ts";
 import { limits } from "../../../base/limits.ts";
 import { viewOf } from "../../../base/words.ts";
 import { bitsPerStep } from "../../costs.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
 import { markRaw, valueLength, valueStart, viewOfPage } from "../../storage/memory/record.ts";
-import { findKey, putBytes, readString, removeRecord, syntaxError } from "../shared/access.ts";
+import { syntaxError } from "../shared/errors.ts";
+import { findKey, readString } from "../shared/lookup.ts";
+import { putBytes, removeRecord } from "../shared/values.ts";
 
 export const bitopCommands: EngineCommands = {
-  bitop: { run: bitop, room: "value", changes: "set" },
+  bitop: { run: bitop, since: 4, allocates: "value", event: ["string", "set"] },
 };
 
 /** Where the keys that BITOP reads begin: BITOP operation destination key [key ...]. */

@@ -1,13 +1,15 @@
 import { parseInt64 } from "../../../base/int64.ts";
 import { limits } from "../../../base/limits.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
 import { bytesOf, valueLength, valueStart } from "../../storage/memory/record.ts";
-import { findString, growValue, readString } from "../shared/access.ts";
+import { findString, readString } from "../shared/lookup.ts";
+import { growValue } from "../shared/values.ts";
 
 /** SETBIT and GETBIT. Bit 0 is the highest of a value's first byte. */
 export const bitCommands: EngineCommands = {
-  setbit: { run: setbit, room: "value", changes: "setbit" },
-  getbit: { run: getbit, room: "none", changes: "nothing" },
+  setbit: { run: setbit, since: 4, allocates: "value", event: ["string", "setbit"] },
+  getbit: { run: getbit, since: 4, allocates: "none", event: "none" },
 };
 
 /** Bits of the longest value that a command may write. */

@@ -2,14 +2,15 @@ import { type Int64, parseInt64 } from "../../../base/int64.ts";
 import { parseDouble } from "../../../base/parse-double.ts";
 import { viewOf } from "../../../base/words.ts";
 import { type Condition, readConditions } from "../../../protocol/conditions.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
 import { KeyVersion } from "../../state/history/key-version.ts";
-import { findKey } from "../shared/access.ts";
+import { findKey } from "../shared/lookup.ts";
 
 /** Conditions of a transaction, which decide what of it is carried out. */
 export const conditionCommands: EngineCommands = {
-  if: { run: decide, room: "none", changes: "nothing" },
-  else: { run: turn, room: "none", changes: "nothing" },
+  if: { run: decide, since: 7, allocates: "none", event: "none" },
+  else: { run: turn, since: 7, allocates: "none", event: "none" },
 };
 
 /** IF key fact comparison operand [AND …]: answers 1 if all conditions hold, else 0. */

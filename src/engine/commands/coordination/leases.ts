@@ -1,21 +1,25 @@
 import { limits } from "../../../base/limits.ts";
 import { viewOf } from "../../../base/words.ts";
 import { stepsPerRevokedRow, stepsPerWalkedKey } from "../../costs.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
 import type { LeaseId } from "../../state/leases.ts";
 import { createdOf } from "../../storage/memory/record.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { addWork } from "../../structures/added-work.ts";
-import { findKey, putArgument, readArgument, readInteger, syntaxError } from "../shared/access.ts";
+import { readArgument, readInteger } from "../shared/arguments.ts";
+import { syntaxError } from "../shared/errors.ts";
+import { findKey } from "../shared/lookup.ts";
+import { putArgument } from "../shared/values.ts";
 
 /** Owners of keys: the keys end with the lease, which its owner renews. etcd's clients see the same leases. */
 export const leaseCommands: EngineCommands = {
-  "lease|grant": { run: grant, room: "request", changes: "nothing" },
-  "lease|renew": { run: renew, room: "request", changes: "nothing" },
-  "lease|revoke": { run: revoke, room: "none", changes: "nothing" },
-  "lease|set": { run: set, room: "request", changes: "set" },
-  "lease|ttl": { run: ttl, room: "none", changes: "nothing" },
-  "lease|keys": { run: keys, room: "none", changes: "nothing" },
+  "lease|grant": { run: grant, since: 5, allocates: "request", event: "none" },
+  "lease|renew": { run: renew, since: 5, allocates: "request", event: "none" },
+  "lease|revoke": { run: revoke, since: 5, allocates: "none", event: "none" },
+  "lease|set": { run: set, since: 5, allocates: "request", event: ["string", "set"] },
+  "lease|ttl": { run: ttl, since: 5, allocates: "none", event: "none" },
+  "lease|keys": { run: keys, since: 5, allocates: "none", event: "none" },
 };
 
 /** LEASE GRANT milliseconds: answers the lease's number. */

@@ -1,19 +1,20 @@
 import { limits } from "../../../base/limits.ts";
 import { viewOf } from "../../../base/words.ts";
-import type { EngineCommands, Execution, Handler } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution, Handler } from "../../executor/execution.ts";
 import type { LeaseId } from "../../state/leases.ts";
 import { createdOf } from "../../storage/memory/record.ts";
 import { Span } from "../../storage/trees/item.ts";
-import { readInteger } from "../shared/access.ts";
+import { readInteger } from "../shared/arguments.ts";
 import { keyOfPlace, type Place, queueIsFull, readQueue } from "./lock-queue.ts";
 
 /** Locks: the oldest key of a queue holds one. A member makes LOCK ACQUIRE of JOIN and LEAVE (server/commands/lock.ts). */
 export const lockCommands: EngineCommands = {
-  "lock|try": { run: withClaim(tryLock), room: "request", changes: "set" },
-  "lock|join": { run: withClaim(join), room: "request", changes: "set" },
-  "lock|leave": { run: withClaim(leave), room: "none", changes: "del" },
-  "lock|release": { run: withClaim(release), room: "none", changes: "del" },
-  "lock|holder": { run: holder, room: "none", changes: "nothing" },
+  "lock|try": { run: withClaim(tryLock), since: 7, allocates: "request", event: ["string", "set"] },
+  "lock|join": { run: withClaim(join), since: 7, allocates: "request", event: ["string", "set"] },
+  "lock|leave": { run: withClaim(leave), since: 7, allocates: "none", event: ["generic", "del"] },
+  "lock|release": { run: withClaim(release), since: 7, allocates: "none", event: ["generic", "del"] },
+  "lock|holder": { run: holder, since: 7, allocates: "none", event: "none" },
 };
 
 /** How a lease stands to a lock. */

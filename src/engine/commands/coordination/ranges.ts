@@ -1,20 +1,29 @@
 import { limits } from "../../../base/limits.ts";
 import { writeKeyFacts } from "../../../protocol/key-state.ts";
 import { stepsPerLookup, stepsPerWalkedKey } from "../../costs.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
-import { countKeys, countKeysAt, forEachKey, forEachKeyAt, type KeyRange, type VisitKey } from "../../state/history/key-range.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
+import {
+  countKeys,
+  countKeysAt,
+  forEachKey,
+  forEachKeyAt,
+  type KeyRange,
+  type VisitKey,
+} from "../../state/history/key-range.ts";
 import type { KeyVersion } from "../../state/history/key-version.ts";
 import { readRangeWords } from "../../state/history/range-words.ts";
 import { skipped } from "../../state/history/skipped-rows.ts";
 import { kindNames } from "../../storage/trees/head.ts";
 import type { Span } from "../../storage/trees/item.ts";
 import { addWork } from "../../structures/added-work.ts";
-import { readInteger, syntaxError } from "../shared/access.ts";
+import { readInteger } from "../shared/arguments.ts";
+import { syntaxError } from "../shared/errors.ts";
 import { inOrder } from "../shared/key-order.ts";
 
 /** Reads keys in the order of their bytes. */
 export const rangeCommands: EngineCommands = {
-  range: { run: inOrder(countedRange), room: "none", changes: "nothing", needsOrder: true },
+  range: { run: inOrder(countedRange), since: 5, allocates: "none", event: "none", needsOrder: true },
 };
 
 interface RangeOptions {

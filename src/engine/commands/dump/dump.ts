@@ -4,25 +4,30 @@ import { decodeDump, dumpFootBytes, encodeDump, finishDump, isStreamDump } from 
 import { RdbInput } from "../../../rdb/input.ts";
 import { Output } from "../../../rdb/output.ts";
 import { stepsPerChange, stepsPerHashedByte } from "../../costs.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
+import type { Budget, Steps } from "../../executor/long/budget.ts";
+import { runJob, runsInSlices } from "../../executor/long/runner.ts";
+import { givesUp } from "../../executor/work.ts";
 import { calendarDeadline } from "../../storage/keys/deadline.ts";
 import { kindOf, kinds } from "../../storage/trees/head.ts";
 import { broughtBy } from "../../version.ts";
-import { findKey, hasPassed, readInteger, readKey, removeRecord, syntaxError } from "../shared/access.ts";
+import { readInteger } from "../shared/arguments.ts";
+import { syntaxError } from "../shared/errors.ts";
+import { findKey, readKey } from "../shared/lookup.ts";
+import { hasPassed } from "../shared/ttl.ts";
+import { removeRecord } from "../shared/values.ts";
 import { refuseTime } from "../string/options.ts";
 import { continueStream, putStream, takeStream, writeStream } from "./dumped-stream.ts";
 import { DumpSize, dumpBytesMaxOf, giveValue, hasFieldDeadlines } from "./dumped-value.ts";
 import { GatheredValue } from "./gathered-value.ts";
 import { RestoredValue, ValueCheck } from "./restored-value.ts";
-import type { Steps, Budget } from "../../executor/long/budget.ts";
-import { runJob, runsInSlices } from "../../executor/long/runner.ts";
-import { givesUp } from "../../executor/work.ts";
 
 /** Commands that give a value in Redis' own format, and take one. */
 export const dumpCommands: EngineCommands = {
-  dump: { run: dump, room: "none", changes: "nothing" },
-  restore: { run: restore, room: "result", changes: "restore" },
-  xrestore: { run: xrestore, room: "result", changes: "xadd", since: broughtBy.applications },
+  dump: { run: dump, since: 4, allocates: "none", event: "none" },
+  restore: { run: restore, since: 4, allocates: "result", event: ["generic", "restore"] },
+  xrestore: { run: xrestore, since: 7, allocates: "result", event: ["stream", "xadd"] },
 };
 
 /**
@@ -139,7 +144,12 @@ function putChecked(x: Execution, old: number, deadline: number): void {
     const { elements, bytes, hasDeadlines } = check;
     if (runsInSlices(x, elements, bytes) && !hasDeadlines) {
       const given = { ...options };
-      runJob(x, { isolation: "write", elements, bytes, steps: (own, budget) => putInSlices(own, budget, deadline, given) });
+      runJob(x, {
+        isolation: "write",
+        elements,
+        bytes,
+        steps: (own, budget) => putInSlices(own, budget, deadline, given),
+      });
       return;
     }
     x.work += elements * stepsPerChange + bytes * stepsPerHashedByte;

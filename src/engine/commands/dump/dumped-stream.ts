@@ -15,7 +15,7 @@ import { Group, pendingOf, readFirstId } from "../../structures/streams/group.ts
 import { Pending } from "../../structures/streams/pending.ts";
 import { blocksPart, groupsPart } from "../../structures/streams/rows.ts";
 import { Stream } from "../../structures/streams/stream.ts";
-import { wrongType } from "../shared/access.ts";
+import { wrongType } from "../shared/errors.ts";
 import type { DumpSize } from "./dumped-value.ts";
 
 const stream = new Stream();

@@ -3,6 +3,7 @@ import { limits } from "../../../base/limits.ts";
 import type { ValueSink } from "../../../rdb/value.ts";
 import { stepsPerDumpedByte, stepsPerDumpedElement } from "../../costs.ts";
 import type { Execution } from "../../executor/execution.ts";
+import { isOutOfWork, takesTooLong } from "../../executor/work.ts";
 import { wallTimeOf } from "../../storage/keys/deadline.ts";
 import { bytesOf, valueLength, valueStart } from "../../storage/memory/record.ts";
 import { kindOf, kinds, mayExpireInPart } from "../../storage/trees/head.ts";
@@ -11,7 +12,6 @@ import { Hash } from "../../structures/collections/hash.ts";
 import { List } from "../../structures/collections/list.ts";
 import { MemberSet } from "../../structures/collections/member-set.ts";
 import { SortedSet } from "../../structures/collections/sorted-set.ts";
-import { isOutOfWork, takesTooLong } from "../../executor/work.ts";
 
 const list = new List();
 const set = new MemberSet();

@@ -1,10 +1,10 @@
 import type { ValueKind, ValueSink } from "../../../rdb/value.ts";
 import type { Execution } from "../../executor/execution.ts";
+import type { Budget, Steps } from "../../executor/long/budget.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { GatheredMembers } from "../set/gathered-members.ts";
 import { storeHash, storeList, storeSet, storeSortedSet } from "../shared/stored-members.ts";
 import { ScoredMembers } from "../sorted-set/scored-members.ts";
-import type { Steps, Budget } from "../../executor/long/budget.ts";
 
 /** Gathers a large collection that RESTORE has checked, and then stores it in slices. Not for hashes with fields that expire. */
 export class GatheredValue implements ValueSink {

@@ -9,7 +9,8 @@ import { List } from "../../structures/collections/list.ts";
 import { MemberSet } from "../../structures/collections/member-set.ts";
 import { SortedSet } from "../../structures/collections/sorted-set.ts";
 import { MemberTable } from "../set/member-table.ts";
-import { hasPassed, putBytes } from "../shared/access.ts";
+import { hasPassed } from "../shared/ttl.ts";
+import { putBytes } from "../shared/values.ts";
 import { DumpSize } from "./dumped-value.ts";
 
 /** Checks a value that a client wants restored: its size, and that no field or member comes twice. Throws KvorumError. */

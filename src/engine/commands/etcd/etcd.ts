@@ -9,7 +9,8 @@ import { checkKey, checkTransaction } from "../../etcd/request-limits.ts";
 import { putsKeys, readDelete, readLease, readPut, readRange, readTransaction } from "../../etcd/requests.ts";
 import { EtcdTransaction } from "../../etcd/transaction.ts";
 import { EtcdWrites } from "../../etcd/writes.ts";
-import type { EngineCommands, Execution, Slice } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution, Slice } from "../../executor/execution.ts";
 import { inOrder } from "../shared/key-order.ts";
 
 /**
@@ -19,22 +20,28 @@ import { inOrder } from "../shared/key-order.ts";
 export const etcdCommands: EngineCommands = {
   "etcd|range": {
     run: inOrder(answering(range), countedBefore),
-    room: "none",
-    changes: "nothing",
+    since: 5,
+    allocates: "none",
+    event: "none",
     needsOrder: true,
   },
-  "etcd|put": { run: answering(put), room: "value", changes: "set" },
-  "etcd|deleterange": { run: answering(deleteRange), room: "none", changes: "set" },
-  "etcd|txn": { run: answering(transaction), room: "value", changes: "set" },
-  "etcd|txndelete": { run: answering(deletingTransaction), room: "none", changes: "set" },
-  "etcd|compact": { run: answering(compact), room: "none", changes: "nothing" },
-  "etcd|keep": { run: answering(keep), room: "request", changes: "nothing" },
-  "etcd|leasegrant": { run: answering(grantLease), room: "request", changes: "nothing" },
-  "etcd|leasecopy": { run: answering(copyLease), room: "request", changes: "nothing" },
-  "etcd|leaserevoke": { run: answering(revokeLease), room: "none", changes: "nothing" },
-  "etcd|leasekeepalive": { run: answering(keepAlive), room: "request", changes: "nothing" },
-  "etcd|leasetimetolive": { run: answering(timeToLive), room: "none", changes: "nothing" },
-  "etcd|leases": { run: answering(listLeases), room: "none", changes: "nothing" },
+  "etcd|put": { run: answering(put), since: 5, allocates: "value", event: ["string", "set"] },
+  "etcd|deleterange": { run: answering(deleteRange), since: 5, allocates: "none", event: ["string", "set"] },
+  "etcd|txn": { run: answering(transaction), since: 5, allocates: "value", event: ["string", "set"] },
+  "etcd|txndelete": {
+    run: answering(deletingTransaction),
+    since: 5,
+    allocates: "none",
+    event: ["string", "set"],
+  },
+  "etcd|compact": { run: answering(compact), since: 5, allocates: "none", event: "none" },
+  "etcd|keep": { run: answering(keep), since: 5, allocates: "request", event: "none" },
+  "etcd|leasegrant": { run: answering(grantLease), since: 5, allocates: "request", event: "none" },
+  "etcd|leasecopy": { run: answering(copyLease), since: 5, allocates: "request", event: "none" },
+  "etcd|leaserevoke": { run: answering(revokeLease), since: 5, allocates: "none", event: "none" },
+  "etcd|leasekeepalive": { run: answering(keepAlive), since: 5, allocates: "request", event: "none" },
+  "etcd|leasetimetolive": { run: answering(timeToLive), since: 5, allocates: "none", event: "none" },
+  "etcd|leases": { run: answering(listLeases), since: 5, allocates: "none", event: "none" },
 };
 
 /** Reads a request, does what it asks for, and writes the fields of its response. */

@@ -1,18 +1,16 @@
 import { limits } from "../../../base/limits.ts";
 import { u48Max } from "../../../base/numbers.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
 import { UserRules } from "../../state/users/user-rules.ts";
 import { roleMark } from "../../state/users/users.ts";
-import { broughtBy } from "../../version.ts";
-import { readInteger } from "../shared/access.ts";
-
-const since = broughtBy.containment;
+import { readInteger } from "../shared/arguments.ts";
 
 /** Commands that `kvorum import` needs to transfer the revision and the roles of another store. */
 export const etcdImportCommands: EngineCommands = {
-  "etcd|raise": { run: raiseRevision, room: "none", changes: "nothing", since },
-  "etcd|roles": { run: listRoles, room: "none", changes: "nothing", since },
-  "etcd|roleadd": { run: addRole, room: "request", changes: "nothing", since },
+  "etcd|raise": { run: raiseRevision, since: 8, allocates: "none", event: "none" },
+  "etcd|roles": { run: listRoles, since: 8, allocates: "none", event: "none" },
+  "etcd|roleadd": { run: addRole, since: 8, allocates: "request", event: "none" },
 };
 
 /** Half of all revisions remain for later writes. */

@@ -1,7 +1,10 @@
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { SortedSet } from "../../structures/collections/sorted-set.ts";
-import { openToRead, readArgument, syntaxError } from "../shared/access.ts";
+import { readArgument } from "../shared/arguments.ts";
+import { syntaxError } from "../shared/errors.ts";
+import { openToRead } from "../shared/lookup.ts";
 import { addMembers, addOptionAt, addOptions, scoresFor } from "../sorted-set/sorted-sets.ts";
 import { distanceOf } from "./area.ts";
 import { cellAt, lowerBits, placeOf, scoreOf, stepsMax, upperBits } from "./geohash.ts";
@@ -9,10 +12,10 @@ import { readPlace, readUnit, replyDistance, replyPlace } from "./text.ts";
 
 /** Commands on places that the request names. They are members of a sorted set, whose scores are their places. */
 export const geoCommands: EngineCommands = {
-  geoadd: { run: geoadd, room: "elements", changes: "zadd" },
-  geodist: { run: geodist, room: "none", changes: "nothing" },
-  geohash: { run: geohash, room: "none", changes: "nothing" },
-  geopos: { run: geopos, room: "none", changes: "nothing" },
+  geoadd: { run: geoadd, since: 4, allocates: "elements", event: ["zset", "zadd"] },
+  geodist: { run: geodist, since: 4, allocates: "none", event: "none" },
+  geohash: { run: geohash, since: 4, allocates: "none", event: "none" },
+  geopos: { run: geopos, since: 4, allocates: "none", event: "none" },
 };
 
 const zset = new SortedSet();

@@ -1,12 +1,17 @@
 import { limits } from "../../../base/limits.ts";
 import { stepsPerElement, stepsPerGeoMember, stepsPerGeoNumber } from "../../costs.ts";
-import type { EngineCommands, Execution, Handler } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution, Handler } from "../../executor/execution.ts";
+import { type Budget, forEachIndex, type Steps } from "../../executor/long/budget.ts";
+import type { RetryJob } from "../../executor/long/job.ts";
+import { isLargeRange, runJob } from "../../executor/long/runner.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { SortedSet } from "../../structures/collections/sorted-set.ts";
 import { sortByWords, unordered } from "../keys/sort-by-words.ts";
 import { stepsToGather } from "../set/gathered-members.ts";
-import { replySpan, wrongType } from "../shared/access.ts";
 import { tooLong } from "../shared/element-reply.ts";
+import { wrongType } from "../shared/errors.ts";
+import { replySpan } from "../shared/reply.ts";
 import { storeSortedSet } from "../shared/stored-members.ts";
 import type { Part } from "../sorted-set/bounds.ts";
 import { orderedHalf, ScoredMembers } from "../sorted-set/scored-members.ts";
@@ -14,18 +19,30 @@ import { type Area, distanceWithin, scoresWithin } from "./area.ts";
 import { placeOf } from "./geohash.ts";
 import { Search, type SearchForm } from "./options.ts";
 import { replyDistance, replyPlace } from "./text.ts";
-import { type Steps, type Budget, forEachIndex } from "../../executor/long/budget.ts";
-import type { RetryJob } from "../../executor/long/job.ts";
-import { runJob, isLargeRange } from "../../executor/long/runner.ts";
 
 /** Commands that find the places in an area. */
 export const geoSearchCommands: EngineCommands = {
-  geosearch: { run: (x) => search(x, "search"), room: "none", changes: "nothing" },
-  geosearchstore: { run: (x) => search(x, "search"), room: "result", changes: "geosearchstore" },
-  georadius: { run: (x) => search(x, "place"), room: "result", changes: "georadiusstore" },
-  georadius_ro: { run: (x) => search(x, "place"), room: "none", changes: "nothing" },
-  georadiusbymember: { run: (x) => search(x, "member"), room: "result", changes: "georadiusstore" },
-  georadiusbymember_ro: { run: (x) => search(x, "member"), room: "none", changes: "nothing" },
+  geosearch: { run: (x) => search(x, "search"), since: 4, allocates: "none", event: "none" },
+  geosearchstore: {
+    run: (x) => search(x, "search"),
+    since: 4,
+    allocates: "result",
+    event: ["zset", "geosearchstore"],
+  },
+  georadius: {
+    run: (x) => search(x, "place"),
+    since: 4,
+    allocates: "result",
+    event: ["zset", "georadiusstore"],
+  },
+  georadius_ro: { run: (x) => search(x, "place"), since: 4, allocates: "none", event: "none" },
+  georadiusbymember: {
+    run: (x) => search(x, "member"),
+    since: 4,
+    allocates: "result",
+    event: ["zset", "georadiusstore"],
+  },
+  georadiusbymember_ro: { run: (x) => search(x, "member"), since: 4, allocates: "none", event: "none" },
 };
 
 const opened = new SortedSet();
@@ -68,7 +85,9 @@ class SearchTask implements RetryJob {
     this.reopen(x);
     this.#parts = this.#zset.count === 0 ? [] : partsWithin(this.#zset, asked.area);
     this.lookups = this.#parts.reduce((sum, { from, to }) => sum + to - from, 0);
-    const hasLargePart = this.#parts.some(({ from, to }) => isLargeRange(this.#zset.elements, from, to - from));
+    const hasLargePart = this.#parts.some(({ from, to }) =>
+      isLargeRange(this.#zset.elements, from, to - from),
+    );
     this.elements = hasLargePart ? Number.POSITIVE_INFINITY : this.lookups;
   }
 
@@ -99,9 +118,7 @@ class SearchTask implements RetryJob {
         rank++;
         const distance = distanceWithin(area, placeOf(score));
         if (distance >= 0) found.addPlace(place, score, distance);
-        return (
-          found.count < wanted && !budget.spend(stepsPerGeoMember + (distance >= 0 ? place.length : 0))
-        );
+        return found.count < wanted && !budget.spend(stepsPerGeoMember + (distance >= 0 ? place.length : 0));
       };
       while (!this.#zset.forEach(rank, to, false, compare)) {
         if (found.count >= wanted) return;

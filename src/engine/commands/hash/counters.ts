@@ -1,9 +1,12 @@
 import { parseInt64 } from "../../../base/int64.ts";
 import { type LongDouble, zeroLongDouble } from "../../../base/long-double.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { Hash } from "../../structures/collections/hash.ts";
-import { openToWrite, readArgument, readInteger, replyInteger } from "../shared/access.ts";
+import { readArgument, readInteger } from "../shared/arguments.ts";
+import { openToWrite } from "../shared/lookup.ts";
+import { replyInteger } from "../shared/reply.ts";
 import {
   digits,
   notAFloat,
@@ -15,8 +18,8 @@ import {
 
 /** Commands that add to a number in a field of a hash. The field keeps its deadline. */
 export const hashCounterCommands: EngineCommands = {
-  hincrby: { run: hincrby, room: "elements", changes: "hincrby" },
-  hincrbyfloat: { run: hincrbyfloat, room: "elements", changes: "hincrbyfloat" },
+  hincrby: { run: hincrby, since: 4, allocates: "elements", event: ["hash", "hincrby"] },
+  hincrbyfloat: { run: hincrbyfloat, since: 4, allocates: "elements", event: ["hash", "hincrbyfloat"] },
 };
 
 const hash = new Hash();

@@ -2,7 +2,7 @@ import { parseInt64 } from "../../../base/int64.ts";
 import { limits } from "../../../base/limits.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { calendarDeadline } from "../../storage/keys/deadline.ts";
-import { readInteger } from "../shared/access.ts";
+import { readInteger } from "../shared/arguments.ts";
 import { refuseTime } from "../string/options.ts";
 
 /** How a time is given in a request: in seconds or ms, as a point of the calendar or as a span from now on. */

@@ -1,11 +1,14 @@
 import { stepsPerDeadline } from "../../costs.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
-import { type ChangeNames, usualRemoval } from "../../state/changes.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import { setEvent } from "../../executor/events.ts";
+import type { Execution } from "../../executor/execution.ts";
 import { wallTimeOf } from "../../storage/keys/deadline.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { Hash } from "../../structures/collections/hash.ts";
 import { isAllowed } from "../keys/expiry.ts";
-import { hasPassed, openToRead, openToWrite, readArgument } from "../shared/access.ts";
+import { readArgument } from "../shared/arguments.ts";
+import { openToRead, openToWrite } from "../shared/lookup.ts";
+import { hasPassed } from "../shared/ttl.ts";
 import {
   atMillisecond,
   atSecond,
@@ -19,15 +22,25 @@ import { expireSyntax, readFieldOptions } from "./field-options.ts";
 
 /** Commands that set, read or remove the deadlines of fields in a hash. */
 export const fieldDeadlineCommands: EngineCommands = {
-  hexpire: { run: (x) => expire(x, seconds), room: "elements", changes: "hexpire" },
-  hpexpire: { run: (x) => expire(x, milliseconds), room: "elements", changes: "hexpire" },
-  hexpireat: { run: (x) => expire(x, atSecond), room: "elements", changes: "hexpire" },
-  hpexpireat: { run: (x) => expire(x, atMillisecond), room: "elements", changes: "hexpire" },
-  httl: { run: (x) => replyTimes(x, seconds), room: "none", changes: "nothing" },
-  hpttl: { run: (x) => replyTimes(x, milliseconds), room: "none", changes: "nothing" },
-  hexpiretime: { run: (x) => replyTimes(x, atSecond), room: "none", changes: "nothing" },
-  hpexpiretime: { run: (x) => replyTimes(x, atMillisecond), room: "none", changes: "nothing" },
-  hpersist: { run: persist, room: "elements", changes: "hpersist" },
+  hexpire: { run: (x) => expire(x, seconds), since: 4, allocates: "elements", event: ["hash", "hexpire"] },
+  hpexpire: {
+    run: (x) => expire(x, milliseconds),
+    since: 4,
+    allocates: "elements",
+    event: ["hash", "hexpire"],
+  },
+  hexpireat: { run: (x) => expire(x, atSecond), since: 4, allocates: "elements", event: ["hash", "hexpire"] },
+  hpexpireat: {
+    run: (x) => expire(x, atMillisecond),
+    since: 4,
+    allocates: "elements",
+    event: ["hash", "hexpire"],
+  },
+  httl: { run: (x) => replyTimes(x, seconds), since: 4, allocates: "none", event: "none" },
+  hpttl: { run: (x) => replyTimes(x, milliseconds), since: 4, allocates: "none", event: "none" },
+  hexpiretime: { run: (x) => replyTimes(x, atSecond), since: 4, allocates: "none", event: "none" },
+  hpexpiretime: { run: (x) => replyTimes(x, atMillisecond), since: 4, allocates: "none", event: "none" },
+  hpersist: { run: persist, since: 4, allocates: "elements", event: ["hash", "hpersist"] },
 };
 
 const hash = new Hash();
@@ -59,10 +72,8 @@ function expire(x: Execution, unit: TimeUnit): void {
 
 /** A deadline that has passed deletes fields, and Redis reports that. */
 export function namesDeletion(x: Execution): void {
-  if (x.state.changes.isHeard) x.state.changes.namedBy(deletion);
+  setEvent(x, "hdel");
 }
-
-const deletion: ChangeNames = { set: "hdel", removed: usualRemoval };
 
 function expireField(
   x: Execution,

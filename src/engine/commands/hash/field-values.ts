@@ -1,9 +1,14 @@
 import { limits } from "../../../base/limits.ts";
 import { stepsPerDeadline } from "../../costs.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import { setEvent } from "../../executor/events.ts";
+import type { Execution } from "../../executor/execution.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { Hash } from "../../structures/collections/hash.ts";
-import { hasPassed, openToWrite, readArgument, replySpan } from "../shared/access.ts";
+import { readArgument } from "../shared/arguments.ts";
+import { openToWrite } from "../shared/lookup.ts";
+import { replySpan } from "../shared/reply.ts";
+import { hasPassed } from "../shared/ttl.ts";
 import { readFields } from "./field-arguments.ts";
 import { namesDeletion } from "./field-expiry.ts";
 import { type FieldOptions, getSyntax, readFieldOptions, setSyntax } from "./field-options.ts";
@@ -11,9 +16,9 @@ import { refuseLength } from "./listing.ts";
 
 /** Commands that read or write fields of a hash, and set or remove their deadlines or the fields themselves. */
 export const fieldValueCommands: EngineCommands = {
-  hgetdel: { run: hgetdel, room: "elements", changes: "hdel" },
-  hgetex: { run: hgetex, room: "elements", changes: "hexpire" },
-  hsetex: { run: hsetex, room: "elements", changes: "hset" },
+  hgetdel: { run: hgetdel, since: 4, allocates: "elements", event: ["hash", "hdel"] },
+  hgetex: { run: hgetex, since: 4, allocates: "elements", event: ["hash", "hexpire"] },
+  hsetex: { run: hsetex, since: 4, allocates: "elements", event: ["hash", "hset"] },
 };
 
 const hash = new Hash();
@@ -35,7 +40,7 @@ function hgetex(x: Execution): void {
   if (areTooLong(x, first, end)) return;
   const isOver = deadline !== 0 && hasPassed(x, deadline);
   if (isOver) namesDeletion(x);
-  else if (persists && x.state.changes.isHeard) x.state.changes.namedBy({ set: "hpersist", removed: "del" });
+  else if (persists) setEvent(x, "hpersist");
   replyAndChange(x, first, end, () => {
     if (isOver) hash.remove(field);
     else if (deadline !== 0 || (persists && hash.deadline !== 0)) hash.expire(field, deadline);

@@ -1,32 +1,28 @@
 import { copyRange, viewOf } from "../../../base/words.ts";
 import { stepsOfChanges } from "../../costs.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
 import { bytesOf, valueLength, valueStart, viewOfPage } from "../../storage/memory/record.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { Hash, listpackBytesMax } from "../../structures/collections/hash.ts";
 import { absent, elsewhere, findInPlace, lengthInPlace } from "../../structures/collections/hash-in-place.ts";
-import {
-  findKey,
-  openToRead,
-  openToWrite,
-  readArgument,
-  readKey,
-  replySpan,
-  wrongType,
-} from "../shared/access.ts";
+import { readArgument } from "../shared/arguments.ts";
+import { wrongType } from "../shared/errors.ts";
+import { findKey, openToRead, openToWrite, readKey } from "../shared/lookup.ts";
+import { replySpan } from "../shared/reply.ts";
 import { isTooLong } from "./listing.ts";
 
 /** Commands on fields of a hash that the request names. */
 export const hashCommands: EngineCommands = {
-  hset: { run: hset, room: "elements", changes: "hset" },
-  hsetnx: { run: hsetnx, room: "elements", changes: "hset" },
-  hmset: { run: hmset, room: "elements", changes: "hset" },
-  hget: { run: hget, room: "none", changes: "nothing" },
-  hmget: { run: hmget, room: "none", changes: "nothing" },
-  hdel: { run: hdel, room: "elements", changes: "hdel" },
-  hexists: { run: hexists, room: "none", changes: "nothing" },
-  hlen: { run: hlen, room: "none", changes: "nothing" },
-  hstrlen: { run: hstrlen, room: "none", changes: "nothing" },
+  hset: { run: hset, since: 4, allocates: "elements", event: ["hash", "hset"] },
+  hsetnx: { run: hsetnx, since: 4, allocates: "elements", event: ["hash", "hset"] },
+  hmset: { run: hmset, since: 4, allocates: "elements", event: ["hash", "hset"] },
+  hget: { run: hget, since: 4, allocates: "none", event: "none" },
+  hmget: { run: hmget, since: 4, allocates: "none", event: "none" },
+  hdel: { run: hdel, since: 4, allocates: "elements", event: ["hash", "hdel"] },
+  hexists: { run: hexists, since: 4, allocates: "none", event: "none" },
+  hlen: { run: hlen, since: 4, allocates: "none", event: "none" },
+  hstrlen: { run: hstrlen, since: 4, allocates: "none", event: "none" },
 };
 
 const hash = new Hash();

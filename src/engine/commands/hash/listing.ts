@@ -1,25 +1,38 @@
 import { limits } from "../../../base/limits.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { stepsPerElement } from "../../costs.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
+import { runsRangeInSlices } from "../../executor/long/runner.ts";
+import { givesUp } from "../../executor/work.ts";
 import { expiredAsOf } from "../../storage/keys/apply-context.ts";
 import { timedEncoding } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
 import type { Pack } from "../../storage/trees/pack.ts";
 import { Hash } from "../../structures/collections/hash.ts";
-import { openToRead } from "../shared/access.ts";
 import { scanElements } from "../shared/element-scan.ts";
-import { type Listing, writeKey, writeValue as writeValueOf, listInSlices } from "../shared/listing.ts";
-import { givesUp } from "../../executor/work.ts";
+import { type Listing, listInSlices, writeKey, writeValue as writeValueOf } from "../shared/listing.ts";
+import { openToRead } from "../shared/lookup.ts";
 import { readCursor, readScanOptions } from "../shared/scan-options.ts";
-import { runsRangeInSlices } from "../../executor/long/runner.ts";
 
 /** Commands that answer fields of a hash which the request does not name. */
 export const hashListingCommands: EngineCommands = {
-  hgetall: { run: hgetall, room: "none", changes: "nothing", isLong: all },
-  hkeys: { run: (x) => list(x, writeField, writeKey), room: "none", changes: "nothing", isLong: all },
-  hvals: { run: (x) => list(x, writeValue, writeValueOf), room: "none", changes: "nothing", isLong: all },
-  hscan: { run: hscan, room: "none", changes: "nothing" },
+  hgetall: { run: hgetall, since: 4, allocates: "none", event: "none", isLong: all },
+  hkeys: {
+    run: (x) => list(x, writeField, writeKey),
+    since: 4,
+    allocates: "none",
+    event: "none",
+    isLong: all,
+  },
+  hvals: {
+    run: (x) => list(x, writeValue, writeValueOf),
+    since: 4,
+    allocates: "none",
+    event: "none",
+    isLong: all,
+  },
+  hscan: { run: hscan, since: 4, allocates: "none", event: "none" },
 };
 
 const hash = new Hash();

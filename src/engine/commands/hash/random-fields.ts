@@ -1,19 +1,21 @@
 import { limits } from "../../../base/limits.ts";
 import { stepsPerDraw, stepsPerLookup } from "../../costs.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
+import type { Budget, Steps } from "../../executor/long/budget.ts";
+import { runJob } from "../../executor/long/runner.ts";
 import { expiredAsOf } from "../../storage/keys/apply-context.ts";
 import { Span } from "../../storage/trees/item.ts";
 import type { Elements } from "../../structures/collections/elements.ts";
 import { Hash } from "../../structures/collections/hash.ts";
-import { openToRead, replySpan } from "../shared/access.ts";
 import { ElementReply } from "../shared/element-reply.ts";
+import { openToRead } from "../shared/lookup.ts";
 import { drawBelow, drawDifferent, readDraws } from "../shared/random.ts";
-import type { Steps, Budget } from "../../executor/long/budget.ts";
-import { runJob } from "../../executor/long/runner.ts";
+import { replySpan } from "../shared/reply.ts";
 
 /** The command that chooses fields of a hash at random. */
 export const hashDrawCommands: EngineCommands = {
-  hrandfield: { run: hrandfield, room: "none", changes: "nothing" },
+  hrandfield: { run: hrandfield, since: 4, allocates: "none", event: "none" },
 };
 
 const hash = new Hash();
@@ -64,7 +66,8 @@ function drawSeveral(x: Execution): void {
   const expired = hash.elements.count - count;
   const draws = { drawn, areDifferent: wanted > 0, expired, isOver: expiredAsOf(x.state.context) };
   runJob(x, {
-isolation: "snapshot", collection: hash,
+    isolation: "snapshot",
+    collection: hash,
     elements: drawn + expired,
     steps: (own, budget, { elements }) => answerDrawn(own, budget, elements, draws),
   });
@@ -109,7 +112,8 @@ const triesMax = 100;
 
 /** Draws different fields at random, and returns their ranks. */
 function* drawRanks(
-  x: Execution, budget: Budget,
+  x: Execution,
+  budget: Budget,
   elements: Elements,
   { drawn, expired, isOver }: Draws,
 ): Steps<ArrayLike<number>> {

@@ -1,14 +1,15 @@
 import { stepsPerListedRegister } from "../../costs.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
 import { registerCount, registerOf } from "../../structures/hyperloglog/registers.ts";
 import { Sketch } from "../../structures/hyperloglog/sketch.ts";
 import { eachRun, runZerosMax } from "../../structures/hyperloglog/sparse.ts";
-import { findString } from "../shared/access.ts";
+import { findString } from "../shared/lookup.ts";
 import { asSketch, loadSketch, refuseCorrupted, storeSketch } from "./hyperloglog.ts";
 
 /** PFDEBUG, with which Redis' tests look into a HyperLogLog. */
 export const hyperloglogDebugCommands: EngineCommands = {
-  pfdebug: { run: pfdebug, room: "value", changes: "pfadd" },
+  pfdebug: { run: pfdebug, since: 4, allocates: "value", event: ["string", "pfadd"] },
 };
 
 const sketch = new Sketch();

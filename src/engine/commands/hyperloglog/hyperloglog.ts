@@ -1,7 +1,8 @@
 import { type Int64, joinInt64 } from "../../../base/int64.ts";
 import { viewOf } from "../../../base/words.ts";
 import { stepsPerSketch, stepsPerSparseRegister } from "../../costs.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
 import { bytesOf, valueLength, valueStart, viewOfPage } from "../../storage/memory/record.ts";
 import { addWork } from "../../structures/added-work.ts";
 import { estimateOf, estimateOfRanks, raiseAll } from "../../structures/hyperloglog/estimate.ts";
@@ -18,13 +19,15 @@ import {
   setRegister,
 } from "../../structures/hyperloglog/registers.ts";
 import { Sketch } from "../../structures/hyperloglog/sketch.ts";
-import { findString, growValue, readString, replyInteger } from "../shared/access.ts";
+import { findString, readString } from "../shared/lookup.ts";
+import { replyInteger } from "../shared/reply.ts";
+import { growValue } from "../shared/values.ts";
 
 /** Commands that count different elements in a HyperLogLog. */
 export const hyperloglogCommands: EngineCommands = {
-  pfadd: { run: pfadd, room: "value", changes: "pfadd" },
-  pfcount: { run: pfcount, room: "none", changes: "nothing" },
-  pfmerge: { run: pfmerge, room: "value", changes: "pfadd" },
+  pfadd: { run: pfadd, since: 4, allocates: "value", event: ["string", "pfadd"] },
+  pfcount: { run: pfcount, since: 4, allocates: "none", event: "none" },
+  pfmerge: { run: pfmerge, since: 4, allocates: "value", event: ["string", "pfadd"] },
 };
 
 /** The HyperLogLog that the running command changes. */

@@ -1,8 +1,9 @@
 import { commandOf } from "../../../protocol/commands/table.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
 import { joinWords } from "../../state/long-arguments/joined-command.ts";
-import { broughtBy } from "../../version.ts";
-import { readCount, syntaxError } from "../shared/access.ts";
+import { readCount } from "../shared/arguments.ts";
+import { syntaxError } from "../shared/errors.ts";
 
 /**
  * Commands that the members write to the log by themselves, for a command with a long argument:
@@ -11,8 +12,8 @@ import { readCount, syntaxError } from "../shared/access.ts";
  *     KVORUM JOIN id index word word …             carries the command out, with the argument in the place of an empty word
  */
 export const longArgumentCommands: EngineCommands = {
-  "kvorum|part": { run: part, room: "none", changes: "nothing", since: broughtBy.longArguments },
-  "kvorum|join": { run: join, room: "value", changes: "nothing", since: broughtBy.longArguments },
+  "kvorum|part": { run: part, since: 6, allocates: "none", event: "none" },
+  "kvorum|join": { run: join, since: 6, allocates: "value", event: "none" },
 };
 
 /** An id has its length in one byte of a snapshot. */

@@ -6,19 +6,20 @@ import { mayBeNumbered, numberArguments } from "../../../protocol/commands/famil
 import { commandOf } from "../../../protocol/commands/table.ts";
 import { KeptReplyWriter, writeKept } from "../../../protocol/kept-reply.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
 import { keepReply } from "../../state/sessions/keep-reply.ts";
 import type { Session } from "../../state/sessions/session.ts";
 import { takeOver } from "../../state/waiters/replies.ts";
-import { broughtBy } from "../../version.ts";
-import { notAnInteger, readInteger } from "../shared/access.ts";
+import { readInteger } from "../shared/arguments.ts";
+import { notAnInteger } from "../shared/errors.ts";
 
 /** Commands for writes that are applied exactly once, although a client repeats them: sessions/session.ts. */
 export const sessionCommands: EngineCommands = {
-  "session|open": { run: open, room: "none", changes: "nothing" },
-  "session|id": { run: numbered, room: "value", changes: "nothing" },
-  "session|close": { run: close, room: "none", changes: "nothing" },
-  "kvorum|session": { run: open, room: "request", changes: "nothing", since: broughtBy.applications },
+  "session|open": { run: open, since: 1, allocates: "none", event: "none" },
+  "session|id": { run: numbered, since: 1, allocates: "value", event: "none" },
+  "session|close": { run: close, since: 1, allocates: "none", event: "none" },
+  "kvorum|session": { run: open, since: 7, allocates: "request", event: "none" },
 };
 
 /** SESSION OPEN milliseconds, and KVORUM SESSION milliseconds user for a user with limited rights. */

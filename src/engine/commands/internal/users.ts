@@ -1,8 +1,8 @@
 import { limits } from "../../../base/limits.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
 import { UserRules } from "../../state/users/user-rules.ts";
 import { defaultRules, defaultUser } from "../../state/users/users.ts";
-import { broughtBy } from "../../version.ts";
 
 /**
  * Users, which a member writes to the log for ACL SETUSER and ACL DELUSER:
@@ -11,8 +11,8 @@ import { broughtBy } from "../../version.ts";
  *     KVORUM DROPUSER name …         removes users
  */
 export const userCommands: EngineCommands = {
-  "kvorum|user": { run: user, room: "request", changes: "nothing", since: broughtBy.applications },
-  "kvorum|dropuser": { run: dropUser, room: "none", changes: "nothing", since: broughtBy.applications },
+  "kvorum|user": { run: user, since: 7, allocates: "request", event: "none" },
+  "kvorum|dropuser": { run: dropUser, since: 7, allocates: "none", event: "none" },
 };
 
 function user(x: Execution): void {

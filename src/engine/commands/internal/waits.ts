@@ -1,10 +1,12 @@
 import { parseInt64 } from "../../../base/int64.ts";
 import { Arguments } from "../../../protocol/arguments.ts";
 import { commandOf } from "../../../protocol/commands/table.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
 import { endWaiter } from "../../state/waiters/replies.ts";
 import type { Wanted } from "../../state/waiters/waiters.ts";
-import { readCount, syntaxError } from "../shared/access.ts";
+import { readCount } from "../shared/arguments.ts";
+import { syntaxError } from "../shared/errors.ts";
 import { readLongDouble } from "../string/counters.ts";
 
 /**
@@ -15,9 +17,9 @@ import { readLongDouble } from "../string/counters.ts";
  *     KVORUM PRESENT member …                      ends those whose clients are connected to any other member
  */
 export const waitCommands: EngineCommands = {
-  "kvorum|wait": { run: wait, room: "value", changes: "nothing" },
-  "kvorum|unblock": { run: unblock, room: "none", changes: "nothing" },
-  "kvorum|present": { run: present, room: "none", changes: "nothing" },
+  "kvorum|wait": { run: wait, since: 7, allocates: "value", event: "none" },
+  "kvorum|unblock": { run: unblock, since: 7, allocates: "none", event: "none" },
+  "kvorum|present": { run: present, since: 7, allocates: "none", event: "none" },
 };
 
 function wait(x: Execution): void {

@@ -1,26 +1,37 @@
 import { parseInt64 } from "../../../base/int64.ts";
 import { limits } from "../../../base/limits.ts";
 import { stepsPerChange, stepsPerElement, stepsPerFlush } from "../../costs.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
+import type { Steps } from "../../executor/long/budget.ts";
+import { runJob } from "../../executor/long/runner.ts";
+import { givesUp } from "../../executor/work.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import { countOf, isTree } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { addWork } from "../../structures/added-work.ts";
 import { treeBytesOf } from "../../structures/collections/size.ts";
 import { TreeCopy } from "../../structures/collections/tree-copy.ts";
-import { copyRecord, databaseOutOfRange, findKey, leaseOf, readArgument, readDatabase, readKey, removeRecord, sameArguments, sameObjects, syntaxError } from "../shared/access.ts";
-import { givesUp } from "../../executor/work.ts";
-import type { Steps } from "../../executor/long/budget.ts";
-import { runJob } from "../../executor/long/runner.ts";
+import { readArgument, readDatabase, sameArguments } from "../shared/arguments.ts";
+import { databaseOutOfRange, sameObjects, syntaxError } from "../shared/errors.ts";
+import { findKey, readKey } from "../shared/lookup.ts";
+import { removeRecord } from "../shared/values.ts";
+import { copyRecord, leaseOf } from "./copy.ts";
 
 /** Commands on whole databases, or on keys in two of them. */
 export const databaseCommands: EngineCommands = {
-  copy: { run: copy, room: "value", changes: "copy_to" },
-  move: { run: move, room: "value", changes: { set: "move_to", removed: "move_from" } },
-  swapdb: { run: swapdb, room: "none", changes: "swapdb" },
-  dbsize: { run: dbsize, room: "none", changes: "nothing" },
-  flushall: { run: flushall, room: "none", changes: "flushdb" },
-  flushdb: { run: flushdb, room: "none", changes: "flushdb" },
+  copy: { run: copy, since: 1, allocates: "value", event: ["generic", "copy_to"] },
+  move: {
+    run: move,
+    since: 1,
+    allocates: "value",
+    event: ["generic", "move_to"],
+    removalEvent: ["generic", "move_from"],
+  },
+  swapdb: { run: swapdb, since: 1, allocates: "none", event: ["silent", "swapdb"] },
+  dbsize: { run: dbsize, since: 1, allocates: "none", event: "none" },
+  flushall: { run: flushall, since: 1, allocates: "none", event: ["silent", "flushdb"] },
+  flushdb: { run: flushdb, since: 1, allocates: "none", event: ["silent", "flushdb"] },
 };
 
 function copy(x: Execution): void {
@@ -87,11 +98,22 @@ function copyTrees(x: Execution, source: number, target: Keyspace, finish: typeo
   x.work += count * stepsPerElement + bytes;
   if (count > 0 && givesUp(x)) return;
   const trees = new TreeCopy(keyspace, source, target);
-  runJob(x, { isolation: "write", elements: count, bytes, steps: (own) => copyAndFinish(own, own === x ? source : 0, target, trees, finish) });
+  runJob(x, {
+    isolation: "write",
+    elements: count,
+    bytes,
+    steps: (own) => copyAndFinish(own, own === x ? source : 0, target, trees, finish),
+  });
 }
 
 /** `source` is the record of the first key, or 0 if it may move between slices. */
-function* copyAndFinish(x: Execution, source: number, target: Keyspace, trees: TreeCopy, finish: typeof finishCopy): Steps {
+function* copyAndFinish(
+  x: Execution,
+  source: number,
+  target: Keyspace,
+  trees: TreeCopy,
+  finish: typeof finishCopy,
+): Steps {
   yield* trees.steps();
   finish(x, source || findKey(x, 1), target, trees);
 }

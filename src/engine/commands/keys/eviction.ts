@@ -1,19 +1,19 @@
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
-import { eviction } from "../../state/changes.ts";
-import { broughtBy } from "../../version.ts";
-import { removeRecord } from "../shared/access.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
 import { peekKey } from "../shared/peek.ts";
+import { removeRecord } from "../shared/values.ts";
 
 /** Commands that members write to the log by themselves, to keep memory within its limits. */
 export const evictionCommands: EngineCommands = {
   "kvorum|evict": {
     run: evict,
-    room: "none",
-    changes: { set: "set", removed: eviction },
-    since: broughtBy.collections,
+    since: 4,
+    allocates: "none",
+    event: ["string", "set"],
+    removalEvent: ["evicted", "evicted"],
   },
-  "kvorum|used": { run: used, room: "none", changes: "nothing", since: broughtBy.collections },
-  "kvorum|forget": { run: forget, room: "none", changes: "nothing", since: broughtBy.history },
+  "kvorum|used": { run: used, since: 4, allocates: "none", event: "none" },
+  "kvorum|forget": { run: forget, since: 5, allocates: "none", event: "none" },
 };
 
 /**

@@ -1,22 +1,35 @@
 import { limits } from "../../../base/limits.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
 import { calendarDeadline, isLater, wallTimeOf } from "../../storage/keys/deadline.ts";
 import { deadlineOf } from "../../storage/memory/record.ts";
-import { clearDeadline, findKey, readInteger, setDeadline } from "../shared/access.ts";
+import { readInteger } from "../shared/arguments.ts";
+import { findKey } from "../shared/lookup.ts";
 import { inspectKey } from "../shared/peek.ts";
+import { clearDeadline, setDeadline } from "../shared/ttl.ts";
 import { refuseTime } from "../string/options.ts";
 
 /** Commands that set, read or remove the deadline of a key. */
 export const expiryCommands: EngineCommands = {
-  expire: { run: (x) => expire(x, 1000, false), room: "value", changes: "expire" },
-  pexpire: { run: (x) => expire(x, 1, false), room: "value", changes: "expire" },
-  expireat: { run: (x) => expire(x, 1000, true), room: "value", changes: "expire" },
-  pexpireat: { run: (x) => expire(x, 1, true), room: "value", changes: "expire" },
-  ttl: { run: (x) => replyTime(x, x.now + x.state.wallAheadMs, 1000), room: "none", changes: "nothing" },
-  pttl: { run: (x) => replyTime(x, x.now + x.state.wallAheadMs, 1), room: "none", changes: "nothing" },
-  expiretime: { run: (x) => replyTime(x, 0, 1000), room: "none", changes: "nothing" },
-  pexpiretime: { run: (x) => replyTime(x, 0, 1), room: "none", changes: "nothing" },
-  persist: { run: persist, room: "value", changes: "persist" },
+  expire: { run: (x) => expire(x, 1000, false), since: 1, allocates: "value", event: ["generic", "expire"] },
+  pexpire: { run: (x) => expire(x, 1, false), since: 1, allocates: "value", event: ["generic", "expire"] },
+  expireat: { run: (x) => expire(x, 1000, true), since: 1, allocates: "value", event: ["generic", "expire"] },
+  pexpireat: { run: (x) => expire(x, 1, true), since: 1, allocates: "value", event: ["generic", "expire"] },
+  ttl: {
+    run: (x) => replyTime(x, x.now + x.state.wallAheadMs, 1000),
+    since: 1,
+    allocates: "none",
+    event: "none",
+  },
+  pttl: {
+    run: (x) => replyTime(x, x.now + x.state.wallAheadMs, 1),
+    since: 1,
+    allocates: "none",
+    event: "none",
+  },
+  expiretime: { run: (x) => replyTime(x, 0, 1000), since: 1, allocates: "none", event: "none" },
+  pexpiretime: { run: (x) => replyTime(x, 0, 1), since: 1, allocates: "none", event: "none" },
+  persist: { run: persist, since: 1, allocates: "value", event: ["generic", "persist"] },
 };
 
 const NX = 1;

@@ -1,6 +1,7 @@
 import { parseInt64 } from "../../../base/int64.ts";
 import { stepsPerElement } from "../../costs.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import {
   briefFlag,
@@ -21,16 +22,17 @@ import { countOf, kindOf, kinds } from "../../storage/trees/head.ts";
 import { addWork } from "../../structures/added-work.ts";
 import { type FormLimits, formNameOf, usualForms } from "../../structures/collections/forms.ts";
 import { treeBytesOf } from "../../structures/collections/size.ts";
-import { readInteger, syntaxError } from "../shared/access.ts";
+import { readInteger } from "../shared/arguments.ts";
+import { syntaxError } from "../shared/errors.ts";
 import { inspectKey, peekKey } from "../shared/peek.ts";
 
 /** Commands that tell how a value is stored, as Redis would store it. */
 export const introspectCommands: EngineCommands = {
-  "object|encoding": { run: encoding, room: "none", changes: "nothing" },
-  "object|freq": { run: freq, room: "none", changes: "nothing" },
-  "object|idletime": { run: idletime, room: "none", changes: "nothing" },
-  "object|refcount": { run: refcount, room: "none", changes: "nothing" },
-  "memory|usage": { run: memoryUsage, room: "none", changes: "nothing" },
+  "object|encoding": { run: encoding, since: 1, allocates: "none", event: "none" },
+  "object|freq": { run: freq, since: 1, allocates: "none", event: "none" },
+  "object|idletime": { run: idletime, since: 1, allocates: "none", event: "none" },
+  "object|refcount": { run: refcount, since: 1, allocates: "none", event: "none" },
+  "memory|usage": { run: memoryUsage, since: 1, allocates: "none", event: "none" },
 };
 
 /** The longest value for which Redis answers the encoding "embstr". */

@@ -2,18 +2,19 @@ import type { Glob } from "../../../base/glob.ts";
 import { limits } from "../../../base/limits.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { stepsPerRandomKey, stepsPerWalkedKey } from "../../costs.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
-import { bytesOf, keyLength, keyStart, viewOfPage } from "../../storage/memory/record.ts";
-import { findKey } from "../shared/access.ts";
-import { draw, mix } from "../shared/random.ts";
-import { KeyWalk, patternTooCostly, readPattern } from "./key-walk.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
 import type { Steps } from "../../executor/long/budget.ts";
 import { runJob } from "../../executor/long/runner.ts";
+import { bytesOf, keyLength, keyStart, viewOfPage } from "../../storage/memory/record.ts";
+import { findKey } from "../shared/lookup.ts";
+import { draw, mix } from "../shared/random.ts";
+import { KeyWalk, patternTooCostly, readPattern } from "./key-walk.ts";
 
 /** Commands that answer keys which the request does not name. */
 export const keyListingCommands: EngineCommands = {
-  keys: { run: keys, room: "none", changes: "nothing", isLong: true },
-  randomkey: { run: randomkey, room: "none", changes: "nothing" },
+  keys: { run: keys, since: 1, allocates: "none", event: "none", isLong: true },
+  randomkey: { run: randomkey, since: 1, allocates: "none", event: "none" },
 };
 
 function keys(x: Execution): void {
@@ -31,7 +32,12 @@ function keys(x: Execution): void {
   x.work += walk.work;
   if (done === true) return;
   const error = `ERR KEYS over more than ${limits.keysPerSlice} keys is not allowed in a transaction, use SCAN`;
-  runJob(x, { isolation: "none", elements: Number.POSITIVE_INFINITY, atOnceMax: { steps: 0, error }, steps: () => steps });
+  runJob(x, {
+    isolation: "none",
+    elements: Number.POSITIVE_INFINITY,
+    atOnceMax: { steps: 0, error },
+    steps: () => steps,
+  });
 }
 
 /** Finds all keys before it writes any, since the length of the array comes first. */

@@ -1,17 +1,33 @@
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
 import { kindNames, kindOf } from "../../storage/trees/head.ts";
-import { findKey, readKey, removeRecord, renameRecord, sameArguments } from "../shared/access.ts";
+import { sameArguments } from "../shared/arguments.ts";
+import { findKey, readKey } from "../shared/lookup.ts";
 import { inspectKey } from "../shared/peek.ts";
+import { removeRecord } from "../shared/values.ts";
+import { renameRecord } from "./copy.ts";
 
 /** Commands on whole keys, whatever the type of their values. */
 export const keyCommands: EngineCommands = {
-  del: { run: del, room: "none", changes: "del" },
-  unlink: { run: del, room: "none", changes: "del" },
-  exists: { run: exists, room: "none", changes: "nothing" },
-  touch: { run: touch, room: "none", changes: "nothing" },
-  type: { run: type, room: "none", changes: "nothing" },
-  rename: { run: rename, room: "value", changes: { set: "rename_to", removed: "rename_from" } },
-  renamenx: { run: renamenx, room: "value", changes: { set: "rename_to", removed: "rename_from" } },
+  del: { run: del, since: 1, allocates: "none", event: ["generic", "del"] },
+  unlink: { run: del, since: 1, allocates: "none", event: ["generic", "del"] },
+  exists: { run: exists, since: 1, allocates: "none", event: "none" },
+  touch: { run: touch, since: 1, allocates: "none", event: "none" },
+  type: { run: type, since: 1, allocates: "none", event: "none" },
+  rename: {
+    run: rename,
+    since: 1,
+    allocates: "value",
+    event: ["generic", "rename_to"],
+    removalEvent: ["generic", "rename_from"],
+  },
+  renamenx: {
+    run: renamenx,
+    since: 1,
+    allocates: "value",
+    event: ["generic", "rename_to"],
+    removalEvent: ["generic", "rename_from"],
+  },
 };
 
 function del(x: Execution): void {

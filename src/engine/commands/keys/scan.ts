@@ -1,9 +1,10 @@
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
 import { readCursor, readScanOptions } from "../shared/scan-options.ts";
 import { KeyWalk, patternTooCostly } from "./key-walk.ts";
 
 export const scanCommands: EngineCommands = {
-  scan: { run: scan, room: "none", changes: "nothing" },
+  scan: { run: scan, since: 1, allocates: "none", event: "none" },
 };
 
 function scan(x: Execution): void {

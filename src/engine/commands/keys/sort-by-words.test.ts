@@ -1,10 +1,10 @@
+import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Chance } from "../../../../test/support/chance.ts";
+import { Budget } from "../../executor/long/budget.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { ScoredMembers } from "../sorted-set/scored-members.ts";
 import { sortByWords } from "./sort-by-words.ts";
-import { Budget } from "../../executor/long/budget.ts";
-import assert from "node:assert/strict";
 
 /** Texts that differ in their ends, in zero bytes, or not at all. */
 function textOf(chance: Chance): Buffer {

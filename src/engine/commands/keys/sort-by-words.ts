@@ -1,5 +1,5 @@
 import { stepsPerRadixBucket, stepsPerRadixMove, stepsPerRadixWord } from "../../costs.ts";
-import type { Steps, Budget } from "../../executor/long/budget.ts";
+import type { Budget, Steps } from "../../executor/long/budget.ts";
 
 /**
  * Things with numbers from 0 on that are ordered by words of 32 bits: by the first word, where that is the same by the second one,
@@ -84,13 +84,7 @@ interface Sorting {
 }
 
 /** Sorts a run by its words: by some bits at a time, the lowest first. `differing` are the bits that are not the same in all. */
-function* sortRun(
-  sorting: Sorting,
-  from: number,
-  to: number,
-  differing: number,
-  budget: Budget,
-): Steps {
+function* sortRun(sorting: Sorting, from: number, to: number, differing: number, budget: Budget): Steps {
   const { order, words } = sorting;
   const length = to - from;
   if (sorting.order2.length < length) {

@@ -1,7 +1,16 @@
 import { limits } from "../../../base/limits.ts";
 import { parseTextDouble } from "../../../base/parse-double.ts";
-import { stepsPerElement, stepsPerHashedByte, stepsPerPatternKey, stepsPerSortedElement } from "../../costs.ts";
-import type { EngineCommands, Execution, Handler } from "../../executor/execution.ts";
+import {
+  stepsPerElement,
+  stepsPerHashedByte,
+  stepsPerPatternKey,
+  stepsPerSortedElement,
+} from "../../costs.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution, Handler } from "../../executor/execution.ts";
+import { type Budget, forEachIndex, type Steps } from "../../executor/long/budget.ts";
+import type { RetryJob } from "../../executor/long/job.ts";
+import { runJob } from "../../executor/long/runner.ts";
 import { client } from "../../scripts/redis-library.ts";
 import { bytesOf, valueLength, valueStart } from "../../storage/memory/record.ts";
 import { kindOf, kinds } from "../../storage/trees/head.ts";
@@ -9,20 +18,19 @@ import { Span } from "../../storage/trees/item.ts";
 import { isContained } from "../../structures/added-work.ts";
 import { Elements } from "../../structures/collections/elements.ts";
 import { Hash } from "../../structures/collections/hash.ts";
-import { broughtBy } from "../../version.ts";
 import { GatheredMembers } from "../set/gathered-members.ts";
 import { sumOf } from "../set/merged-sets.ts";
-import { findKey, readInteger, readKey, replySpan, syntaxError, wrongType } from "../shared/access.ts";
-import { type Steps, type Budget, forEachIndex } from "../../executor/long/budget.ts";
+import { readInteger } from "../shared/arguments.ts";
+import { syntaxError, wrongType } from "../shared/errors.ts";
+import { findKey, readKey } from "../shared/lookup.ts";
+import { replySpan } from "../shared/reply.ts";
 import { storeList } from "../shared/stored-members.ts";
 import { orderedHalf } from "../sorted-set/scored-members.ts";
 import { sortByWords, unordered, type Worded } from "./sort-by-words.ts";
-import type { RetryJob } from "../../executor/long/job.ts";
-import { runJob } from "../../executor/long/runner.ts";
 
 export const sortCommands: EngineCommands = {
-  sort: { run: sort, room: "result", changes: "sortstore", since: broughtBy.collections, isLong: sumOf },
-  sort_ro: { run: sort, room: "none", changes: "nothing", since: broughtBy.collections, isLong: sumOf },
+  sort: { run: sort, since: 4, allocates: "result", event: ["list", "sortstore"], isLong: sumOf },
+  sort_ro: { run: sort, since: 4, allocates: "none", event: "none", isLong: sumOf },
 };
 
 interface SortOptions {
@@ -64,7 +72,9 @@ function readsKeys({ by, gets }: SortOptions): boolean {
 }
 
 const sortAtOnceMax = {
-  get steps(): number { return limits.sortAtOnceWorkMax; },
+  get steps(): number {
+    return limits.sortAtOnceWorkMax;
+  },
   error: "TOO_LARGE SORT_RO would read too many other keys at once: use SORT, which works in slices",
 };
 
@@ -216,11 +226,7 @@ function hasTooManyLookups(elements: number, { by, gets, count }: SortOptions): 
 }
 
 /** Whether the values that `read` gives for 0 to `count` - 1 fit into limits.sortBytesMax. */
-function* fits(
-  count: number,
-  read: (index: number, into: Span) => boolean,
-  budget: Budget,
-): Steps<boolean> {
+function* fits(count: number, read: (index: number, into: Span) => boolean, budget: Budget): Steps<boolean> {
   for (let i = 0, bytes = 0; i < count; i++) {
     if (read(i, span)) bytes += span.length;
     if (bytes > limits.sortBytesMax) return false;

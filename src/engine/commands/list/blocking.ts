@@ -1,32 +1,45 @@
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { Blocking, EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution, Handler } from "../../executor/execution.ts";
 import { kinds } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { List } from "../../structures/collections/list.ts";
 import { readTimeout, waitFor } from "../internal/waits.ts";
-import { readArgument, replySpan, wrongType } from "../shared/access.ts";
+import { readArgument } from "../shared/arguments.ts";
+import { wrongType } from "../shared/errors.ts";
+import { replySpan } from "../shared/reply.ts";
 import { type End, move, popFirst, readEnd, readListPop } from "./push-pop.ts";
 
 /** Commands that take an element out of a list, and wait for one if there is none. */
 export const listWaitCommands: EngineCommands = {
-  blpop: { ...popping("left"), room: "elements", changes: "lpop" },
-  brpop: { ...popping("right"), room: "elements", changes: "rpop" },
+  blpop: { ...popping("left"), since: 7, allocates: "elements", event: ["list", "lpop"] },
+  brpop: { ...popping("right"), since: 7, allocates: "elements", event: ["list", "rpop"] },
   blmpop: {
     run: blmpop,
     serve: (x, key) => popFirst(x, { ...readListPop(x, 2)!, firstKey: key, endKey: key + 1 }),
-    room: "elements",
-    changes: "lpop",
+    giveBack: (key, [elements], args) => [
+      args.is(3 + Number(args.text(2)), "left") ? "LPUSH" : "RPUSH",
+      key,
+      ...(elements as Buffer[]).toReversed(),
+    ],
+    since: 7,
+    allocates: "elements",
+    event: ["list", "lpop"],
   },
   blmove: {
     run: blmove,
     serve: (x) => move(x, readEnd(x, 3)!, readEnd(x, 4)!),
-    room: "elements",
-    changes: "lpush",
+    giveBack: "nothing",
+    since: 7,
+    allocates: "elements",
+    event: ["list", "lpush"],
   },
   brpoplpush: {
     run: (x) => moveOrWait(x, "right", "left"),
     serve: (x) => move(x, "right", "left"),
-    room: "elements",
-    changes: "lpush",
+    giveBack: "nothing",
+    since: 7,
+    allocates: "elements",
+    event: ["list", "lpush"],
   },
 };
 
@@ -34,7 +47,7 @@ const list = new List();
 const element = new Span();
 
 /** BLPOP and BRPOP key [key ...] timeout. */
-function popping(end: End): Pick<EngineCommands[string], "run" | "serve"> {
+function popping(end: End): Blocking & { run: Handler } {
   return {
     run: (x) => {
       const endKey = x.args.count - 1;
@@ -44,6 +57,7 @@ function popping(end: End): Pick<EngineCommands[string], "run" | "serve"> {
       waitFor(x, { kind: kinds.list, firstKey: 1, endKey, timeoutMs });
     },
     serve: (x, key) => popOne(x, key, end),
+    giveBack: (key, [element]) => [end === "left" ? "LPUSH" : "RPUSH", key, element as Buffer],
   };
 }
 

@@ -1,23 +1,26 @@
 import type { Int64 } from "../../../base/int64.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { stepsPerElement } from "../../costs.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
-import { Span } from "../../storage/trees/item.ts";
-import { List } from "../../structures/collections/list.ts";
-import { openToRead, openToWrite, readArgument, readInteger, replySpan } from "../shared/access.ts";
-import { ElementReply } from "../shared/element-reply.ts";
-import { removeElements } from "../sorted-set/range-removal.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
 import type { Steps } from "../../executor/long/budget.ts";
 import { runJob, runsRangeInSlices } from "../../executor/long/runner.ts";
-import { listInSlices, writeKey, countBetweenRanks } from "../shared/listing.ts";
+import { Span } from "../../storage/trees/item.ts";
+import { List } from "../../structures/collections/list.ts";
+import { readArgument, readInteger } from "../shared/arguments.ts";
+import { ElementReply } from "../shared/element-reply.ts";
+import { countBetweenRanks, listInSlices, writeKey } from "../shared/listing.ts";
+import { openToRead, openToWrite } from "../shared/lookup.ts";
+import { replySpan } from "../shared/reply.ts";
+import { removeElements } from "../sorted-set/range-removal.ts";
 
 /** Commands that read or change a list by indexes. See also list-ends.ts and list-searches.ts. */
 export const listCommands: EngineCommands = {
-  llen: { run: llen, room: "none", changes: "nothing" },
-  lindex: { run: lindex, room: "none", changes: "nothing" },
-  lrange: { run: lrange, room: "none", changes: "nothing", isLong: countBetweenRanks },
-  lset: { run: lset, room: "elements", changes: "lset" },
-  ltrim: { run: ltrim, room: "elements", changes: "ltrim" },
+  llen: { run: llen, since: 4, allocates: "none", event: "none" },
+  lindex: { run: lindex, since: 4, allocates: "none", event: "none" },
+  lrange: { run: lrange, since: 4, allocates: "none", event: "none", isLong: countBetweenRanks },
+  lset: { run: lset, since: 4, allocates: "elements", event: ["list", "lset"] },
+  ltrim: { run: ltrim, since: 4, allocates: "elements", event: ["list", "ltrim"] },
 };
 
 const list = new List();
@@ -71,7 +74,11 @@ function ltrim(x: Execution): void {
   const { from, to } = range;
   if (from < to) {
     runJob(x, {
-isolation: "write", collection: list, elements: list.count - to + from, steps: (own, _, opened) => keep(own, opened, from, to) });
+      isolation: "write",
+      collection: list,
+      elements: list.count - to + from,
+      steps: (own, _, opened) => keep(own, opened, from, to),
+    });
     return;
   }
   if (list.count > 0) list.elements.empty();

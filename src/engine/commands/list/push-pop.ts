@@ -1,24 +1,33 @@
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import { setEvent } from "../../executor/events.ts";
+import type { Execution } from "../../executor/execution.ts";
+import type { Budget, Steps } from "../../executor/long/budget.ts";
+import { mostToPop, runJob } from "../../executor/long/runner.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { List } from "../../structures/collections/list.ts";
-import { openToWrite, readArgument, readCount, replySpan, sameArguments, syntaxError, wrongType } from "../shared/access.ts";
+import { readArgument, readCount, sameArguments } from "../shared/arguments.ts";
 import { ElementReply } from "../shared/element-reply.ts";
+import { syntaxError, wrongType } from "../shared/errors.ts";
+import { openToWrite } from "../shared/lookup.ts";
+import { replySpan } from "../shared/reply.ts";
 import { removeElements } from "../sorted-set/range-removal.ts";
-import type { Steps, Budget } from "../../executor/long/budget.ts";
-import { runJob, mostToPop } from "../../executor/long/runner.ts";
-import { setEvent } from "../../executor/events.ts";
 
 /** Commands that add elements at an end of a list, take them out there, or both. */
 export const listEndCommands: EngineCommands = {
-  lpush: { run: (x) => push(x, "left", true), room: "elements", changes: "lpush" },
-  rpush: { run: (x) => push(x, "right", true), room: "elements", changes: "rpush" },
-  lpushx: { run: (x) => push(x, "left", false), room: "elements", changes: "lpush" },
-  rpushx: { run: (x) => push(x, "right", false), room: "elements", changes: "rpush" },
-  lpop: { run: (x) => pop(x, "left"), room: "elements", changes: "lpop" },
-  rpop: { run: (x) => pop(x, "right"), room: "elements", changes: "rpop" },
-  lmpop: { run: lmpop, room: "elements", changes: "lpop" },
-  lmove: { run: lmove, room: "elements", changes: "lpush" },
-  rpoplpush: { run: (x) => moveOrNull(x, "right", "left"), room: "elements", changes: "lpush" },
+  lpush: { run: (x) => push(x, "left", true), since: 4, allocates: "elements", event: ["list", "lpush"] },
+  rpush: { run: (x) => push(x, "right", true), since: 4, allocates: "elements", event: ["list", "rpush"] },
+  lpushx: { run: (x) => push(x, "left", false), since: 4, allocates: "elements", event: ["list", "lpush"] },
+  rpushx: { run: (x) => push(x, "right", false), since: 4, allocates: "elements", event: ["list", "rpush"] },
+  lpop: { run: (x) => pop(x, "left"), since: 4, allocates: "elements", event: ["list", "lpop"] },
+  rpop: { run: (x) => pop(x, "right"), since: 4, allocates: "elements", event: ["list", "rpop"] },
+  lmpop: { run: lmpop, since: 4, allocates: "elements", event: ["list", "lpop"] },
+  lmove: { run: lmove, since: 4, allocates: "elements", event: ["list", "lpush"] },
+  rpoplpush: {
+    run: (x) => moveOrNull(x, "right", "left"),
+    since: 4,
+    allocates: "elements",
+    event: ["list", "lpush"],
+  },
 };
 
 export type End = "left" | "right";
@@ -72,7 +81,8 @@ function rankAt(end: End): number {
 function take(x: Execution, end: End, most: number, key: number): void {
   const count = Math.min(most, list.count);
   runJob(x, {
-isolation: "write", collection: list,
+    isolation: "write",
+    collection: list,
     elements: count,
     from: end === "left" ? 0 : list.count - count,
     event: end === "left" ? "lpop" : "rpop",
@@ -80,7 +90,14 @@ isolation: "write", collection: list,
   });
 }
 
-function* answerAndRemove(x: Execution, budget: Budget, opened: List, end: End, count: number, key: number): Steps {
+function* answerAndRemove(
+  x: Execution,
+  budget: Budget,
+  opened: List,
+  end: End,
+  count: number,
+  key: number,
+): Steps {
   const reply = new ElementReply("take fewer elements at a time");
   reply.begin(x);
   if (key > 0) {

@@ -1,18 +1,21 @@
 import { limits } from "../../../base/limits.ts";
 import { stepsPerElement, stepsPerListRemoval, stepsPerShortElement } from "../../costs.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
+import type { Budget, Steps } from "../../executor/long/budget.ts";
+import { runJob, runsInSlices } from "../../executor/long/runner.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { List } from "../../structures/collections/list.ts";
-import { openToRead, openToWrite, readArgument, readCount, readInteger, syntaxError } from "../shared/access.ts";
+import { readArgument, readCount, readInteger } from "../shared/arguments.ts";
 import { tooLong } from "../shared/element-reply.ts";
-import type { Steps, Budget } from "../../executor/long/budget.ts";
-import { runJob, runsInSlices } from "../../executor/long/runner.ts";
+import { syntaxError } from "../shared/errors.ts";
+import { openToRead, openToWrite } from "../shared/lookup.ts";
 
 /** Commands that go through a list in search of an element. */
 export const listSearchCommands: EngineCommands = {
-  lpos: { run: lpos, room: "none", changes: "nothing" },
-  linsert: { run: linsert, room: "elements", changes: "linsert" },
-  lrem: { run: lrem, room: "result", changes: "lrem" },
+  lpos: { run: lpos, since: 4, allocates: "none", event: "none" },
+  linsert: { run: linsert, since: 4, allocates: "elements", event: ["list", "linsert"] },
+  lrem: { run: lrem, since: 4, allocates: "result", event: ["list", "lrem"] },
 };
 
 const list = new List();
@@ -52,8 +55,13 @@ function linsert(x: Execution): void {
   }
   if (!openToWrite(x, list)) return;
   if (list.count === 0) x.out.integer(0);
-  else runJob(x, {
-isolation: "write", collection: list, elements: reachOf(x, 3, 1, false), steps: insertAtPivot });
+  else
+    runJob(x, {
+      isolation: "write",
+      collection: list,
+      elements: reachOf(x, 3, 1, false),
+      steps: insertAtPivot,
+    });
 }
 
 function* insertAtPivot(x: Execution, budget: Budget, opened: List): Steps {
@@ -74,7 +82,8 @@ function lrem(x: Execution): void {
   if (wanted === undefined || !openToWrite(x, list)) return;
   const most = wanted === 0 ? list.count : Math.min(list.count, Math.abs(Number(wanted)));
   runJob(x, {
-isolation: "write", collection: list,
+    isolation: "write",
+    collection: list,
     elements: reachOf(x, 3, most, wanted < 0),
     steps: (own, budget, opened) => removeEqual(own, budget, opened, most, wanted < 0),
   });
@@ -115,7 +124,8 @@ function lpos(x: Execution): void {
   const { rank, count = 1, most } = search;
   const reach = reachOf(x, 2, Math.abs(rank) - 1 + (count || list.count), rank < 0);
   runJob(x, {
-isolation: "snapshot", collection: list,
+    isolation: "snapshot",
+    collection: list,
     elements: Math.min(reach, most || reach),
     steps: (own, budget, opened) => answerMatches(own, budget, opened, search),
   });
@@ -138,7 +148,12 @@ function* answerMatches(x: Execution, budget: Budget, opened: List, search: Sear
 }
 
 /** Finds the indexes of matches. */
-function* findMatches(x: Execution, budget: Budget, opened: List, { rank, count = 1, most }: Search): Steps<number[]> {
+function* findMatches(
+  x: Execution,
+  budget: Budget,
+  opened: List,
+  { rank, count = 1, most }: Search,
+): Steps<number[]> {
   const isFromEnd = rank < 0;
   const compared = Math.min(most || opened.count, opened.count);
   // More matches fit into no reply: an index takes 4 bytes there at least.

@@ -11,7 +11,8 @@ import {
   stepsPerPackedByte,
   stepsPerPatternStep,
 } from "../../costs.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
 import { readLibraryName } from "../../scripts/library-head.ts";
 import { LibraryProgram, programOfLibrary } from "../../scripts/library-program.ts";
 import { client } from "../../scripts/redis-library.ts";
@@ -25,15 +26,15 @@ import { payToCompile } from "./scripts.ts";
 
 /** Functions that clients have loaded, and that they call by name: scripts/README.md. */
 export const functionCommands: EngineCommands = {
-  fcall: { run: (x) => call(x, true), room: "script", changes: "nothing", isTransaction: true },
-  fcall_ro: { run: (x) => call(x, false), room: "none", changes: "nothing", isTransaction: true },
-  "function|load": { run: load, room: "request", changes: "nothing" },
-  "function|delete": { run: remove, room: "none", changes: "nothing" },
-  "function|flush": { run: flush, room: "none", changes: "nothing" },
-  "function|restore": { run: restore, room: "request", changes: "nothing" },
-  "function|list": { run: list, room: "none", changes: "nothing" },
-  "function|dump": { run: dump, room: "none", changes: "nothing" },
-  "function|stats": { run: stats, room: "none", changes: "nothing" },
+  fcall: { run: (x) => call(x, true), since: 7, allocates: "script", event: "none", isTransaction: true },
+  fcall_ro: { run: (x) => call(x, false), since: 7, allocates: "none", event: "none", isTransaction: true },
+  "function|load": { run: load, since: 7, allocates: "request", event: "none" },
+  "function|delete": { run: remove, since: 7, allocates: "none", event: "none" },
+  "function|flush": { run: flush, since: 7, allocates: "none", event: "none" },
+  "function|restore": { run: restore, since: 7, allocates: "request", event: "none" },
+  "function|list": { run: list, since: 7, allocates: "none", event: "none" },
+  "function|dump": { run: dump, since: 7, allocates: "none", event: "none" },
+  "function|stats": { run: stats, since: 7, allocates: "none", event: "none" },
 };
 
 function call(x: Execution, mayWrite: boolean): void {

@@ -1,6 +1,7 @@
 import { Arguments } from "../../../protocol/arguments.ts";
 import { commandNamed } from "../../../protocol/commands/table.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
 import { client } from "../../scripts/redis-library.ts";
 import { runsScript } from "../../scripts/route.ts";
 
@@ -13,8 +14,8 @@ import { runsScript } from "../../scripts/route.ts";
  * over maxmemory: the word in the log lets all members refuse the same commands with OOM.
  */
 export const scriptUserCommands: EngineCommands = {
-  "kvorum|as": { run: runAs, room: "script", changes: "nothing", isTransaction: true },
-  "kvorum|full": { run: runAs, room: "script", changes: "nothing", isTransaction: true },
+  "kvorum|as": { run: runAs, since: 7, allocates: "script", event: "none", isTransaction: true },
+  "kvorum|full": { run: runAs, since: 7, allocates: "script", event: "none", isTransaction: true },
 };
 
 function runAs(x: Execution): void {

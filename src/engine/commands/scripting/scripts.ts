@@ -1,7 +1,8 @@
 import { limits } from "../../../base/limits.ts";
 import { LuaError } from "../../../lua/error.ts";
 import { stepsPerCompiledByte } from "../../costs.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
 import { nameOfScript, type Program, scriptPrograms } from "../../scripts/programs.ts";
 import { rulesOf } from "../../scripts/rules.ts";
 import { runScript } from "../../scripts/run-script.ts";
@@ -9,14 +10,32 @@ import { readKeyCount } from "../shared/key-count.ts";
 
 /** Scripts that clients send, and those that the cluster keeps for them: scripts/README.md. */
 export const scriptCommands: EngineCommands = {
-  eval: { run: (x) => evaluate(x, true), room: "script", changes: "nothing", isTransaction: true },
-  eval_ro: { run: (x) => evaluate(x, false), room: "script", changes: "nothing", isTransaction: true },
-  evalsha: { run: (x) => evaluateKnown(x, true), room: "script", changes: "nothing", isTransaction: true },
-  evalsha_ro: { run: (x) => evaluateKnown(x, false), room: "none", changes: "nothing", isTransaction: true },
-  "script|load": { run: load, room: "request", changes: "nothing" },
-  "kvorum|scripttime": { run: setTime, room: "request", changes: "nothing" },
-  "script|exists": { run: exists, room: "none", changes: "nothing" },
-  "script|flush": { run: flush, room: "none", changes: "nothing" },
+  eval: { run: (x) => evaluate(x, true), since: 7, allocates: "script", event: "none", isTransaction: true },
+  eval_ro: {
+    run: (x) => evaluate(x, false),
+    since: 7,
+    allocates: "script",
+    event: "none",
+    isTransaction: true,
+  },
+  evalsha: {
+    run: (x) => evaluateKnown(x, true),
+    since: 7,
+    allocates: "script",
+    event: "none",
+    isTransaction: true,
+  },
+  evalsha_ro: {
+    run: (x) => evaluateKnown(x, false),
+    since: 7,
+    allocates: "none",
+    event: "none",
+    isTransaction: true,
+  },
+  "script|load": { run: load, since: 7, allocates: "request", event: "none" },
+  "kvorum|scripttime": { run: setTime, since: 7, allocates: "request", event: "none" },
+  "script|exists": { run: exists, since: 7, allocates: "none", event: "none" },
+  "script|flush": { run: flush, since: 7, allocates: "none", event: "none" },
 };
 
 function evaluate(x: Execution, mayWrite: boolean): void {

@@ -1,17 +1,31 @@
 import { limits } from "../../../base/limits.ts";
 import { stepsPerElement } from "../../costs.ts";
-import type { EngineCommands, Execution, Handler } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution, Handler } from "../../executor/execution.ts";
+import { type Budget, forEachIndex, type Steps } from "../../executor/long/budget.ts";
+import type { RetryJob } from "../../executor/long/job.ts";
+import { runJob } from "../../executor/long/runner.ts";
 import { Span } from "../../storage/trees/item.ts";
 import type { HashMerge } from "../../structures/collections/hash-merge.ts";
 import { MemberSet } from "../../structures/collections/member-set.ts";
-import { readCount, replySpan, syntaxError, wrongType } from "../shared/access.ts";
+import { readCount } from "../shared/arguments.ts";
 import { bulkBytes, tooLong } from "../shared/element-reply.ts";
+import { syntaxError, wrongType } from "../shared/errors.ts";
+import { replySpan } from "../shared/reply.ts";
 import { storeSet } from "../shared/stored-members.ts";
 import { MemberTable } from "./member-table.ts";
-import { eachMerged, fewMembers, isQuicker, stepsToLookUp, sumOf, workOfDifference, workOfIntersection, workOfMerge, bytesOfLookups, elementsOfLookups } from "./merged-sets.ts";
-import { type Steps, type Budget, forEachIndex } from "../../executor/long/budget.ts";
-import type { RetryJob } from "../../executor/long/job.ts";
-import { runJob } from "../../executor/long/runner.ts";
+import {
+  bytesOfLookups,
+  eachMerged,
+  elementsOfLookups,
+  fewMembers,
+  isQuicker,
+  stepsToLookUp,
+  sumOf,
+  workOfDifference,
+  workOfIntersection,
+  workOfMerge,
+} from "./merged-sets.ts";
 
 /** Makes one set of several: merged-sets.ts. */
 interface Operation {
@@ -29,13 +43,19 @@ const difference: Operation = { elements: workOfDifference, gather: subtract };
 
 /** Commands that make one set of several. */
 export const setAlgebraCommands: EngineCommands = {
-  sinter: { run: answering(intersection), room: "none", changes: "nothing", isLong: workOfIntersection },
-  sunion: { run: answering(union), room: "none", changes: "nothing", isLong: workOfMerge },
-  sdiff: { run: answering(difference), room: "none", changes: "nothing", isLong: workOfDifference },
-  sinterstore: { run: storing(intersection), room: "result", changes: "sinterstore" },
-  sunionstore: { run: storing(union), room: "result", changes: "sunionstore" },
-  sdiffstore: { run: storing(difference), room: "result", changes: "sdiffstore" },
-  sintercard: { run: sintercard, room: "none", changes: "nothing", isLong: workOfIntersection },
+  sinter: {
+    run: answering(intersection),
+    since: 4,
+    allocates: "none",
+    event: "none",
+    isLong: workOfIntersection,
+  },
+  sunion: { run: answering(union), since: 4, allocates: "none", event: "none", isLong: workOfMerge },
+  sdiff: { run: answering(difference), since: 4, allocates: "none", event: "none", isLong: workOfDifference },
+  sinterstore: { run: storing(intersection), since: 4, allocates: "result", event: ["set", "sinterstore"] },
+  sunionstore: { run: storing(union), since: 4, allocates: "result", event: ["set", "sunionstore"] },
+  sdiffstore: { run: storing(difference), since: 4, allocates: "result", event: ["set", "sdiffstore"] },
+  sintercard: { run: sintercard, since: 4, allocates: "none", event: "none", isLong: workOfIntersection },
 };
 
 /** The task of the last command that is over, for the next one. */
@@ -96,7 +116,14 @@ class SetTask implements RetryJob {
   #ending: Ending | undefined;
 
   /** Opens the sets. If a key holds something else, answers the error and returns false. */
-  open(x: Execution, handler: Handler, firstKey: number, keys: number, operation: Operation, ending?: Ending): boolean {
+  open(
+    x: Execution,
+    handler: Handler,
+    firstKey: number,
+    keys: number,
+    operation: Operation,
+    ending?: Ending,
+  ): boolean {
     const { sets } = this;
     this.handler = handler;
     this.isReading = true;
@@ -117,7 +144,11 @@ class SetTask implements RetryJob {
     this.counts = sets.map(({ count }) => count);
     this.lookups = operation.elements(this.counts);
     this.elements = elementsOfLookups(x, this.lookups);
-    this.bytes = bytesOfLookups(x, sets.map(({ elements }) => elements.handle), this.lookups);
+    this.bytes = bytesOfLookups(
+      x,
+      sets.map(({ elements }) => elements.handle),
+      this.lookups,
+    );
     return true;
   }
 

@@ -1,8 +1,8 @@
 import { copyRange, viewOf } from "../../../base/words.ts";
 import { stepsPerElement, stepsPerHashedByte } from "../../costs.ts";
+import type { Budget, Steps } from "../../executor/long/budget.ts";
 import type { Span } from "../../storage/trees/item.ts";
 import { sortByWords, type Worded } from "../keys/sort-by-words.ts";
-import type { Steps, Budget } from "../../executor/long/budget.ts";
 
 /**
  * Members on their way from collections into a reply or into a new collection. They stand side by side in a few buffers, so that

@@ -1,10 +1,10 @@
 import { stepsPerElement, stepsPerHashedByte, stepsPerLookup } from "../../costs.ts";
 import type { Execution } from "../../executor/execution.ts";
+import type { Budget, Steps } from "../../executor/long/budget.ts";
 import { countOf, isTree, itemBytesOf } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { HashMerge } from "../../structures/collections/hash-merge.ts";
 import { HashWalk } from "../../structures/collections/hash-walk.ts";
-import type { Steps, Budget } from "../../executor/long/budget.ts";
 
 /**
  * Commands that make one set of several have two ways. They look for the members of one set in the others, or they go through all

@@ -1,18 +1,22 @@
 import { limits } from "../../../base/limits.ts";
 import { stepsPerLookup, stepsPerSetDraw } from "../../costs.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
+import type { Budget, Steps } from "../../executor/long/budget.ts";
+import { runJob } from "../../executor/long/runner.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { MemberSet } from "../../structures/collections/member-set.ts";
-import { openToRead, openToWrite, readCount, readInteger, replySpan, syntaxError } from "../shared/access.ts";
+import { readCount, readInteger } from "../shared/arguments.ts";
 import { ElementReply } from "../shared/element-reply.ts";
+import { syntaxError } from "../shared/errors.ts";
+import { openToRead, openToWrite } from "../shared/lookup.ts";
 import { drawBelow, drawDifferent, seedWrite } from "../shared/random.ts";
-import type { Steps, Budget } from "../../executor/long/budget.ts";
-import { runJob } from "../../executor/long/runner.ts";
+import { replySpan } from "../shared/reply.ts";
 
 /** Commands that choose members of a set at random. */
 export const setDrawCommands: EngineCommands = {
-  spop: { run: spop, room: "result", changes: "spop" },
-  srandmember: { run: srandmember, room: "none", changes: "nothing" },
+  spop: { run: spop, since: 4, allocates: "result", event: ["set", "spop"] },
+  srandmember: { run: srandmember, since: 4, allocates: "none", event: "none" },
 };
 
 const set = new MemberSet();
@@ -35,7 +39,11 @@ function spop(x: Execution): void {
   const drawn = Math.min(wanted, count);
   if (drawn < count && isTooMany(x, drawn)) return;
   runJob(x, {
-isolation: "write", collection: set, elements: drawn, steps: (own, budget, opened) => answerAndRemove(own, budget, opened, drawn) });
+    isolation: "write",
+    collection: set,
+    elements: drawn,
+    steps: (own, budget, opened) => answerAndRemove(own, budget, opened, drawn),
+  });
 }
 
 function* answerAndRemove(x: Execution, budget: Budget, opened: MemberSet, drawn: number): Steps {
@@ -99,10 +107,20 @@ function drawSeveral(x: Execution): void {
   const isAll = given > 0 && drawn === count;
   if (!isAll && isTooMany(x, drawn)) return;
   runJob(x, {
-isolation: "snapshot", collection: set, elements: drawn, steps: (own, budget, opened) => answerDrawn(own, budget, opened, drawn, given > 0) });
+    isolation: "snapshot",
+    collection: set,
+    elements: drawn,
+    steps: (own, budget, opened) => answerDrawn(own, budget, opened, drawn, given > 0),
+  });
 }
 
-function* answerDrawn(x: Execution, budget: Budget, opened: MemberSet, drawn: number, areDifferent: boolean): Steps {
+function* answerDrawn(
+  x: Execution,
+  budget: Budget,
+  opened: MemberSet,
+  drawn: number,
+  areDifferent: boolean,
+): Steps {
   const { count } = opened;
   const reply = beginReply(x);
   x.out.array(drawn);

@@ -1,25 +1,28 @@
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import { setEvent } from "../../executor/events.ts";
+import type { Execution } from "../../executor/execution.ts";
+import { runsRangeInSlices } from "../../executor/long/runner.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { MemberSet } from "../../structures/collections/member-set.ts";
-import { openToRead, openToWrite, readArgument, sameArguments, wrongType } from "../shared/access.ts";
+import { readArgument, sameArguments } from "../shared/arguments.ts";
 import { ElementReply } from "../shared/element-reply.ts";
 import { scanElements } from "../shared/element-scan.ts";
-import { readCursor, readScanOptions } from "../shared/scan-options.ts";
-import { runsRangeInSlices } from "../../executor/long/runner.ts";
-import { setEvent } from "../../executor/events.ts";
+import { wrongType } from "../shared/errors.ts";
 import { listInSlices, writeKey } from "../shared/listing.ts";
+import { openToRead, openToWrite } from "../shared/lookup.ts";
+import { readCursor, readScanOptions } from "../shared/scan-options.ts";
 
 /** Commands on one set, and SMOVE. */
 export const memberSetCommands: EngineCommands = {
-  sadd: { run: sadd, room: "elements", changes: "sadd" },
-  srem: { run: srem, room: "elements", changes: "srem" },
-  sismember: { run: sismember, room: "none", changes: "nothing" },
-  smismember: { run: smismember, room: "none", changes: "nothing" },
-  scard: { run: scard, room: "none", changes: "nothing" },
-  smembers: { run: smembers, room: "none", changes: "nothing", isLong: ([count = 0]) => count },
-  smove: { run: smove, room: "elements", changes: "srem" },
-  sscan: { run: sscan, room: "none", changes: "nothing" },
+  sadd: { run: sadd, since: 4, allocates: "elements", event: ["set", "sadd"] },
+  srem: { run: srem, since: 4, allocates: "elements", event: ["set", "srem"] },
+  sismember: { run: sismember, since: 4, allocates: "none", event: "none" },
+  smismember: { run: smismember, since: 4, allocates: "none", event: "none" },
+  scard: { run: scard, since: 4, allocates: "none", event: "none" },
+  smembers: { run: smembers, since: 4, allocates: "none", event: "none", isLong: ([count = 0]) => count },
+  smove: { run: smove, since: 4, allocates: "elements", event: ["set", "srem"] },
+  sscan: { run: sscan, since: 4, allocates: "none", event: "none" },
 };
 
 const set = new MemberSet();

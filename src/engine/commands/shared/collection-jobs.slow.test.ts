@@ -1,10 +1,16 @@
+import assert from "node:assert/strict";
 import { test } from "node:test";
-import { commandOf, decode, type EngineClient, newestClient, show } from "../../../../test/support/engine/harness.ts";
+import {
+  commandOf,
+  decode,
+  type EngineClient,
+  newestClient,
+  show,
+} from "../../../../test/support/engine/harness.ts";
 import { limits } from "../../../base/limits.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { encodeArguments } from "../../executor/transaction.ts";
 import { stateHash } from "../../snapshot/state-hash.ts";
-import assert from "node:assert/strict";
 
 /** Runs a part of a test with other limits. */
 function withLimits<Result>(other: Partial<Record<keyof typeof limits, number>>, run: () => Result): Result {

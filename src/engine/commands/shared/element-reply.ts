@@ -1,11 +1,11 @@
 import { limits } from "../../../base/limits.ts";
 import { stepsPerElement } from "../../costs.ts";
 import type { Execution } from "../../executor/execution.ts";
+import { givesUp } from "../../executor/work.ts";
 import { Span } from "../../storage/trees/item.ts";
 import type { Pack } from "../../storage/trees/pack.ts";
 import type { Elements } from "../../structures/collections/elements.ts";
-import { replySpan } from "./access.ts";
-import { givesUp } from "../../executor/work.ts";
+import { replySpan } from "./reply.ts";
 
 /**
  * Writes the elements of a reply, and refuses a reply that becomes too long. Counts the bytes itself: on members that only

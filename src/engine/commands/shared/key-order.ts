@@ -1,6 +1,6 @@
+import type { Execution, Handler, Slice } from "../../executor/execution.ts";
 import type { Steps } from "../../executor/long/budget.ts";
 import { runJob } from "../../executor/long/runner.ts";
-import type { Execution, Slice, Handler } from "../../executor/execution.ts";
 
 /**
  * Wraps the handler of a command that reads a range of keys. The first one in a database builds the ordered index of its keys: a

@@ -1,3 +1,4 @@
+import assert from "node:assert/strict";
 import { test } from "node:test";
 import { decode, EngineClient, type Word } from "../../../../test/support/engine/harness.ts";
 import { limits } from "../../../base/limits.ts";
@@ -5,7 +6,6 @@ import { commandNamed } from "../../../protocol/commands/table.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { Engine } from "../../engine.ts";
 import { encodeArguments } from "../../executor/transaction.ts";
-import assert from "node:assert/strict";
 
 /** Small slices, so that a thousand elements take many of them. */
 Object.assign(limits, { elementsAtOnce: 50, elementsPerSlice: 50 });

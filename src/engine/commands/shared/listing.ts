@@ -1,14 +1,14 @@
 import { limits } from "../../../base/limits.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
+import { stepsPerShortElement } from "../../costs.ts";
 import type { Execution } from "../../executor/execution.ts";
+import type { Budget, Steps } from "../../executor/long/budget.ts";
+import { runJob } from "../../executor/long/runner.ts";
 import { Span } from "../../storage/trees/item.ts";
 import type { Pack } from "../../storage/trees/pack.ts";
 import { Elements } from "../../structures/collections/elements.ts";
 import { tooLong } from "./element-reply.ts";
-import { stepsPerShortElement } from "../../costs.ts";
-import type { Steps, Budget } from "../../executor/long/budget.ts";
-import { runJob } from "../../executor/long/runner.ts";
 
 /** What a command answers of a large collection. */
 export interface Listing {

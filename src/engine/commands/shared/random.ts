@@ -1,8 +1,9 @@
 import { limits } from "../../../base/limits.ts";
 import { stepsPerDraw, stepsPerShortElement } from "../../costs.ts";
 import type { Execution } from "../../executor/execution.ts";
-import { readInteger, syntaxError } from "./access.ts";
-import type { Steps, Budget } from "../../executor/long/budget.ts";
+import type { Budget, Steps } from "../../executor/long/budget.ts";
+import { readInteger } from "./arguments.ts";
+import { syntaxError } from "./errors.ts";
 
 /**
  * Random choices of commands. A number comes from the time and the count of draws, so that a transaction draws the same on
@@ -30,7 +31,12 @@ export function drawBelow(x: Execution, end: number): number {
 }
 
 /** Draws `count` different numbers below `end`, each set of them equally likely (Floyd). Answers them in rising order. */
-export function* drawDifferent(x: Execution, budget: Budget, count: number, end: number): Steps<Float64Array> {
+export function* drawDifferent(
+  x: Execution,
+  budget: Budget,
+  count: number,
+  end: number,
+): Steps<Float64Array> {
   if (count > limits.elementsPerSlice) return yield* drawMany(x, budget, count, end);
   const drawn = new Set<number>();
   for (let last = end - count; last < end; last++) {

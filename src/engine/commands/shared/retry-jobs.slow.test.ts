@@ -1,3 +1,4 @@
+import assert from "node:assert/strict";
 import { test } from "node:test";
 import { decode, EngineClient } from "../../../../test/support/engine/harness.ts";
 import { limits } from "../../../base/limits.ts";
@@ -5,7 +6,6 @@ import { commandNamed } from "../../../protocol/commands/table.ts";
 import type { Reply, ReplyError } from "../../../protocol/reply.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { encodeArguments } from "../../executor/transaction.ts";
-import assert from "node:assert/strict";
 
 /** Small slices, so that a few thousand elements take many of them. */
 Object.assign(limits, { elementsAtOnce: 50, elementsPerSlice: 50 });

@@ -3,7 +3,8 @@ import { limits } from "../../../base/limits.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { kindNames } from "../../storage/trees/head.ts";
 import { readPattern } from "../keys/key-walk.ts";
-import { readInteger, syntaxError } from "./access.ts";
+import { readInteger } from "./arguments.ts";
+import { syntaxError } from "./errors.ts";
 
 /** What SCAN, HSCAN, SSCAN and ZSCAN are asked for. */
 export interface ScanOptions {

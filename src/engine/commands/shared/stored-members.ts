@@ -1,6 +1,7 @@
 import { viewOf } from "../../../base/words.ts";
 import { stepsPerBuiltByte, stepsPerBuiltElement, stepsPerChange } from "../../costs.ts";
 import type { Execution } from "../../executor/execution.ts";
+import { type Budget, forEachIndex, type Steps } from "../../executor/long/budget.ts";
 import { kinds } from "../../storage/trees/head.ts";
 import { Item, Span } from "../../storage/trees/item.ts";
 import { setScore } from "../../storage/trees/scores.ts";
@@ -11,8 +12,8 @@ import { NewCollection } from "../../structures/collections/new-collection.ts";
 import { SortedSet } from "../../structures/collections/sorted-set.ts";
 import type { GatheredMembers } from "../set/gathered-members.ts";
 import type { ScoredMembers } from "../sorted-set/scored-members.ts";
-import { findKey, removeRecord } from "./access.ts";
-import { type Steps, type Budget, forEachIndex } from "../../executor/long/budget.ts";
+import { findKey } from "./lookup.ts";
+import { removeRecord } from "./values.ts";
 
 /**
  * Stores gathered elements as a new collection, in the place of whatever the key holds that an argument names. Without elements the

@@ -1,16 +1,30 @@
-import type { EngineCommands, Execution, Handler } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution, Handler } from "../../executor/execution.ts";
+import { type Budget, forEachIndex, type Steps } from "../../executor/long/budget.ts";
+import type { RetryJob } from "../../executor/long/job.ts";
+import { runJob } from "../../executor/long/runner.ts";
 import { Span } from "../../storage/trees/item.ts";
 import type { HashMerge } from "../../structures/collections/hash-merge.ts";
-import { eachMerged, fewMembers, isQuicker, stepsToLookUp, sumOf, workOfDifference, workOfIntersection, workOfMerge, bytesOfLookups, elementsOfLookups } from "../set/merged-sets.ts";
-import { findKey, readCount, readInteger, readKey, syntaxError, wrongType } from "../shared/access.ts";
+import {
+  bytesOfLookups,
+  eachMerged,
+  elementsOfLookups,
+  fewMembers,
+  isQuicker,
+  stepsToLookUp,
+  sumOf,
+  workOfDifference,
+  workOfIntersection,
+  workOfMerge,
+} from "../set/merged-sets.ts";
+import { readCount, readInteger } from "../shared/arguments.ts";
+import { syntaxError, wrongType } from "../shared/errors.ts";
+import { findKey, readKey } from "../shared/lookup.ts";
 import { storeSortedSet } from "../shared/stored-members.ts";
 import { isTooLong, MemberReply } from "./member-reply.ts";
 import { ScoredMembers } from "./scored-members.ts";
 import { ScoredSet } from "./scored-set.ts";
 import { readDouble } from "./sorted-sets.ts";
-import { type Steps, type Budget, forEachIndex } from "../../executor/long/budget.ts";
-import type { RetryJob } from "../../executor/long/job.ts";
-import { runJob } from "../../executor/long/runner.ts";
 
 /** Makes one sorted set of several. */
 interface Operation {
@@ -29,13 +43,24 @@ const difference: Operation = { elements: workOfDifference, gather: subtract, is
 
 /** Commands that put several sorted sets together, or compare them. Sets count as sorted sets whose scores are all 1. */
 export const sortedSetUnionCommands: EngineCommands = {
-  zunion: { run: combining(union), room: "none", changes: "nothing", isLong: workOfMerge },
-  zinter: { run: combining(intersection), room: "none", changes: "nothing", isLong: workOfIntersection },
-  zdiff: { run: combining(difference), room: "none", changes: "nothing", isLong: workOfDifference },
-  zunionstore: { run: combining(union), room: "result", changes: "zunionstore" },
-  zinterstore: { run: combining(intersection), room: "result", changes: "zinterstore" },
-  zdiffstore: { run: combining(difference), room: "result", changes: "zdiffstore" },
-  zintercard: { run: zintercard, room: "none", changes: "nothing", isLong: workOfIntersection },
+  zunion: { run: combining(union), since: 4, allocates: "none", event: "none", isLong: workOfMerge },
+  zinter: {
+    run: combining(intersection),
+    since: 4,
+    allocates: "none",
+    event: "none",
+    isLong: workOfIntersection,
+  },
+  zdiff: { run: combining(difference), since: 4, allocates: "none", event: "none", isLong: workOfDifference },
+  zunionstore: { run: combining(union), since: 4, allocates: "result", event: ["zset", "zunionstore"] },
+  zinterstore: {
+    run: combining(intersection),
+    since: 4,
+    allocates: "result",
+    event: ["zset", "zinterstore"],
+  },
+  zdiffstore: { run: combining(difference), since: 4, allocates: "result", event: ["zset", "zdiffstore"] },
+  zintercard: { run: zintercard, since: 4, allocates: "none", event: "none", isLong: workOfIntersection },
 };
 
 /** A set that takes part: its key, its record (0: the key is absent), its size, and the factor for its scores. */
@@ -96,14 +121,24 @@ class UnionTask implements RetryJob {
   readonly options: Options;
   readonly #operation: Operation;
 
-  constructor(x: Execution, handler: Handler, sources: readonly Source[], operation: Operation, options: Options) {
+  constructor(
+    x: Execution,
+    handler: Handler,
+    sources: readonly Source[],
+    operation: Operation,
+    options: Options,
+  ) {
     spare = undefined;
     this.x = x;
     this.sources = sources;
     this.handler = handler;
     this.lookups = operation.elements(countsOf(sources));
     this.elements = elementsOfLookups(x, this.lookups);
-    this.bytes = bytesOfLookups(x, sources.map(({ handle }) => handle), this.lookups);
+    this.bytes = bytesOfLookups(
+      x,
+      sources.map(({ handle }) => handle),
+      this.lookups,
+    );
     this.options = options;
     this.#operation = operation;
   }

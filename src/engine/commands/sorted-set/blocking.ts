@@ -1,22 +1,32 @@
 import { formatDouble } from "../../../base/double.ts";
 import { stepsPerHashedByte } from "../../costs.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { Blocking, EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution, Handler } from "../../executor/execution.ts";
 import { kinds } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { SortedSet } from "../../structures/collections/sorted-set.ts";
 import { readTimeout, waitFor } from "../internal/waits.ts";
-import { readArgument, replySpan, wrongType } from "../shared/access.ts";
+import { readArgument } from "../shared/arguments.ts";
+import { wrongType } from "../shared/errors.ts";
+import { replySpan } from "../shared/reply.ts";
 import { popMembers, readMemberPop } from "./pops.ts";
 
 /** Commands that take members with the lowest or the highest score out of a sorted set, and wait for one if there is none. */
 export const sortedSetWaitCommands: EngineCommands = {
-  bzpopmin: { ...popping(false), room: "elements", changes: "zpopmin" },
-  bzpopmax: { ...popping(true), room: "elements", changes: "zpopmax" },
+  bzpopmin: { ...popping(false), since: 7, allocates: "elements", event: ["zset", "zpopmin"] },
+  bzpopmax: { ...popping(true), since: 7, allocates: "elements", event: ["zset", "zpopmax"] },
   bzmpop: {
     run: bzmpop,
     serve: (x, key) => popMembers(x, { ...readMemberPop(x, 2)!, firstKey: key, endKey: key + 1 }),
-    room: "elements",
-    changes: "zpopmin",
+    giveBack: (key, [pairs]) => [
+      "ZADD",
+      key,
+      "NX",
+      ...(pairs as [Buffer, Buffer][]).flatMap(([member, score]) => [score, member]),
+    ],
+    since: 7,
+    allocates: "elements",
+    event: ["zset", "zpopmin"],
   },
 };
 
@@ -24,7 +34,7 @@ const zset = new SortedSet();
 const member = new Span();
 
 /** BZPOPMIN and BZPOPMAX key [key ...] timeout. */
-function popping(isMax: boolean): Pick<EngineCommands[string], "run" | "serve"> {
+function popping(isMax: boolean): Blocking & { run: Handler } {
   return {
     run: (x) => {
       const endKey = x.args.count - 1;
@@ -34,6 +44,7 @@ function popping(isMax: boolean): Pick<EngineCommands[string], "run" | "serve"> 
       waitFor(x, { kind: kinds.zset, firstKey: 1, endKey, timeoutMs });
     },
     serve: (x, key) => popOne(x, key, isMax),
+    giveBack: (key, [member, score]) => ["ZADD", key, "NX", score as Buffer, member as Buffer],
   };
 }
 

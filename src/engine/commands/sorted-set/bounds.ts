@@ -3,7 +3,7 @@ import { readDouble as parseBound } from "../../../base/parse-double.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { Span } from "../../storage/trees/item.ts";
 import type { SortedSet } from "../../structures/collections/sorted-set.ts";
-import { readInteger } from "../shared/access.ts";
+import { readInteger } from "../shared/arguments.ts";
 
 /** Elements of a sorted set: those with `from` to `to` − 1 elements before them. */
 export interface Part {

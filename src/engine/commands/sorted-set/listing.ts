@@ -1,21 +1,23 @@
 import { formatDigits, formatDouble } from "../../../base/double.ts";
 import { limits } from "../../../base/limits.ts";
 import { stepsPerDraw } from "../../costs.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
+import type { Budget, Steps } from "../../executor/long/budget.ts";
+import { runJob } from "../../executor/long/runner.ts";
 import { Item, Span } from "../../storage/trees/item.ts";
 import { SortedSet } from "../../structures/collections/sorted-set.ts";
-import { openToRead, replySpan } from "../shared/access.ts";
 import { type Scanned, scanElements } from "../shared/element-scan.ts";
+import { openToRead } from "../shared/lookup.ts";
 import { drawBelow, drawDifferent, readDraws } from "../shared/random.ts";
+import { replySpan } from "../shared/reply.ts";
 import { readCursor, readScanOptions, type ScanOptions } from "../shared/scan-options.ts";
 import { MemberReply } from "./member-reply.ts";
-import type { Steps, Budget } from "../../executor/long/budget.ts";
-import { runJob } from "../../executor/long/runner.ts";
 
 /** Commands that answer members of a sorted set which the request does not name. */
 export const sortedSetListingCommands: EngineCommands = {
-  zrandmember: { run: zrandmember, room: "none", changes: "nothing" },
-  zscan: { run: zscan, room: "none", changes: "nothing" },
+  zrandmember: { run: zrandmember, since: 4, allocates: "none", event: "none" },
+  zscan: { run: zscan, since: 4, allocates: "none", event: "none" },
 };
 
 const zset = new SortedSet();
@@ -46,10 +48,20 @@ function drawSeveral(x: Execution): void {
   }
   const drawn = zset.count === 0 ? 0 : count < 0 ? -count : Math.min(count, zset.count);
   runJob(x, {
-isolation: "snapshot", collection: zset, elements: drawn, steps: (own, budget, opened) => answerDrawn(own, budget, opened, drawn, count > 0) });
+    isolation: "snapshot",
+    collection: zset,
+    elements: drawn,
+    steps: (own, budget, opened) => answerDrawn(own, budget, opened, drawn, count > 0),
+  });
 }
 
-function* answerDrawn(x: Execution, budget: Budget, opened: SortedSet, drawn: number, areDifferent: boolean): Steps {
+function* answerDrawn(
+  x: Execution,
+  budget: Budget,
+  opened: SortedSet,
+  drawn: number,
+  areDifferent: boolean,
+): Steps {
   const reply = new MemberReply();
   reply.begin(x, drawn, x.args.count === 4);
   const ranks = areDifferent ? yield* drawDifferent(x, budget, drawn, opened.count) : undefined;

@@ -2,12 +2,12 @@ import { formatDouble } from "../../../base/double.ts";
 import { limits } from "../../../base/limits.ts";
 import { stepsPerElement, stepsPerScore } from "../../costs.ts";
 import type { Execution } from "../../executor/execution.ts";
+import { givesUp } from "../../executor/work.ts";
 import type { Span } from "../../storage/trees/item.ts";
 import { scoreOf } from "../../storage/trees/scores.ts";
 import type { Elements } from "../../structures/collections/elements.ts";
-import type { Part } from "./bounds.ts";
-import { givesUp } from "../../executor/work.ts";
 import { listInSlices, writeKey } from "../shared/listing.ts";
+import type { Part } from "./bounds.ts";
 
 /**
  * Answers members of a sorted set, with or without their scores, and refuses a reply that becomes too long. Counts the bytes

@@ -1,17 +1,21 @@
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
+import type { Budget, Steps } from "../../executor/long/budget.ts";
+import { mostToPop, runJob } from "../../executor/long/runner.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { SortedSet } from "../../structures/collections/sorted-set.ts";
-import { openToWrite, readArgument, readCount, replySpan, syntaxError, wrongType } from "../shared/access.ts";
+import { readArgument, readCount } from "../shared/arguments.ts";
+import { syntaxError, wrongType } from "../shared/errors.ts";
+import { openToWrite } from "../shared/lookup.ts";
+import { replySpan } from "../shared/reply.ts";
 import { MemberReply } from "./member-reply.ts";
 import { removeMembers } from "./range-removal.ts";
-import type { Steps, Budget } from "../../executor/long/budget.ts";
-import { runJob, mostToPop } from "../../executor/long/runner.ts";
 
 /** Commands that take members with the lowest or the highest scores out of a sorted set. */
 export const sortedSetPopCommands: EngineCommands = {
-  zpopmin: { run: (x) => pop(x, false), room: "result", changes: "zpopmin" },
-  zpopmax: { run: (x) => pop(x, true), room: "result", changes: "zpopmax" },
-  zmpop: { run: zmpop, room: "result", changes: "zpopmin" },
+  zpopmin: { run: (x) => pop(x, false), since: 4, allocates: "result", event: ["zset", "zpopmin"] },
+  zpopmax: { run: (x) => pop(x, true), since: 4, allocates: "result", event: ["zset", "zpopmax"] },
+  zmpop: { run: zmpop, since: 4, allocates: "result", event: ["zset", "zpopmin"] },
 };
 
 const zset = new SortedSet();
@@ -99,7 +103,8 @@ interface Taking extends Pick<MemberPop, "most" | "isMax"> {
 function take(x: Execution, taking: Taking): void {
   const elements = Math.min(taking.most, zset.count);
   runJob(x, {
-isolation: "write", collection: zset,
+    isolation: "write",
+    collection: zset,
     elements,
     from: taking.isMax ? zset.count - elements : 0,
     event: taking.isMax ? "zpopmax" : "zpopmin",
@@ -107,7 +112,12 @@ isolation: "write", collection: zset,
   });
 }
 
-function* answerAndRemove(x: Execution, budget: Budget, opened: SortedSet, { most, isMax, isNested, key }: Taking): Steps {
+function* answerAndRemove(
+  x: Execution,
+  budget: Budget,
+  opened: SortedSet,
+  { most, isMax, isNested, key }: Taking,
+): Steps {
   const count = Math.min(most, opened.count);
   const start = x.out.length;
   if (key > 0) {

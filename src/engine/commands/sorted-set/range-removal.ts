@@ -1,9 +1,9 @@
 import { limits } from "../../../base/limits.ts";
 import { stepsOfChanges, stepsPerHashedByte } from "../../costs.ts";
 import type { Execution } from "../../executor/execution.ts";
+import type { Steps } from "../../executor/long/budget.ts";
 import type { List } from "../../structures/collections/list.ts";
 import type { SortedSet } from "../../structures/collections/sorted-set.ts";
-import type { Steps } from "../../executor/long/budget.ts";
 
 /** Removes members of a sorted set from one rank on. All members go at once, with the key: no pause may follow then. */
 export function* removeMembers(x: Execution, zset: SortedSet, rank: number, count: number): Steps {

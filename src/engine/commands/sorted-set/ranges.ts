@@ -1,53 +1,61 @@
 import type { Int64 } from "../../../base/int64.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
+import type { Budget, Steps } from "../../executor/long/budget.ts";
+import { isLargeRange, runJob, runsRangeInSlices } from "../../executor/long/runner.ts";
 import type { Span } from "../../storage/trees/item.ts";
 import { SortedSet } from "../../structures/collections/sorted-set.ts";
 import { stepsToGather } from "../set/gathered-members.ts";
-import { openToRead, openToWrite, readInteger, syntaxError, wrongType } from "../shared/access.ts";
+import { readInteger } from "../shared/arguments.ts";
+import { syntaxError, wrongType } from "../shared/errors.ts";
+import { countBetweenRanks } from "../shared/listing.ts";
+import { openToRead, openToWrite } from "../shared/lookup.ts";
 import { storeSortedSet } from "../shared/stored-members.ts";
 import { type Bounds, type Part, readMembers, readRanks, readScores } from "./bounds.ts";
 import { answerMembersInSlices, MemberReply } from "./member-reply.ts";
 import { removeMembers } from "./range-removal.ts";
 import { ScoredMembers } from "./scored-members.ts";
-import type { Steps, Budget } from "../../executor/long/budget.ts";
-import { runJob, runsRangeInSlices, isLargeRange } from "../../executor/long/runner.ts";
-import { countBetweenRanks } from "../shared/listing.ts";
 
 /** Commands on the members of a sorted set between two ranks, two scores or two members. */
 export const sortedSetRangeCommands: EngineCommands = {
   zrange: {
     run: (x) => range(x, undefined, false),
-    room: "none",
-    changes: "nothing",
+    since: 4,
+    allocates: "none",
+    event: "none",
     isLong: countBetweenRanks,
   },
   zrevrange: {
     run: (x) => range(x, "rank", true),
-    room: "none",
-    changes: "nothing",
+    since: 4,
+    allocates: "none",
+    event: "none",
     isLong: countBetweenRanks,
   },
-  zrangebyscore: { run: (x) => range(x, "score", false), room: "none", changes: "nothing" },
-  zrevrangebyscore: { run: (x) => range(x, "score", true), room: "none", changes: "nothing" },
-  zrangebylex: { run: (x) => range(x, "member", false), room: "none", changes: "nothing" },
-  zrevrangebylex: { run: (x) => range(x, "member", true), room: "none", changes: "nothing" },
-  zrangestore: { run: zrangestore, room: "result", changes: "zrangestore" },
-  zcount: { run: (x) => count(x, readScores(x, 2, 3)), room: "none", changes: "nothing" },
-  zlexcount: { run: (x) => count(x, readMembers(x, 2, 3)), room: "none", changes: "nothing" },
+  zrangebyscore: { run: (x) => range(x, "score", false), since: 4, allocates: "none", event: "none" },
+  zrevrangebyscore: { run: (x) => range(x, "score", true), since: 4, allocates: "none", event: "none" },
+  zrangebylex: { run: (x) => range(x, "member", false), since: 4, allocates: "none", event: "none" },
+  zrevrangebylex: { run: (x) => range(x, "member", true), since: 4, allocates: "none", event: "none" },
+  zrangestore: { run: zrangestore, since: 4, allocates: "result", event: ["zset", "zrangestore"] },
+  zcount: { run: (x) => count(x, readScores(x, 2, 3)), since: 4, allocates: "none", event: "none" },
+  zlexcount: { run: (x) => count(x, readMembers(x, 2, 3)), since: 4, allocates: "none", event: "none" },
   zremrangebyrank: {
     run: (x) => remove(x, readRanks(x, 2, false)),
-    room: "result",
-    changes: "zremrangebyrank",
+    since: 4,
+    allocates: "result",
+    event: ["zset", "zremrangebyrank"],
   },
   zremrangebyscore: {
     run: (x) => remove(x, readScores(x, 2, 3)),
-    room: "result",
-    changes: "zremrangebyscore",
+    since: 4,
+    allocates: "result",
+    event: ["zset", "zremrangebyscore"],
   },
   zremrangebylex: {
     run: (x) => remove(x, readMembers(x, 2, 3)),
-    room: "result",
-    changes: "zremrangebylex",
+    since: 4,
+    allocates: "result",
+    event: ["zset", "zremrangebylex"],
   },
 };
 
@@ -65,7 +73,12 @@ function remove(x: Execution, bounds: Bounds | undefined): void {
   const { from, to } = bounds(zset);
   const elements = to - from === zset.count ? 0 : to - from;
   runJob(x, {
-isolation: "write", collection: zset, elements, from, steps: (own, _, opened) => removeBetween(own, opened, from, to) });
+    isolation: "write",
+    collection: zset,
+    elements,
+    from,
+    steps: (own, _, opened) => removeBetween(own, opened, from, to),
+  });
 }
 
 function* removeBetween(x: Execution, opened: SortedSet, from: number, to: number): Steps {
@@ -109,19 +122,23 @@ function zrangestore(x: Execution): void {
   const source = new SortedSet();
   source.open(x, 2);
   runJob(x, {
- isolation: "write", elements: isLargeRange(source.elements, from, to - from) ? Number.POSITIVE_INFINITY : to - from, lookups: to - from, steps: (own, budget) => storeRange(own, budget, source, part) });
+    isolation: "write",
+    elements: isLargeRange(source.elements, from, to - from) ? Number.POSITIVE_INFINITY : to - from,
+    lookups: to - from,
+    steps: (own, budget) => storeRange(own, budget, source, part),
+  });
 }
 
 function* storeRange(x: Execution, budget: Budget, source: SortedSet, { from, to }: Part): Steps {
-    const { keyspace } = x;
-    const result = new ScoredMembers();
-    const copy = (member: Span, score: number): boolean => {
-      result.addScored(member, score, keyspace.hashElement(member.bytes, member.from, member.to));
-      return !budget.spend(stepsToGather(member));
-    };
-    while (!source.forEach(from + result.count, to, false, copy)) yield;
-    yield* storeSortedSet(x, 1, result, budget);
-    x.out.integer(result.count);
+  const { keyspace } = x;
+  const result = new ScoredMembers();
+  const copy = (member: Span, score: number): boolean => {
+    result.addScored(member, score, keyspace.hashElement(member.bytes, member.from, member.to));
+    return !budget.spend(stepsToGather(member));
+  };
+  while (!source.forEach(from + result.count, to, false, copy)) yield;
+  yield* storeSortedSet(x, 1, result, budget);
+  x.out.integer(result.count);
 }
 
 /** What the bounds of a range are. */

@@ -1,7 +1,7 @@
+import type { Budget, Steps } from "../../executor/long/budget.ts";
 import type { Span } from "../../storage/trees/item.ts";
 import { sortByWords, type Worded } from "../keys/sort-by-words.ts";
 import { MemberTable } from "../set/member-table.ts";
-import type { Steps, Budget } from "../../executor/long/budget.ts";
 
 /** Members with scores on their way into a reply or into a new sorted set. */
 export class ScoredMembers extends MemberTable {

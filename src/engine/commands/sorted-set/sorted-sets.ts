@@ -2,22 +2,25 @@ import { formatDouble } from "../../../base/double.ts";
 import { parseDouble } from "../../../base/parse-double.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import { stepsOfChanges } from "../../costs.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
-import { type ChangeNames, usualRemoval } from "../../state/changes.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import { setEvent } from "../../executor/events.ts";
+import type { Execution } from "../../executor/execution.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { SortedSet } from "../../structures/collections/sorted-set.ts";
-import { openToRead, openToWrite, readArgument, syntaxError } from "../shared/access.ts";
+import { readArgument } from "../shared/arguments.ts";
+import { syntaxError } from "../shared/errors.ts";
+import { openToRead, openToWrite } from "../shared/lookup.ts";
 
 /** Commands on members of a sorted set that the request names. */
 export const sortedSetCommands: EngineCommands = {
-  zadd: { run: zadd, room: "elements", changes: "zadd" },
-  zincrby: { run: zincrby, room: "elements", changes: "zincr" },
-  zrem: { run: zrem, room: "elements", changes: "zrem" },
-  zscore: { run: zscore, room: "none", changes: "nothing" },
-  zmscore: { run: zmscore, room: "none", changes: "nothing" },
-  zcard: { run: zcard, room: "none", changes: "nothing" },
-  zrank: { run: (x) => rank(x, false), room: "none", changes: "nothing" },
-  zrevrank: { run: (x) => rank(x, true), room: "none", changes: "nothing" },
+  zadd: { run: zadd, since: 4, allocates: "elements", event: ["zset", "zadd"] },
+  zincrby: { run: zincrby, since: 4, allocates: "elements", event: ["zset", "zincr"] },
+  zrem: { run: zrem, since: 4, allocates: "elements", event: ["zset", "zrem"] },
+  zscore: { run: zscore, since: 4, allocates: "none", event: "none" },
+  zmscore: { run: zmscore, since: 4, allocates: "none", event: "none" },
+  zcard: { run: zcard, since: 4, allocates: "none", event: "none" },
+  zrank: { run: (x) => rank(x, false), since: 4, allocates: "none", event: "none" },
+  zrevrank: { run: (x) => rank(x, true), since: 4, allocates: "none", event: "none" },
 };
 
 const zset = new SortedSet();
@@ -105,7 +108,7 @@ export function addMembers(
 ): void {
   const { args, out } = x;
   if (!openToWrite(x, zset)) return;
-  if ((options & incr) > 0 && x.state.changes.isHeard) x.state.changes.namedBy(increment);
+  if ((options & incr) > 0) setEvent(x, "zincr");
   if (args.count - first > step) zset.expect(x, first, step);
   let added = 0;
   let updated = 0;
@@ -136,8 +139,6 @@ export function addMembers(
   else if (result === undefined) out.null();
   else replyScore(x, result);
 }
-
-const increment: ChangeNames = { set: "zincr", removed: usualRemoval };
 
 /** Writes a score as Redis does. */
 function replyScore({ out }: Execution, score: number): void {

@@ -1,7 +1,7 @@
 import { StreamId } from "../../../base/stream-id.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { type References, references, type Trim } from "../../structures/streams/trim.ts";
-import { readInteger } from "../shared/access.ts";
+import { readInteger } from "../shared/arguments.ts";
 
 const invalidId = "ERR Invalid stream ID specified as stream command argument";
 

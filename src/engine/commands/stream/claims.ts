@@ -3,7 +3,9 @@ import { limits } from "../../../base/limits.ts";
 import { StreamId } from "../../../base/stream-id.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { stepsPerChange } from "../../costs.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
+import { isOutOfWork } from "../../executor/work.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { Consumer } from "../../structures/streams/consumer.ts";
 import { EntryWalk } from "../../structures/streams/entry-walk.ts";
@@ -11,15 +13,16 @@ import { Group } from "../../structures/streams/group.ts";
 import { Pending } from "../../structures/streams/pending.ts";
 import { IdKey } from "../../structures/streams/rows.ts";
 import { Stream } from "../../structures/streams/stream.ts";
-import { openToWrite, readArgument, syntaxError } from "../shared/access.ts";
+import { readArgument } from "../shared/arguments.ts";
+import { syntaxError } from "../shared/errors.ts";
+import { openToWrite } from "../shared/lookup.ts";
 import { readEnd, readId } from "./arguments.ts";
 import { replyEntry, replyId } from "./reply.ts";
-import { isOutOfWork } from "../../executor/work.ts";
 
 /** Commands by which a consumer takes over what others have pending. */
 export const streamClaimCommands: EngineCommands = {
-  xclaim: { run: xclaim, room: "result", changes: "xclaim" },
-  xautoclaim: { run: xautoclaim, room: "result", changes: "xautoclaim" },
+  xclaim: { run: xclaim, since: 7, allocates: "result", event: ["silent", "xclaim"] },
+  xautoclaim: { run: xautoclaim, since: 7, allocates: "result", event: ["silent", "xautoclaim"] },
 };
 
 const stream = new Stream();

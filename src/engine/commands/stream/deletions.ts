@@ -1,7 +1,10 @@
 import { parseInt64 } from "../../../base/int64.ts";
 import type { StreamId } from "../../../base/stream-id.ts";
 import { stepsPerChange } from "../../costs.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import { setEvent } from "../../executor/events.ts";
+import type { Execution } from "../../executor/execution.ts";
+import { admitLookups } from "../../executor/long/runner.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { deleteEntry } from "../../structures/streams/entries.ts";
 import { Group } from "../../structures/streams/group.ts";
@@ -9,15 +12,15 @@ import { Pending } from "../../structures/streams/pending.ts";
 import { isNeeded, type Reader, readGroups } from "../../structures/streams/references.ts";
 import { Stream } from "../../structures/streams/stream.ts";
 import { type References, references } from "../../structures/streams/trim.ts";
-import { openToWrite, readArgument, syntaxError } from "../shared/access.ts";
+import { readArgument } from "../shared/arguments.ts";
+import { syntaxError } from "../shared/errors.ts";
+import { openToWrite } from "../shared/lookup.ts";
 import { readIds } from "./arguments.ts";
-import { admitLookups } from "../../executor/long/runner.ts";
-import { setEvent } from "../../executor/events.ts";
 
 /** Commands that delete entries with regard to the groups of the stream, as Redis 8.6 does. */
 export const streamDeletionCommands: EngineCommands = {
-  xdelex: { run: xdelex, room: "result", changes: "xdel" },
-  xackdel: { run: xackdel, room: "result", changes: "xdel" },
+  xdelex: { run: xdelex, since: 7, allocates: "result", event: ["stream", "xdel"] },
+  xackdel: { run: xackdel, since: 7, allocates: "result", event: ["stream", "xdel"] },
 };
 
 const stream = new Stream();

@@ -5,8 +5,10 @@ import { viewOf } from "../../../base/words.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { stepsPerChange } from "../../costs.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
 import { encodeArguments } from "../../executor/transaction.ts";
+import { isOutOfWork } from "../../executor/work.ts";
 import { groupAt, groupReaders } from "../../state/waiters/waiters.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { addWork, isContained } from "../../structures/added-work.ts";
@@ -17,16 +19,25 @@ import { Pending } from "../../structures/streams/pending.ts";
 import { IdKey } from "../../structures/streams/rows.ts";
 import { Stream } from "../../structures/streams/stream.ts";
 import { waitFor } from "../internal/waits.ts";
-import { openToWrite, readArgument, replySpan, wrongType } from "../shared/access.ts";
+import { readArgument } from "../shared/arguments.ts";
+import { wrongType } from "../shared/errors.ts";
+import { openToWrite } from "../shared/lookup.ts";
+import { replySpan } from "../shared/reply.ts";
 import { readId, readIds } from "./arguments.ts";
 import { type ReadOptions, readReadOptions } from "./read-options.ts";
 import { replyEntry, replyId } from "./reply.ts";
-import { isOutOfWork } from "../../executor/work.ts";
 
 /** Commands by which consumers get entries of their group, and acknowledge them. */
 export const streamDeliveryCommands: EngineCommands = {
-  xreadgroup: { run: xreadgroup, serve, room: "result", changes: "xreadgroup" },
-  xack: { run: xack, room: "elements", changes: "xack" },
+  xreadgroup: {
+    run: xreadgroup,
+    serve,
+    giveBack: "nothing",
+    since: 7,
+    allocates: "result",
+    event: ["silent", "xreadgroup"],
+  },
+  xack: { run: xack, since: 7, allocates: "elements", event: ["silent", "xack"] },
 };
 
 const stream = new Stream();

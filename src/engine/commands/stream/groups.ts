@@ -1,22 +1,34 @@
 import type { Int64 } from "../../../base/int64.ts";
 import { StreamId } from "../../../base/stream-id.ts";
 import { stepsPerChange } from "../../costs.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { Consumer } from "../../structures/streams/consumer.ts";
 import { Group, unknown } from "../../structures/streams/group.ts";
 import { removeConsumer, removeGroup } from "../../structures/streams/removal.ts";
 import { Stream } from "../../structures/streams/stream.ts";
-import { readArgument, readInteger, wrongType } from "../shared/access.ts";
+import { readArgument, readInteger } from "../shared/arguments.ts";
+import { wrongType } from "../shared/errors.ts";
 import { readEnd, readId } from "./arguments.ts";
 
 /** Commands that make and remove groups and their consumers. */
 export const streamGroupCommands: EngineCommands = {
-  "xgroup|create": { run: create, room: "elements", changes: "xgroup-create" },
-  "xgroup|setid": { run: setId, room: "elements", changes: "xgroup-setid" },
-  "xgroup|destroy": { run: destroy, room: "elements", changes: "xgroup-destroy" },
-  "xgroup|createconsumer": { run: createConsumer, room: "elements", changes: "xgroup-createconsumer" },
-  "xgroup|delconsumer": { run: deleteConsumer, room: "result", changes: "xgroup-delconsumer" },
+  "xgroup|create": { run: create, since: 7, allocates: "elements", event: ["stream", "xgroup-create"] },
+  "xgroup|setid": { run: setId, since: 7, allocates: "elements", event: ["stream", "xgroup-setid"] },
+  "xgroup|destroy": { run: destroy, since: 7, allocates: "elements", event: ["stream", "xgroup-destroy"] },
+  "xgroup|createconsumer": {
+    run: createConsumer,
+    since: 7,
+    allocates: "elements",
+    event: ["stream", "xgroup-createconsumer"],
+  },
+  "xgroup|delconsumer": {
+    run: deleteConsumer,
+    since: 7,
+    allocates: "result",
+    event: ["stream", "xgroup-delconsumer"],
+  },
 };
 
 const stream = new Stream();

@@ -1,7 +1,9 @@
 import { limits } from "../../../base/limits.ts";
 import { StreamId } from "../../../base/stream-id.ts";
 import { stepsPerElement } from "../../costs.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
+import { isOutOfWork } from "../../executor/work.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { Consumer, never } from "../../structures/streams/consumer.ts";
 import { EntryWalk } from "../../structures/streams/entry-walk.ts";
@@ -10,17 +12,18 @@ import { Pending } from "../../structures/streams/pending.ts";
 import { blocksPart, groupsPart, IdKey } from "../../structures/streams/rows.ts";
 import { Stream } from "../../structures/streams/stream.ts";
 import { isTooLong } from "../hash/listing.ts";
-import { openToReadStream, readArgument, readInteger, replyInteger, replySpan } from "../shared/access.ts";
+import { readArgument, readInteger } from "../shared/arguments.ts";
+import { openToReadStream } from "../shared/lookup.ts";
+import { replyInteger, replySpan } from "../shared/reply.ts";
 import { noGroupOf, refuseSyntax } from "./groups.ts";
 import { replyNameOf } from "./pending.ts";
 import { replyEntry, replyId } from "./reply.ts";
-import { isOutOfWork } from "../../executor/work.ts";
 
 /** XINFO, which tells all about a stream, its groups and their consumers. */
 export const streamInfoCommands: EngineCommands = {
-  "xinfo|stream": { run: info, room: "none", changes: "nothing" },
-  "xinfo|groups": { run: groups, room: "none", changes: "nothing" },
-  "xinfo|consumers": { run: consumers, room: "none", changes: "nothing" },
+  "xinfo|stream": { run: info, since: 7, allocates: "none", event: "none" },
+  "xinfo|groups": { run: groups, since: 7, allocates: "none", event: "none" },
+  "xinfo|consumers": { run: consumers, since: 7, allocates: "none", event: "none" },
 };
 
 const stream = new Stream();

@@ -1,6 +1,8 @@
 import { StreamId } from "../../../base/stream-id.ts";
 import { stepsPerElement } from "../../costs.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
+import { isOutOfWork } from "../../executor/work.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { Consumer } from "../../structures/streams/consumer.ts";
 import { Group, pendingOf } from "../../structures/streams/group.ts";
@@ -8,14 +10,16 @@ import { Pending } from "../../structures/streams/pending.ts";
 import { IdKey } from "../../structures/streams/rows.ts";
 import { Stream } from "../../structures/streams/stream.ts";
 import { isTooLong } from "../hash/listing.ts";
-import { openToReadStream, readArgument, readInteger, replyInteger, replySpan, syntaxError } from "../shared/access.ts";
+import { readArgument, readInteger } from "../shared/arguments.ts";
+import { syntaxError } from "../shared/errors.ts";
+import { openToReadStream } from "../shared/lookup.ts";
+import { replyInteger, replySpan } from "../shared/reply.ts";
 import { readEnd } from "./arguments.ts";
 import { replyId } from "./reply.ts";
-import { isOutOfWork } from "../../executor/work.ts";
 
 /** XPENDING, which tells what the consumers of a group have not acknowledged. */
 export const streamPendingCommands: EngineCommands = {
-  xpending: { run: xpending, room: "none", changes: "nothing" },
+  xpending: { run: xpending, since: 7, allocates: "none", event: "none" },
 };
 
 const stream = new Stream();

@@ -1,21 +1,24 @@
 import { limits } from "../../../base/limits.ts";
 import { StreamId } from "../../../base/stream-id.ts";
 import { stepsPerElement } from "../../costs.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
+import type { Budget, Steps } from "../../executor/long/budget.ts";
+import { elementsBeforeSlices, runJob } from "../../executor/long/runner.ts";
+import { isOutOfWork } from "../../executor/work.ts";
 import { EntryWalk } from "../../structures/streams/entry-walk.ts";
 import { Stream } from "../../structures/streams/stream.ts";
 import { isTooLong } from "../hash/listing.ts";
-import { openToReadStream, readInteger, syntaxError } from "../shared/access.ts";
+import { readInteger } from "../shared/arguments.ts";
+import { syntaxError } from "../shared/errors.ts";
+import { openToReadStream } from "../shared/lookup.ts";
 import { readEnd } from "./arguments.ts";
 import { replyEntry } from "./reply.ts";
-import type { Steps, Budget } from "../../executor/long/budget.ts";
-import { runJob, elementsBeforeSlices } from "../../executor/long/runner.ts";
-import { isOutOfWork } from "../../executor/work.ts";
 
 /** Commands that answer the entries from one id to another. */
 export const streamRangeCommands: EngineCommands = {
-  xrange: { run: (x) => range(x, false), room: "none", changes: "nothing" },
-  xrevrange: { run: (x) => range(x, true), room: "none", changes: "nothing" },
+  xrange: { run: (x) => range(x, false), since: 7, allocates: "none", event: "none" },
+  xrevrange: { run: (x) => range(x, true), since: 7, allocates: "none", event: "none" },
 };
 
 const stream = new Stream();

@@ -1,6 +1,7 @@
 import { parseInt64 } from "../../../base/int64.ts";
 import type { Execution } from "../../executor/execution.ts";
-import { readInteger, syntaxError } from "../shared/access.ts";
+import { readInteger } from "../shared/arguments.ts";
+import { syntaxError } from "../shared/errors.ts";
 
 /** What XREAD or XREADGROUP is asked for. */
 export interface ReadOptions {

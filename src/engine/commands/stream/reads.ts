@@ -1,22 +1,25 @@
 import { StreamId } from "../../../base/stream-id.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import { stepsPerElement } from "../../costs.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
 import { encodeArguments } from "../../executor/transaction.ts";
+import { isOutOfWork } from "../../executor/work.ts";
 import { kinds } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { EntryWalk } from "../../structures/streams/entry-walk.ts";
 import { Stream } from "../../structures/streams/stream.ts";
 import { isTooLong } from "../hash/listing.ts";
 import { waitFor } from "../internal/waits.ts";
-import { openToReadStream, readArgument, replySpan } from "../shared/access.ts";
+import { readArgument } from "../shared/arguments.ts";
+import { openToReadStream } from "../shared/lookup.ts";
+import { replySpan } from "../shared/reply.ts";
 import { readId } from "./arguments.ts";
 import { type ReadOptions, readReadOptions } from "./read-options.ts";
 import { replyEntry } from "./reply.ts";
-import { isOutOfWork } from "../../executor/work.ts";
 
 export const streamReadCommands: EngineCommands = {
-  xread: { run: xread, serve, room: "none", changes: "nothing" },
+  xread: { run: xread, serve, giveBack: "nothing", since: 7, allocates: "none", event: "none" },
 };
 
 const stream = new Stream();

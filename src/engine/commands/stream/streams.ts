@@ -1,23 +1,25 @@
 import type { Int64 } from "../../../base/int64.ts";
 import { StreamId } from "../../../base/stream-id.ts";
 import { stepsPerChange } from "../../costs.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
 import { addEntry, deleteEntry } from "../../structures/streams/entries.ts";
 import { EntryWalk } from "../../structures/streams/entry-walk.ts";
 import { trimByReferences } from "../../structures/streams/references.ts";
 import { Stream } from "../../structures/streams/stream.ts";
 import { Trim, trimStream } from "../../structures/streams/trim.ts";
-import { openToReadStream, openToWrite, readInteger } from "../shared/access.ts";
+import { readInteger } from "../shared/arguments.ts";
+import { openToReadStream, openToWrite } from "../shared/lookup.ts";
 import { type Addition, readAddition, readId, readIds, readTrim } from "./arguments.ts";
 import { replyId } from "./reply.ts";
 
 /** Commands that change a stream, and XLEN. Those of groups are in stream-groups.ts. */
 export const streamCommands: EngineCommands = {
-  xadd: { run: xadd, room: "elements", changes: "xadd" },
-  xlen: { run: xlen, room: "none", changes: "nothing" },
-  xdel: { run: xdel, room: "elements", changes: "xdel" },
-  xtrim: { run: xtrim, room: "result", changes: "xtrim" },
-  xsetid: { run: xsetid, room: "elements", changes: "xsetid" },
+  xadd: { run: xadd, since: 7, allocates: "elements", event: ["stream", "xadd"] },
+  xlen: { run: xlen, since: 7, allocates: "none", event: "none" },
+  xdel: { run: xdel, since: 7, allocates: "elements", event: ["stream", "xdel"] },
+  xtrim: { run: xtrim, since: 7, allocates: "result", event: ["stream", "xtrim"] },
+  xsetid: { run: xsetid, since: 7, allocates: "elements", event: ["stream", "xsetid"] },
 };
 
 const stream = new Stream();

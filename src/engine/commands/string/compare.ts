@@ -1,23 +1,20 @@
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
 import { bytesOf, isCollection, modifiedOf, valueLength, valueStart } from "../../storage/memory/record.ts";
-import {
-  findKey,
-  findString,
-  notAnInteger,
-  readInteger,
-  readString,
-  removeRecord,
-  replyValue,
-} from "../shared/access.ts";
+import { readInteger } from "../shared/arguments.ts";
+import { notAnInteger } from "../shared/errors.ts";
+import { findKey, findString, readString } from "../shared/lookup.ts";
+import { replyValue } from "../shared/reply.ts";
+import { removeRecord } from "../shared/values.ts";
 
 /**
  * Commands that compare a key's value or modified revision before they act. A revision belongs to one write for ever:
  * unlike a value, it shows that a key was changed and changed back, or deleted and created again.
  */
 export const compareCommands: EngineCommands = {
-  getrev: { run: getrev, room: "none", changes: "nothing" },
-  delex: { run: delex, room: "none", changes: "del" },
-  delifeq: { run: delifeq, room: "none", changes: "del" },
+  getrev: { run: getrev, since: 1, allocates: "none", event: "none" },
+  delex: { run: delex, since: 1, allocates: "none", event: ["generic", "del"] },
+  delifeq: { run: delifeq, since: 1, allocates: "none", event: ["generic", "del"] },
 };
 
 /** Answers a value with its revision, which SET … IFREV and DELEX … IFREV compare. */

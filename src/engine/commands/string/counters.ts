@@ -8,18 +8,23 @@ import {
 } from "../../../base/long-double.ts";
 import { writeNumber, writeText } from "../../../protocol/text-bytes.ts";
 import { stepsPerAddedFloatBit, stepsPerFloatSum, stepsPerParsedFloatBit } from "../../costs.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
 import { bytesOf, valueLength, valueStart } from "../../storage/memory/record.ts";
 import { addWork } from "../../structures/added-work.ts";
-import { findString, notAnInteger, putBytes, readInteger, replyInteger } from "../shared/access.ts";
+import { readInteger } from "../shared/arguments.ts";
+import { notAnInteger } from "../shared/errors.ts";
+import { findString } from "../shared/lookup.ts";
+import { replyInteger } from "../shared/reply.ts";
+import { putBytes } from "../shared/values.ts";
 
 /** Commands that add to a number in a string. */
 export const counterCommands: EngineCommands = {
-  incr: { run: incr, room: "request", changes: "incrby" },
-  decr: { run: decr, room: "request", changes: "incrby" },
-  incrby: { run: incrby, room: "request", changes: "incrby" },
-  decrby: { run: decrby, room: "request", changes: "incrby" },
-  incrbyfloat: { run: incrbyfloat, room: "value", changes: "incrbyfloat" },
+  incr: { run: incr, since: 1, allocates: "request", event: ["string", "incrby"] },
+  decr: { run: decr, since: 1, allocates: "request", event: ["string", "incrby"] },
+  incrby: { run: incrby, since: 1, allocates: "request", event: ["string", "incrby"] },
+  decrby: { run: decrby, since: 1, allocates: "request", event: ["string", "incrby"] },
+  incrbyfloat: { run: incrbyfloat, since: 1, allocates: "value", event: ["string", "incrbyfloat"] },
 };
 
 function incr(x: Execution): void {

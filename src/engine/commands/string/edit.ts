@@ -1,11 +1,14 @@
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
 import { bytesOf, valueLength, valueStart } from "../../storage/memory/record.ts";
-import { findString, growValue, putArgument, readInteger } from "../shared/access.ts";
+import { readInteger } from "../shared/arguments.ts";
+import { findString } from "../shared/lookup.ts";
+import { growValue, putArgument } from "../shared/values.ts";
 
 /** Commands that change a part of a string. */
 export const stringEditCommands: EngineCommands = {
-  append: { run: append, room: "value", changes: "append" },
-  setrange: { run: setrange, room: "value", changes: "setrange" },
+  append: { run: append, since: 1, allocates: "value", event: ["string", "append"] },
+  setrange: { run: setrange, since: 1, allocates: "value", event: ["string", "setrange"] },
 };
 
 function append(x: Execution): void {

@@ -1,12 +1,15 @@
 import type { Int64 } from "../../../base/int64.ts";
 import { limits } from "../../../base/limits.ts";
 import { stepsPerCell } from "../../costs.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
 import { bytesOf, isCollection, valueLength, valueStart } from "../../storage/memory/record.ts";
-import { readInteger, readKey, syntaxError } from "../shared/access.ts";
+import { readInteger } from "../shared/arguments.ts";
+import { syntaxError } from "../shared/errors.ts";
+import { readKey } from "../shared/lookup.ts";
 
 export const lcsCommands: EngineCommands = {
-  lcs: { run: lcs, room: "none", changes: "nothing" },
+  lcs: { run: lcs, since: 1, allocates: "none", event: "none" },
 };
 
 interface LcsOptions {

@@ -2,7 +2,8 @@ import { limits } from "../../../base/limits.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { calendarDeadline } from "../../storage/keys/deadline.ts";
-import { readInteger, syntaxError } from "../shared/access.ts";
+import { readInteger } from "../shared/arguments.ts";
+import { syntaxError } from "../shared/errors.ts";
 import { readRevision } from "./compare.ts";
 
 export const NX = 1;

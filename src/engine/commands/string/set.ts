@@ -1,17 +1,10 @@
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
 import { deadlineOf, modifiedOf } from "../../storage/memory/record.ts";
-import {
-  clearDeadline,
-  findKey,
-  findString,
-  hasPassed,
-  putArgument,
-  readString,
-  removeRecord,
-  replyValue,
-  replyValueOrNull,
-  setDeadline,
-} from "../shared/access.ts";
+import { findKey, findString, readString } from "../shared/lookup.ts";
+import { replyValue, replyValueOrNull } from "../shared/reply.ts";
+import { clearDeadline, hasPassed, setDeadline } from "../shared/ttl.ts";
+import { putArgument, removeRecord } from "../shared/values.ts";
 import { revisionIs, valueIs } from "./compare.ts";
 import {
   deadlineFromOptions,
@@ -31,14 +24,14 @@ import {
 
 /** SET with its older forms, and GETEX, which shares the options for deadlines. */
 export const setCommands: EngineCommands = {
-  set: { run: set, room: "request", changes: "set" },
-  setnx: { run: setnx, room: "request", changes: "set" },
-  setex: { run: setex, room: "request", changes: "set" },
-  psetex: { run: psetex, room: "request", changes: "set" },
-  getset: { run: getset, room: "request", changes: "set" },
-  getex: { run: getex, room: "value", changes: "expire" },
-  mset: { run: mset, room: "request", changes: "set" },
-  msetnx: { run: msetnx, room: "request", changes: "set" },
+  set: { run: set, since: 1, allocates: "request", event: ["string", "set"] },
+  setnx: { run: setnx, since: 1, allocates: "request", event: ["string", "set"] },
+  setex: { run: setex, since: 1, allocates: "request", event: ["string", "set"] },
+  psetex: { run: psetex, since: 1, allocates: "request", event: ["string", "set"] },
+  getset: { run: getset, since: 1, allocates: "request", event: ["string", "set"] },
+  getex: { run: getex, since: 1, allocates: "value", event: ["generic", "expire"] },
+  mset: { run: mset, since: 1, allocates: "request", event: ["string", "set"] },
+  msetnx: { run: msetnx, since: 1, allocates: "request", event: ["string", "set"] },
 };
 
 function set(x: Execution): void {

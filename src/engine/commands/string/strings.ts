@@ -1,24 +1,21 @@
 import type { Int64 } from "../../../base/int64.ts";
 import { limits } from "../../../base/limits.ts";
-import type { EngineCommands, Execution } from "../../executor/execution.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
 import { bytesOf, isCollection, valueLength, valueStart, viewOfPage } from "../../storage/memory/record.ts";
-import {
-  readInteger,
-  readKey,
-  readString,
-  removeRecord,
-  replyValue,
-  replyValueOrNull,
-} from "../shared/access.ts";
+import { readInteger } from "../shared/arguments.ts";
+import { readKey, readString } from "../shared/lookup.ts";
+import { replyValue, replyValueOrNull } from "../shared/reply.ts";
+import { removeRecord } from "../shared/values.ts";
 
 /** Commands that read strings, and GETDEL. */
 export const stringCommands: EngineCommands = {
-  get: { run: get, room: "none", changes: "nothing" },
-  mget: { run: mget, room: "none", changes: "nothing" },
-  getdel: { run: getdel, room: "none", changes: "del" },
-  strlen: { run: strlen, room: "none", changes: "nothing" },
-  getrange: { run: getrange, room: "none", changes: "nothing" },
-  substr: { run: getrange, room: "none", changes: "nothing" },
+  get: { run: get, since: 1, allocates: "none", event: "none" },
+  mget: { run: mget, since: 1, allocates: "none", event: "none" },
+  getdel: { run: getdel, since: 1, allocates: "none", event: ["generic", "del"] },
+  strlen: { run: strlen, since: 1, allocates: "none", event: "none" },
+  getrange: { run: getrange, since: 1, allocates: "none", event: "none" },
+  substr: { run: getrange, since: 1, allocates: "none", event: "none" },
 };
 
 function get(x: Execution): void {

@@ -1,7 +1,7 @@
-import type { Steps, Budget } from "./budget.ts";
-import type { Execution, Handler } from "../execution.ts";
-import type { Elements } from "../../structures/collections/elements.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
+import type { Elements } from "../../structures/collections/elements.ts";
+import type { Execution, Handler } from "../execution.ts";
+import type { Budget, Steps } from "./budget.ts";
 
 /**
  * What a command that runs in slices sees of other commands, and what they see of it.

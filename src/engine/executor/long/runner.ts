@@ -1,17 +1,20 @@
+import { limits } from "../../../base/limits.ts";
 import { stepsPerLookup } from "../../costs.ts";
+import { isContained } from "../../structures/added-work.ts";
+import type { Elements } from "../../structures/collections/elements.ts";
+import { treeBytesOf } from "../../structures/collections/size.ts";
+import { setEvent } from "../events.ts";
+import type { Execution } from "../execution.ts";
+import { givesUp } from "../work.ts";
 import { Budget } from "./budget.ts";
 import type { Collection, Job, RetryJob } from "./job.ts";
 import { runInSlices } from "./slices.ts";
-import { givesUp } from "../work.ts";
-import { setEvent } from "../events.ts";
-import type { Execution } from "../execution.ts";
-import { isContained } from "../../commands/shared/added-work.ts";
-import type { Elements } from "../../structures/collections/elements.ts";
-import { treeBytesOf } from "../../structures/collections/size.ts";
-import { limits } from "../../../base/limits.ts";
 
 /** Runs a job at once, in slices, or not at all. This is the only place that decides between the three. */
-export function runJob<Opened extends Collection | undefined = undefined>(x: Execution, job: Job<Opened>): void {
+export function runJob<Opened extends Collection | undefined = undefined>(
+  x: Execution,
+  job: Job<Opened>,
+): void {
   if (job.isolation === "retry" && refusesRepeatedKeys(x, job)) return;
   const isSliced = canSlice(x) && isLargeJob(job);
   // A read in slices delays nobody, however many lookups it does.

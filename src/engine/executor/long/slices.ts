@@ -1,13 +1,13 @@
-import { Budget } from "./budget.ts";
-import type { Collection, Job, RetryJob } from "./job.ts";
-import { setEvent } from "../events.ts";
-import type { Execution, NestedExecutor, Slice, Handler } from "../execution.ts";
+import { limits } from "../../../base/limits.ts";
+import type { Arguments } from "../../../protocol/arguments.ts";
+import type { Command } from "../../../protocol/commands/row.ts";
+import { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import type { State } from "../../state/state.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
-import type { Arguments } from "../../../protocol/arguments.ts";
-import { ReplyWriter } from "../../../protocol/reply-writer.ts";
-import type { Command } from "../../../protocol/commands/row.ts";
-import { limits } from "../../../base/limits.ts";
+import { setEvent } from "../events.ts";
+import type { Execution, Handler, NestedExecutor, Slice } from "../execution.ts";
+import { Budget } from "./budget.ts";
+import type { Collection, Job, RetryJob } from "./job.ts";
 
 /** Does one slice of a job. Returns true after the last one. */
 type Advance = () => boolean;

@@ -100,11 +100,11 @@ export class Permissions {
     return at === undefined ? undefined : { reason: "key", at };
   }
 
-  #deniedChannel({ name }: Command, args: Arguments): Denial | undefined {
-    const count = this.#rules.allowsChannels ? 0 : (channelsOf[name] ?? 0);
-    const end = count < 0 ? args.count : 1 + count;
+  #deniedChannel({ publishes, subscribes }: Command, args: Arguments): Denial | undefined {
+    if (this.#rules.allowsChannels || (publishes ?? subscribes) === undefined) return undefined;
+    const end = subscribes === undefined ? 2 : args.count;
     for (let at = 1; at < end; at++)
-      if (!this.allowsChannel(args.text(at), name === "psubscribe")) return { reason: "channel", at };
+      if (!this.allowsChannel(args.text(at), subscribes === "patterns")) return { reason: "channel", at };
     return undefined;
   }
 
@@ -136,15 +136,6 @@ export function unknownIn({ commands: rules }: SelectorRules): string {
 
 const unknownName = "Unknown command or category name in ACL";
 const ofSubcommand = "Allowing first-arg of a subcommand is not supported";
-
-/** Number of channels in the arguments of a command; -1: all arguments. */
-const channelsOf: Readonly<Record<string, number>> = {
-  publish: 1,
-  spublish: 1,
-  subscribe: -1,
-  ssubscribe: -1,
-  psubscribe: -1,
-};
 
 /** What a command must be allowed to do with a key, by its use in Redis' words. */
 function rightsFor(use: KeyUse): number {

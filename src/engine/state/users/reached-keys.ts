@@ -1,7 +1,7 @@
 import { parseInt64 } from "../../../base/int64.ts";
 import { viewOf } from "../../../base/words.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
-import type { Command } from "../../../protocol/commands/row.ts";
+import type { Command, KeyReach } from "../../../protocol/commands/row.ts";
 import { commands } from "../../../protocol/commands/table.ts";
 import { readRangeWords } from "../history/range-words.ts";
 import type { KeyPatterns } from "./key-patterns.ts";
@@ -11,40 +11,24 @@ import { READ, WRITE } from "./selector-rules.ts";
 /** Returns the index of the argument that leads to a forbidden key, 0 if the command as a whole does, or undefined. */
 type Check = (args: Arguments, patterns: KeyPatterns, leased: LeasedKeys) => number | undefined;
 
-/** Checks for commands that reach keys which their key specifications do not name, by the ids of commands. */
-export const reachedKeyChecks: readonly (Check | undefined)[] = commands.map(checkOf);
+/** The check for each value of `reaches` in a command definition. */
+const checks: Readonly<Record<KeyReach, (command: Command) => Check | undefined>> = {
+  nothing: () => undefined,
+  allKeys: ({ isWrite }) => allKeys(isWrite ? READ | WRITE : READ),
+  range: () => range,
+  destinations: ({ storeWords = [], arity }) => destinations(storeWords, -arity),
+  sortOptions: () => sortOptions,
+  readsLease: () => keysOfLease(READ),
+  writesLease: () => keysOfLease(WRITE),
+  readsLockQueue: () => keysOfQueue(READ),
+  writesLockQueue: () => keysOfQueue(WRITE),
+  joinsLockQueue: () => placeInQueue,
+};
 
-function checkOf({ fullName, storeWords, arity, route, isWrite }: Command): Check | undefined {
-  if (storeWords !== undefined) return destinations(storeWords, -arity);
-  if (fullName.startsWith("etcd|") && route !== "local") return allKeys(isWrite ? READ | WRITE : READ);
-  switch (fullName) {
-    case "range":
-    case "changes":
-    case "watchkeys":
-      return range;
-    case "sort":
-    case "sort_ro":
-      return sortOptions;
-    case "lease|keys":
-      return keysOfLease(READ);
-    case "lease|set":
-    case "lease|renew":
-    case "lease|revoke":
-      return keysOfLease(WRITE);
-    case "lock|acquire":
-    case "lock|try":
-      return placeInQueue;
-    case "lock|release":
-      return keysOfQueue(WRITE);
-    case "lock|holder":
-      return keysOfQueue(READ);
-    case "backup|begin":
-    case "backup|read":
-      return allKeys(READ);
-    default:
-      return undefined;
-  }
-}
+/** The checks of keys that key specifications do not name, by command id. */
+export const reachedKeyChecks: readonly (Check | undefined)[] = commands.map(
+  (command) => command.reaches && checks[command.reaches](command),
+);
 
 function range(args: Arguments, patterns: KeyPatterns): number | undefined {
   const words = readRangeWords(args, 1);

@@ -11,7 +11,7 @@ import { commandsById } from "../../commands/index.ts";
 import { Engine } from "../../engine.ts";
 import { applyTransaction } from "../../executor/apply-transaction.ts";
 import { encodeArguments, encodeTransaction } from "../../executor/transaction.ts";
-import type { Room } from "./demand.ts";
+import type { Allocation } from "./demand.ts";
 import { Demand } from "./demand.ts";
 import { PagePool, pageBytes } from "./pages.ts";
 
@@ -51,8 +51,8 @@ class Proposer {
   }
 }
 
-function roomOf({ id }: Command): Room {
-  return commandsById[id]?.room ?? "none";
+function roomOf({ id }: Command): Allocation {
+  return commandsById[id]?.allocates ?? "none";
 }
 
 function encode(words: readonly Word[]): Arguments {

@@ -6,16 +6,16 @@ import { type PagePool, pageBytes } from "./pages.ts";
 import { classes, slabBytesMax } from "./size-classes.ts";
 
 /**
- * What a command may write to new places in memory, from which the engine computes how much room to ask for:
+ * What a command may allocate. The executor derives from it how many free pages the command needs.
  *
  *     none      nothing: the command reads or removes
  *     request   values from its request, one for each of its keys
- *     elements  elements of a collection: those that its request names, or neighbours that it removes
- *     value     a value of any size that is stored already: the command copies it, or changes it in part
- *     result    a new collection with elements of others, or changes all over one: SUNIONSTORE, LREM
+ *     elements  elements of a collection: those that its request names, or the neighbours of those that it removes
+ *     value     a copy of a stored value of any size, which it may change in part
+ *     result    a new collection with elements of others, or changes throughout one: SUNIONSTORE, LREM
  *     script    as much as a whole transaction
  */
-export type Room = "none" | "request" | "elements" | "value" | "result" | "script";
+export type Allocation = "none" | "request" | "elements" | "value" | "result" | "script";
 
 /**
  * An upper bound for the pages that some commands may add to one keyspace. It depends on the commands alone, not on the
@@ -62,24 +62,24 @@ export class Demand {
     this.#hasScript = false;
   }
 
-  add(room: Room, command: Command, args: Arguments): void {
-    if (room === "none") return;
+  add(allocates: Allocation, command: Command, args: Arguments): void {
+    if (allocates === "none") return;
     if (command.denyOom) this.grows = true;
     const bytes = args.to - args.from;
-    if (room === "script") {
+    if (allocates === "script") {
       this.#addScript();
       return;
     }
-    if (room === "request") {
+    if (allocates === "request") {
       // MSET and MSETNX put every second argument, the others one.
       this.#puts += command.keyStep === 2 ? args.count >>> 1 : 1;
       this.#putBytes += bytes;
-    } else if (room === "elements") {
+    } else if (allocates === "elements") {
       this.#elements += args.count;
       this.#elementBytes += bytes;
     } else {
       this.#copies++;
-      if (room === "result") this.#hasResult = true;
+      if (allocates === "result") this.#hasResult = true;
     }
   }
 

@@ -22,20 +22,26 @@ export const backupRows: readonly CommandRow[] = family("server", [
     ...row("backup", -2, "", "Reads a backup from a node", "Depends on the subcommand"),
     subcommands: [
       row("help", 2, "", "Lists the subcommands of BACKUP", "O(1)"),
-      row(
-        "begin",
-        -2,
-        "[STALE]",
-        "Takes a snapshot for this connection to read. With STALE, also if the node cannot confirm that its data is current",
-        "O(N) where N is the number of keys",
-      ),
-      row(
-        "read",
-        5,
-        "id offset length",
-        "Reads bytes of a backup, at most 1 MiB at a time; fewer only at its end",
-        "O(N) where N is the number of bytes",
-      ),
+      {
+        ...row(
+          "begin",
+          -2,
+          "[STALE]",
+          "Takes a snapshot for this connection to read. With STALE, also if the node cannot confirm that its data is current",
+          "O(N) where N is the number of keys",
+        ),
+        reaches: "allKeys",
+      },
+      {
+        ...row(
+          "read",
+          5,
+          "id offset length",
+          "Reads bytes of a backup, at most 1 MiB at a time; fewer only at its end",
+          "O(N) where N is the number of bytes",
+        ),
+        reaches: "allKeys",
+      },
       row("end", 3, "id", "Ends a backup", "O(1)"),
     ],
   },

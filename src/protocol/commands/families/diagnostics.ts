@@ -210,6 +210,8 @@ export const diagnosticRows: readonly CommandRow[] = family("server", [
     arity: 1,
     flags: ["admin", "noscript", "loading", "stale"],
     since: "1.0.0",
+    changesConnection: true,
+    hasManyReplies: true,
     summary: "Shows each command that clients of this node send",
     complexity: "O(1)",
     syntax: "",

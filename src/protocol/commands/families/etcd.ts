@@ -2,7 +2,7 @@ import { type FamilyRow, family } from "../family.ts";
 import type { CommandFlag, CommandRow } from "../row.ts";
 
 const flags: readonly CommandFlag[] = ["admin", "noscript", "no_multi"];
-const shared = { since: "kvorum", arity: 3, syntax: "request" } as const;
+const shared = { since: "kvorum", arity: 3, syntax: "request", reaches: "allKeys" } as const;
 
 function read(name: string, summary: string, complexity: string): FamilyRow {
   return { ...shared, name, summary, complexity, flags: ["readonly", ...flags], route: "read" };

@@ -79,6 +79,7 @@ export const geoRows: readonly CommandRow[] = family("geo", [
     storeWords: ["STORE", "STOREDIST"],
     keyUse: ["RO access"],
     since: "3.2.0",
+    reaches: "destinations",
     summary: "Finds the places around a place, and may store them",
     complexity:
       "O(N + log M) where N is the number of places in the cells around the area and M the number of all places",
@@ -105,6 +106,7 @@ export const geoRows: readonly CommandRow[] = family("geo", [
     storeWords: ["STORE", "STOREDIST"],
     keyUse: ["RO access"],
     since: "3.2.0",
+    reaches: "destinations",
     summary: "Finds the places around a member, and may store them",
     complexity:
       "O(N + log M) where N is the number of places in the cells around the area and M the number of all places",

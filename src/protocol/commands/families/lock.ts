@@ -38,6 +38,7 @@ export const lockRows: readonly CommandRow[] = family("generic", [
         arity: -4,
         flags: ["blocking", "noscript", "no_multi"],
         keyUse: ["RW update"],
+        reaches: "joinsLockQueue",
         summary: "Waits until a lease holds a lock, and gives the fencing token; null: the time is over",
         syntax: "key lease [TIMEOUT milliseconds]",
         route: "local",
@@ -46,12 +47,14 @@ export const lockRows: readonly CommandRow[] = family("generic", [
         ...write,
         name: "try",
         flags: ["write", "denyoom"],
+        reaches: "joinsLockQueue",
         summary: "Takes a lock for a lease, and gives the fencing token; null: another lease holds it",
       },
       {
         ...write,
         name: "release",
         flags: ["write"],
+        reaches: "writesLockQueue",
         summary: "Gives a lock to the next lease that waits; 0: this lease did not hold it",
       },
       {
@@ -59,6 +62,7 @@ export const lockRows: readonly CommandRow[] = family("generic", [
         name: "holder",
         arity: 3,
         flags: ["readonly"],
+        reaches: "readsLockQueue",
         summary:
           "Tells which lease holds a lock, with its token and key, and how many wait; null: it is free",
         syntax: "key",

@@ -33,6 +33,7 @@ export const sessionRows: readonly CommandRow[] = family("transactions", [
         name: "open",
         arity: 3,
         flags: [...flags, "fast"],
+        reaches: "nothing",
         summary: "Opens a session that expires when it is not used for so long, and gives its id",
         syntax: "milliseconds",
         session: "opens",
@@ -43,6 +44,7 @@ export const sessionRows: readonly CommandRow[] = family("transactions", [
         name: "id",
         arity: -6,
         flags: [...flags, "movablekeys"],
+        reaches: "nothing",
         summary:
           "Carries out a write, or EXEC, under a number of a session, unless that was done before: then gives its reply",
         complexity: "Depends on the write",
@@ -56,6 +58,7 @@ export const sessionRows: readonly CommandRow[] = family("transactions", [
         name: "close",
         arity: 3,
         flags: [...flags, "fast"],
+        reaches: "nothing",
         summary: "Closes a session and drops its replies",
         syntax: "session-id",
         session: "names",

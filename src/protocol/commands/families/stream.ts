@@ -120,6 +120,7 @@ export const streamRows: readonly CommandRow[] = family("stream", [
     flags: ["write", "denyoom"],
     keys: [1, 1, 1],
     since: "kvorum",
+    takesLongArgument: true,
     summary:
       "Adds the entries, groups and pending entries in a payload of DUMP to a stream, so that a large one can be copied in parts",
     complexity: "O(N) where N is the number of entries in the payload",

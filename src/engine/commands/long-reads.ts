@@ -2,9 +2,9 @@ import { limits } from "../../base/limits.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import { firstKeyOf, keysAfter } from "../../protocol/commands/keys.ts";
 import type { Command } from "../../protocol/commands/row.ts";
-import { commandsById } from "../commands/index.ts";
 import type { State } from "../state/state.ts";
 import { countOf, isTree } from "../storage/trees/head.ts";
+import { commandsById } from "./index.ts";
 
 /** Whether a read looks at all keys, or at their order, which is not complete yet: it has to be answered in slices. */
 export function readsAllKeys({ keyspaces }: State, { id }: Command, db: number): boolean {

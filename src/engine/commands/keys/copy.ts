@@ -1,0 +1,77 @@
+import type { Execution } from "../../executor/execution.ts";
+import type { LeaseId } from "../../state/leases.ts";
+import type { Keyspace } from "../../storage/keys/keyspace.ts";
+import {
+  bytesOf,
+  deadlineOf,
+  flagsOf,
+  isCollection,
+  isEtcdKey,
+  setFlagsAndLength,
+  valueLength,
+  valueStart,
+} from "../../storage/memory/record.ts";
+import { mayExpireInPart } from "../../storage/trees/head.ts";
+import { Span } from "../../storage/trees/item.ts";
+import type { TreeCopy } from "../../structures/collections/tree-copy.ts";
+import { readArgument } from "../shared/arguments.ts";
+import { findKey } from "../shared/lookup.ts";
+
+/** Copies a key's value and deadline to the key that argument `key` names, in this or another database. `trees` are copied already. */
+export function copyRecord(
+  x: Execution,
+  handle: number,
+  target: Keyspace,
+  key: number,
+  trees: TreeCopy,
+): void {
+  const copy = copyValue(x, handle, target, key);
+  trees.giveTo(copy);
+  if (mayExpireInPart(target.arena, copy)) target.expiring.enter(copy);
+}
+
+/** Gives the key that argument `key` names the value and the deadline of another key, which goes. */
+export function renameRecord(x: Execution, handle: number, key: number): void {
+  const { keyspace } = x;
+  const copy = copyValue(x, handle, keyspace, key);
+  // The copy may have moved the record.
+  const source = findKey(x, 1);
+  if (mayExpireInPart(keyspace.arena, source)) {
+    keyspace.expiring.leave(source);
+    keyspace.expiring.enter(copy);
+  }
+  const owner = leaseOf(x);
+  keyspace.removeRecord(source);
+  if (owner !== undefined) x.state.leases.attach(x.db, readArgument(x, key, renamed), owner);
+}
+
+/** The lease of the first key, which RENAME and MOVE take along as they do with its deadline. */
+export function leaseOf({ args, db, keyspace }: Execution): LeaseId | undefined {
+  return keyspace.leases.ownerOf(db, args.bytes, args.start[1]!, args.end[1]!);
+}
+
+const renamed: Span = new Span();
+
+/** Copies a record. The copy of a large collection then has the same nodes. */
+function copyValue(x: Execution, handle: number, target: Keyspace, key: number): number {
+  const { args } = x;
+  const { arena } = x.keyspace;
+  // The etcd mark belongs to the key, not to its value.
+  const flags = isEtcdKey(arena, handle) ? 0 : flagsOf(arena, handle);
+  const start = valueStart(arena, handle);
+  const length = valueLength(arena, handle);
+  x.work += length;
+  x.changed = true;
+  const copy = target.put(
+    args.bytes,
+    args.start[key]!,
+    args.end[key]!,
+    bytesOf(arena, handle),
+    start,
+    start + length,
+    deadlineOf(arena, handle),
+  );
+  setFlagsAndLength(target.arena, copy, flags, length);
+  if (isCollection(target.arena, copy)) target.observer.ready(copy);
+  return copy;
+}

@@ -1,0 +1,122 @@
+import assert from "node:assert/strict";
+import { readdirSync, readFileSync } from "node:fs";
+import { test } from "node:test";
+import { commands } from "../../protocol/commands/table.ts";
+import { broughtBy } from "../version.ts";
+import { commandEvents, commandsById } from "./index.ts";
+import { sinceOf } from "./versions.ts";
+
+/** The commands of the first release, 07cc468. Its members stop at any other one. */
+const first = new Set(
+  `
+  get set setnx setex psetex getset getdel delex delifeq getrev getex mget mset msetnx append strlen
+  getrange substr setrange incr decr incrby decrby incrbyfloat lcs del unlink exists type touch expire
+  pexpire expireat pexpireat ttl pttl expiretime pexpiretime persist keys scan randomkey rename renamenx
+  copy move object object|encoding object|freq object|help object|idletime object|refcount wait waitaof
+  multi exec discard watch unwatch session session|help session|open session|id session|close ping echo
+  hello auth select quit reset client client|getname client|getredir client|help client|id client|info
+  client|kill client|list client|no-evict client|no-touch client|reply client|setinfo client|setname
+  client|tracking client|trackinginfo client|unblock swapdb dbsize flushall flushdb memory memory|help
+  memory|usage time info command command|count command|docs command|getkeys command|getkeysandflags
+  command|help command|info command|list config config|get config|help config|resetstat config|rewrite
+  config|set slowlog slowlog|get slowlog|help slowlog|len slowlog|reset latency latency|doctor latency|graph
+  latency|help latency|history latency|latest latency|reset role lastsave save bgsave shutdown debug
+  debug|help debug|sleep backup backup|help backup|begin backup|read backup|end cluster cluster|help
+  cluster|info cluster|keyslot cluster|myid cluster|nodes cluster|shards cluster|slots readonly readwrite
+  consistency consistency|help consistency|await consistency|read consistency|show consistency|write kvorum
+  kvorum|help kvorum|status kvorum|add kvorum|remove kvorum|promote kvorum|transfer
+  `.split(/\s+/),
+);
+
+test("each command that the first release lacks names the engine version that brings it", () => {
+  const versions: readonly number[] = Object.values(broughtBy);
+  for (const command of commands) {
+    const isLogged = command.becomesItem || !command.flags.includes("no_multi");
+    if (first.has(command.fullName)) assert.equal(sinceOf(command), 1, command.fullName);
+    else if (isLogged)
+      assert.ok(
+        versions.includes(sinceOf(command)),
+        `${command.fullName}: see src/engine/commands/README.md`,
+      );
+  }
+});
+
+/** The commands that each later released engine version added. A released list never changes; add one with each release. */
+const released: Readonly<Record<number, string>> = {
+  2: "",
+  3: "",
+  4: `
+  setbit getbit bitcount bitpos bitop bitfield bitfield_ro pfadd pfcount pfmerge pfdebug pfselftest hset
+  hsetnx hmset hget hmget hgetall hdel hexists hlen hkeys hvals hstrlen hincrby hincrbyfloat hrandfield hscan
+  hexpire hpexpire hexpireat hpexpireat httl hpttl hexpiretime hpexpiretime hpersist hgetex hsetex hgetdel
+  lpush rpush lpushx rpushx lpop rpop llen lrange lindex lset linsert lrem ltrim lpos lmove rpoplpush lmpop
+  sadd srem sismember smismember scard smembers spop srandmember smove sinter sinterstore sintercard sunion
+  sunionstore sdiff sdiffstore sscan zadd zincrby zrem zscore zmscore zcard zcount zlexcount zrank zrevrank
+  zrange zrevrange zrangebyscore zrevrangebyscore zrangebylex zrevrangebylex zrangestore zremrangebyrank
+  zremrangebyscore zremrangebylex zpopmin zpopmax zmpop zrandmember zunion zinter zdiff zunionstore
+  zinterstore zdiffstore zintercard zscan geoadd geodist geohash geopos geosearch geosearchstore georadius
+  georadius_ro georadiusbymember georadiusbymember_ro dump restore sort sort_ro debug|digest
+  debug|digest-value debug|error debug|loadaof debug|log debug|object debug|pause-cron debug|protocol
+  debug|quicklist-packed-threshold debug|reload debug|set-active-expire kvorum|evict kvorum|used
+  `,
+  5: `
+  range lease|grant lease|renew lease|revoke lease|set lease|ttl lease|keys kvorum|forget etcd|range etcd|put
+  etcd|deleterange etcd|txn etcd|txndelete etcd|compact etcd|keep etcd|leasegrant etcd|leasecopy
+  etcd|leaserevoke etcd|leasekeepalive etcd|leasetimetolive etcd|leases
+  `,
+  6: `
+  kvorum|part kvorum|join
+  `,
+  7: `
+  blpop brpop blmove brpoplpush blmpop bzpopmin bzpopmax bzmpop xadd xlen xrange xrevrange xdel xdelex xackdel
+  xtrim xread xsetid xrestore xgroup xgroup|create xgroup|createconsumer xgroup|delconsumer xgroup|destroy
+  xgroup|help xgroup|setid xreadgroup xack xpending xclaim xautoclaim xinfo xinfo|consumers xinfo|groups
+  xinfo|help xinfo|stream lock|try lock|release lock|holder lock|join lock|leave if else eval evalsha eval_ro
+  evalsha_ro fcall fcall_ro function function|delete function|dump function|flush function|help function|kill
+  function|list function|load function|restore function|stats script script|debug script|exists script|flush
+  script|help script|kill script|load subscribe unsubscribe psubscribe punsubscribe ssubscribe sunsubscribe
+  publish spublish pubsub pubsub|channels pubsub|help pubsub|numpat pubsub|numsub pubsub|shardchannels
+  pubsub|shardnumsub client|caching client|pause client|unpause lolwut module module|help module|list
+  memory|doctor memory|malloc-stats memory|purge memory|stats latency|histogram monitor acl acl|cat
+  acl|deluser acl|dryrun acl|genpass acl|getuser acl|help acl|list acl|load acl|log acl|save acl|setuser
+  acl|users acl|whoami kvorum|session kvorum|user kvorum|dropuser kvorum|as kvorum|full kvorum|scripttime
+  kvorum|wait kvorum|unblock kvorum|present
+  `,
+};
+
+test("a released engine version gets no new command, and loses none", () => {
+  for (const [version, names] of Object.entries(released)) {
+    const registered = commands.filter((command) => sinceOf(command) === Number(version));
+    assert.deepEqual(
+      registered.map(({ fullName }) => fullName).sort(),
+      (names.match(/\S+/g) ?? []).sort(),
+      `version ${version} is released: register a new command with the unreleased version`,
+    );
+  }
+});
+
+test("an event has the same class in all registrations", () => {
+  const classByEvent = new Map(commandEvents.map(([eventClass, name]) => [name, eventClass]));
+  for (const [eventClass, name] of commandEvents) assert.equal(eventClass, classByEvent.get(name), name);
+});
+
+test("a further event that a handler reports is registered, so it has a class", () => {
+  const registered = new Set(commandEvents.map(([, name]) => name));
+  const folder = new URL(".", import.meta.url);
+  const files = readdirSync(folder, { recursive: true, encoding: "utf8" }).filter((name) =>
+    /(?<!\.test)\.js$/.test(name),
+  );
+  const calls = files.flatMap(
+    (name) => readFileSync(new URL(name, folder), "utf8").match(/(?:setEvent|\.also)\(.*/g) ?? [],
+  );
+  const names = calls.flatMap((call) => call.match(/(?<=[^=] "|\(")[\w-]+(?=")/g) ?? []);
+  assert.ok(names.includes("xtrim") && names.includes("rpop"));
+  assert.deepEqual(
+    names.filter((name) => !registered.has(name)),
+    [],
+  );
+});
+
+test("a command that blocks on a key can be served", () => {
+  for (const { id, waits, fullName } of commands) if (waits) assert.ok(commandsById[id]?.serve, fullName);
+});

@@ -1,0 +1,52 @@
+import { type Int64, parseInt64 } from "../../../base/int64.ts";
+import type { Execution } from "../../executor/execution.ts";
+import type { Keyspace } from "../../storage/keys/keyspace.ts";
+import { Span } from "../../storage/trees/item.ts";
+import { databaseOutOfRange, notAnInteger } from "./errors.ts";
+
+/** Reads an argument as a whole number. If it is none, answers the error and returns undefined. */
+export function readInteger(x: Execution, index: number): Int64 | undefined {
+  const { args } = x;
+  const value = parseInt64(args.bytes, args.start[index]!, args.end[index]!);
+  if (value === undefined) x.out.error(notAnInteger);
+  return value;
+}
+
+/**
+ * Reads an argument as a whole number that is at least `least`. If it is none, answers `error` and returns undefined. Numbers
+ * beyond 2^53 lose digits, since no collection has so many elements.
+ */
+export function readCount(x: Execution, index: number, least: number, error: string): number | undefined {
+  const { args } = x;
+  const value = parseInt64(args.bytes, args.start[index]!, args.end[index]!);
+  if (value !== undefined && value >= least) return Number(value);
+  x.out.error(error);
+  return undefined;
+}
+
+/** The keyspace of the database that an argument names. If there is none, answers the error and returns undefined. */
+export function readDatabase(x: Execution, index: number): Keyspace | undefined {
+  const number = readInteger(x, index);
+  if (number === undefined) return undefined;
+  if (number < -(2 ** 31) || number >= 2 ** 31) {
+    x.out.error("ERR value is out of range, value must between -2147483648 and 2147483647");
+    return undefined;
+  }
+  const keyspace = x.state.keyspaces[Number(number)];
+  if (keyspace === undefined) x.out.error(databaseOutOfRange);
+  return keyspace;
+}
+
+/** Sets a span to the bytes of an argument. */
+export function readArgument({ args }: Execution, index: number, into: Span): Span {
+  return into.set(args.bytes, args.start[index]!, args.end[index]!);
+}
+
+/** Whether two arguments are the same bytes. */
+export function sameArguments(x: Execution, a: number, b: number): boolean {
+  const { bytes, start, end } = x.args;
+  return (
+    x.args.lengthOf(a) === x.args.lengthOf(b) &&
+    bytes.compare(bytes, start[a]!, end[a]!, start[b]!, end[b]!) === 0
+  );
+}

@@ -1,0 +1,71 @@
+import type { Execution } from "../../executor/execution.ts";
+import { isCollection } from "../../storage/memory/record.ts";
+import type { Stream } from "../../structures/streams/stream.ts";
+import { wrongType } from "./errors.ts";
+
+/** The record of the key that an argument names, or 0 where the key is absent. */
+export function findKey(x: Execution, index: number): number {
+  const { args } = x;
+  return x.keyspace.find(args.bytes, args.start[index]!, args.end[index]!);
+}
+
+/** Finds a key as `findKey` does, and counts a hit or a miss for INFO. For commands that read. */
+export function readKey(x: Execution, index: number): number {
+  const handle = findKey(x, index);
+  if (handle === 0) x.out.misses++;
+  else x.out.hits++;
+  return handle;
+}
+
+/**
+ * Finds a key as `findKey` does, for a command of strings. If the key holds a list, a set, a hash or a sorted set, answers the
+ * error and returns undefined.
+ */
+export function findString(x: Execution, index: number): number | undefined {
+  return asString(x, findKey(x, index));
+}
+
+/** Finds a string as `findString` does, and counts a hit or a miss for INFO. For commands that read. */
+export function readString(x: Execution, index: number): number | undefined {
+  return asString(x, readKey(x, index));
+}
+
+function asString(x: Execution, handle: number): number | undefined {
+  if (handle === 0 || !isCollection(x.keyspace.arena, handle)) return handle;
+  wrongType(x);
+  return undefined;
+}
+
+/** A collection of any kind, which has no elements where the key is absent. */
+interface Collection {
+  readonly elements: { readonly count: number };
+  open(x: Execution, key: number): boolean;
+}
+
+/**
+ * Opens the collection of the first key for a command that reads, and counts a hit or a miss for INFO. If the key holds
+ * something else, answers the error and returns false.
+ */
+export function openToRead(x: Execution, collection: Collection): boolean {
+  const isOpen = collection.open(x, 1);
+  if (isOpen && collection.elements.count === 0) x.out.misses++;
+  else x.out.hits++;
+  if (!isOpen) wrongType(x);
+  return isOpen;
+}
+
+/** Opens a stream as `openToRead` opens a collection. One without entries is there as well. */
+export function openToReadStream(x: Execution, stream: Stream, key: number = 1): boolean {
+  const isOpen = stream.open(x, key);
+  if (isOpen && !stream.exists) x.out.misses++;
+  else x.out.hits++;
+  if (!isOpen) wrongType(x);
+  return isOpen;
+}
+
+/** Opens the collection of the first key. If the key holds something else, answers the error and returns false. */
+export function openToWrite(x: Execution, collection: Pick<Collection, "open">): boolean {
+  const isOpen = collection.open(x, 1);
+  if (!isOpen) wrongType(x);
+  return isOpen;
+}

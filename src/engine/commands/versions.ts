@@ -1,0 +1,18 @@
+import type { Arguments } from "../../protocol/arguments.ts";
+import type { Command } from "../../protocol/commands/row.ts";
+import { forEachWithin } from "../executor/within.ts";
+import { commandsById } from "./index.ts";
+
+/** The command in a log item that needs the highest engine version. */
+export function newestWithin(command: Command, args: Arguments): Command {
+  let newest = command;
+  forEachWithin(command, args, (each) => {
+    if (sinceOf(each) > sinceOf(newest)) newest = each;
+  });
+  return newest;
+}
+
+/** The engine version that all members need before the command may enter the log. */
+export function sinceOf({ id, queuedSince = 1 }: Command): number {
+  return commandsById[id]?.since ?? queuedSince;
+}
