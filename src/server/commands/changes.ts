@@ -10,15 +10,16 @@ import type { ClientContext, LocalHandler } from "../context.ts";
 import { longTimer } from "../long-timer.ts";
 import { integerAt, notAnInteger, syntaxError, timeoutProblem } from "./reading.ts";
 
-/** CHANGES waits for changes of keys. WATCHKEYS has them pushed, until UNWATCHKEYS. */
+/** CHANGES long-polls for key changes. WATCHKEYS pushes them until UNWATCHKEYS. */
 export const changesHandlers: Readonly<Record<string, LocalHandler>> = { changes, watchkeys, unwatchkeys };
 
 /**
- * CHANGES PREFIX prefix | FROM key [TO key]  [SINCE revision] [TIMEOUT milliseconds]
+ * CHANGES PREFIX prefix | FROM key [TO key] [SINCE revision] [TIMEOUT milliseconds]
  *
- * Answers as soon as a key has changed behind the revision: the revision with which to ask again, and the changes in order. After
- * the timeout there are none. So a client that asks again and again misses nothing, also at another member. Without SINCE
- * the timeout counts from when the database keeps its history, so that the client can go on from the revision of the answer.
+ * Replies as soon as a key has changed after the revision, with the revision for the next request and the
+ * changes in order. On timeout the list is empty. A client that keeps polling misses nothing, even if it
+ * switches members. Without SINCE, the timeout starts once the database keeps its history, so that the client
+ * can continue from the returned revision.
  */
 function changes(client: ClientContext, args: Arguments): void {
   const { out, late, server } = client;
@@ -32,7 +33,7 @@ function changes(client: ClientContext, args: Arguments): void {
   let told: ChangeBatch["changes"] = [];
   let timer: Timer | undefined;
   const answer = (): void => {
-    // The watch may not have got the last changes of the store yet.
+    // The watch may not have received the store's latest changes yet.
     const known =
       watch !== undefined && watch.upTo >= 0 ? watch.upTo : (since ?? server.replica.store.revision);
     out.array(2);
@@ -60,10 +61,11 @@ function changes(client: ClientContext, args: Arguments): void {
 }
 
 /**
- * WATCHKEYS PREFIX prefix | FROM key [TO key]  [SINCE revision]
+ * WATCHKEYS PREFIX prefix | FROM key [TO key] [SINCE revision]
  *
- * Answers the number of the watch, and the revision behind which changes are told. Each push is then `changes`, the number, the
- * revision from which the client could go on elsewhere, and the changes as CHANGES gives them.
+ * Replies with the watch ID and the revision after which changes are pushed. Each push message contains
+ * `changes`, the ID, the revision from which the client could resume at another member, and the changes in
+ * the format of CHANGES.
  */
 function watchkeys(client: ClientContext, args: Arguments): void {
   const { out, state, late, server } = client;
@@ -75,10 +77,12 @@ function watchkeys(client: ClientContext, args: Arguments): void {
   }
   state.keyWatches ??= new KeyWatches(client);
   const { keyWatches } = state;
-  /** The number of the watch until it has begun. If the blocking ends before, the watch is removed. */
+  /**
+   * The ID of the watch until it has started. If the client is unblocked before that, the watch is removed.
+   */
   let beginning = 0;
   const interrupted = (): void => out.error("ERR the watch was ended before it began");
-  // The history of a database may have to begin first, with an entry of the log.
+  // The database's history may have to be started first, which takes a log entry.
   late.block(0, interrupted, () => keyWatches.remove(beginning));
   whenReached(client, question.since, interrupted, (from) => {
     beginning = keyWatches.add(question.range, from, (begun) => {
@@ -103,7 +107,7 @@ function answerWatch(out: ReplyWriter, outcome: Begun | WatchEnd): void {
   out.integer(outcome.revision);
 }
 
-/** Why a client may begin no watch; "": it may. */
+/** The error if the client may not start a watch; "" if it may. */
 function watchRefusal({ out, state }: ClientContext): string {
   if (out.protocol !== 3)
     return "ERR WATCHKEYS needs RESP3, which HELLO 3 begins. In RESP2, ask for CHANGES again and again";
@@ -112,7 +116,7 @@ function watchRefusal({ out, state }: ClientContext): string {
   return "";
 }
 
-/** UNWATCHKEYS watch: answers 1; 0: there is no such watch. */
+/** UNWATCHKEYS watch: returns 1, or 0 if there is no such watch. */
 function unwatchkeys({ out, state }: ClientContext, args: Arguments): void {
   const id = integerAt(args, 1);
   if (id === undefined) out.error(notAnInteger);
@@ -121,12 +125,15 @@ function unwatchkeys({ out, state }: ClientContext, args: Arguments): void {
 
 interface Question {
   readonly range: KeyRange;
-  /** The client knows the changes up to this revision, which is 0 in a new store. Undefined: it wants those from now on. */
+  /**
+   * The revision up to which the client knows the changes (0 in a new store); undefined for changes from now
+   * on.
+   */
   readonly since: number | undefined;
   readonly timeoutMs: number;
 }
 
-/** Reads the arguments of CHANGES or WATCHKEYS. Returns an error if they are wrong. */
+/** Parses the arguments of CHANGES or WATCHKEYS, or returns an error. */
 function questionOf({ state }: ClientContext, args: Arguments, takesTimeout: boolean): Question | string {
   const words = readRangeWords(args, 1);
   if (words === undefined) return syntaxError;
@@ -145,9 +152,9 @@ function questionOf({ state }: ClientContext, args: Arguments, takesTimeout: boo
 }
 
 /**
- * Calls `begin` with the first revision to watch (0: from now on), for a client that is blocked with `blocked`. The client may have
- * got `since` from a member that is further than this one, so this member catches up first. If it lacks that revision even then,
- * the client gets an error.
+ * Calls `begin` with the first revision to watch (0 means from now on), for a client that is blocked with
+ * `blocked`. `since` may come from a member that is ahead of this one, so this member catches up first. If it
+ * still lacks that revision, the client gets an error.
  */
 function whenReached(
   client: ClientContext,

@@ -1,6 +1,6 @@
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
 
-/** DEBUG PROTOCOL kind: answers an example of one kind of reply, for tests of client libraries. */
+/** DEBUG PROTOCOL kind: writes an example of one reply type, for testing client libraries. */
 export function writeExample(out: ReplyWriter, kind: string): void {
   const write = examples.get(kind);
   if (write === undefined) {
@@ -45,7 +45,7 @@ function writeBigNumber(out: ReplyWriter): void {
   else out.raw(Buffer.from(`(${digits}\r\n`));
 }
 
-/** An attribute stands in front of the reply that it is about. */
+/** An attribute precedes the reply that it describes. */
 function writeAttribute(out: ReplyWriter): void {
   if (out.protocol === 3) {
     out.raw(Buffer.from("|1\r\n"));
@@ -57,7 +57,7 @@ function writeAttribute(out: ReplyWriter): void {
   out.bulkText("Some real reply following the attribute");
 }
 
-/** A push is no reply, so one follows. */
+/** A push message is not a reply, so a reply follows it. */
 function writePush(out: ReplyWriter): void {
   if (out.protocol === 2) {
     out.error("ERR RESP2 is not supported by this command");

@@ -6,9 +6,9 @@ import { readMemory } from "./config/values.ts";
 import { writeExample } from "./debug-protocol.ts";
 
 /**
- * DEBUG. SLEEP is always there. The others look at the node's insides, and do that for as long as it takes: they are there where
- * the setting `enable-debug-command` says so. What steers a part of Redis that is not here is taken and changes nothing, so that
- * tests of Redis run.
+ * DEBUG. SLEEP is always available. The other subcommands inspect the node's internals without a time limit,
+ * and require `enable-debug-command`. Those that control a part of Redis that kvorum lacks are accepted and
+ * ignored, so that Redis' test suite runs.
  */
 export const debugHandlers: Readonly<Record<string, LocalHandler>> = {
   "debug|sleep": sleep,
@@ -48,7 +48,10 @@ const notAllowed =
   'ERR DEBUG command not allowed. If the enable-debug-command option is set to "local", you can run it from a local ' +
   "connection, otherwise you need to set this option in the configuration file, and then restart the server.";
 
-/** DEBUG SLEEP seconds: only this connection waits; Redis would stop all clients. Text that is no number is 0, as in Redis. */
+/**
+ * DEBUG SLEEP seconds: only this connection waits, whereas Redis blocks all clients. A non-numeric argument
+ * counts as 0, as in Redis.
+ */
 function sleep(connection: ClientContext, args: Arguments): void {
   const { out } = connection;
   const seconds = Number.parseFloat(args.text(2));
@@ -70,7 +73,7 @@ function digestValues({ out, server, state }: ClientContext, args: Arguments): v
   for (let i = 2; i < args.count; i++) out.simple(server.replica.store.digestOf(state.db, args.copyOf(i)));
 }
 
-/** DEBUG OBJECT key: what tools read from it are the encoding and the length that DUMP would give. */
+/** DEBUG OBJECT key. Tools read the encoding and the serialized length, which is that of DUMP. */
 function describe({ out, server, state }: ClientContext, args: Arguments): void {
   const facts = server.replica.store.describe(state.db, args.copyOf(2));
   if (facts === undefined) {
@@ -85,7 +88,10 @@ function describe({ out, server, state }: ClientContext, args: Arguments): void 
   );
 }
 
-/** DEBUG RELOAD: writes the state as a snapshot has it, and reads it back. The node goes on with the state that it has. */
+/**
+ * DEBUG RELOAD: serializes the state as a snapshot and loads it again as a check. The node keeps its current
+ * state.
+ */
 function reload({ out, server }: ClientContext): void {
   const fault = server.replica.store.reloadFault();
   if (fault === "") out.ok();
@@ -97,7 +103,10 @@ function log({ out, server }: ClientContext, args: Arguments): void {
   out.ok();
 }
 
-/** DEBUG QUICKLIST-PACKED-THRESHOLD size: large elements of lists have no form of their own here. */
+/**
+ * DEBUG QUICKLIST-PACKED-THRESHOLD size: validated and ignored, since large list elements have no separate
+ * encoding here.
+ */
 function takeThreshold({ out }: ClientContext, args: Arguments): void {
   const reading = readMemory(args.text(2));
   if ("value" in reading && reading.value <= 2 ** 32 - 2 ** 20) out.ok();

@@ -1,7 +1,7 @@
 import type { Command } from "../../protocol/commands/row.ts";
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
 
-/** Answers CONFIG HELP, CLIENT HELP and the like: lists the subcommands from their rows, in Redis' layout. */
+/** Writes the reply to a HELP subcommand from the command definitions, in Redis' layout. */
 export function writeHelp(out: ReplyWriter, container: Command): void {
   const lines = [`${container.name.toUpperCase()} <subcommand> [<arg> [value] [opt] ...]. Subcommands are:`];
   if (container.arity === -1) lines.push("(no subcommand)", `    ${container.summary}.`);

@@ -29,8 +29,9 @@ import { scriptHandlers } from "./scripts.ts";
 type LocalHandlers = Readonly<Record<string, LocalHandler>>;
 
 /**
- * Prompt handlers look only at their request and at the state of their connection, never at data or at the node. So they may
- * run while replies to earlier commands are still to come, and a pipeline that mixes them with writes does not stop for them.
+ * Prompt handlers depend only on their request and the connection's state, never on data or the node. They
+ * may therefore run while earlier replies are outstanding, and do not stall a pipeline that mixes them with
+ * writes.
  */
 export const promptHandlers: LocalHandlers = {
   multi,
@@ -47,7 +48,7 @@ const helpHandlers: LocalHandlers = Object.fromEntries(
     .map((command): [string, LocalHandler] => [`${command.name}|help`, ({ out }) => writeHelp(out, command)]),
 );
 
-/** Handlers of all local commands, by the full name of their row ("client|list"). */
+/** The handlers of all local commands, by full name ("client|list"). */
 export const localHandlers: LocalHandlers = {
   ...promptHandlers,
   ...helpHandlers,

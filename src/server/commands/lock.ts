@@ -8,10 +8,10 @@ import type { ClientContext, LocalHandler } from "../context.ts";
 import { longTimer } from "../long-timer.ts";
 import { integerAt, notAnInteger, syntaxError, timeoutProblem } from "./reading.ts";
 
-/** The one subcommand of LOCK that waits. The engine has the others. */
+/** The only blocking subcommand of LOCK. The engine implements the others. */
 export const lockHandlers: Readonly<Record<string, LocalHandler>> = { "lock|acquire": acquire };
 
-/** LOCK ACQUIRE name lease [TIMEOUT milliseconds]: answers the token; null: the time is over. */
+/** LOCK ACQUIRE name lease [TIMEOUT milliseconds]: returns the fencing token, or null on timeout. */
 function acquire(client: ClientContext, args: Arguments): void {
   // A local command is not admitted as a write, so ACQUIRE is checked as TRY here: a user with -@write gets neither.
   const refusal = problemOf(args) || client.server.admission.refusalOfWrite(client, tryLock, args);

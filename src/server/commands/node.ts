@@ -24,7 +24,7 @@ function pfselftest({ out }: ClientContext): void {
   else out.error(problem);
 }
 
-/** SHUTDOWN [NOSAVE | SAVE] [NOW] [FORCE] [ABORT]: answers only if the node does not stop. */
+/** SHUTDOWN [NOSAVE | SAVE] [NOW] [FORCE] [ABORT]: replies only if the node does not stop. */
 function shutdown(connection: ClientContext, args: Arguments): void {
   const { out, server } = connection;
   const words = new Set<string>();

@@ -16,7 +16,7 @@ export function lastSaveMs({ replica, stats }: ClientContext["server"]): number 
   return replica.persistence?.lastSaveMs || stats.startedWallMs;
 }
 
-/** SAVE: answers when the snapshot is complete. Only this client waits. */
+/** SAVE: replies when the snapshot is complete. Only this client waits. */
 function save(connection: ClientContext): void {
   const { out, server } = connection;
   const { persistence } = server.replica;

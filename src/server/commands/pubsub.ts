@@ -8,7 +8,7 @@ import { Subscriptions } from "../../pubsub/subscriptions.ts";
 import { wrongSubcommand } from "../connection/request-errors.ts";
 import type { ClientContext, LocalHandler } from "../context.ts";
 
-/** Messages between clients: SUBSCRIBE, PUBLISH and their like. */
+/** The Pub/Sub commands. */
 export const pubsubHandlers: Readonly<Record<string, LocalHandler>> = {
   subscribe: subscribing("channel"),
   psubscribe: subscribing("pattern"),
@@ -70,8 +70,8 @@ function unsubscribing(kind: TopicKind): LocalHandler {
 }
 
 /**
- * Answers one name of SUBSCRIBE and its like: each gets a reply of its own, which CLIENT REPLY does not silence. The count is that
- * of shard channels, or of channels and patterns together.
+ * Confirms one channel or pattern of a subscribe or unsubscribe command. Each gets its own reply, which
+ * CLIENT REPLY does not suppress. The count covers either shard channels, or channels and patterns together.
  */
 function confirm(
   { out, state }: ClientContext,
@@ -149,8 +149,9 @@ function counting(kind: TopicKind): LocalHandler {
 }
 
 /**
- * Every member knows the subscribers of all. Clients of Redis Cluster ask each node and add the answers up, and some ask only the
- * masters. So they get all numbers from the leader and none from other members, where they have said READONLY.
+ * Whether this member reports no subscribers. Every member knows the subscribers of all, but Redis Cluster
+ * clients sum the replies of all nodes, and some ask only masters. The leader therefore reports everything,
+ * and followers report nothing to clients that have sent READONLY or are redirected with MOVED.
  */
 function isCountedElsewhere({ state, server }: ClientContext): boolean {
   return !server.replica.leads && (state.isReadonly || server.settings.redirect === "moved");

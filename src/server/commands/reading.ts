@@ -6,12 +6,12 @@ import type { Arguments } from "../../protocol/arguments.ts";
 export const syntaxError = "ERR syntax error";
 export const notAnInteger = "ERR value is not an integer or out of range";
 
-/** The error for a client whose work has failed. */
+/** The error reply for a failed asynchronous operation. */
 export function errorOf(failure: Error): string {
   return `${failure instanceof KvorumError ? failure.code : "ERR"} ${failure.message}`;
 }
 
-/** An argument as an integer; undefined if it is none, or does not fit into 64 bits. */
+/** Parses an argument as a 64-bit integer; undefined if it is not one. */
 export function integerAt(args: Arguments, index: number): Int64 | undefined {
   return parseInt64(args.bytes, args.start[index]!, args.end[index]!);
 }

@@ -1,8 +1,8 @@
 import type { LocalHandler } from "../context.ts";
 
-/** What the connection answers about scripts. The engine runs them: engine/commands/scripts.ts. */
+/** The scripting commands that the connection answers itself. The engine runs the scripts. */
 export const scriptHandlers: Readonly<Record<string, LocalHandler>> = {
-  // A script ends by itself before any other command is read.
+  // A script always finishes before another command is read.
   "script|kill": ({ out }) => out.error("NOTBUSY No scripts in execution right now."),
   "function|kill": ({ out }) => out.error("NOTBUSY No scripts in execution right now."),
   "script|debug": ({ out }, args) => {

@@ -8,7 +8,7 @@ import { describeClient, list } from "./list.ts";
 import { nameProblem } from "./names.ts";
 import { trackingHandlers } from "./tracking.ts";
 
-/** CLIENT: shows and changes what the server knows about its connections. */
+/** CLIENT: inspects and changes client connections. */
 export const clientHandlers: Readonly<Record<string, LocalHandler>> = {
   "client|id": ({ out, state }) => out.integer(state.id),
   "client|info": (connection) => connection.out.verbatim("txt", describeClient(connection)),
@@ -44,7 +44,7 @@ function setName({ out, state }: ClientContext, args: Arguments): void {
   out.ok();
 }
 
-/** CLIENT SETINFO, as in Redis 7.2: client libraries give their name and version. */
+/** CLIENT SETINFO, as in Redis 7.2: client libraries report their name and version. */
 function setInfo({ out, state }: ClientContext, args: Arguments): void {
   const option = args.text(2).slice(0, 128);
   const isName = args.is(2, "lib-name");
@@ -59,7 +59,7 @@ function setInfo({ out, state }: ClientContext, args: Arguments): void {
   out.ok();
 }
 
-/** CLIENT REPLY. After SKIP, the connection leaves out the reply to the next command. */
+/** CLIENT REPLY. After SKIP, the reply to the next command is suppressed. */
 function reply({ out, state }: ClientContext, args: Arguments): void {
   if (args.is(2, "on")) {
     state.replyMode = "on";
@@ -113,7 +113,7 @@ function pause({ out, server }: ClientContext, args: Arguments): void {
   }
 }
 
-/** CLIENT UNBLOCK id [TIMEOUT | ERROR]: ends the waiting of a client in WAIT, BLPOP or another blocking command. */
+/** CLIENT UNBLOCK id [TIMEOUT | ERROR]: unblocks a client in WAIT, BLPOP or another blocking command. */
 function unblock(connection: ClientContext, args: Arguments): void {
   const { out, server } = connection;
   const isError = args.count === 4 && args.is(3, "error");
@@ -132,8 +132,8 @@ function unblock(connection: ClientContext, args: Arguments): void {
 }
 
 /**
- * Ends the command of a client that waits for a key, as if it had timed out or with an error. Answers 0 if the command has got
- * something first. Within EXEC, which cannot wait for that, answers 1.
+ * Unblocks a client that waits for a key, with a timeout reply or an error. Replies 0 if its command was
+ * served first. Inside EXEC, which cannot wait for the outcome, replies 1.
  */
 function endWaiting(
   { out, late, server, mayAnswerLater }: ClientContext,

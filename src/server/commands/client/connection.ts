@@ -7,12 +7,12 @@ import { endTracking } from "./tracking.ts";
 /** QUIT, RESET and MONITOR, which wait until the commands before them are answered. */
 export const connectionHandlers: Readonly<Record<string, LocalHandler>> = { quit, reset, monitor };
 
-/** PING, ECHO and SELECT, which may run while replies to earlier commands are still to come. */
+/** PING, ECHO and SELECT, which may run while replies to earlier commands are outstanding. */
 export const promptConnectionHandlers: Readonly<Record<string, LocalHandler>> = { ping, echo, select };
 
 function ping({ out, state }: ClientContext, args: Arguments): void {
   if (args.count <= 2 && out.protocol === 2 && state.isSubscribed) {
-    // Clients that wait for messages read arrays only.
+    // Subscribed RESP2 clients expect only arrays.
     out.array(2);
     out.bulkText("pong");
     out.bulkText(args.count === 1 ? "" : args.text(1));
@@ -40,7 +40,7 @@ function quit(connection: ClientContext): void {
   connection.closeWhenSent();
 }
 
-/** MONITOR: shows the client what others send to this node. */
+/** MONITOR: streams the commands that this node executes. */
 function monitor(connection: ClientContext): void {
   const { out, server, mayAnswerLater } = connection;
   if (!mayAnswerLater) out.error("ERR MONITOR isn't allowed for DENY BLOCKING client");
@@ -50,7 +50,7 @@ function monitor(connection: ClientContext): void {
   }
 }
 
-/** RESET: the connection becomes like a new one. The library's name and NO-EVICT stay, as in Redis. */
+/** RESET: restores the state of a new connection. The library name and NO-EVICT are kept, as in Redis. */
 function reset(connection: ClientContext): void {
   const { out, state, server } = connection;
   resetConsistency(connection);

@@ -62,7 +62,10 @@ function lagProblem(lagMs: ReturnType<typeof integerAt>): string {
   return lagMs >= 1 ? "" : "ERR MAXLAG must be at least 1 ms: for no lag use CONSISTENCY READ LINEARIZABLE";
 }
 
-/** CONSISTENCY AWAIT revision timeout-ms: waits until this node has applied the revision. Answers the one that it has then. */
+/**
+ * CONSISTENCY AWAIT revision timeout-ms: waits until this node has applied the revision, and returns its
+ * revision at that time.
+ */
 function awaitRevision(connection: ClientContext, args: Arguments): void {
   const { late, out, server } = connection;
   const wanted = integerAt(args, 2);
@@ -83,12 +86,18 @@ function awaitRevision(connection: ClientContext, args: Arguments): void {
   late.block(Number(integerAt(args, 3)), answer, () => look.cancel());
 }
 
-/** Members hear of a commit with the next entry or heartbeat, some ms later: looking more often would not help. */
+/**
+ * The polling interval. Members learn of a commit with the next entry or heartbeat, a few ms later, so a
+ * shorter one would not help.
+ */
 const lookMs = 5;
 
 const modes = ["linearizable", "quorum", "stale"] as const;
 
-/** CONSISTENCY WRITE voters: how many must hold a write before it is answered; 0: as configured. */
+/**
+ * CONSISTENCY WRITE voters: sets how many voters must have a write before it is acknowledged; 0 means as
+ * configured.
+ */
 function write({ out, request, server }: ClientContext, args: Arguments): void {
   const quorum = integerAt(args, 2);
   const problem = quorumProblem("W", quorum, server);
@@ -100,7 +109,7 @@ function write({ out, request, server }: ClientContext, args: Arguments): void {
   out.ok();
 }
 
-/** CONSISTENCY SHOW: the quorums in force now, for the present number of voters. */
+/** CONSISTENCY SHOW: the effective quorums for the current number of voters. */
 function show({ out, request, server }: ClientContext): void {
   const voters = votersOf(server);
   const majority = majorityOf(voters);

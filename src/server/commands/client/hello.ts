@@ -41,7 +41,7 @@ export const helloHandlers: Readonly<Record<string, LocalHandler>> = loginHandle
   },
 });
 
-/** The version of Redis that clients are told, so that they use its commands. */
+/** The Redis version reported to clients, which choose their commands by it. */
 export const redisVersion = "7.0.15";
 
 const wrongPassword = "WRONGPASS invalid username-password pair or user is disabled.";
@@ -62,7 +62,7 @@ function auth(client: ClientContext, args: Arguments, dialect: LoginDialect): vo
     });
 }
 
-/** Answers at once or later, as the result comes. */
+/** Calls `write` with the result, at once or when its promise settles. */
 function answer(
   { late }: ClientContext,
   result: string | Promise<string>,
@@ -78,7 +78,10 @@ function answer(
   }
 }
 
-/** Logs a client in. Gives an error, or "": later, if the password is compared with slow hashes or others were wrong before. */
+/**
+ * Authenticates a client, and returns an error or "". The result is a promise if the password needs a slow
+ * hash, or is delayed by earlier failures.
+ */
 function logIn(
   client: ClientContext,
   name: string,
@@ -123,8 +126,8 @@ function hello(client: ClientContext, args: Arguments, dialect: LoginDialect): v
 }
 
 /**
- * Carries out the options of HELLO from argument `first` on, in order, as Redis does: those before a wrong one take effect. Gives an
- * error, or "".
+ * Applies the HELLO options from argument `first` on. As in Redis they are applied in order, so those before
+ * an invalid one take effect. Returns an error or "".
  */
 function followOptions(
   client: ClientContext,

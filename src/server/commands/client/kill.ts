@@ -15,7 +15,7 @@ interface Filter {
   skipsMe: boolean;
 }
 
-/** CLIENT KILL addr answers OK. CLIENT KILL filter value … answers how many clients were disconnected. */
+/** `CLIENT KILL addr` replies OK. `CLIENT KILL filter value …` returns the number of disconnected clients. */
 export function kill(connection: ClientContext, args: Arguments): void {
   const { out } = connection;
   const isOldForm = args.count === 3;
@@ -32,7 +32,10 @@ export function kill(connection: ClientContext, args: Arguments): void {
   else out.error("ERR No such client");
 }
 
-/** Reads the filters of CLIENT KILL, or returns an error. Of several filters of one kind the last one counts, as in Redis. */
+/**
+ * Parses the filters of CLIENT KILL, or returns an error. If a filter is repeated, the last one applies, as
+ * in Redis.
+ */
 function readFilter({ users }: AccessControl, args: Arguments): Filter | string {
   const filter: Filter = { skipsMe: true };
   for (let i = 2; i < args.count; i += 2) {
@@ -44,7 +47,7 @@ function readFilter({ users }: AccessControl, args: Arguments): Filter | string 
   return filter;
 }
 
-/** Reads the option at `i` and the value behind it into `filter`. Returns an error, or "". */
+/** Parses the option at `i` and its value into `filter`. Returns an error, or "". */
 function readOption(args: Arguments, i: number, filter: Filter): string {
   const value = i + 1;
   if (args.is(i, "id")) {

@@ -79,8 +79,8 @@ function seconds(ms: number): number {
 }
 
 /**
- * Redis' flags of a client: P subscribed, x in MULTI, b blocked, t TRACKING, R its redirection is broken, B its BCAST, c closing,
- * e NO-EVICT, T NO-TOUCH; N if it has none.
+ * Redis' client flags: O monitor, P subscribed, x in MULTI, b blocked, t tracking, R broken tracking
+ * redirect, B broadcast tracking, c closing, e NO-EVICT, T NO-TOUCH; N for none.
  */
 function flagsOf({ state, isClosing, isBlocked }: ClientContext): string {
   const flags = [

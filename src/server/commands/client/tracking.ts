@@ -4,7 +4,7 @@ import { Tracker } from "../../../pubsub/tracker.ts";
 import type { ClientContext, LocalHandler } from "../../context.ts";
 import { integerAt, notAnInteger, syntaxError } from "../reading.ts";
 
-/** CLIENT TRACKING and its like, for clients that keep copies of what they have read. */
+/** CLIENT TRACKING and the related subcommands for client-side caching. */
 export const trackingHandlers: Readonly<Record<string, LocalHandler>> = {
   "client|tracking": tracking,
   "client|trackinginfo": trackingInfo,
@@ -43,21 +43,21 @@ function tracking(client: ClientContext, args: Arguments): void {
   const { prefixes, ...others } = options;
   Object.assign(tracker, others, { isOn: true, isBroken: false });
   if (options.isBroadcast) {
-    // The empty prefix stands for all keys.
+    // The empty prefix matches all keys.
     for (const name of prefixes.length === 0 ? [""] : prefixes) server.tracking.prefixes.join(name, tracker);
   }
   server.tracking.add(tracker);
   out.ok();
 }
 
-/** The client wants to hear of no more changes: CLIENT TRACKING OFF, RESET, or it has disconnected. */
+/** Turns tracking off, for CLIENT TRACKING OFF, RESET or a disconnect. */
 export function endTracking({ state, server }: Pick<ClientContext, "state" | "server">): void {
   if (state.tracker === undefined) return;
   server.tracking.remove(state.tracker);
   state.tracker.reset();
 }
 
-/** Reads what stands behind ON or OFF, or returns an error. */
+/** Parses the options after ON or OFF, or returns an error. */
 function readOptions({ server }: ClientContext, args: Arguments): Options | string {
   const options: Options = {
     redirect: 0,
@@ -85,7 +85,9 @@ function readOptions({ server }: ClientContext, args: Arguments): Options | stri
   return options;
 }
 
-/** Why these options do not go together, or not with what the client has asked for before; "" if they do. */
+/**
+ * The error if these options conflict with each other or with the client's current ones; "" if they do not.
+ */
 function problemOf(before: Tracker, { isBroadcast, optsIn, optsOut, prefixes }: Options): string {
   if (!isBroadcast && prefixes.length > 0) return "ERR PREFIX option requires BCAST mode to be enabled";
   if (before.isOn && before.isBroadcast !== isBroadcast) return cannotSwitch("BCAST mode on/off");
@@ -104,7 +106,7 @@ function cannotSwitch(what: string): string {
   return `ERR You can't switch ${what} before disabling tracking for this client, and then re-enabling it with a different mode.`;
 }
 
-/** The error for two prefixes of which one begins with the other: the client would hear twice of some keys. "" if there are none. */
+/** The error if one prefix starts with another, which would invalidate some keys twice; "" if none does. */
 function overlapOf(existing: readonly string[], added: readonly string[]): string {
   const overlapping = overlappingAmong([...added, ...existing]);
   for (const [i, name] of added.entries()) {
@@ -134,7 +136,7 @@ function overlap(one: string, other: string): boolean {
   return one.startsWith(other) || other.startsWith(one);
 }
 
-/** CLIENT CACHING YES or NO: whether the client keeps what the next command or transaction reads. */
+/** CLIENT CACHING YES | NO: whether the keys that the next command or transaction reads are tracked. */
 function caching({ out, state: { tracker } }: ClientContext, args: Arguments): void {
   const isYes = args.is(2, "yes");
   if (!tracker?.isOn)

@@ -23,7 +23,10 @@ const noLeader = "CLUSTERDOWN no leader is known";
 const noAddress =
   "CLUSTERDOWN the leader has not said where its clients connect: start it with --announce HOST:PORT";
 
-/** Longer than an election usually takes, and shorter than the second after which clients give up. */
+/**
+ * How long to wait for a leader: longer than a typical election, and shorter than the one-second timeout of
+ * clients.
+ */
 const leaderWaitMs = 800;
 const lookMs = 10;
 
@@ -33,7 +36,10 @@ type ClusterHandler = (
   ...rest: [Parameters<LocalHandler>[1], Parameters<LocalHandler>[2]]
 ) => void;
 
-/** Makes a handler refuse, as Redis does without cluster support, if this node does not present itself as a cluster. */
+/**
+ * Wraps a handler to refuse, like a Redis without cluster support, if this node does not present itself as a
+ * cluster.
+ */
 export function ofCluster(handler: ClusterHandler): LocalHandler {
   return (connection, args, command) => {
     const standing = standingOf(connection.server);
@@ -44,7 +50,10 @@ export function ofCluster(handler: ClusterHandler): LocalHandler {
 
 type Led = Standing & { readonly leader: MemberStanding };
 
-/** Makes a handler wait for a leader, since a client cannot connect anywhere without one. If none comes, the answer is CLUSTERDOWN. */
+/**
+ * Wraps a handler to wait for a leader, without which a client cannot connect anywhere. Replies CLUSTERDOWN
+ * if none is elected in time.
+ */
 function onceLed(write: (connection: ClientContext, standing: Led) => void): LocalHandler {
   return onceElected((connection, standing) => {
     if (isLed(standing)) write(connection, standing);
@@ -53,8 +62,8 @@ function onceLed(write: (connection: ClientContext, standing: Led) => void): Loc
 }
 
 /**
- * Makes a handler wait for the end of an election, unless that takes too long, or the command is within EXEC, which cannot wait.
- * CLUSTER INFO waits too: if it says "fail" to ioredis, the promise of `connect` is never settled.
+ * Wraps a handler to wait for the end of an election, up to a timeout and never inside EXEC. CLUSTER INFO
+ * waits too: if ioredis reads "fail" from it, the promise of `connect` never settles.
  */
 function onceElected(write: (connection: ClientContext, standing: Standing) => void): LocalHandler {
   return ofCluster((connection, first) => {

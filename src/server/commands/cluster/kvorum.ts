@@ -13,7 +13,10 @@ import { leaderAddress, roleOf } from "../../cluster/whereabouts.ts";
 import type { ClientContext, HealthView, LocalHandler } from "../../context.ts";
 import { errorOf, syntaxError } from "../reading.ts";
 
-/** KVORUM: shows and changes members and leader. Only the leader changes them; others answer NOT_LEADER leader=HOST:PORT. */
+/**
+ * KVORUM: inspects and changes membership and leadership. Only the leader makes changes; other members reply
+ * NOT_LEADER leader=HOST:PORT.
+ */
 export const kvorumHandlers: Readonly<Record<string, LocalHandler>> = {
   "kvorum|status": status,
   "kvorum|add": add,
@@ -23,12 +26,15 @@ export const kvorumHandlers: Readonly<Record<string, LocalHandler>> = {
 };
 
 const aloneInMemory = "ERR this node was started with --memory: it has no other members, and takes none";
-/** Earlier releases expect the port for members 10000 above the one for clients. */
+/** The highest client port. Earlier releases expect the peer port to be 10000 above it. */
 const clientPortMax = 55_535;
 /** Duration of one tick, the unit of time in raft. */
 const tickMs = 10;
 
-/** KVORUM ADD id host:port [LEARNER]: reserves a place. The first node that joins with this id takes it. */
+/**
+ * KVORUM ADD id host:port [LEARNER]: reserves a membership, which the first node that joins with this ID
+ * takes.
+ */
 function add(connection: ClientContext, args: Arguments): void {
   const { out } = connection;
   const [id, client] = [args.text(2), parseAddress(args.text(3))];
@@ -85,7 +91,7 @@ function transfer(connection: ClientContext, args: Arguments): void {
   else administer(connection, (admin) => admin.transferLeadership(to));
 }
 
-/** Carries out a change of members or leader, and answers when it is done. Only this client waits. */
+/** Executes a membership or leadership change, and replies when it is done. Only this client waits. */
 function administer(connection: ClientContext, work: (admin: Administration) => Promise<void>): void {
   const { out, server } = connection;
   const { administration } = server.replica;
@@ -99,7 +105,10 @@ function administer(connection: ClientContext, work: (admin: Administration) => 
   });
 }
 
-/** An error for the client. NOT_LEADER names the leader's address, since clients do not know members by their ids. */
+/**
+ * The error reply for a failed change. NOT_LEADER names the leader's address, since clients do not know
+ * member IDs.
+ */
 function inWords(failure: Error, { server }: ClientContext): string {
   if (!(failure instanceof KvorumError) || failure.code !== "NOT_LEADER") return errorOf(failure);
   const leader = leaderAddress(server);
@@ -158,7 +167,7 @@ function writeMember(
     ["peer", known?.peer ?? ""],
     ["awaited", known?.incarnation === "" ? 1 : 0],
   ];
-  // Only the leader knows how far the others are.
+  // Only the leader knows the replication progress of the others.
   if (peer !== undefined && lag !== undefined)
     fields.push(
       ["match", peer.match],

@@ -43,7 +43,10 @@ export function followersOf({ members, self }: Standing): readonly MemberStandin
   return members.filter((one) => one !== self && one.client !== undefined && one.link !== "lost");
 }
 
-/** WAIT numreplicas timeout: answers how many other members have all earlier writes of this connection on disk. */
+/**
+ * WAIT numreplicas timeout: returns how many other members have all earlier writes of this connection on
+ * disk.
+ */
 function wait(connection: ClientContext, args: Arguments): void {
   const { out } = connection;
   const wanted = integerAt(args, 1);
@@ -59,8 +62,8 @@ function wait(connection: ClientContext, args: Arguments): void {
 }
 
 /**
- * WAITAOF numlocal numreplicas timeout, as in Redis 7.2. An answered write is on this node's disk at once with `fsync always`,
- * and after the next sync with `fsync interval`.
+ * WAITAOF numlocal numreplicas timeout, as in Redis 7.2. An acknowledged write is already on this node's disk
+ * with `fsync always`, and after the next fsync with `fsync interval`.
  */
 function waitAof(connection: ClientContext, args: Arguments): void {
   const { out, server } = connection;
@@ -79,13 +82,16 @@ function waitAof(connection: ClientContext, args: Arguments): void {
   });
 }
 
-/** On how many disks the writes are: this node's (0 or 1), and those of other members. */
+/** The number of disks that have the writes: this node's (0 or 1), and those of other members. */
 interface Held {
   here: number;
   others: number;
 }
 
-/** Calls `answer` when `held` reaches `wanted`, or at the timeout. Within EXEC, which cannot wait, calls it at once. */
+/**
+ * Calls `answer` when `held` reaches `wanted`, or on timeout. Inside EXEC, which cannot wait, calls it at
+ * once.
+ */
 function awaitHolders(
   connection: ClientContext,
   held: Held,
@@ -114,7 +120,7 @@ function awaitHolders(
       held.here = 1;
       look();
     },
-    // The disk has failed, so waiting longer is of no use.
+    // The disk has failed, so there is no point in waiting longer.
     () => late.unblockFrom(answer),
   );
 }

@@ -10,7 +10,7 @@ import { writeDocs, writeInfo, writeWords } from "./command-reply.ts";
 
 type Handler = (out: ReplyWriter, args: Arguments) => void;
 
-/** COMMAND and its subcommands: they answer from the table of commands alone. */
+/** COMMAND and its subcommands, which need only the command table. */
 export const commandHandlers: Readonly<Record<string, Handler>> = {
   command: (out) => writeInfos(out, topCommands),
   "command|count": (out) => out.integer(topCommands.length),
@@ -48,7 +48,7 @@ function draftReply(protocol: number, write: (draft: ReplyWriter) => void): Buff
   return Buffer.from(draft.buffer.subarray(0, draft.length));
 }
 
-/** Index of the first argument behind "COMMAND INFO" and its like. */
+/** The index of the first argument after the subcommand. */
 const firstName = 2;
 
 function commandInfo(out: ReplyWriter, args: Arguments): void {
@@ -116,7 +116,7 @@ function commandGetKeysAndFlags(out: ReplyWriter, args: Arguments): void {
   writeKeys(out, args, true);
 }
 
-/** Writes the keys of the command that is given behind "COMMAND GETKEYS". */
+/** Writes the keys of the command given after COMMAND GETKEYS. */
 function writeKeys(out: ReplyWriter, args: Arguments, withUse: boolean): void {
   const { carriesAt = 0 } = innerCommand(args, firstName) ?? {};
   const first = firstName + (args.count > firstName + carriesAt ? carriesAt : 0);
@@ -127,7 +127,7 @@ function writeKeys(out: ReplyWriter, args: Arguments, withUse: boolean): void {
   }
   const found = specs.map((spec) => keyPositions(spec, args, first)).filter((keys) => keys !== undefined);
   if (found.length < specs.length) {
-    // A script may have no keys, so Redis answers the same where it cannot tell them.
+    // A script may have no keys, so Redis also returns an empty list if it cannot determine them.
     if (innerCommand(args, first)!.flags.includes("no_mandatory_keys")) out.array(0);
     else out.error("ERR Invalid arguments specified for command");
     return;

@@ -5,8 +5,8 @@ import { type Section, sections } from "./sections.ts";
 export const infoHandlers: Readonly<Record<string, LocalHandler>> = { info };
 
 /**
- * INFO [section …]: answers in Redis' form and order, whatever the order of the arguments. "default" stands for the usual
- * sections, "all" and "everything" for all of them. Unknown sections are ignored.
+ * INFO [section …]: replies in Redis' format and section order, regardless of the argument order. "default"
+ * selects the default sections, "all" and "everything" select all. Unknown sections are ignored.
  */
 function info({ out, server }: ClientContext, args: Arguments): void {
   out.verbatim(

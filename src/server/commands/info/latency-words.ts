@@ -5,7 +5,7 @@ import type { LatencyEvent } from "../../stats/latency.ts";
 const columns = 80;
 const rows = 4;
 
-/** Answer to LATENCY DOCTOR: a summary of the slow events, for people. */
+/** The reply to LATENCY DOCTOR: a human-readable summary of the slow events. */
 export function diagnosis({ latency, settings }: ServerContext): string {
   const lines = [...latency.events.values()].map(summaryOf);
   if (lines.length > 0) return `${lines.join("\n")}\nSLOWLOG GET shows which commands they were.\n`;
@@ -20,11 +20,11 @@ function summaryOf({ name, samples, worstMs }: LatencyEvent): string {
 }
 
 /**
- * Answer to LATENCY GRAPH: a bar for each sample, the latest at the right. The highest bar fills the graph:
+ * The reply to LATENCY GRAPH: one bar per sample, newest on the right, scaled to the highest:
  *
- *     command: up to 30 ms
- *       #
- *     # #
+ *   command: up to 30 ms
+ *     #
+ *   # #
  */
 export function drawing({ name, samples }: LatencyEvent): string {
   const shown = samples.slice(-columns).map(({ latencyMs }) => latencyMs);

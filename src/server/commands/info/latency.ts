@@ -25,8 +25,9 @@ function history({ out, server }: ClientContext, args: Arguments): void {
 }
 
 /**
- * LATENCY HISTOGRAM [command …]: how many calls took up to 1 µs, 2 µs, 4 µs …, where that number grows. A command with subcommands
- * stands for all of them. Of small fast commands the times are estimated from a part of the calls.
+ * LATENCY HISTOGRAM [command …]: the cumulative number of calls that took up to 1 µs, 2 µs, 4 µs …, omitting
+ * buckets that add none. A command with subcommands selects all of them. The durations of small, fast
+ * commands are estimated from samples.
  */
 function histogram({ out, server }: ClientContext, args: Arguments): void {
   const { calls, durations } = server.stats;
@@ -70,7 +71,7 @@ function latest({ out, server }: ClientContext): void {
   }
 }
 
-/** LATENCY RESET [event …]: forgets the named events, or all. Answers how many there were. */
+/** LATENCY RESET [event …]: clears the named events, or all, and returns how many there were. */
 function reset({ out, server }: ClientContext, args: Arguments): void {
   const { events } = server.latency;
   if (args.count === 2) {

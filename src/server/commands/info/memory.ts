@@ -1,10 +1,11 @@
 import { limits } from "../../../base/limits.ts";
 import type { ClientContext, LocalHandler, ServerContext } from "../../context.ts";
 
-/** MEMORY, but for MEMORY USAGE, which is about a key and belongs to the engine. */
+/** MEMORY, except for MEMORY USAGE, which concerns a key and is implemented by the engine. */
 export const memoryHandlers: Readonly<Record<string, LocalHandler>> = {
   "memory|doctor": ({ out, server }) => out.verbatim("txt", diagnosis(figuresOf(server))),
-  // The answers of a Redis that was built without jemalloc: the memory here belongs to Node.js, which gives it back by itself.
+  // The replies of a Redis built without jemalloc. Node.js manages the memory here, and releases it by
+  // itself.
   "memory|malloc-stats": ({ out }) => out.bulkText("Stats not supported for the current allocator"),
   "memory|purge": ({ out }) => out.ok(),
   "memory|stats": stats,
@@ -18,7 +19,7 @@ interface Figures {
   readonly dataset: number;
   readonly clients: number;
   readonly keys: number;
-  /** The limit, maxmemory; 0: none. */
+  /** The value of maxmemory; 0 means no limit. */
   readonly most: number;
 }
 
@@ -66,7 +67,7 @@ function stats({ out, server }: ClientContext): void {
   }
 }
 
-/** Answer to MEMORY DOCTOR: what takes more memory than it should, for people. */
+/** The reply to MEMORY DOCTOR: a human-readable list of what uses more memory than it should. */
 export function diagnosis({ used, peak, empty, resident, clients, most }: Figures): string {
   const lines: string[] = [];
   const percent = most === 0 ? 0 : Math.floor(((used - clients) * 100) / most);
@@ -76,7 +77,7 @@ export function diagnosis({ used, peak, empty, resident, clients, most }: Figure
     lines.push(
       `Clients take ${inMiB(clients)}: CLIENT LIST shows by tot-mem which ones, maxmemory-clients limits them.`,
     );
-  // Below that, the parts of the process that every node needs decide.
+  // Below this, the fixed overhead of the process dominates the ratios.
   if (used - empty > 5 * MiB) {
     if (peak > used * 1.5)
       lines.push(

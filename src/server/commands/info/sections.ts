@@ -121,7 +121,7 @@ function bytesFields(name: string, bytes: number): Field[] {
   ];
 }
 
-/** Bytes for people, in Redis' form: 512B, 1.25M. */
+/** Formats bytes as Redis does: 512B, 1.25M. */
 function inWords(bytes: number): string {
   const power = bytes < 1024 ? 0 : Math.min(5, Math.floor(Math.log2(bytes) / 10));
   return power === 0 ? `${bytes}B` : `${(bytes / 1024 ** power).toFixed(2)}${"KMGTP"[power - 1]}`;
@@ -258,7 +258,7 @@ function cpuFields({ parts }: ServerContext): Field[] {
   ];
 }
 
-/** The `usec` of small fast commands is estimated from a part of them. */
+/** The `usec` of small, fast commands is estimated from samples. */
 function commandFields({ stats }: ServerContext): Field[] {
   const { calls, rejected, failed } = stats;
   return commands
