@@ -1,4 +1,4 @@
-import { formatDouble } from "../base/double.ts";
+import { formatDouble } from "../base/math/double.ts";
 import { type Int64, parseInt64 } from "../base/int64.ts";
 import type { Output } from "./output.ts";
 import { intsetHeadBytes } from "./packed/intset.ts";

@@ -435,7 +435,7 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
   },
   {
     title: "Distances that `STOREDIST` stores",
-    file: "src/base/trigonometry.test.ts",
+    file: "src/base/math/trigonometry.test.ts",
     test: "values are within a unit in the last place of those of Math",
   },
   {

@@ -1,4 +1,4 @@
-import { halfSipHash } from "../../base/half-sip-hash.ts";
+import { halfSipHash } from "../../base/hash/half-sip-hash.ts";
 import type { StreamId } from "../../base/stream-id.ts";
 import { viewOf } from "../../base/words.ts";
 import { systemRandom } from "../../platform/random.ts";

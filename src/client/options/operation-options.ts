@@ -4,21 +4,14 @@ import type { As, OperationOptions, ScanOptions } from "../api/keyspace.ts";
 import type { AcquireOptions } from "../api/lease.ts";
 import type { RangeOptions, ScoreConditions } from "../api/sorted-set.ts";
 import type { AddOptions, StreamRangeOptions } from "../api/stream.ts";
-import type { ConsumeOptions } from "../coordination/consumer.ts";
-import type { LeaseOptions } from "../coordination/key-lease.ts";
-import type { KeyRangeOptions } from "../coordination/listing.ts";
-import type { ConfigOptions } from "../coordination/live-config.ts";
-import type { QueueOptions } from "../coordination/queue.ts";
-import type { WatchOptions } from "../coordination/watch.ts";
 import type { OperationKind } from "../operations/operation.ts";
-import type { SubscribeOptions } from "../pubsub/subscription.ts";
 import { OptionNames } from "./option-names.ts";
 import { deleteWords, type RedisSetOptions, setWords } from "./set-options.ts";
 
 /** The names of the options in a type. The compiler rejects a list in which one is missing. */
-type NamesOf<Options> = Readonly<Record<keyof Options, 0>>;
+export type NamesOf<Options> = Readonly<Record<keyof Options, 0>>;
 
-const common: NamesOf<OperationOptions> = { timeout: 0, signal: 0, consistency: 0, r: 0, maxLag: 0, w: 0 };
+export const common: NamesOf<OperationOptions> = { timeout: 0, signal: 0, consistency: 0, r: 0, maxLag: 0, w: 0 };
 const ofReply: NamesOf<As> = { as: 0 };
 const ofRead = { ...common, ...ofReply };
 const conditions: NamesOf<Conditions> = { ifRevision: 0, ifValue: 0 };
@@ -43,29 +36,14 @@ const ofStreamRange: NamesOf<Omit<StreamRangeOptions<"text">, keyof OperationOpt
   reverse: 0,
   limit: 0,
 };
-const ofConsume: NamesOf<ConsumeOptions> = { count: 0, takeOver: 0, signal: 0 };
 const ofAcquire: NamesOf<AcquireOptions> = { timeout: 0, signal: 0, node: 0 };
 
-const ofWatch: NamesOf<WatchOptions> = { as: 0, since: 0, initial: 0, signal: 0, onInterrupted: 0 };
-const ofSubscribe: NamesOf<SubscribeOptions> = { as: 0, pattern: 0, signal: 0 };
-const ofKeyRange: NamesOf<Omit<KeyRangeOptions, keyof OperationOptions>> = {
-  as: 0,
-  from: 0,
-  to: 0,
-  reverse: 0,
-  limit: 0,
-  at: 0,
-  history: 0,
-};
-const ofKeyLease: NamesOf<LeaseOptions> = { ttl: 0 };
-const ofQueue: NamesOf<QueueOptions> = { ttl: 0, wait: 0, signal: 0 };
-const ofConfig: NamesOf<ConfigOptions<unknown>> = { schema: 0, onRefused: 0, onInterrupted: 0 };
 
 /**
  * Builds the validator for the options in `own`. Names in `ignored` are accepted but have no effect in this
  * call.
  */
-function options(own: object, idle: Iterable<string> = []): OptionNames {
+export function options(own: object, idle: Iterable<string> = []): OptionNames {
   return new OptionNames(Object.keys(own), idle);
 }
 
@@ -90,12 +68,6 @@ export const optionsOfKind: Readonly<Record<OperationKind, OptionNames>> = {
   harmless: options(ofRead),
 };
 export const optionsOfSet: OptionNames = options({ ...common, ...ofSet }, ["as", ...setWords.keys()]);
-export const optionsOfWatch: OptionNames = options(ofWatch);
-export const optionsOfSubscribe: OptionNames = options(ofSubscribe);
-export const optionsOfKeyRange: OptionNames = options({ ...common, ...ofKeyRange });
-export const optionsOfKeyLease: OptionNames = options(ofKeyLease);
-export const optionsOfQueue: OptionNames = options(ofQueue);
-export const optionsOfConfig: OptionNames = options(ofConfig);
 export const optionsOfDelete: OptionNames = options({ ...common, ...conditions }, [
   ...["as", "ttl", "keepTtl"],
   ...deleteWords.keys(),
@@ -106,7 +78,6 @@ export const optionsOfFields: OptionNames = ofCollection(ofFields);
 export const optionsOfScores: OptionNames = ofCollection(ofScores);
 export const optionsOfStream: OptionNames = ofCollection(ofStream);
 export const optionsOfStreamRange: OptionNames = options({ ...ofRead, ...ofStreamRange });
-export const optionsOfConsume: OptionNames = options(ofConsume);
 export const optionsOfRange: OptionNames = options({ ...ofRead, ...ofRange });
 export const optionsOfLease: OptionNames = options({ timeout: 0, signal: 0, as: 0 });
 export const optionsOfAcquire: OptionNames = options(ofAcquire);

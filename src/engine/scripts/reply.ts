@@ -1,4 +1,4 @@
-import { formatDouble } from "../../base/double.ts";
+import { formatDouble } from "../../base/math/double.ts";
 import { spend } from "../../lua/budget.ts";
 import { fieldOf } from "../../lua/run/access.ts";
 import { Table } from "../../lua/table.ts";

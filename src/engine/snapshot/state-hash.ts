@@ -1,4 +1,4 @@
-import { halfSipHash } from "../../base/half-sip-hash.ts";
+import { halfSipHash } from "../../base/hash/half-sip-hash.ts";
 import { viewOf } from "../../base/words.ts";
 import type { LongArgument } from "../state/long-arguments/long-arguments.ts";
 import type { Session } from "../state/sessions/session.ts";

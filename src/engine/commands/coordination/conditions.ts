@@ -1,5 +1,5 @@
 import { type Int64, parseInt64 } from "../../../base/int64.ts";
-import { parseDouble } from "../../../base/parse-double.ts";
+import { parseDouble } from "../../../base/math/parse-double.ts";
 import { viewOf } from "../../../base/words.ts";
 import { type Condition, readConditions } from "../../../protocol/conditions.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";

@@ -1,4 +1,4 @@
-import { asin, cos, sin } from "../../../base/trigonometry.ts";
+import { asin, cos, sin } from "../../../base/math/trigonometry.ts";
 import {
   type Cell,
   cellAt,

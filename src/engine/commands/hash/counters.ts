@@ -1,5 +1,5 @@
 import { parseInt64 } from "../../../base/int64.ts";
-import { type LongDouble, zeroLongDouble } from "../../../base/long-double.ts";
+import { type LongDouble, zeroLongDouble } from "../../../base/math/long-double.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { Span } from "../../storage/trees/item.ts";
@@ -7,14 +7,7 @@ import { Hash } from "../../structures/collections/hash.ts";
 import { readArgument, readInteger } from "../shared/arguments.ts";
 import { openToWrite } from "../shared/lookup.ts";
 import { replyInteger } from "../shared/reply.ts";
-import {
-  digits,
-  notAFloat,
-  readLongDouble,
-  sumOfFloats,
-  sumOfIntegers,
-  writeInteger,
-} from "../string/counters.ts";
+import { digits, notAFloat, readLongDouble, sumOfFloats, sumOfIntegers, writeInteger } from "../string/counters.ts";
 
 /** Commands that add to a number in a field of a hash. The field keeps its deadline. */
 export const hashCounterCommands: EngineCommands = {

@@ -1,5 +1,5 @@
 import { limits } from "../../../base/limits.ts";
-import { parseTextDouble } from "../../../base/parse-double.ts";
+import { parseTextDouble } from "../../../base/math/parse-double.ts";
 import {
   stepsPerElement,
   stepsPerHashedByte,

@@ -1,4 +1,4 @@
-import { formatDouble } from "../../../base/double.ts";
+import { formatDouble } from "../../../base/math/double.ts";
 import { stepsPerHashedByte } from "../../costs.ts";
 import type { Blocking, EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution, Handler } from "../../executor/execution.ts";

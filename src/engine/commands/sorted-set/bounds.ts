@@ -1,5 +1,5 @@
 import type { Int64 } from "../../../base/int64.ts";
-import { readDouble as parseBound } from "../../../base/parse-double.ts";
+import { readDouble as parseBound } from "../../../base/math/parse-double.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { Span } from "../../storage/trees/item.ts";
 import type { SortedSet } from "../../structures/collections/sorted-set.ts";

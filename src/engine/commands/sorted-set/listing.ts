@@ -1,4 +1,4 @@
-import { formatDigits, formatDouble } from "../../../base/double.ts";
+import { formatDigits, formatDouble } from "../../../base/math/double.ts";
 import { limits } from "../../../base/limits.ts";
 import { stepsPerDraw } from "../../costs.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";

@@ -1,4 +1,4 @@
-import { formatDouble } from "../../../base/double.ts";
+import { formatDouble } from "../../../base/math/double.ts";
 import { limits } from "../../../base/limits.ts";
 import { stepsPerElement, stepsPerScore } from "../../costs.ts";
 import type { Execution } from "../../executor/execution.ts";

@@ -1,5 +1,5 @@
-import { formatDouble } from "../../../base/double.ts";
-import { parseDouble } from "../../../base/parse-double.ts";
+import { formatDouble } from "../../../base/math/double.ts";
+import { parseDouble } from "../../../base/math/parse-double.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import { stepsOfChanges } from "../../costs.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";

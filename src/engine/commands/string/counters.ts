@@ -5,7 +5,7 @@ import {
   type LongDouble,
   parseLongDouble,
   zeroLongDouble,
-} from "../../../base/long-double.ts";
+} from "../../../base/math/long-double.ts";
 import { writeNumber, writeText } from "../../../protocol/text-bytes.ts";
 import { stepsPerAddedFloatBit, stepsPerFloatSum, stepsPerParsedFloatBit } from "../../costs.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";

@@ -1,6 +1,6 @@
 import { viewOf } from "../../../base/words.ts";
 
-/** One cell of 32 bits for each key, found by the key's hash. 0: nothing is noted. */
+/** One 32-bit cell of access statistics per key, found by the key's hash. 0 means no data. */
 export interface Uses {
   useOf(hash: number): number;
   setUse(hash: number, use: number): void;
@@ -14,31 +14,34 @@ interface Keys {
 }
 
 /**
- * Remembers when keys were used last, or how often, while a policy needs that. The cell of a key stands beside its entry in the
- * index, and takes no memory without such a policy.
+ * Tracks when or how often keys are accessed, while the eviction policy needs that. A key's cell is stored
+ * next to its index entry and takes no memory under other policies.
  *
- *     lru   time of the last use, in steps of 16 ms
- *     lfu   counter 8 bits | minute of the last use 24 bits: Redis' logarithmic counter, which falls while a key rests
+ *     lru   time of the last access, in steps of 16 ms
+ *     lfu   counter 8 bits | minute of the last access 24 bits: Redis' logarithmic counter, which decays while a key is idle
  *
- * The cells belong to this node alone: they are no part of the state, and differ between members.
+ * The cells are local to this member and are not replicated.
  */
 export class Accesses {
-  /** What is remembered; undefined: nothing. */
+  /** What is tracked; undefined if nothing is. */
   kind: "lru" | "lfu" | undefined;
   /** How slowly the counter of `lfu` grows: Redis' lfu-log-factor. */
   logFactor = 10;
   /** Minutes without use after which the counter falls by one: Redis' lfu-decay-time. */
   decayMinutes = 1;
 
-  /** Whether uses are noted for other members: while this one carries out reads, which the others do not see. */
+  /** Whether accesses are queued for the other members. Set during reads, which they do not execute. */
   isShared = false;
-  /** Whether uses are ignored: while a command of a client with CLIENT NO-TOUCH runs. */
+  /** Whether accesses are ignored. Set during commands of a client with CLIENT NO-TOUCH. */
   isMuted = false;
 
-  /** Uses that are news to the other members: hash 4 bytes, database 1 byte, counter of `lfu` 1 byte. */
+  /**
+   * Accesses to report to the other members, each as hash (4 bytes), database (1 byte) and `lfu` counter (1
+   * byte).
+   */
   readonly #news = Buffer.alloc(newsMax * newsItemBytes);
   #newsBytes = 0;
-  /** Time from which steps and minutes count. -Infinity: no time is known yet, so the first one decides. */
+  /** The time from which steps and minutes count. While it is -Infinity, the first known time sets it. */
   #sinceMs = Number.NEGATIVE_INFINITY;
   #draw = 0x9e3779b9;
 
@@ -47,8 +50,8 @@ export class Accesses {
   }
 
   /**
-   * Begins to remember another thing, or nothing; the caller clears the cells. A node sets its policy before it has loaded its
-   * data; then `nowMs` is -Infinity.
+   * Switches to another kind of tracking, or none; the caller clears the cells. `nowMs` is -Infinity if the
+   * policy is set before the data is loaded.
    */
   begin(kind: "lru" | "lfu" | undefined, nowMs: number): void {
     this.kind = kind;
@@ -56,12 +59,12 @@ export class Accesses {
     this.#newsBytes = 0;
   }
 
-  /** The key with this hash is new. */
+  /** Records that the key with this hash was created. */
   created({ uses }: Keys, hash: number, nowMs: number): void {
     uses.setUse(hash, this.#cell(counterFirst, nowMs));
   }
 
-  /** The key with this hash was read or written. */
+  /** Records that the key with this hash was read or written. */
   used(keys: Keys, hash: number, nowMs: number): void {
     if (this.isMuted) return;
     const before = this.#cellOf(keys, hash);
@@ -77,14 +80,14 @@ export class Accesses {
     this.#newsBytes += newsItemBytes;
   }
 
-  /** Notes for how long the key with this hash had rested before it came here, or how often it was used: -1 for unknown. */
+  /** Sets the idle time or frequency of a key that was restored or moved here. Either is -1 if unknown. */
   brought({ uses }: Keys, hash: number, idleMs: number, frequency: number, nowMs: number): void {
     if (this.kind === "lru" && idleMs >= 0)
       uses.setUse(hash, Math.max(1, this.#step(nowMs) - Math.ceil(idleMs / stepMs)));
     if (this.kind === "lfu" && frequency >= 0) uses.setUse(hash, this.#cell(frequency, nowMs));
   }
 
-  /** Notes what `takeNews` has given at any member. */
+  /** Applies the accesses that `takeNews` returned on any member. */
   heard(databases: readonly Keys[], news: Buffer, nowMs: number): void {
     if (this.kind === undefined) return;
     for (let at = 0; at + newsItemBytes <= news.length; at += newsItemBytes) {
@@ -96,14 +99,14 @@ export class Accesses {
     }
   }
 
-  /** Takes the uses that other members should hear of. */
+  /** Returns and clears the accesses to report to the other members. */
   takeNews(): Buffer {
     const news = Buffer.from(this.#news.subarray(0, this.#newsBytes));
     this.#newsBytes = 0;
     return news;
   }
 
-  /** How much sooner than others a key with this hash should go: more for a longer rest, or for less use. */
+  /** The eviction priority of the key with this hash: higher if it has been idle longer or is used less. */
   coldness(keys: Keys, hash: number, nowMs: number): number {
     const cell = this.#cellOf(keys, hash);
     return this.kind === "lru" ? this.#step(nowMs) - cell : 255 - this.#decayed(cell, nowMs);
@@ -119,7 +122,7 @@ export class Accesses {
     return 255 - this.coldness(keys, hash, nowMs);
   }
 
-  /** The cell of a key. A key without one counts as made when the policy began. */
+  /** The cell of a key. A key without one counts as created when the policy was set. */
   #cellOf({ uses }: Keys, hash: number): number {
     return uses.useOf(hash) || this.#cell(counterFirst, Number.NEGATIVE_INFINITY);
   }
@@ -144,7 +147,7 @@ export class Accesses {
     return Math.max(0, nowMs - this.#sinceMs);
   }
 
-  /** The counter after one more use: the higher it is, the less likely it grows. */
+  /** The counter after one more access. The higher it is, the less likely it grows. */
   #counted(cell: number, nowMs: number): number {
     const counter = this.#decayed(cell, nowMs);
     if (counter === 255) return 255;
@@ -155,12 +158,12 @@ export class Accesses {
   #decayed(cell: number, nowMs: number): number {
     const counter = cell >>> 24;
     if (this.decayMinutes === 0) return counter;
-    // A read goes by an estimate of the time, so its minute may be ahead of the log's.
+    // A read uses an estimated time, so its minute may be ahead of the log's.
     const minutes = Math.max(0, this.#minute(nowMs) - (cell & minuteMask));
     return Math.max(0, counter - Math.floor(minutes / this.decayMinutes));
   }
 
-  /** A number from 0 to 1: xorshift (Marsaglia). */
+  /** A pseudorandom number from 0 to 1, by Marsaglia's xorshift. */
   #chance(): number {
     this.#draw ^= this.#draw << 13;
     this.#draw ^= this.#draw >>> 17;
@@ -170,13 +173,13 @@ export class Accesses {
 }
 
 const stepMs = 16;
-/** How long before `begin` a key that RESTORE brings may have been used last: 30 days. */
+/** The longest idle time before `begin` that a restored key can have: 30 days. */
 const memoryMs = 2_592_000_000;
-/** Other members hear that a key is in use about once a second. */
+/** Limits the reports of an LRU access to about one per key and second. */
 const newsStepBits = 6;
 const newsItemBytes = 6;
-/** Keys that one message to the other members names. */
+/** The most keys in one report to the other members. */
 const newsMax = 4_096;
 const minuteMask = 0xffffff;
-/** The counter of a new key, so that it does not go before it had a chance: as in Redis. */
+/** The counter of a new key. As in Redis, it is above 0 so that the key is not evicted at once. */
 const counterFirst = 5;

@@ -2,23 +2,26 @@ import type { Arena } from "../memory/arena.ts";
 import { compareKeys, deadlineOf, heapPlaceOf, setHeapPlace } from "../memory/record.ts";
 
 /**
- * Records with a deadline of one kind (deadline.ts), the earliest first: a heap with four children to a node. The heap
- * holds only handles, 4 bytes a key. Each record holds its deadline and its place in the heap, so that any record can be
+ * Records with a deadline of one kind (deadline.ts), in a 4-ary min-heap. The heap
+ * holds only handles, 4 bytes a key. Each record holds its deadline and its index in the heap, so that any record can be
  * removed without a search.
  *
  *     0 ─┬─ 1 ─ 5 6 7 8          deadline(parent) <= deadline(child)
- *        ├─ 2 ─ 9 10 11 12       record(heap[i]).place = i
+ *        ├─ 2 ─ 9 10 11 12       record(heap[i]).index = i
  *        ├─ 3 …
  *        └─ 4 …
  *
  * Equal deadlines are ordered by key, so that every member removes the same keys in one step.
  */
 export class DeadlineHeap {
-  /** The earliest deadline, in cluster time or wall time after the kind of the heap; Infinity where there is none. */
+  /**
+   * The earliest deadline, in cluster time or wall time depending on the heap's kind; Infinity if there is
+   * none.
+   */
   earliest: number = Number.POSITIVE_INFINITY;
 
   readonly #arena: Arena;
-  /** The handles of the heap in pieces of one size, so that growing never copies them. */
+  /** The handles of the heap in fixed-size chunks, so that growing never copies them. */
   readonly #pieces: Int32Array[] = [];
   #size = 0;
 
@@ -48,18 +51,19 @@ export class DeadlineHeap {
     this.#size--;
     const last = this.at(this.#size);
     if (place !== this.#size) this.#settle(place, last);
-    // Keep one spare piece, so that a heap whose size goes up and down at a border does not allocate each time.
+    // Keep one spare chunk, so that a heap whose size oscillates around a chunk boundary does not allocate
+    // each time.
     if (this.#pieces.length > (this.#size >> pieceBits) + 2) this.#pieces.pop();
     this.#lookAtFirst();
   }
 
-  /** Moves a record whose deadline was changed to its new place in the heap. */
+  /** Restores the heap order after the deadline of a record has changed. */
   changed(handle: number): void {
     this.#settle(heapPlaceOf(this.#arena, handle), handle);
     this.#lookAtFirst();
   }
 
-  /** Takes over the new handle of a record that was moved in memory, together with its header. */
+  /** Updates the handle of a record that was moved in memory with its header. */
   moved(handle: number): void {
     this.#put(heapPlaceOf(this.#arena, handle), handle);
   }
@@ -69,7 +73,7 @@ export class DeadlineHeap {
     return this.#size === 0 ? 0 : this.at(0);
   }
 
-  /** Counts the records whose deadline has passed at `now`, up to `most`, and visits each. */
+  /** Counts and visits up to `limit` records whose deadline has passed at `now`. */
   countUpTo(now: number, most: number, visit?: (handle: number) => void): number {
     if (this.earliest > now) return 0;
     let counted = 0;
@@ -154,7 +158,9 @@ export class DeadlineHeap {
   }
 }
 
-/** The deadline without its sign. The sign only tells the kind, which is the same for all records of a heap. */
+/**
+ * The deadline without its sign. The sign only gives the kind, which is the same for all records of a heap.
+ */
 function pointOf(arena: Arena, handle: number): number {
   return Math.abs(deadlineOf(arena, handle));
 }

@@ -1,30 +1,30 @@
 import { broughtBy } from "../../version.ts";
 
 /**
- * A deadline is one number that says when a key ends, and by which time. Its record holds that number; a command that
- * keeps or copies the deadline (KEEPTTL, APPEND, RENAME, COPY …) keeps the kind with it:
+ * A deadline is one number that says when a key expires and by which clock. A command that keeps or copies
+ * the deadline (KEEPTTL, APPEND, RENAME, COPY …) also keeps its kind:
  *
- *     above zero   cluster time: the key was given a span to live (EX, PX, EXPIRE …)
- *     below zero   wall time, negated: it was given a point of the calendar (EXAT, PXAT, EXPIREAT …)
- *     zero         the key never ends
+ *     positive   relative, in cluster time: the key was given a TTL (EX, PX, EXPIRE …)
+ *     negative   absolute, in negated wall time: it was given a timestamp (EXAT, PXAT, EXPIREAT …)
+ *     zero       the key never expires
  *
- * `wallAheadMs` is wall time minus cluster time, a part of the engine's state. An entry of the log changes it when a clock
- * was corrected: then keys with a point of the calendar end earlier or later, and keys with a span do not.
+ * `wallAheadMs` is wall time minus cluster time, and is replicated. A log entry changes it after a clock
+ * correction, which moves absolute deadlines but not relative ones.
  *
  * In engine version 1 the difference is 0 and all deadlines are of the first kind.
  */
 
-/** The deadline of a key that ends at a point of the calendar. `version` is the engine's. */
+/** The deadline of a key that expires at the wall time `wallMs`, under this engine version. */
 export function calendarDeadline(wallMs: number, version: number): number {
   return version < broughtBy.calendarDeadlines ? wallMs : -wallMs;
 }
 
-/** Cluster time at which a key with this deadline ends. The deadline is not 0. */
+/** The cluster time at which a nonzero deadline passes. */
 export function clusterTimeOf(deadline: number, wallAheadMs: number): number {
   return deadline > 0 ? deadline : -deadline - wallAheadMs;
 }
 
-/** Wall time at which a key with this deadline ends. The deadline is not 0. */
+/** The wall time at which a nonzero deadline passes. */
 export function wallTimeOf(deadline: number, wallAheadMs: number): number {
   return deadline > 0 ? deadline + wallAheadMs : -deadline;
 }

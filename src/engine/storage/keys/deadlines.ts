@@ -13,9 +13,8 @@ import { clusterTimeOf } from "./deadline.ts";
 import { DeadlineHeap } from "./deadline-heap.ts";
 
 /**
- * Records with a deadline, in two heaps: one for spans to live, one for points of the calendar. A correction of wall time
- * moves all points of the calendar by the same time. Their order stays, so the correction costs nothing, however many
- * keys there are.
+ * The records that have a deadline, in one heap for relative deadlines and one for absolute ones. A
+ * correction of wall time shifts all absolute deadlines equally and keeps their order, so it costs nothing.
  */
 export class Deadlines {
   readonly #arena: Arena;
@@ -43,7 +42,7 @@ export class Deadlines {
     return Math.min(this.#spans.earliest, this.earliestPoint);
   }
 
-  /** The earliest point of the calendar, in cluster time; Infinity where there is none. */
+  /** The earliest absolute deadline, in cluster time; Infinity if there is none. */
   get earliestPoint(): number {
     return this.#points.earliest - this.#context.wallAheadMs;
   }
@@ -53,7 +52,7 @@ export class Deadlines {
     return this.earliestPoint < this.#spans.earliest ? this.#points.first() : this.#spans.first();
   }
 
-  /** Counts the records whose deadline has passed at this cluster time, up to `most`, and visits each. */
+  /** Counts and visits up to `limit` records whose deadline has passed at the cluster time `timeMs`. */
   countUpTo(timeMs: number, most: number, visit?: (handle: number) => void): number {
     const spans = this.#spans.countUpTo(timeMs, most, visit);
     return spans + this.#points.countUpTo(timeMs + this.#context.wallAheadMs, most - spans, visit);
@@ -73,7 +72,7 @@ export class Deadlines {
     return this.countUpTo(this.#context.now, limits.expiredPerTick, visit);
   }
 
-  /** Visits `count` records from a random place on, among all with a deadline. */
+  /** Visits `count` of the records with a deadline, from a random position on. */
   sample(random: number, count: number, visit: (handle: number) => void): void {
     const { size } = this;
     for (let i = 0; i < Math.min(count, size); i++) {
@@ -83,7 +82,7 @@ export class Deadlines {
     }
   }
 
-  /** Gives a first deadline to a record whose header has room for one. */
+  /** Gives a first deadline to a record whose header has space for one. */
   add(handle: number, deadline: number): void {
     this.#write(handle, deadline);
     this.#heapOf(deadline).add(handle);
@@ -108,7 +107,7 @@ export class Deadlines {
     heap.changed(handle);
   }
 
-  /** Takes over the new handle of a record that was moved in memory, together with its header. */
+  /** Updates the handle of a record that was moved in memory with its header. */
   moved(handle: number): void {
     this.#heapOf(deadlineOf(this.#arena, handle)).moved(handle);
   }

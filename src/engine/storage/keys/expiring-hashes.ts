@@ -8,21 +8,24 @@ import { endsAt } from "./apply-context.ts";
 import type { Keyspace } from "./keyspace.ts";
 
 /**
- * The hashes of a keyspace that have fields which expire, in the order of deadlines. A hash has an entry for its earliest
- * deadline of each kind (../keys/deadline.ts), with its key. The order of its fields is in the hash itself, so that it is renamed,
- * copied or deleted at the cost of two entries, however many of its fields expire.
+ * The hashes of a keyspace that have fields with a TTL, in deadline order. A hash has one entry, with its
+ * key, for its earliest deadline of each kind (deadline.ts). Its fields are ordered within the hash itself,
+ * so renaming, copying or deleting it changes two entries at most.
  *
- * A hash leaves before a deadline in it changes, and is entered again afterwards.
+ * Call `leave` before a deadline in a hash changes, and `enter` afterwards.
  */
 export class ExpiringHashes {
   /** Number of hashes. */
   size = 0;
   readonly #keyspace: Keyspace;
   readonly #tree = new Tree();
-  /** The earliest span to live, in cluster time, and the earliest point of the calendar, in wall time; Infinity: none. */
+  /**
+   * The earliest relative deadline in cluster time, and the earliest absolute one in wall time; Infinity if
+   * there is none.
+   */
   #span = Number.POSITIVE_INFINITY;
   #point = Number.POSITIVE_INFINITY;
-  /** The tree as the running transaction has found it; undefined while it has not changed. */
+  /** The tree at the start of the running transaction; undefined while it is unchanged. */
   #before: (Pick<Tree, "root" | "height" | "count"> & { readonly size: number }) | undefined;
 
   constructor(keyspace: Keyspace) {
@@ -35,12 +38,12 @@ export class ExpiringHashes {
     return Math.min(this.#span, this.earliestPoint);
   }
 
-  /** The earliest point of the calendar, in cluster time; Infinity where there is none. */
+  /** The earliest absolute deadline, in cluster time; Infinity if there is none. */
   get earliestPoint(): number {
     return this.#point - this.#keyspace.context.wallAheadMs;
   }
 
-  /** The record of the hash with the earliest deadline. Only where there is one. */
+  /** The record of the hash with the earliest deadline. There must be one. */
   first(): number {
     const tree = this.#tree;
     if (this.earliestPoint < this.#span) seekPoint(tree);
@@ -49,7 +52,7 @@ export class ExpiringHashes {
     return this.#keyspace.locate(key.bytes, key.from, key.to);
   }
 
-  /** Enters a hash with its present deadlines. */
+  /** Adds a hash with its current deadlines. */
   enter(handle: number): void {
     const changed = this.#forEach(handle, (isThere) => {
       if (!isThere) this.#tree.insert(entry);
@@ -58,7 +61,7 @@ export class ExpiringHashes {
     if (changed) this.size++;
   }
 
-  /** Takes out a hash, whose deadlines are still those with which it was entered. */
+  /** Removes a hash. Its deadlines must be the same as at `enter`. */
   leave(handle: number): void {
     const changed = this.#forEach(handle, (isThere) => {
       if (isThere) this.#tree.remove();
@@ -96,7 +99,7 @@ export class ExpiringHashes {
     this.#before = undefined;
   }
 
-  /** Undoes the running transaction, whose nodes are gone already. */
+  /** Undoes the running transaction, after its nodes were freed. */
   undo(): void {
     if (this.#before === undefined) return;
     const { root, height, count, size } = this.#before;
@@ -106,7 +109,7 @@ export class ExpiringHashes {
     this.#readEarliest();
   }
 
-  /** Forgets all hashes, whose nodes are gone already. */
+  /** Forgets all hashes, after their nodes were freed. */
   clear(): void {
     this.size = 0;
     this.#tree.open(this.#keyspace.nodes, deadlineShape, 0, 0, 0);

@@ -9,16 +9,21 @@ export type HandleOrder = (a: number, b: number) => boolean;
  *     home:    0    2  2  3    4       7  7  8  8     10
  *
  * Invariants: entries are sorted by hash, those with the same hash by `isBefore`; between the home of an entry
- * and its place there is no gap; an entry is never in front of its home.
+ * and its slot there is no gap; an entry is never before its home.
  *
- * Since the order does not depend on the capacity, SCAN cursors stay good when a table grows, and entries can be moved
+ * Since the order does not depend on the capacity, SCAN cursors stay valid when a table grows, and entries can be moved
  * to a table of another size from front to back (index.ts).
  */
 export class IndexTable {
   readonly capacity: number;
-  /** Slots in pieces of one size, so that memory can be given back while the table is still being emptied. */
+  /**
+   * The slots in fixed-size segments, so that memory can be released while the table is still being emptied.
+   */
   readonly #segments: (Int32Array | undefined)[] = [];
-  /** For each slot, how its key is used (../eviction/accesses.ts). One piece serves two segments. Undefined: nothing is noted. */
+  /**
+   * The access statistics of each slot (accesses.ts), in one array per two segments. Undefined if nothing is
+   * tracked.
+   */
   #uses: (Int32Array | undefined)[] | undefined = undefined;
   readonly #scale: number;
   readonly #pool: SegmentPool;
@@ -29,7 +34,8 @@ export class IndexTable {
     this.#scale = capacity / hashes;
     this.#pool = pool;
     this.#isBefore = isBefore;
-    // Entries pushed behind the last home need slots after the end. #addSegment adds more if these do not suffice.
+    // Entries pushed past the last home need slots after the end. #addSegment adds more if these do not
+    // suffice.
     const slots = capacity + overrunSlots;
     for (let at = 0; at < slots; at += segmentSlots) this.#segments.push(undefined);
   }
@@ -66,7 +72,7 @@ export class IndexTable {
     }
   }
 
-  /** Number of slots, with those after the last home. */
+  /** Number of slots, including those after the last home. */
   get slots(): number {
     return this.#segments.length << segmentBits;
   }
@@ -79,7 +85,7 @@ export class IndexTable {
     return this.#uses !== undefined;
   }
 
-  /** What is noted about the use of the key in a slot; 0: nothing. */
+  /** The access statistics of the key in a slot; 0 if there are none. */
   useAt(slot: number): number {
     return this.#uses?.[slot >> useBits]?.[slot & useMask] ?? 0;
   }
@@ -123,14 +129,17 @@ export class IndexTable {
     }
   }
 
-  /** Lets the uses follow the entries that a new one has pushed, the last of them into `lastSlot`. */
+  /**
+   * Shifts the access statistics along with the entries that an insertion has pushed, the last of them into
+   * `lastSlot`.
+   */
   #pushUses(lastSlot: number, inserted: number): void {
     let slot = lastSlot;
     for (; this.handleAt(slot) !== inserted; slot--) this.setUse(slot, this.useAt(slot - 1));
     this.setUse(slot, 0);
   }
 
-  /** Removes the entry of a slot. Entries after it that stand behind their homes move back by one. */
+  /** Removes the entry of a slot. Following entries that are past their homes move back by one. */
   removeAt(slot: number): void {
     let gap = slot;
     for (;;) {
@@ -149,7 +158,7 @@ export class IndexTable {
     if (this.#uses !== undefined) for (let at = slot; at < gap; at++) this.setUse(at, this.useAt(at + 1));
   }
 
-  /** Gives back the memory of all slots before the segment of `slot`. */
+  /** Releases the memory of all slots before the segment of `slot`. */
   releaseBefore(slot: number): void {
     for (let i = (slot >> segmentBits) - 1; i >= 0 && this.#segments[i] !== undefined; i--) this.#release(i);
   }

@@ -8,7 +8,7 @@ import { type HandleOrder, IndexTable, type SegmentPool } from "./index-table.ts
  * says where an entry is:
  *
  *     hash <  boundary   in #next      [ moved ……………… |             ]
- *     hash >= boundary   in #current   [ (given back) | still here …… ]
+ *     hash >= boundary   in #current   [ (released)   | still here …… ]
  *
  * Each insert or removal moves `migratedPerWrite` entries, so a resize ends long before the next one is due. The load
  * stays between 0.7 and 0.88 while keys are added.
@@ -34,9 +34,9 @@ export class Index {
     this.#current = new IndexTable(capacityMin, pool, isBefore);
   }
 
-  /** Makes room for this number of entries in an empty index. */
+  /** Reserves capacity for this number of entries in an empty index. */
   reserve(entries: number): void {
-    assert(this.size === 0 && this.#next === undefined, "room is made in an empty index");
+    assert(this.size === 0 && this.#next === undefined, "only an empty index reserves capacity");
     this.#current.releaseAll();
     const capacity = Math.min(Math.ceil(entries / loadReserved), capacityReservedMax);
     this.#current = new IndexTable(Math.max(capacityMin, capacity), this.#pool, this.#isBefore);
@@ -77,14 +77,17 @@ export class Index {
     }
   }
 
-  /** What is noted about the use of the key with this hash; 0: nothing. Keys with the same hash share the note of the first. */
+  /**
+   * The access statistics of the key with this hash; 0 if there are none. Keys with the same hash share the
+   * cell of the first.
+   */
   useOf(hash: number): number {
     const table = this.tableOf(hash);
     const slot = table.seek(table.home(hash), hash);
     return slot < 0 ? 0 : table.useAt(slot) >>> 0;
   }
 
-  /** Notes the use of the key with this hash, if there is one. */
+  /** Sets the access statistics of the key with this hash, if there is one. */
   setUse(hash: number, use: number): void {
     const table = this.tableOf(hash);
     const slot = table.seek(table.home(hash), hash);
@@ -104,7 +107,7 @@ export class Index {
 
   /**
    * Visits entries in the order of their hashes, from `hash` on. Stops after `count` entries, but never between two with
-   * the same hash. Returns the hash to go on from, or -1 after the last entry. `visit` must not change the index.
+   * the same hash. Returns the hash to continue from, or -1 after the last entry. `visit` must not change the index.
    */
   scan(hash: number, count: number, visit: (handle: number, hash: number) => void): number {
     let visited = 0;
@@ -136,7 +139,7 @@ export class Index {
     }
   }
 
-  /** Removes all entries and gives the memory back to the pool. */
+  /** Removes all entries and returns the memory to the pool. */
   clear(): void {
     this.#current.releaseAll();
     this.#next?.releaseAll();
@@ -196,7 +199,7 @@ const loadMax = 0.85;
 const growth = 1.2;
 /** Load of a table that is made for a known number of entries: some more fit before it has to grow. */
 const loadReserved = 0.78;
-/** Most slots that are reserved because a snapshot announces so many keys. */
+/** The most slots that are reserved for the key count that a snapshot announces. */
 const capacityReservedMax: number = 2 ** 30;
 /** Below this load the table shrinks, to a load of 0.5. */
 const loadMin = 0.35;

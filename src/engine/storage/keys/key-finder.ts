@@ -1,4 +1,4 @@
-import { halfSipHash } from "../../../base/half-sip-hash.ts";
+import { halfSipHash } from "../../../base/hash/half-sip-hash.ts";
 import { limits } from "../../../base/limits.ts";
 import { viewOf } from "../../../base/words.ts";
 import type { Arena } from "../memory/arena.ts";
@@ -32,7 +32,7 @@ export class KeyFinder {
     this.#key1 = key1;
   }
 
-  /** Clients choose the names of keys. Without the hash key they cannot choose many with one hash. */
+  /** The secret key of the hash function. Without it, clients cannot choose many keys with the same hash. */
   get hashKey(): readonly [number, number] {
     return [this.#key0, this.#key1];
   }
@@ -52,7 +52,7 @@ export class KeyFinder {
     return halfSipHash(this.#key0, this.#key1, page, start, start + keyLength(this.#arena, handle));
   }
 
-  /** The record of a key with this hash, also of one that has expired; 0 where there is none. */
+  /** The record of a key with this hash, even if it has expired; 0 if there is none. */
   locate(hash: number, bytes: Buffer, start: number, end: number): number {
     const table = this.index.tableOf(hash);
     let slot = table.seek(table.home(hash), hash);

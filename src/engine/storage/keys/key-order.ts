@@ -6,22 +6,22 @@ import type { Tree } from "../trees/tree.ts";
 import type { Keyspace } from "./keyspace.ts";
 
 /**
- * The keys of a keyspace in the order of their bytes, for ranges and prefixes: a counted tree, which finds a key and the number
- * of keys before it in log n. A keyspace has one only if something has asked for ranges. It can be made anew from the keys at any
- * time, so it is no part of snapshots.
+ * The ordered index: the keys of a keyspace in byte order, for ranges and prefixes. It is a counted tree,
+ * which finds a key and its rank in O(log n). It exists only once a range has been requested. It can be
+ * rebuilt from the keys at any time, so snapshots omit it.
  *
- * It is built a little at a time while writes go on. A cursor goes through the keys in the order of their hashes:
+ * It is built incrementally during writes, by a cursor that visits the keys in hash order:
  *
  *     hash   0 ────────────── from ────────────── 2^31
- *              in the order  │ entered when the cursor comes there
+ *                 indexed     │ added when the cursor gets there
  */
 export class KeyOrder {
   readonly #keyspace: Keyspace;
   readonly #side: SideTree;
   readonly #tree: Tree;
-  /** Keys with a smaller hash are in the order. */
+  /** Keys with a smaller hash are indexed. */
   #from = 0;
-  /** `#from` as the running transaction has found it. */
+  /** `#from` at the start of the running transaction. */
   #fromBefore = 0;
 
   constructor(keyspace: Keyspace, pages: PagePool) {
@@ -34,12 +34,12 @@ export class KeyOrder {
     return this.#side.residentBytes;
   }
 
-  /** Whether all keys are in the order. */
+  /** Whether all keys are indexed. */
   get isComplete(): boolean {
     return this.#from === Number.POSITIVE_INFINITY;
   }
 
-  /** Enters about `count` more keys. Returns whether all are there. */
+  /** Indexes about `count` more keys. Returns whether the index is complete. */
   build(count: number): boolean {
     if (this.isComplete) return true;
     const found: number[] = [];
@@ -50,14 +50,14 @@ export class KeyOrder {
     return this.isComplete;
   }
 
-  /** A key was added to the keyspace. */
+  /** Indexes a key that was added to the keyspace. */
   enter(hash: number, handle: number): void {
     if (hash >= this.#from) return;
     this.#note();
     this.#insert(this.#read(handle));
   }
 
-  /** A key is about to be removed from the keyspace. */
+  /** Removes a key that is about to leave the keyspace. */
   leave(hash: number, handle: number): void {
     if (hash >= this.#from) return;
     this.#note();
@@ -65,7 +65,7 @@ export class KeyOrder {
     if (this.#tree.seek(item)) this.#tree.remove();
   }
 
-  /** The number of keys before one. */
+  /** The number of keys that sort before `bytes[from..to)`. */
   rankOf(bytes: Buffer, from: number, to: number): number {
     if (this.#tree.count === 0) return 0;
     item.key.set(bytes, from, to);
@@ -74,8 +74,8 @@ export class KeyOrder {
   }
 
   /**
-   * Visits the records of the keys from one rank on, until `visit` returns false. With `isReversed`, goes towards the first one.
-   * `visit` must change no key.
+   * Visits records in key order from `rank` on, descending if `isReversed`, until `visit` returns false.
+   * `visit` must not change any key.
    */
   forEach(rank: number, isReversed: boolean, visit: (handle: number) => boolean): void {
     const tree = this.#tree;
@@ -90,7 +90,7 @@ export class KeyOrder {
     }
   }
 
-  /** Number of keys in the order. */
+  /** Number of indexed keys. */
   get count(): number {
     return this.#tree.count;
   }
@@ -118,14 +118,14 @@ export class KeyOrder {
     if (this.#side.undo()) this.#from = this.#fromBefore;
   }
 
-  /** Forgets all keys of a keyspace that was emptied: there are no more to enter. */
+  /** Empties the index of a keyspace that was emptied, which also makes it complete. */
   clear(): void {
     this.#side.clear();
     this.#from = Number.POSITIVE_INFINITY;
   }
 }
 
-/** The number in front of a key is always 0: trees of texts alone are lists, which know no order. */
+/** Keys have a prefix that is always 0, because a tree without prefixes is a list and has no key order. */
 const keyShape: Shape = { prefixBytes: 4, isValued: false };
 const item: Item = new Item();
 const key: Span = new Span();

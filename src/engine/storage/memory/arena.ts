@@ -3,7 +3,7 @@ import { makePage, type Page, type PagePool, pageBytes, pageOf } from "./pages.t
 import { classBytes, classes, classOf, placeBytes, slabBytesMax } from "./size-classes.ts";
 
 /**
- * Gives records places in large buffers, and names each place by a 32-bit handle. Handle 0 names no place.
+ * A slab allocator: gives each record a slot in a large buffer, addressed by a 32-bit handle. Handle 0 is null.
  *
  *     handle:  [ page, 15 bits | unit of 8 bytes in that page, 17 bits ]
  *
@@ -12,18 +12,18 @@ import { classBytes, classes, classOf, placeBytes, slabBytesMax } from "./size-c
  *     page of one large record:        [ record ………………………… ]  a buffer of its own
  *
  * All slots of a page have one size class. A page goes back to the pool with its last record. The first word of a free
- * slot is `freeMark`, by which a walk over a page knows it; the second word leads to the next free slot.
+ * slot is `freeMark`, by which a scan of the page recognizes it; the second word points to the next free slot.
  */
 export class Arena {
   /** The bytes of each page, by page number. */
   readonly bytes: Buffer[] = [noPage];
   /** The memory of `bytes` as aligned words of 32 bits, by page number. */
   readonly words: Int32Array[] = [noWords];
-  /** The memory of `bytes` for words at any byte, by page number. */
+  /** The memory of `bytes` for unaligned access, by page number. */
   readonly views: DataView[] = [noView];
-  /** Bytes of memory that hold or held records, which the operating system therefore counts. */
+  /** Bytes that hold or once held records, and are therefore resident. */
   residentBytes = 0;
-  /** Bytes of all places that hold a record. */
+  /** Bytes of all slots that hold a record. */
   usedBytes = 0;
 
   readonly #pool: PagePool;
@@ -33,14 +33,14 @@ export class Arena {
   /** Page numbers that can be used again. */
   readonly #vacant: number[] = [];
 
-  /** Whether a value was ever lent. */
+  /** Whether `lend` was ever called. */
   hasLent = false;
 
   constructor(pool: PagePool) {
     this.#pool = pool;
   }
 
-  /** A place for `size` bytes, or 0 where no page number is left. */
+  /** Allocates a slot for `size` bytes. Returns 0 if no page number is left. */
   allocate(size: number): number {
     if (size > slabBytesMax) return this.#allocateLarge(size);
     const sizeClass = classOf(size);
@@ -69,7 +69,7 @@ export class Arena {
     return (number << 17) | unit;
   }
 
-  /** Makes a place for a large record of a buffer, which the caller gives away. Returns 0 where no page number is left. */
+  /** Takes ownership of a buffer as the slot of a large record. Returns 0 if no page number is left. */
   adopt(bytes: Buffer): number {
     return this.#placeLarge(this.#takeNumber(), () => pageOf(bytes));
   }
@@ -77,7 +77,7 @@ export class Arena {
   free(handle: number): void {
     const number = handle >>> 17;
     const page = this.#pages[number]!;
-    assert(page.live > 0, "a place is freed once");
+    assert(page.live > 0, "a slot is freed only once");
     page.live--;
     if (page.sizeClass === largeClass) {
       this.#closeLarge(number, page);
@@ -106,21 +106,24 @@ export class Arena {
     return this.#open[classOf(size)]!.length > 0;
   }
 
-  /** Bytes that fit into a place. */
+  /** The size of a slot in bytes. */
   capacityOf(handle: number): number {
     const number = handle >>> 17;
     const { sizeClass } = this.#pages[number]!;
     return sizeClass === largeClass ? this.bytes[number]!.length : classBytes[sizeClass]!;
   }
 
-  /** Notes that a reply is sent from the memory of a large record: its value must not be changed in place any more. */
+  /**
+   * Marks a large record as lent: a reply is sent from its memory, so its value must no longer be changed in
+   * place.
+   */
   lend(handle: number): void {
     this.#pages[handle >>> 17]!.isLent = true;
     this.hasLent = true;
   }
 
   isLent(handle: number): boolean {
-    // Every write asks this, and most nodes never lend a value: spare them a look at the page.
+    // Every write checks this and most servers never lend a value, so avoid loading the page.
     return this.hasLent && this.#pages[handle >>> 17]!.isLent;
   }
 
@@ -129,7 +132,7 @@ export class Arena {
     return this.#pages[handle >>> 17]!.sizeClass === largeClass;
   }
 
-  /** Frees all records and gives their pages back. No handle is valid after this. */
+  /** Frees all records and returns their pages to the pool. No handle is valid after this. */
   clear(): void {
     for (let number = 1; number < this.bytes.length; number++) {
       const { sizeClass } = this.#pages[number]!;
@@ -148,8 +151,8 @@ export class Arena {
   }
 
   /**
-   * Finds a page whose records take less than `fraction` of it. Looks at `looks` pages a call, and goes on there with the
-   * next call. Returns 0 if none of them is sparse.
+   * Finds a page whose records fill less than `fraction` of it. Checks `count` pages per call and continues
+   * from there in the next call. Returns 0 if none of them is sparse.
    */
   sparsePage(fraction: number, looks: number): number {
     for (let i = 0; i < looks; i++) {
@@ -157,7 +160,7 @@ export class Arena {
       const page = this.#pages[this.#cursor];
       if (page === undefined || page.sizeClass < 0 || page.top < pageBytes / 2) continue;
       const open = this.#open[page.sizeClass]!;
-      // Leave the page that is filled next.
+      // Skip the page that is filled next.
       if (open.length < 2 || open[open.length - 1] === this.#cursor) continue;
       if (page.live * classBytes[page.sizeClass]! < page.top * fraction) return this.#cursor;
     }
@@ -281,7 +284,7 @@ interface PageInfo {
   live: number;
   /** Unit of the first free slot below `top`, or -1. */
   free: number;
-  /** Bytes of the page from here on were never used. */
+  /** The byte offset from which the page was never used. */
   top: number;
   /** Bytes that had been written when the page came from the pool. */
   touchedBefore: number;
@@ -294,7 +297,10 @@ interface PageInfo {
 const freeMark: number = 0x1fffffff;
 
 const largeClass = classes;
-/** The open pages of a class that has had none yet: engines have many arenas, most of them empty. Nothing is added to this list. */
+/**
+ * The shared empty list for size classes that have never had an open page, since most arenas are empty. It is
+ * never modified.
+ */
 const noneOpen: number[] = [];
 const noPage: Buffer = Buffer.alloc(0);
 const noWords: Int32Array = new Int32Array(0);

@@ -21,13 +21,13 @@ export type Allocation = "none" | "request" | "elements" | "value" | "result" | 
  * An upper bound for the pages that some commands may add to one keyspace. It depends on the commands alone, not on the
  * keys, so that a proposer can compare it with the pages that are left.
  *
- * A page is opened only if all pages of its size class are full. Take a class with p pages, in which the commands take n
- * places. It then has at most p + 1 + n / (places in a page) pages, and at most p + n. A place takes at most a quarter of a
+ * A page is opened only if all pages of its size class are full. Take a class with p pages, in which the commands use n
+ * slots. It then has at most p + 1 + n / (slots in a page) pages, and at most p + n. A slot takes at most a quarter of a
  * page, so at least three quarters of a page can be filled. It also takes at most 1.125 times its record and 8 bytes. The sum
  * over all classes, with records that have a page of their own, is:
  *
- *     puts      a record of which every byte is in the command, but for a header and a number:
- *               classes + (6 × bytes of the commands + 320 × puts) / bytes of a page, nor more than puts
+ *     puts      a record of which every byte is in the command, except for a header and a number:
+ *               classes + (6 × bytes of the commands + 320 × puts) / bytes of a page, and at most puts
  *     elements  an element of a large collection: classes + (6 × bytes of the commands + 32 KiB × elements) / bytes of a page.
  *               While a snapshot or a transaction needs the old nodes, each element may copy the nodes that lead to it, and
  *               split all of them. A node has up to 1152 bytes, and 35 children when it comes from a split, so that 6 levels
@@ -83,7 +83,7 @@ export class Demand {
     }
   }
 
-  /** All scripts of a transaction share one bound of work, so they are counted once. */
+  /** All scripts of a transaction share one work limit, so they are counted once. */
   #addScript(): void {
     if (this.#hasScript) return;
     this.#hasScript = true;
@@ -115,7 +115,10 @@ function pagesForElements(elements: number, bytes: number): number {
   return classes + Math.ceil((6 * bytes + pathBytesMax * changed) / pageBytes);
 }
 
-/** A transaction is undone once it has taken too much work: its last command may go over. */
+/**
+ * The most elements that a transaction can change. It is undone once over its work limit, so only its last
+ * command can exceed it.
+ */
 const elementsMax: number = limits.transactionWorkMax / stepsPerArgument + limits.argumentsMax;
 
 const scriptWorkMax: number = limits.scriptMsMax * 1e6;
@@ -141,7 +144,7 @@ export function pagesReserved(pool: PagePool): number {
   return pool.numbers >>> 5;
 }
 
-/** With more pages left than this, every command has room, and its demand need not be computed. */
+/** The number of free pages above which every command fits, so that its demand need not be computed. */
 export function pagesAmple(pool: PagePool): number {
   return pagesReserved(pool) + pagesDemandedMax;
 }

@@ -1,24 +1,24 @@
-/** Bytes of one page. A handle has 17 bits for the place in a page, in units of 8 bytes. */
+/** Bytes of one page. A handle has 17 bits for the offset in a page, in units of 8 bytes. */
 export const pageBytes: number = 1 << 20;
 
 /** Empty pages that are kept for reuse: 64 MiB. Further ones are left to the garbage collector. */
 const sparesMax = 64;
 
-/** One large buffer, seen as bytes, as aligned words of 32 bits, and as words at any place. */
+/** One large buffer, viewed as bytes, as aligned 32-bit words and as a DataView. */
 export interface Page {
   readonly bytes: Buffer;
   readonly words: Int32Array;
   readonly view: DataView;
-  /** Bytes from the start that earlier records have written. The operating system has not given memory for the others yet. */
+  /** Bytes from the start that earlier records have written. The rest is not resident yet. */
   readonly touchedBytes: number;
 }
 
 export function makePage(size: number): Page {
-  // Not zeroed: the operating system gives the memory only when it is first written.
+  // The buffer is not zeroed, so the operating system commits its memory only on the first write.
   return pageOf(Buffer.allocUnsafeSlow(size));
 }
 
-/** Makes a page of a buffer, which begins at a multiple of 4 bytes of its memory. */
+/** Wraps a buffer as a page. Its byte offset must be a multiple of 4. */
 export function pageOf(bytes: Buffer): Page {
   const { buffer, byteOffset, length } = bytes;
   return {
@@ -29,14 +29,14 @@ export function pageOf(bytes: Buffer): Page {
   };
 }
 
-/** An arena: takes pages from the pool and numbers them itself. */
+/** An arena, as the pool sees it: it takes pages and numbers them itself. */
 interface Taker {
   readonly pagesLeft: number;
 }
 
 /** Pages that all databases of an engine share. */
 export class PagePool {
-  /** How many page numbers each arena has. Number 0 names no page. */
+  /** How many page numbers each arena has. Number 0 is reserved. */
   readonly numbers: number;
   /** The fewest pages that any arena can still take. */
   leastLeft: number;
@@ -52,19 +52,19 @@ export class PagePool {
     this.leastLeft = numbers - 1;
   }
 
-  /** The taker gets its first page. Most arenas never do, and `counted` need not look at them. */
+  /** Registers an arena when it takes its first page. Most arenas never do, so `recount` can skip them. */
   join(taker: Taker): void {
     this.#takers.push(taker);
   }
 
-  /** The taker holds no pages any more. */
+  /** Unregisters an arena that holds no pages any more. */
   leave(taker: Taker): void {
     const place = this.#takers.indexOf(taker);
     if (place >= 0) this.#takers.splice(place, 1);
     this.counted();
   }
 
-  /** Computes `leastLeft` anew. An arena calls this after it has taken a page number or given some back. */
+  /** Recomputes `leastLeft`. An arena calls this after it has taken or returned a page number. */
   counted(): void {
     let least = this.numbers - 1;
     for (const { pagesLeft } of this.#takers) least = Math.min(least, pagesLeft);

@@ -1,29 +1,29 @@
 import type { Arena } from "./arena.ts";
 
 /**
- * A record is a key with everything that belongs to it, in one place of the arena:
+ * A record is a key with everything that belongs to it, in one slot of the arena:
  *
  *     word 0   history | deadline | raw | collection | brief, 1 bit each | value length 27 bits
  *     word 1   key length 16 bits | modified revision, high 16 bits
  *     word 2   modified revision, low 32 bits
  *   ┌ word     deadline, low 32 bits            ┐
  *   │ word     deadline, sign and high 21 bits  │ with `deadline`: ms since 1970, below 0 by wall time
- *   └ word     place in the heap of its kind    ┘
+ *   └ word     index in the heap of its kind    ┘
  *     word     created revision, low 32 bits                                with `history`
  *   ┌ word     version, high 16 bits | created revision, high 16 bits     ┐ with `history`, unless it is `brief`
  *   └ word     version, low 32 bits                                       ┘
  *     key bytes, value bytes
  *
  * A header is short where its numbers allow it. Most keys of a cache are written once: without history, created = modified and
- * version = 1. Most others are short and written seldom: in a brief history the version has the upper byte of the key's
+ * version = 1. Most others are short and rarely written: in a brief history the version has the upper byte of the key's
  * length, and both revisions have the same high bits. Revisions and versions have 48 bits: at a million writes a second
  * they last for nine years.
  */
 export const historyFlag: number = 1 << 31;
 export const deadlineFlag: number = 1 << 30;
-/** The value was edited in place (APPEND, SETRANGE): OBJECT ENCODING answers raw. */
+/** The value was edited in place (APPEND, SETRANGE), so OBJECT ENCODING returns "raw". */
 export const rawFlag: number = 1 << 29;
-/** The value is no string, but a list, a set, a hash or a sorted set: ../collections/README.md. */
+/** The value is a list, set, hash, sorted set or stream rather than a string. */
 export const collectionFlag: number = 1 << 28;
 /**
  * Both flags together mark a string that was written through the etcd API. Eviction never removes it. The mark stays until the key is
@@ -39,10 +39,10 @@ const briefMax = 255;
 const headerWords = 3;
 const deadlineWords = 3;
 
-/** Bytes before the longest key that has history and a deadline. */
+/** The size of the longest header: a full history and a deadline. */
 export const headerBytesMax = 36;
 
-/** Bytes before the key. */
+/** The size of a record's header, given its first word. */
 export function headerBytes(word0: number): number {
   return 12 + ((word0 >>> 31) + ((word0 >>> 30) & 1)) * 12 - ((word0 >>> 24) & 8);
 }
@@ -74,7 +74,7 @@ export function keyLength(arena: Arena, handle: number): number {
   return keyLengthAt(wordsOf(arena, handle), firstWord(handle));
 }
 
-/** The length of the key of the record that begins at a word. */
+/** The key length of the record that starts at word `at`. */
 export function keyLengthAt(words: Int32Array, at: number): number {
   return (words[at + 1]! >>> 16) & (0xffff >>> ((words[at]! >>> 24) & 8));
 }
@@ -84,7 +84,7 @@ export function keyStart(arena: Arena, handle: number): number {
   return firstByte(handle) + headerBytes(wordsOf(arena, handle)[firstWord(handle)]!);
 }
 
-/** Orders two records by the bytes of their keys: less than 0 where `a` comes first. */
+/** Compares two records by the bytes of their keys. The result is negative if `a` comes first. */
 export function compareKeys(arena: Arena, a: number, b: number): number {
   const startA = keyStart(arena, a);
   const startB = keyStart(arena, b);
@@ -106,7 +106,7 @@ export function valueStart(arena: Arena, handle: number): number {
   return keyStart(arena, handle) + keyLength(arena, handle);
 }
 
-/** Bytes of a record as it is, its header included. */
+/** The current size of a record in bytes, including its header. */
 export function recordLength(arena: Arena, handle: number): number {
   const word0 = wordsOf(arena, handle)[firstWord(handle)]!;
   return recordBytes(word0, keyLength(arena, handle), word0 & lengthMask);
@@ -116,7 +116,7 @@ export function isRaw(arena: Arena, handle: number): boolean {
   return (wordsOf(arena, handle)[firstWord(handle)]! & etcdFlags) === rawFlag;
 }
 
-/** Whether the value is a list, a set, a hash or a sorted set. Commands of strings answer WRONGTYPE then. */
+/** Whether the value is a collection. String commands reply WRONGTYPE for it. */
 export function isCollection(arena: Arena, handle: number): boolean {
   return (wordsOf(arena, handle)[firstWord(handle)]! & etcdFlags) === collectionFlag;
 }
@@ -133,12 +133,12 @@ export function markEtcdKey(arena: Arena, handle: number): void {
   words[at] = words[at]! | etcdFlags;
 }
 
-/** What the value of a record is: `rawFlag`, `collectionFlag`, `etcdFlags`, or 0. */
+/** The kind of a record's value: `rawFlag`, `collectionFlag`, `etcdFlags`, or 0. */
 export function flagsOf(arena: Arena, handle: number): number {
   return wordsOf(arena, handle)[firstWord(handle)]! & (rawFlag | collectionFlag);
 }
 
-/** Tells what the value of a record is (raw, a collection, or neither), and how long it is. */
+/** Sets the kind of a record's value (see `flagsOf`) and its length. */
 export function setFlagsAndLength(arena: Arena, handle: number, flags: number, length: number): void {
   const words = wordsOf(arena, handle);
   const at = firstWord(handle);
@@ -187,7 +187,7 @@ export function createdOf(arena: Arena, handle: number): number {
   return high * 2 ** 32 + (words[history]! >>> 0);
 }
 
-/** How often a key was written since it was created, the first write counted. */
+/** How often a key was written since it was created, including the first write. */
 export function versionOf(arena: Arena, handle: number): number {
   const words = wordsOf(arena, handle);
   const at = firstWord(handle);
@@ -210,7 +210,7 @@ export function writeModified(words: Int32Array, at: number, length: number, rev
   words[at + 2] = revision | 0;
 }
 
-/** Writes the history that word 0 announces, if any. Call this after `writeModified`. */
+/** Writes the history words, if word 0 says that the record has them. Call this after `writeModified`. */
 export function writeHistory(words: Int32Array, at: number, created: number, version: number): void {
   if (words[at]! >= 0) return;
   const history = historyAt(words[at]!, at);

@@ -1,6 +1,6 @@
 /**
- * Sizes of places in shared pages: every multiple of 8 up to 1 KiB, then eight steps to each doubling, so that at most an
- * eighth of a place is wasted.
+ * The slot sizes in shared pages are every multiple of 8 up to 1 KiB, then eight steps per doubling. At most
+ * an eighth of a slot is wasted.
  */
 const fineBytesMax = 1024;
 const stepsPerDoubling = 8;
@@ -12,7 +12,7 @@ export const slabBytesMax: number = fineBytesMax << doublings;
 export const classBytes: Int32Array = buildSizes();
 export const classes: number = classBytes.length;
 
-/** The smallest class with room for `size` bytes, 1 ≤ size ≤ slabBytesMax. */
+/** The smallest class that fits `size` bytes, for 1 ≤ size ≤ slabBytesMax. */
 export function classOf(size: number): number {
   if (size <= fineBytesMax) return (size - 1) >>> 3;
   const doubling = 21 - Math.clz32(size - 1);
@@ -21,7 +21,7 @@ export function classOf(size: number): number {
   return fineBytesMax / 8 + doubling * stepsPerDoubling + above - 1;
 }
 
-/** Bytes of the place that a new record of `size` bytes is given. */
+/** The size of the slot that a new record of `size` bytes gets. */
 export function placeBytes(size: number): number {
   return size > slabBytesMax ? Math.ceil(size / largeStepBytes) * largeStepBytes : classBytes[classOf(size)]!;
 }

@@ -2,25 +2,25 @@ import type { Arena } from "./arena.ts";
 
 /** With fewer bytes than this in free slots, no records are moved. */
 const wasteBytesMin = 8 << 20;
-/** The part of the memory that may be free slots before records are moved. */
+/** The fraction of memory that may be in free slots before records are moved. */
 const wasteFraction = 0.2;
-/** Bounds of the tidier while memory is tight. */
+/** The same thresholds while memory is tight. */
 const tightWasteBytesMin = 1 << 20;
 const tightWasteFraction = 0.01;
 const tightSparseFraction = 0.97;
-/** A page is emptied when less than this part of it is in use. */
+/** A page is emptied when less than this fraction of it is in use. */
 const sparseFraction = 0.75;
-/** Most records moved, or pages looked at, in one step. A step also ends after `bytesPerStep`. */
+/** The most records moved, or pages checked, in one step. A step also ends after `bytesPerStep`. */
 const movesPerStep = 4;
 const bytesPerStep = 1 << 14;
-/** Most steps in one turn, about 10 µs. A turn also ends after `bytesPerTurn`. */
+/** The most steps in one tick: about 10 µs. A tick also ends after `bytesPerTick`. */
 const stepsPerTurn = 16;
 const bytesPerTurn = 1 << 16;
 
 /**
- * Gives memory back after records were deleted or changed their size: moves the records of a sparse page into free slots
- * of other pages until the page is empty. Does one step with every write, and several with every tick, since no more
- * writes may follow those that left the gaps.
+ * Releases memory after records were deleted or resized: moves the records of a sparse page into free slots
+ * of other pages until the page is empty. It does one step per write and several per tick, since writes may
+ * stop after those that left the gaps.
  */
 export class Tidier {
   readonly #arena: Arena;
@@ -28,17 +28,19 @@ export class Tidier {
   readonly #relocate: (handle: number) => number;
   /** The number of the page that is being emptied; 0: none. */
   #page = 0;
-  /** Where the next step goes on in the page, in units of 8 bytes. */
+  /** The offset in the page at which the next step continues, in units of 8 bytes. */
   #unit = 0;
 
-  /** `relocate` moves a record to another page and returns its bytes; 0 where no other page has room. */
+  /**
+   * `relocate` moves a record to another page and returns its size in bytes, or 0 if no other page has space.
+   */
   constructor(arena: Arena, context: { readonly isTight: boolean }, relocate: (handle: number) => number) {
     this.#arena = arena;
     this.#context = context;
     this.#relocate = relocate;
   }
 
-  /** Whether a page is being emptied, or enough memory lies in free slots to begin with one. */
+  /** Whether a page is being emptied, or enough memory is in free slots to start on one. */
   get isBusy(): boolean {
     if (this.#page !== 0) return true;
     const { residentBytes, usedBytes } = this.#arena;

@@ -1,7 +1,7 @@
 import { Item, type Shape, type Span } from "./item.ts";
 import { compareScores } from "./scores.ts";
 
-/** The shapes of a tree's upper nodes, by the bytes of the prefix. */
+/** The shapes of a tree's inner nodes, by prefix size. */
 export const upperShapes: Readonly<Record<Shape["prefixBytes"], Shape>> = {
   0: { prefixBytes: 0, isValued: true },
   4: { prefixBytes: 4, isValued: true },
@@ -9,8 +9,8 @@ export const upperShapes: Readonly<Record<Shape["prefixBytes"], Shape>> = {
 };
 
 /**
- * An item of an upper node on its way there: the least key that may stand under a node, and as its value that node with the number
- * of elements under it.
+ * A separator that is about to be written to an inner node. Its key is the smallest that may be under a
+ * child, and its value is that child's handle and element count.
  */
 export class Border extends Item {
   readonly #child: Buffer = Buffer.alloc(8);
@@ -27,14 +27,14 @@ export class Border extends Item {
     return this;
   }
 
-  /** Takes the key of an item. */
+  /** Uses the key of an item. */
   assign({ high, low, key }: Item): void {
     this.high = high;
     this.low = low;
     this.key.assign(key);
   }
 
-  /** Takes the shortest key that is after one item, and not after the next one. */
+  /** Uses the shortest key that is greater than `before` and not greater than `after`. */
   between(before: Item, after: Item, prefixBytes: Shape["prefixBytes"]): void {
     this.assign(after);
     const { key } = this;
@@ -46,7 +46,7 @@ export class Border extends Item {
     else key.to = Math.min(key.to, key.from + sharedBytes(before.key, key) + 1);
   }
 
-  /** Takes a key that comes before all others. */
+  /** Uses a key that comes before all others. */
   clear(): void {
     this.high = 0;
     this.low = 0;

@@ -3,27 +3,28 @@ import { scoreOf, setScore } from "./scores.ts";
 import type { Tree } from "./tree.ts";
 
 /**
- * Trees in the order of deadlines (../keys/deadline.ts). Points of the calendar are numbers below zero there, so that the latest
- * comes first. Spans to live are above zero, and the earliest comes first. So the earliest of both kinds stand side by side:
+ * The shape of trees that are ordered by deadline (../keys/deadline.ts). Absolute deadlines are negative, so
+ * the latest comes first. Relative ones are positive, so the earliest comes first. The earliest of both kinds
+ * are therefore adjacent:
  *
  *     −1735689600000   −1700000000000  │  1700000000500   1700000060000
  *                            earliest  0  earliest
  */
 export const deadlineShape: Shape = { prefixBytes: 8, isValued: false };
 
-/** Sets an item to an entry of such a tree. */
+/** Sets `item` to the entry for this deadline and key. */
 export function setDeadline(item: Item, deadline: number, key: Span): void {
   setScore(item, deadline);
   item.key.assign(key);
 }
 
-/** Goes to the earliest span to live, and returns it; 0: there is none. */
+/** Seeks the earliest relative deadline and returns it, or 0 if there is none. */
 export function seekSpan(tree: Tree): number {
   goTo(tree, 0);
   return tree.settle() ? deadlineIn(tree) : 0;
 }
 
-/** Goes to the earliest point of the calendar, and returns it; 0: there is none. */
+/** Seeks the earliest absolute deadline and returns it, or 0 if there is none. */
 export function seekPoint(tree: Tree): number {
   if (tree.root === 0) return 0;
   goTo(tree, 0);
@@ -36,7 +37,7 @@ export function countPassed(tree: Tree, timeMs: number, wallAheadMs: number): nu
   return goTo(tree, timeMs + 1) - goTo(tree, -timeMs - wallAheadMs);
 }
 
-/** Goes to the first entry with this deadline or one behind it. Returns how many are before. */
+/** Seeks the first entry with this deadline or a greater one, and returns its rank. */
 function goTo(tree: Tree, deadline: number): number {
   setScore(probe, deadline);
   tree.seek(probe);

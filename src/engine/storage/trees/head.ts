@@ -5,7 +5,7 @@ import type { Shape } from "./item.ts";
 import type { Nodes } from "./nodes.ts";
 import type { Tree } from "./tree.ts";
 
-/** What a key holds that is no string. The numbers stand in memory and in snapshots. */
+/** The types of value other than string. These numbers are stored in memory and in snapshots. */
 export const kinds = { list: 1, set: 2, hash: 3, zset: 4, stream: 5 } as const;
 export type Kind = (typeof kinds)[keyof typeof kinds];
 
@@ -13,9 +13,9 @@ export type Kind = (typeof kinds)[keyof typeof kinds];
 export const kindNames: readonly string[] = ["string", "list", "set", "hash", "zset", "stream"];
 
 /**
- * The beginning of a collection's value:
+ * The header of a collection's value:
  *
- *     0  u8   kind 3 bits | tree 1 bit | encoding 2 bits: what Redis would answer to OBJECT ENCODING
+ *     0  u8   kind 3 bits | tree 1 bit | encoding 2 bits: Redis' reply to OBJECT ENCODING
  *
  *     small   1  u16  number of elements
  *             3  …    elements: a pack
@@ -28,8 +28,8 @@ export const kindNames: readonly string[] = ["string", "list", "set", "hash", "z
  *            15  u32  number of fields that expire: only of a hash
  *          last  f64  bytes of the items in the first tree. Snapshots lack them: a member counts them while it loads
  *
- * A stream is always a tree, also an empty one. Its rows are counted instead of elements, and what the stream is beside them stands
- * in front of the height: ../streams/facts.ts.
+ * A stream is always a tree, even when empty. Its rows are counted instead of elements, and its metadata is stored
+ * before the height (structures/streams/facts.ts).
  */
 export const smallHeadBytes = 3;
 export const treeBit = 8;
@@ -44,7 +44,10 @@ export const smallShapes: readonly Shape[] = [
   { prefixBytes: 8, isValued: false },
 ];
 
-/** The shapes of trees, by kind. Sets and hashes are in the order of their elements' hashes, which bring SSCAN and HSCAN forward. */
+/**
+ * The shapes of trees, by kind. Sets and hashes are ordered by element hash, which is the cursor of SSCAN and
+ * HSCAN.
+ */
 export const treeShapes: readonly Shape[] = [
   { prefixBytes: 0, isValued: false },
   { prefixBytes: 0, isValued: false },
@@ -55,8 +58,8 @@ export const treeShapes: readonly Shape[] = [
 ];
 
 /**
- * The shapes of second trees, by kind: of a sorted set, its members by hash, each with its score as it stands in the first tree;
- * of a hash, its fields by deadline.
+ * The shapes of second trees, by kind. A sorted set has its members by hash, each with its score in the form
+ * of the first tree. A hash has its fields by deadline.
  */
 export const secondShapes: readonly (Shape | undefined)[] = [
   undefined,
@@ -71,20 +74,20 @@ export function treeHeadBytes(kind: number): number {
   return kind === kinds.stream ? savedTreeBytes(kind) + 5 : itemBytesAt(kind) + 8;
 }
 
-/** The place in the head of a large collection that tells the bytes of its items. Not for streams. */
+/** The offset, in the header of a large collection, of the total size of its items. Not for streams. */
 export function itemBytesAt(kind: number): number {
   if (secondShapes[kind] === undefined) return 10;
   return kind === kinds.hash ? 19 : 15;
 }
 
-/** What is known of a tree beside its nodes. */
+/** What identifies a tree, apart from its nodes. */
 export interface TreeFacts {
   readonly root: number;
   readonly height: number;
   readonly count: number;
 }
 
-/** Opens a tree of a large collection, whose head begins at `start`: the one with its elements, or the second one. */
+/** Opens the first or second tree of the large collection whose header starts at `start`. */
 export function openTree(tree: Tree, nodes: Nodes, view: DataView, start: number, isSecond = false): void {
   const kind = view.getUint8(start) & 7;
   const count = view.getUint32(start + (isSecond && kind === kinds.hash ? 15 : 1), true);
@@ -93,7 +96,10 @@ export function openTree(tree: Tree, nodes: Nodes, view: DataView, start: number
   tree.open(nodes, shape, view.getUint32(at + 1, true), view.getUint8(at), count);
 }
 
-/** Writes the head of a large collection, but for the first byte. `second`: the tree that only some kinds have. */
+/**
+ * Writes the header of a large collection, except for the first byte. `second` is the tree that only some
+ * kinds have.
+ */
 export function writeTrees(
   arena: Arena,
   handle: number,
@@ -114,12 +120,12 @@ export function writeTrees(
   if (kind === kinds.hash) view.setUint32(start + 15, second.count, true);
 }
 
-/** Bytes of a tree's head that stand in a snapshot: those in front of the height and the root. */
+/** Bytes of a tree's header that a snapshot stores: those before the height and the root. */
 export function savedTreeBytes(kind: number): number {
   return kind === kinds.stream ? 5 + streamFactsBytes : 5;
 }
 
-/** Bytes of what a stream is beside its rows: ../streams/facts.ts. */
+/** Bytes of a stream's metadata. See structures/streams/facts.ts. */
 const streamFactsBytes = 52;
 
 /** The first byte of a collection's value. */
@@ -139,20 +145,26 @@ export function countOf(arena: Arena, handle: number): number {
   return isTree(arena, handle) ? view.getUint32(start, true) : view.getUint16(start, true);
 }
 
-/** Bytes of the items of a collection, as they stand in its packs. Not for streams. */
+/** Bytes of a collection's items as they are stored in its packs. Not for streams. */
 export function itemBytesOf(arena: Arena, handle: number): number {
   if (!isTree(arena, handle)) return valueLength(arena, handle) - smallHeadBytes;
   const at = valueStart(arena, handle) + itemBytesAt(kindOf(arena, handle));
   return viewOfPage(arena, handle).getFloat64(at, true);
 }
 
-/** What Redis would answer to OBJECT ENCODING by its usual limits, but for long lists: forms.ts. */
+/**
+ * Redis' reply to OBJECT ENCODING under its default thresholds, except for long lists. See
+ * structures/collections/forms.ts.
+ */
 export function collectionEncodingOf(arena: Arena, handle: number): string {
   const form = formOf(arena, handle);
   return encodings[form & 7]![form >>> encodingShift]!;
 }
 
-/** Redis' names for the forms of each kind, smallest first. Redis' own limits decide: see the classes of the kinds. */
+/**
+ * Redis' names for the encodings of each kind, smallest first. The class of each kind applies Redis'
+ * thresholds.
+ */
 const encodings: readonly (readonly string[])[] = [
   [],
   ["listpack"],
@@ -162,7 +174,10 @@ const encodings: readonly (readonly string[])[] = [
   ["stream"],
 ];
 
-/** The bit of a hash's encoding that says that a field was given a deadline: it stays, as Redis' own form for that does. */
+/**
+ * The bit of a hash's encoding that is set when a field gets a TTL. It is never cleared, as with Redis' own
+ * encoding for that.
+ */
 export const timedEncoding = 2;
 
 /** Whether a key holds a hash of which some fields may expire. */
@@ -186,7 +201,10 @@ export function isCollectionHead(bytes: Buffer, from: number, to: number): boole
   return kind !== kinds.stream && to - from > smallHeadBytes;
 }
 
-/** Frees the elements of a collection whose record is about to go, and takes it out of the order of deadlines. */
+/**
+ * Frees the tree nodes of a collection whose record is about to be removed, and removes it from
+ * `Keyspace.expiring`.
+ */
 export function dropNodes(keyspace: Keyspace, handle: number): void {
   const { arena, nodes } = keyspace;
   if (mayExpireInPart(arena, handle)) keyspace.expiring.leave(handle);

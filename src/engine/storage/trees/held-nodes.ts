@@ -1,22 +1,25 @@
-/** A read that goes through trees as they were when it began. */
+/** A long read, which sees trees as they were when it began. */
 export interface Hold {
-  /** The revision that it sees. */
+  /** The revision that the read sees. */
   readonly revision: number;
-  /** How many nodes had been replaced before. */
+  /** How many nodes had been replaced when the read began. */
   readonly from: number;
 }
 
 /**
- * The nodes that writes have replaced while long reads may still come to them. A read needs those that were replaced after its beginning.
- * So the nodes wait in the order in which they were replaced, and when the oldest read ends, the first ones are free.
+ * The nodes that writes have replaced and long reads may still visit. A read needs those that were replaced
+ * after it began. The nodes are queued in replacement order, so the end of the oldest read frees the first
+ * ones.
  */
 export class HeldNodes {
-  /** Nodes up to this revision are not changed, and wait here when they are replaced; -1 while no read goes on. */
+  /**
+   * Nodes up to this revision are immutable, and are queued here when replaced; -1 while no read is running.
+   */
   upTo = -1;
-  /** In the order in which they began. */
+  /** The running reads, oldest first. */
   readonly #reads: Hold[] = [];
   #waiting: number[] = [];
-  /** How many nodes have waited before the first of `#waiting`. */
+  /** How many nodes were queued before the first one in `#waiting`. */
   #before = 0;
 
   begin(revision: number): Hold {
@@ -30,7 +33,7 @@ export class HeldNodes {
     this.#waiting.push(node);
   }
 
-  /** Ends a read. Returns the nodes that no other one needs. */
+  /** Ends a read. Returns the nodes that no other read needs. */
   end(hold: Hold): number[] {
     this.#reads.splice(this.#reads.indexOf(hold), 1);
     this.upTo = this.#reads.at(-1)?.revision ?? -1;
@@ -40,7 +43,7 @@ export class HeldNodes {
     return free;
   }
 
-  /** Forgets the nodes: their memory is given back as a whole. */
+  /** Forgets the nodes, because their arena is freed as a whole. */
   clear(): void {
     this.#before += this.#waiting.length;
     this.#waiting = [];

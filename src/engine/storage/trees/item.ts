@@ -1,6 +1,6 @@
 import { compareRanges, copyBytes, viewOf } from "../../../base/words.ts";
 
-/** A range of bytes in a buffer that belongs to somebody else: an argument of a request, or an element in the engine's memory. */
+/** A range of bytes in a borrowed buffer: an argument of a request, or an element in the engine's memory. */
 export class Span {
   bytes: Buffer = noBytes;
   view: DataView = noView;
@@ -19,7 +19,7 @@ export class Span {
     return this;
   }
 
-  /** Names the same bytes as another span. */
+  /** Points this span at the same bytes as another one. */
   assign({ bytes, from, to, view }: Span): this {
     return this.set(bytes, from, to, view);
   }
@@ -38,20 +38,23 @@ export class Span {
   }
 }
 
-/** How the items of a pack look, and in which order they stand: pack.ts. */
+/** The layout and order of a pack's items. See pack.ts. */
 export interface Shape {
-  /** Bytes of numbers in front of the key, by which the items are ordered: 0 (none), 4 (a hash) or 8 (a score). */
+  /**
+   * The size of the numeric prefix before the key, by which items are ordered: 0 (none), 4 (a hash) or 8 (a
+   * score).
+   */
   readonly prefixBytes: 0 | 4 | 8;
   /** Whether a value follows the key. */
   readonly isValued: boolean;
   /**
-   * New items mostly come behind all others with their prefix. So a full leaf stays full, and a new one begins, where other shapes split
-   * the leaf in the middle.
+   * Set if new items mostly follow all others with their prefix. A full leaf then stays full and a new one is
+   * added, instead of being split in the middle.
    */
   readonly growsAtEnds?: true;
 }
 
-/** An element on its way into a collection, or the element that is looked for. One object is filled again and again. */
+/** An element to insert or to search for. The object is mutable so that it can be reused. */
 export class Item {
   /** The numbers of the prefix: a hash in `high`, or the two halves of a score (scores.ts). */
   high = 0;

@@ -8,7 +8,7 @@ import type { Item, Shape } from "./item.ts";
 import { Pack, stride } from "./pack.ts";
 
 /**
- * A node of a tree: a pack in a place of its own.
+ * A node of a tree: a pack in its own arena slot.
  *
  *     0  u32  revision of the write that made the node, low 32 bits
  *     4  u16  the same, high 16 bits
@@ -17,12 +17,12 @@ import { Pack, stride } from "./pack.ts";
  *    12  …    items
  */
 export class Node extends Pack {
-  /** The node's place in the arena. */
+  /** The handle of the node's slot. */
   handle = 0;
-  /** Bytes of the place. */
+  /** The size of the slot in bytes. */
   capacity = 0;
 
-  /** Bytes of the node as it is. */
+  /** The current size of the node in bytes. */
   get size(): number {
     return nodeHeaderBytes + this.end - this.first;
   }
@@ -34,7 +34,8 @@ export class Node extends Pack {
     this.view.setUint32(start + 8, this.end - this.first, true);
   }
 
-  // An upper node. The value of an item has 8 bytes: the node below, and the number of elements under it.
+  // For inner nodes, where the 8-byte value of an item is the child's handle and the number of elements under
+  // it.
 
   get child(): number {
     return this.view.getUint32(this.#afterChild(this.at) - 8, true);
@@ -50,18 +51,18 @@ export class Node extends Pack {
     this.view.setUint32(end - 4, below, true);
   }
 
-  /** Notes that the present child has more elements below it, or fewer. */
+  /** Adds `change` to the element count of the current child. */
   addBelow(change: number): void {
     const at = this.#afterChild(this.at) - 4;
     this.view.setUint32(at, this.view.getUint32(at, true) + change, true);
   }
 
-  /** The place after an item: its value has one byte for the length, and 8 more. */
+  /** The offset after an item, whose value is one length byte and 8 more. */
   #afterChild(at: number): number {
     return this.afterKey(at) + 9;
   }
 
-  /** Goes to the child under which an item belongs. Returns the number of elements before that child. */
+  /** Seeks the child under which an item belongs. Returns the number of elements before that child. */
   seekChild(item: Item): number {
     const { view } = this;
     let before = 0;
@@ -79,7 +80,7 @@ export class Node extends Pack {
       before += passed;
     }
     let next = this.#afterChild(at);
-    // The key of the first child is never looked at: what is smaller belongs there, too.
+    // The key of the first child is never compared, because smaller items belong there too.
     for (; slot + 1 < this.count && this.compare(next, item) <= 0; slot++) {
       before += view.getUint32(next - 4, true);
       at = next;
@@ -90,7 +91,10 @@ export class Node extends Pack {
     return before;
   }
 
-  /** Goes to the child that has the element with this number, or to the last one. Returns the number of elements before that child. */
+  /**
+   * Seeks the child that has the element with this rank, or the last child. Returns the number of elements
+   * before that child.
+   */
   seekRank(rank: number): number {
     const { view } = this;
     let before = 0;
@@ -111,27 +115,36 @@ export class Node extends Pack {
 }
 
 export const nodeHeaderBytes = 12;
-/** A node does not grow beyond this, but for one large element. About what a processor searches in 50 ns. */
+/**
+ * A node grows beyond this only for a single large element. A CPU searches this many bytes in about 50 ns.
+ */
 export const nodeBytesMax = 1016;
-/** An upper node with fewer children grows rather than being split, if their keys are long. */
+/**
+ * An inner node with fewer children than this grows instead of being split, which happens if their keys are
+ * long.
+ */
 export const childrenMin = 4;
 
-/** What decides who still needs a node: the running transaction, and the image that is being taken. A keyspace has both. */
+/**
+ * What determines whether an old node is still needed: the running transaction and the running image. A
+ * keyspace has both.
+ */
 export interface Readers {
   readonly context: { readonly revision: number; readonly isUndoable: boolean };
   readonly saver: { readonly revision: number } | undefined;
 }
 
 /**
- * The nodes of all large collections of a keyspace. A node that a transaction or an image may still need is never changed:
- * a tree writes a copy, and the old node is freed later. The revision in a node's header tells its age, so there are no
- * marks to set or to clear:
+ * The nodes of all large collections of a keyspace. A node that something may still need is never changed:
+ * the tree writes a copy, and the old node is freed later. The revision in a node's header gives its age, so
+ * no marks need to be set or cleared:
  *
- *     in a transaction       nodes of earlier revisions stay as they are, until it is committed
- *     while an image is taken  nodes up to the image's revision stay, until the image has ended
- *     while a long read goes on  the same (held-nodes.ts)
+ *     in a transaction     nodes of earlier revisions are immutable until the commit
+ *     during an image      nodes up to the image's revision are kept until the image ends
+ *     during a long read   the same (held-nodes.ts)
  *
- * A tree that is dropped is freed a few nodes at a time, so that deleting a million elements holds nobody up.
+ * A dropped tree is freed a few nodes at a time, so that deleting a million elements does not block the
+ * server.
  */
 export class Nodes {
   readonly #arena: Arena;
@@ -140,9 +153,9 @@ export class Nodes {
   #made: Set<number> = new Set();
   /** Nodes that the running transaction does not need any more. */
   readonly #replaced: number[] = [];
-  /** Trees that the running transaction has dropped: `#bin` has the same form. */
+  /** Trees that the running transaction has dropped, in the format of `#garbage`. */
   readonly #dropped: number[] = [];
-  /** Nodes that only the image needs, which is being taken. */
+  /** Nodes that only the running image needs. */
   #ofImage: number[] = [];
   readonly #held = new HeldNodes();
   /** Nodes to be freed, three numbers each: the node, the levels below it, and the bytes of its items' prefixes. */
@@ -173,10 +186,10 @@ export class Nodes {
     node.capacity = this.#arena.capacityOf(handle);
   }
 
-  /** Makes an empty node with a place of at least `bytes`. */
+  /** Allocates an empty node with a slot of at least `bytes`. */
   allocate(bytes: number): number {
     const handle = this.#arena.allocate(bytes);
-    assert(handle !== 0, "a write was proposed without asking Engine.hasRoomFor");
+    assert(handle !== 0, "a write was proposed without checking Executor.hasRoomFor");
     const view = this.#arena.views[handle >>> 17]!;
     const start = firstByte(handle);
     const { revision, isUndoable } = this.#readers.context;
@@ -188,7 +201,7 @@ export class Nodes {
     return handle;
   }
 
-  /** Keeps all nodes as they are at a revision, for a long read that calls `endRead`. */
+  /** Preserves all nodes as they are at `revision`, until the long read calls `endRead`. */
   beginRead(revision: number): Hold {
     return this.#held.begin(revision);
   }
@@ -198,12 +211,15 @@ export class Nodes {
     for (const handle of this.#held.end(hold)) this.#bin.push(handle, 0, unread);
   }
 
-  /** Whether a long read goes on. */
+  /** Whether a long read is running. */
   get isHeld(): boolean {
     return this.#held.upTo >= 0;
   }
 
-  /** Whether a node must stay as it is, since the running transaction may be undone, or an image or a long read needs the node. */
+  /**
+   * Whether a node is immutable, because the running transaction may be undone or an image or a long read
+   * needs it.
+   */
   isShared(handle: number): boolean {
     const { context, saver } = this.#readers;
     const { upTo } = this.#held;
@@ -234,7 +250,7 @@ export class Nodes {
     this.#forgetTransaction();
   }
 
-  /** Undoes the running transaction: the nodes that it has written go, and the ones before them are as they were. */
+  /** Undoes the running transaction by freeing the nodes that it wrote. The older ones are unchanged. */
   undo(): void {
     for (const handle of this.#made) this.#arena.free(handle);
     this.#forgetTransaction();
@@ -256,7 +272,7 @@ export class Nodes {
     return this.#bin.length > 0;
   }
 
-  /** Frees up to `most` nodes of dropped trees. */
+  /** Frees up to `limit` nodes of dropped trees. */
   tidy(most: number): void {
     for (let freed = 0; freed < most && this.#bin.length > 0; freed++) {
       const prefixBytes = this.#bin.pop()!;
@@ -272,7 +288,7 @@ export class Nodes {
     for (; parent.slot < parent.count; parent.forward()) this.#bin.push(parent.child, levels, prefixBytes);
   }
 
-  /** Gives all memory back. No tree is valid after this. */
+  /** Frees all memory. No tree is valid after this. */
   clear(): void {
     this.#arena.clear();
     this.#forgetTransaction();
@@ -281,7 +297,7 @@ export class Nodes {
     this.#bin = [];
   }
 
-  /** Frees a node unless an image needs it, or a long read, which `mayBeRead` lets be asked. */
+  /** Frees a node unless an image needs it or, if `mayBeRead`, a long read does. */
   #free(handle: number, mayBeRead: boolean = this.isHeld): void {
     const { saver } = this.#readers;
     if (saver !== undefined && this.#revisionOf(handle) <= saver.revision) this.#ofImage.push(handle);
@@ -296,7 +312,7 @@ export class Nodes {
   }
 }
 
-/** Stands in the bin for the bytes of prefixes: the reads that needed this node have ended. */
+/** Replaces the prefix size in `#garbage` for a node that no running read can reach. */
 const unread = -1;
-/** The upper node whose children are put into the bin. */
+/** The inner node whose children are being added to the garbage. */
 const parent: Node = new Node();

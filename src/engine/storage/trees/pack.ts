@@ -3,10 +3,10 @@ import { type Item, type Shape, Span } from "./item.ts";
 import { compareScores } from "./scores.ts";
 
 /**
- * Elements side by side in one piece of memory: a whole small collection in its record, or one node of a large
- * collection's tree. An element costs one byte beside its own; there is no object for it.
+ * Elements stored contiguously: a whole small collection in its record, or one node of a large
+ * collection's tree. An element costs one byte of overhead; there is no object for it.
  *
- *     item       prefix | text: key | text: value        the shape says which of them there are
+ *     item       prefix | text: key | text: value        the shape says which are present
  *     prefix     hash i32, or the two halves of a score i32 i32
  *     text       length u8 (below 253) | bytes
  *                254 | length u16 | bytes
@@ -14,7 +14,7 @@ import { compareScores } from "./scores.ts";
  *                253 | deadline f64 | text              a field of a hash that expires
  *
  * A pack is read from its front. It is a kilobyte or a few, so a search takes some tens of nanoseconds and touches memory in
- * the order in which a processor fetches it.
+ * the order in which the CPU prefetches it.
  */
 export class Pack {
   bytes: Buffer = noBytes;
@@ -23,13 +23,16 @@ export class Pack {
   first = 0;
   end = 0;
   count = 0;
-  /** The item that was found, or the place where an item belongs: its first byte, and the number of items before it. */
+  /**
+   * The cursor: the byte offset and the index of the item that was found, or of the position where it
+   * belongs.
+   */
   at = 0;
   slot = 0;
   prefixBytes = 0;
   isValued = false;
 
-  /** Places of items, for steps backwards: offsets[slot] is known for slots below `#indexed`. */
+  /** Cached item offsets for backward steps. `offsets[slot]` is known for slots below `#indexed`. */
   #offsets: Int32Array = noOffsets;
   #indexed = 0;
 
@@ -46,7 +49,7 @@ export class Pack {
     this.#indexed = 0;
   }
 
-  /** The pack now stands elsewhere, in the same form. */
+  /** Points the pack at an identical copy of its bytes. */
   moveTo(bytes: Buffer, view: DataView, first: number): void {
     const by = first - this.first;
     this.bytes = bytes;
@@ -57,26 +60,26 @@ export class Pack {
     this.#indexed = 0;
   }
 
-  /** The place after an item. */
+  /** The offset after the item at `at`. */
   after(at: number): number {
     const next = this.afterKey(at);
     return this.isValued ? this.#afterText(next) : next;
   }
 
-  /** Counts the items of bytes that are not trusted. Returns false if they do not end where the last item ends. */
+  /** Counts the items in untrusted bytes. Returns false if the bytes do not end with the last item. */
   countItems(): boolean {
     let { first: at } = this;
     try {
       for (this.count = 0; at < this.end; this.count++) at = this.after(at);
     } catch (error) {
-      // A length that was to be read stands beyond the end of the bytes.
+      // A length field is beyond the end of the bytes.
       if (error instanceof RangeError) return false;
       throw error;
     }
     return at === this.end;
   }
 
-  /** The place after the key of an item: that of its value. */
+  /** The offset after the key of an item, where its value starts. */
   afterKey(at: number): number {
     return this.#afterText(at + this.prefixBytes);
   }
@@ -93,8 +96,8 @@ export class Pack {
   }
 
   /**
-   * The place after `count` texts from a place on, if all of them are short, so that they can be answered as they stand; else 0. For a
-   * pack without prefixes.
+   * The offset after `count` texts from `at` on, if all are short and can be copied into a reply as they are;
+   * otherwise 0. Only for a pack without prefixes.
    */
   afterShortTexts(at: number, count: number): number {
     const { bytes } = this;
@@ -107,18 +110,18 @@ export class Pack {
     return next;
   }
 
-  /** Goes to the item after the present one. */
+  /** Moves the cursor to the next item. */
   forward(): void {
     this.at = this.after(this.at);
     this.slot++;
   }
 
-  /** Goes to the item before the present one, which is not the first. */
+  /** Moves the cursor to the previous item, which must exist. */
   back(): void {
     this.toSlot(this.slot - 1);
   }
 
-  /** Goes to an item by its number; `count` is the place after the last one. */
+  /** Moves the cursor to an item by its index. Index `count` is the position after the last item. */
   toSlot(slot: number): void {
     if (slot === this.count) this.at = this.end;
     else if (slot === 0) this.at = this.first;
@@ -146,7 +149,10 @@ export class Pack {
     }
   }
 
-  /** Finds an item among those that are ordered by prefix and key. If there is none, goes to where it belongs. */
+  /**
+   * Finds an item in a pack that is ordered by prefix and key. If there is none, moves the cursor to where it
+   * belongs.
+   */
   seek(item: Item): boolean {
     let { first: at } = this;
     let order = 1;
@@ -167,7 +173,9 @@ export class Pack {
     return order === 0 && slot < this.count;
   }
 
-  /** Finds an item by its key alone, in a pack of any order. If there is none, goes to the end. */
+  /**
+   * Finds an item by its key alone, in a pack of any order. If there is none, moves the cursor to the end.
+   */
   search(key: Span): boolean {
     const { bytes, prefixBytes, isValued, count } = this;
     const length = key.to - key.from;
@@ -192,7 +200,9 @@ export class Pack {
     return false;
   }
 
-  /** Whether the bytes from a place on are those of a key of the same length, which is below `timedMark`. */
+  /**
+   * Whether the bytes at `from` equal `key`. The stored key has the same length, which is below `timedMark`.
+   */
   #holds(from: number, key: Span): boolean {
     const { view } = this;
     const { view: other, to } = key;
@@ -204,7 +214,10 @@ export class Pack {
     return true;
   }
 
-  /** Orders an item here and another one: by prefix, then by key. Less than 0 where the item here comes first. */
+  /**
+   * Compares the stored item at `at` with `item`, by prefix and then by key. The result is negative if the
+   * stored one comes first.
+   */
   compare(at: number, item: Item): number {
     const { view, prefixBytes } = this;
     if (prefixBytes === 4) {
@@ -217,7 +230,7 @@ export class Pack {
     return this.compareKey(at, item.key);
   }
 
-  /** Orders the key of an item here and another key by their bytes. */
+  /** Compares the key of the stored item at `at` with `key`, bytewise. */
   compareKey(at: number, key: Span): number {
     const from = at + this.prefixBytes + 1;
     const length = this.bytes[from - 1]!;
@@ -244,7 +257,7 @@ export class Pack {
     this.#readText(this.bytes[at] === timedMark ? at + 9 : at, into);
   }
 
-  /** Reads the key and the value of the present item, and goes to the next one. */
+  /** Reads the key and value of the current item, and moves to the next one. */
   take(key: Span, value: Span): void {
     this.readKey(this.at, key);
     this.#readValueAt(key.to, value);
@@ -258,7 +271,7 @@ export class Pack {
     return this.bytes[value] === timedMark ? this.view.getFloat64(value + 1, true) : 0;
   }
 
-  /** Reads an item whole, so that it can be written elsewhere. */
+  /** Reads all parts of an item, so that it can be written elsewhere. */
   readItem(at: number, into: Item): void {
     if (this.prefixBytes > 0) into.high = this.view.getInt32(at, true);
     into.low = this.prefixBytes > 4 ? this.view.getInt32(at + 4, true) : 0;
@@ -286,14 +299,14 @@ export class Pack {
     into.to = from + length;
   }
 
-  /** Bytes that an item takes here. */
+  /** The size that an item would have in this pack. */
   bytesFor(item: Item): number {
     return itemBytes(item, this);
   }
 
   /**
-   * Writes an item in front of the present one. There must be room for it after `end`; the caller keeps `end` and `count`
-   * where the pack's owner has them.
+   * Inserts an item before the current one. There must be space for it after `end`. The caller stores the new
+   * `end` and `count` in the pack's header.
    */
   insert(item: Item): void {
     const size = this.bytesFor(item);
@@ -312,7 +325,10 @@ export class Pack {
     if (this.isValued) this.#writeValue(value, item);
   }
 
-  /** Writes an item over the present one if it has the same length. Returns false, and changes nothing, if it has not. */
+  /**
+   * Overwrites the current item if the new one has the same length. Otherwise changes nothing and returns
+   * false.
+   */
   overwrite(item: Item): boolean {
     if (this.after(this.at) - this.at !== this.bytesFor(item)) return false;
     this.#write(item);
@@ -320,8 +336,8 @@ export class Pack {
   }
 
   /**
-   * Makes the value of the present item longer. The caller has made room after `end`, and writes what the value has at its end from
-   * now on.
+   * Extends the value of the current item by `more` bytes, which the caller then writes. There must be space
+   * after `end`.
    */
   lengthenValue(more: number): void {
     const at = this.afterKey(this.at);
@@ -335,7 +351,7 @@ export class Pack {
     this.#forgetFrom(this.slot + 1);
   }
 
-  /** Takes out the present item and `more` after it. */
+  /** Removes the current item and `more` items after it. */
   remove(more: number = 0): void {
     let to = this.after(this.at);
     for (let i = 0; i < more; i++) to = this.after(to);
@@ -348,7 +364,7 @@ export class Pack {
     if (this.#indexed > slot) this.#indexed = slot;
   }
 
-  /** Moves everything from a place on to another place. */
+  /** Moves all bytes from the offset `from` on to the offset `to`. */
   #shift(from: number, to: number): void {
     const { bytes, end } = this;
     if (from < end) bytes.copyWithin(to, from, end);
@@ -365,7 +381,7 @@ export class Pack {
     this.#writeText(at + 9, value);
   }
 
-  /** Writes a text and returns the place after it. */
+  /** Writes a text and returns the offset after it. */
   #writeText(at: number, text: Span): number {
     const length = text.to - text.from;
     const start = this.#writeLength(at, length);
@@ -373,7 +389,7 @@ export class Pack {
     return start + length;
   }
 
-  /** Writes the length of a text and returns the place of the text. */
+  /** Writes the length of a text and returns the offset of the text. */
   #writeLength(at: number, length: number): number {
     const { view } = this;
     if (length < timedMark) {
@@ -405,13 +421,16 @@ function textBytes(length: number): number {
   return length + (length < 65_536 ? 3 : 5);
 }
 
-/** A text with fewer bytes stands right behind one byte with its length. */
+/** A text shorter than this has a one-byte length. */
 export const shortTextEnd = 253;
-/** First bytes of texts whose length is not that byte. */
+/** Marker bytes, which start a text that has no one-byte length. */
 const timedMark: number = shortTextEnd;
 const shortMark = 254;
 const longMark = 255;
-/** A search compares one of so many items until it is near its place: passing an item costs less than comparing its key. */
+/**
+ * A search compares only every `stride`-th item until it is close, since skipping an item is cheaper than
+ * comparing its key.
+ */
 export const stride = 5;
 /** Longer keys are compared by one native call. */
 const loopBytesMax = 128;

@@ -1,8 +1,8 @@
 import type { Item } from "./item.ts";
 
 /**
- * Gives an item a score as two signed halves whose order is that of the numbers: the upper half decides, then the lower half
- * without its sign. So packs compare scores without making doubles of them.
+ * Stores a score in an item as two signed 32-bit halves that sort like the numbers: first by the upper half,
+ * then by the unsigned lower half. Packs can then compare scores without converting them to doubles.
  */
 export function setScore(item: Item, score: number): void {
   doubles[0] = score;
@@ -11,16 +11,16 @@ export function setScore(item: Item, score: number): void {
   item.low = high < 0 ? ~words[0]! : words[0]!;
 }
 
-/** The score that two halves stand for. */
+/** The score that two halves encode. */
 export function scoreOf(high: number, low: number): number {
   words[1] = high < 0 ? high ^ 0x7fffffff : high;
   words[0] = high < 0 ? ~low : low;
   return doubles[0]!;
 }
 
-/** Orders two scores: less than 0 where the first one is smaller. */
+/** Compares two scores. The result is negative if the first is smaller. */
 export function compareScores(high: number, low: number, otherHigh: number, otherLow: number): number {
-  // Negative zero has both halves −1, right below zero. It keeps its sign, but counts as zero.
+  // Negative zero has both halves −1, just below zero. It keeps its sign but compares as zero.
   if (high === -1 && low === -1) return compareScores(0, 0, otherHigh, otherLow);
   if (otherHigh === -1 && otherLow === -1) return compareScores(high, low, 0, 0);
   if (high !== otherHigh) return high < otherHigh ? -1 : 1;

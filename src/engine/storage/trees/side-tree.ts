@@ -4,12 +4,12 @@ import { Nodes, type Readers } from "./nodes.ts";
 import { Tree } from "./tree.ts";
 
 /**
- * A tree with memory of its own, which belongs to no key: the engine's tables, and the order of keys. A transaction can be undone
- * in it, and an image reads it while writes go on.
+ * A tree that has its own memory and belongs to no key: the system tables, or the ordered index of keys. It
+ * supports undo, and an image can read it during writes.
  *
- * Nodes tell their age by a revision (../collections/nodes.ts). Here commands that take no revision write, too, and so do reads
- * that build the order of keys. So this tree counts editions of its own: each transaction that changes it and each image begins
- * one.
+ * Nodes record their age as a revision (nodes.ts). But this tree is also written by commands that take no
+ * revision, and by reads that build the ordered index. So it has its own revision counter, which each image
+ * and each transaction that changes it increments.
  */
 export class SideTree implements Readers {
   readonly tree: Tree = new Tree();
@@ -17,7 +17,7 @@ export class SideTree implements Readers {
   saver: { readonly revision: number } | undefined = undefined;
   readonly #nodes: Nodes;
   readonly #shape: Shape;
-  /** The tree as the running transaction has found it; undefined while it has not changed. */
+  /** The root at the start of the running transaction; undefined while the tree is unchanged. */
   #before: Root | undefined;
 
   constructor(pages: PagePool, shape: Shape) {
@@ -34,13 +34,13 @@ export class SideTree implements Readers {
     return this.#nodes.usedBytes;
   }
 
-  /** Opens the tree as it is in another object, which is good until the next change. */
+  /** Opens the current tree in `reader`, which is valid until the next change. */
   open(reader: Tree): void {
     const { root, height, count } = this.tree;
     reader.open(this.#nodes, this.#shape, root, height, count);
   }
 
-  /** To be called before each change within a transaction. Returns whether this is its first one. */
+  /** Must be called before each change in a transaction. Returns whether this is the first one. */
   changesInTransaction(): boolean {
     if (this.#before !== undefined) return false;
     const { root, height, count } = this.tree;
@@ -71,7 +71,7 @@ export class SideTree implements Readers {
     this.context.isUndoable = false;
   }
 
-  /** Keeps all nodes that are there now, until `endImage`. */
+  /** Preserves all current nodes until `endImage`. */
   beginImage(): void {
     this.saver = { revision: this.context.revision++ };
   }

@@ -3,19 +3,22 @@ import { Item, type Shape } from "./item.ts";
 import { childrenMin, Node, type Nodes, nodeBytesMax, nodeHeaderBytes } from "./nodes.ts";
 
 /**
- * Builds a tree of elements that come in order, from front to back: each node is filled, and then never touched again. That is
- * several times faster than to insert the elements one by one, and leaves no gaps.
+ * Builds a tree from sorted elements, filling each node once from left to right. This is several times faster
+ * than inserting them one by one, and leaves no gaps.
  */
 export class TreeBuilder {
   /** Number of elements. */
   count = 0;
-  /** Bytes of their items. */
+  /** Total size of the items in bytes. */
   bytes = 0;
   readonly #nodes: Nodes;
   readonly #shape: Shape;
-  /** The last node of each level, from the leaf up to the root. In an upper one, the present item leads to the node before. */
+  /**
+   * The last node of each level, from the leaf up to the root. The current item of an inner node points to
+   * the node before it in this list.
+   */
   readonly #path: Node[] = [new Node()];
-  /** The number of elements under each upper one of them, without those of its last child. */
+  /** For each inner node of `#path`, the number of elements under it, not counting its last child. */
   readonly #before: number[] = [0];
 
   constructor(nodes: Nodes, shape: Shape) {
@@ -23,7 +26,7 @@ export class TreeBuilder {
     this.#shape = shape;
   }
 
-  /** The root's place. Only after `end`. */
+  /** The handle of the root. Valid only after `end`. */
   get root(): number {
     return this.#path.at(-1)!.handle;
   }
@@ -48,12 +51,12 @@ export class TreeBuilder {
     this.bytes += bytes;
   }
 
-  /** Ends the tree, which has one element at least. */
+  /** Finishes the tree, which must have at least one element. */
   end(): void {
     for (const [level, node] of this.#path.entries()) this.#close(level, node);
   }
 
-  /** Begins the next node of a level, to which `border` leads, since the last one is full. */
+  /** Starts the next node of a level because the last one is full. `border` is its separator. */
   #goOn(level: number, bytes: number): void {
     const node = this.#path[level]!;
     if (level === this.height) this.#raise(node.handle);
@@ -64,7 +67,7 @@ export class TreeBuilder {
     append(parent, border.leadTo(node.handle, 0));
   }
 
-  /** Makes room for `border` in an upper node, or begins the next one. */
+  /** Makes space for `border` in an inner node, or starts the next node. */
   #makeRoom(level: number): void {
     const node = this.#path[level]!;
     const bytes = node.bytesFor(border);
@@ -72,7 +75,7 @@ export class TreeBuilder {
       this.#goOn(level, nodeHeaderBytes + bytes);
       return;
     }
-    // The keys are long: the node moves to a larger place.
+    // The keys are long, so move the node to a larger slot.
     const { bytes: page, first, end, count, at, handle } = node;
     this.#open(level, node, 2 * (node.size + bytes));
     page.copy(node.bytes, node.first, first, end);
@@ -96,7 +99,7 @@ export class TreeBuilder {
     this.#nodes.open(node, handle, level === 0 ? this.#shape : upperShapes[this.#shape.prefixBytes]);
   }
 
-  /** Nothing more is added to a node: the one above it learns how many elements it has. */
+  /** Finishes a node, and stores its element count in its parent. */
   #close(level: number, node: Node): void {
     node.keep();
     const parent = this.#path[level + 1];
@@ -114,12 +117,12 @@ function append(node: Node, item: Item): void {
   node.insert(item);
 }
 
-/** At least the bytes that an item takes in a pack. */
+/** An upper bound for the size of an item in a pack. */
 function itemBytes({ key, value }: Item): number {
   return key.length + value.length + 32;
 }
 
 const last: Item = new Item();
 const border: Border = new Border();
-/** Leads to the first node of a level. */
+/** The separator of the first node of a level. */
 const first: Border = new Border();

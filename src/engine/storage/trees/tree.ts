@@ -4,26 +4,30 @@ import { Item, type Shape } from "./item.ts";
 import { childrenMin, Node, type Nodes, nodeBytesMax, nodeHeaderBytes } from "./nodes.ts";
 
 /**
- * The elements of a large collection in order: a B+ tree that counts what is below each node. So the place of an element, and
- * the element at a place, are found in log n.
+ * A counted B+ tree, which holds the elements of a large collection in order. It finds the rank of an
+ * element, and the element at a rank, in O(log n).
  *
- *     level 2                    [ ·  k ]            an item of an upper node: the least key that may stand below it,
- *     level 1         [ ·  d  g ]       [ ·  p ]     the node there, and the number of elements under it
+ *     level 2                    [ ·  k ]            an item of an inner node: the smallest key that may be below it,
+ *     level 1         [ ·  d  g ]       [ ·  p ]     the child, and the number of elements under the child
  *     level 0    [a c] [d e f] [g h] [k m] [p q r]
  *
- * A tree of a list has no keys in its upper nodes, and is searched by place alone.
+ * The tree of a list has no keys in its inner nodes and is searched by rank alone.
  *
- * An object opens one tree after another. `seek` or `seekRank` makes `path`, from the leaf with the element up to the root;
- * `insert`, `replace` and `remove` work where the path leads. After a change the caller keeps `root`, `height` and `count`.
+ * One object is a cursor that opens one tree after another. `seek` or `seekRank` sets `path`, from the leaf
+ * up to the root; `insert`, `replace` and `remove` work at that position. After a change the caller stores
+ * `root`, `height` and `count`.
  */
 export class Tree {
-  /** The root's place; 0: the tree is empty. */
+  /** The handle of the root; 0 if the tree is empty. */
   root = 0;
   /** Levels above the leaves. */
   height = 0;
   /** Number of elements. */
   count = 0;
-  /** The nodes from the leaf up to the root. In each, the present item leads to the node before. */
+  /**
+   * The nodes from the leaf up to the root. The current item of each inner node points to the node before it
+   * in this list.
+   */
   readonly path: Node[] = [new Node()];
 
   #nodes!: Nodes;
@@ -46,12 +50,12 @@ export class Tree {
     return this.path[0]!;
   }
 
-  /** The number of elements before the present one. */
+  /** The number of elements before the current one. */
   get rank(): number {
     return this.#before + this.leaf.slot;
   }
 
-  /** Finds an element by prefix and key. If there is none, goes to where it belongs. */
+  /** Finds an element by prefix and key. If there is none, moves the cursor to where it belongs. */
   seek(item: Item): boolean {
     if (this.root === 0) return false;
     let handle = this.root;
@@ -64,7 +68,7 @@ export class Tree {
     return this.#open(0, handle).seek(item);
   }
 
-  /** Goes to the element with so many before it, or behind the last one. */
+  /** Moves the cursor to the element with this rank, or past the last one. */
   seekRank(rank: number): void {
     if (this.root === 0) return;
     let handle = this.root;
@@ -77,7 +81,9 @@ export class Tree {
     this.#open(0, handle).toSlot(rank - this.#before);
   }
 
-  /** If the path has come to the end of a leaf, goes to the next leaf. Returns false behind the last element. */
+  /**
+   * If the cursor is at the end of a leaf, moves it to the next leaf. Returns false past the last element.
+   */
   settle(): boolean {
     if (this.root === 0) return false;
     const { leaf } = this;
@@ -91,7 +97,7 @@ export class Tree {
     return true;
   }
 
-  /** Goes to the element before the present one. Returns false before the first element. */
+  /** Moves the cursor to the previous element. Returns false if there is none. */
   back(): boolean {
     const { leaf } = this;
     if (leaf.slot > 0) {
@@ -110,7 +116,7 @@ export class Tree {
     return true;
   }
 
-  /** Puts an element in front of the present one. The present element is then the new one. */
+  /** Inserts an element before the current one, and leaves the cursor on it. */
   insert(item: Item): void {
     if (this.root === 0) {
       this.root = this.#nodes.allocate(nodeHeaderBytes + itemRoom);
@@ -121,7 +127,7 @@ export class Tree {
     const { rank } = this;
     this.#own();
     while (!this.#makeRoom(0, item)) {
-      // A node was split, so the path is no longer right.
+      // A node was split, so the path is stale.
       if (this.#shape.prefixBytes === 0) this.seekRank(rank);
       else this.seek(item);
       this.#own();
@@ -131,7 +137,7 @@ export class Tree {
     this.#counted(1);
   }
 
-  /** Puts an item in the place of the present one. Both must have the same place in the order. */
+  /** Replaces the current item with one that has the same position in the order. */
   replace(item: Item): void {
     this.#own();
     const { leaf } = this;
@@ -148,8 +154,8 @@ export class Tree {
   }
 
   /**
-   * Removes the present element and up to `most` − 1 after it, as far as they are in the same leaf. Returns how many were
-   * removed. The path is not good any more: seek again.
+   * Removes up to `limit` elements from the current one on, within the same leaf, and returns their number.
+   * The cursor is invalid afterwards.
    */
   remove(most: number = 1): number {
     this.#own();
@@ -169,7 +175,10 @@ export class Tree {
     return removed;
   }
 
-  /** Removes the elements from a rank on. Nodes that go as a whole are freed later, so many cost hardly more than a few. */
+  /**
+   * Removes `count` elements from `rank` on. Whole nodes are freed later, so the cost hardly depends on
+   * `count`.
+   */
   removeRange(rank: number, count: number): void {
     for (let left = count; left > 0; ) {
       this.seekRank(rank);
@@ -178,8 +187,8 @@ export class Tree {
   }
 
   /**
-   * Removes the highest node that begins with the present element and has no more than `most` elements below it. Returns how many
-   * they were; 0 if there is no such node.
+   * Removes the highest node that starts with the current element and has at most `limit` elements. Returns
+   * their number, or 0 if there is no such node.
    */
   #removeWhole(most: number): number {
     const { path, height } = this;
@@ -199,8 +208,8 @@ export class Tree {
   }
 
   /**
-   * Lets the caller write into the value of the present element, after making it longer by some bytes at its end. What is written does
-   * not change the element's place in the order.
+   * Makes the value of the current element writable, and extends it by `more` bytes. What the caller writes
+   * must not change the element's position in the order.
    */
   edit(more: number = 0): void {
     this.#own(1);
@@ -218,7 +227,7 @@ export class Tree {
     leaf.keep();
   }
 
-  /** Gives the present element a longer value where its leaf has no room for that. */
+  /** Extends the value of the current element when its leaf has no space for that. */
   #moveOut(more: number): void {
     const { leaf } = this;
     const item = new Item();
@@ -241,15 +250,15 @@ export class Tree {
   }
 
   /**
-   * Whether the leaf has one large element. Such a leaf takes no other element, and a change beside it or in its place does not
-   * copy it.
+   * Whether the leaf holds a single large element. Such a leaf takes no other element, so that it is never
+   * copied when a neighbour changes or it is replaced.
    */
   get #isAlone(): boolean {
     const { leaf } = this;
     return leaf.count === 1 && leaf.size > 2 * nodeBytesMax;
   }
 
-  /** Gives an element a new leaf, in the place of the present one with its single element. */
+  /** Replaces the current leaf, which has a single element, with a new leaf for `item`. */
   #putInstead(item: Item): void {
     const { leaf } = this;
     const { handle } = leaf;
@@ -262,7 +271,7 @@ export class Tree {
     this.#nodes.release(handle);
   }
 
-  /** Copies the nodes of the path, down to a level, that a transaction or an image needs as they are. */
+  /** Copies the nodes of the path that a transaction or an image still needs, down to the level `lowest`. */
   #own(lowest: number = this.#isAlone ? 1 : 0): void {
     for (let level = this.height; level >= lowest; level--) {
       const node = this.path[level]!;
@@ -270,7 +279,7 @@ export class Tree {
     }
   }
 
-  /** Gives a node of the path another place, with room for `bytes`. */
+  /** Moves a node of the path to a new slot of at least `bytes`. */
   #move(level: number, bytes: number): void {
     const node = this.path[level]!;
     const { slot, at, first, handle } = node;
@@ -283,7 +292,7 @@ export class Tree {
     node.at = node.first + at - first;
   }
 
-  /** Makes a node with the items that stand in [from, to) of another one. */
+  /** Creates a node with the items in the byte range [from, to) of another one. */
   #copy(node: Node, from: number, to: number, count: number, bytes: number): number {
     const handle = this.#nodes.allocate(Math.max(bytes, nodeHeaderBytes + to - from));
     this.#nodes.open(spare, handle, this.#shape);
@@ -294,15 +303,15 @@ export class Tree {
     return handle;
   }
 
-  /** Notes a change of the number of elements in the nodes of the path, from a level on. */
+  /** Adds `change` to the element counts along the path, from the level `lowest` up. */
   #counted(change: number, lowest: number = 1): void {
     this.count += change;
     for (let level = lowest; level <= this.height; level++) this.path[level]!.addBelow(change);
   }
 
   /**
-   * Makes room for an item in a node of the path. Returns false if a node was split for it: then the path has to be sought
-   * again.
+   * Makes space for an item in a node of the path. Returns false if a node was split; the caller must then
+   * seek again.
    */
   #makeRoom(level: number, item: Item): boolean {
     if (level === 0 && this.#isAlone) return this.#addLeaf(item);
@@ -319,7 +328,7 @@ export class Tree {
       this.#split(level, count >> 1);
       return false;
     }
-    // What comes in order fills one leaf after the other, and a large element gets a leaf of its own.
+    // Elements that arrive in order fill one leaf after another, and a large element gets its own leaf.
     const isEdge = slot === 0 || slot === count;
     const standsAlone = count < 2 || bytes > nodeBytesMax / 2;
     const grows = this.#shape.growsAtEnds === true && slot > 0;
@@ -338,8 +347,8 @@ export class Tree {
   }
 
   /**
-   * Adds an empty leaf for an item that belongs before the first, or after the last element of its leaf, and leads the path
-   * there. Returns false if a node above was split instead.
+   * Adds an empty leaf for an item that belongs before the first or after the last element of its leaf, and
+   * moves the cursor there. Returns false if an inner node was split instead.
    */
   #addLeaf(item: Item): boolean {
     if (this.height === 0) this.#raise();
@@ -370,14 +379,17 @@ export class Tree {
     return true;
   }
 
-  /** Puts a node behind the present child, with the border that was set, and goes there. */
+  /** Inserts a child after the current one, with `border` as its separator, and moves to it. */
   #addChild(parent: Node, handle: number, below: number): void {
     parent.forward();
     parent.insert(border.leadTo(handle, below));
     parent.keep();
   }
 
-  /** Splits a node in front of an item: the rest goes to a new node behind it. Splits a node above instead if that is full. */
+  /**
+   * Splits a node before the item `slot`, which starts a new right sibling. If the parent is full, splits
+   * that instead.
+   */
   #split(level: number, slot: number): void {
     if (level === this.height) this.#raise();
     const node = this.path[level]!;
@@ -428,7 +440,7 @@ export class Tree {
     else this.#lower();
   }
 
-  /** Puts the items of a small leaf and of the next one together, if they fit into half a node. */
+  /** Merges a small leaf with the next one, if together they fit in half a node. */
   #join(): void {
     const parent = this.path[1];
     if (this.height === 0 || parent === undefined || parent.slot + 1 >= parent.count) return;
@@ -455,7 +467,7 @@ export class Tree {
     this.#lower();
   }
 
-  /** Takes away roots that have a single child. */
+  /** Removes roots that have a single child. */
   #lower(): void {
     while (this.height > 0 && this.path[this.height]!.count === 1) {
       const root = this.path[this.height]!;
@@ -463,13 +475,13 @@ export class Tree {
       this.root = root.child;
       this.#nodes.release(root.handle);
       this.height--;
-      // The path may lead to a node that was just removed, and not to the child that is left.
+      // The path may point to a node that was just removed rather than to the remaining child.
       this.#open(this.height, this.root);
     }
   }
 }
 
-/** Copies a tree, also into the nodes of another keyspace. Returns the root of the copy. */
+/** Copies a tree, possibly into another keyspace. Returns the root of the copy. */
 export function copyTree(from: Nodes, to: Nodes, shape: Shape, root: number, height: number): number {
   const node = new Node();
   from.open(node, root, height === 0 ? shape : upperShapes[shape.prefixBytes]);
@@ -487,15 +499,15 @@ export function copyTree(from: Nodes, to: Nodes, shape: Shape, root: number, hei
   return copy;
 }
 
-/** Bytes for a node that grows: an eighth more than it has. */
+/** The slot size for a growing node with `bytes` of items: an eighth more. */
 function spared(bytes: number): number {
   return nodeHeaderBytes + bytes + (bytes >> 3);
 }
 
-/** Room for the first items of a new tree. */
+/** Bytes for the first items of a new tree. */
 const itemRoom = 64;
 
-// Used within one step each.
+// Scratch objects, each used within a single step.
 const spare: Node = new Node();
 const other: Node = new Node();
 const neighbour: Item = new Item();

@@ -1,4 +1,4 @@
-import { murmurHash64 } from "../../../base/murmur-hash.ts";
+import { murmurHash64 } from "../../../base/hash/murmur-hash.ts";
 
 /**
  * A HyperLogLog is a string in Redis' own form. Each element belongs to one of 16,384 registers by its hash, and has a rank by

@@ -1,4 +1,4 @@
-import { viewOf } from "./words.ts";
+import { viewOf } from "../words.ts";
 
 /** Reusable SHA-1 hasher. Suitable for detecting accidental differences, but not for security. */
 export class Sha1 {
