@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { pureRooms } from "../test/layers.ts";
+import { pureModules } from "../test/layers.ts";
 import type { Outcome, Place } from "./test-report.ts";
 
 /**
@@ -73,7 +73,7 @@ export class SharedFiles implements Disposable {
  * servers stay alone, so that one that hangs holds up no other.
  */
 const sharing = [
-  ...pureRooms.map((room) => `src/${room}`),
+  ...pureModules.map((module) => `src/${module}`),
   ...["src/cli/shell", "src/client/operations", "src/log", "src/peers", "src/replica", "src/server/commands"],
   ...["bench", "sim", "test/adapters", "test/client", "test/museum", "test/paper"],
 ];

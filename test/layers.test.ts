@@ -4,32 +4,74 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "n
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { floorBreaks, importsOf, pureRooms } from "./layers.ts";
+import {
+  crowdedFolders,
+  importsOf,
+  largeCycles,
+  layerViolations,
+  pureModules,
+  runtimeCycles,
+  type Sources,
+} from "./layers.ts";
 
 const root = join(import.meta.dirname, "../..");
-const doors = publicDoors();
+const entryPoints = readEntryPoints();
+const sources = readSources();
 
-/** The sources behind the package's exports. */
-function publicDoors(): string[] {
+/** The source files of the package's exports. */
+function readEntryPoints(): string[] {
   const { exports } = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as {
     exports: Record<string, { default: string }>;
   };
-  return Object.values(exports).map((door) => door.default.replace("./dist/", "").replace(/\.js$/, ".ts"));
+  return Object.values(exports).map((entry) => entry.default.replace("./dist/", "").replace(/\.js$/, ".ts"));
 }
 
-function sourceFiles(): string[] {
-  return readdirSync(join(root, "src"), { recursive: true, encoding: "utf8" })
+function readSources(): Sources {
+  const files = readdirSync(join(root, "src"), { recursive: true, encoding: "utf8" })
     .filter((name) => name.endsWith(".ts"))
     .map((name) => `src/${name.replaceAll("\\", "/")}`);
+  return new Map(files.map((file) => [file, readFileSync(join(root, file), "utf8")]));
 }
 
-test("every file of src keeps to its floor", () => {
-  const files = sourceFiles();
-  assert.ok(files.length > 10, "the sources were found");
-  const breaks = files.flatMap((file) =>
-    floorBreaks(file, readFileSync(join(root, file), "utf8"), doors).map((broken) => `${file}: ${broken}`),
+test("every file of src imports only lower layers", () => {
+  assert.ok(sources.size > 10, "the sources were found");
+  const found = [...sources].flatMap(([file, source]) =>
+    layerViolations(file, source, entryPoints).map((message) => `${file}: ${message}`),
   );
-  assert.deepEqual(breaks, []);
+  assert.deepEqual(found, []);
+});
+
+test("no import cycle has more than 20 files", () => {
+  assert.deepEqual(largeCycles(sources), []);
+});
+
+test("no import cycle exists at run time", () => {
+  assert.deepEqual(runtimeCycles(sources), []);
+});
+
+test("no folder has more than 25 source files", () => {
+  assert.deepEqual(crowdedFolders(sources), []);
+});
+
+/** `count` files in one folder, each of which imports the next with `statement`. The last imports the first. */
+function ring(count: number, statement: string): Sources {
+  return new Map(
+    Array.from({ length: count }, (_, i) => [
+      `src/log/${i}.ts`,
+      `${statement} from "./${(i + 1) % count}.ts";`,
+    ]),
+  );
+}
+
+test("the checker finds cycles and crowded folders", () => {
+  assert.deepEqual(largeCycles(ring(20, "import type { A }")), []);
+  assert.equal(largeCycles(ring(21, "import type { A }"))[0]?.length, 21);
+  assert.deepEqual(runtimeCycles(ring(2, "import type { A }")), []);
+  // With verbatimModuleSyntax, an import whose names are all marked `type` still loads the file.
+  for (const statement of ["import { a }", "import { type A }", "export *"])
+    assert.deepEqual(runtimeCycles(ring(2, statement)), [["src/log/0.ts", "src/log/1.ts"]]);
+  assert.deepEqual(crowdedFolders(new Map([...ring(25, "import a"), ["src/log/0.test.ts", ""]])), []);
+  assert.deepEqual(crowdedFolders(ring(26, "import a")), ["src/log"]);
 });
 
 test("bin imports nothing but the command line", () => {
@@ -40,7 +82,7 @@ test("bin imports nothing but the command line", () => {
   );
 });
 
-test("every form of import is seen, and none in a comment or a text", () => {
+test("every form of import is found, and none in a comment or a string", () => {
   const source = `
     import one from "./one.ts";
     import { a,
@@ -61,27 +103,27 @@ test("every form of import is seen, and none in a comment or a text", () => {
   );
 });
 
-/** Made-up sources, each with the one thing that the checker must say about it. */
-const violations: readonly (readonly [file: string, source: string, broken: string])[] = [
+/** Sample sources, each with the one message that the checker must report. */
+const violations: readonly (readonly [file: string, source: string, message: string])[] = [
   [
-    "src/engine/x.ts",
+    "src/engine/engine.ts",
     'import { a } from "../platform/clock.ts";',
-    "engine imports src/platform/clock.ts, which is not on a lower floor",
+    "engine imports src/platform/clock.ts, which is not in a lower layer",
   ],
   [
     "src/raft/x.ts",
     'export * from "../protocol/y.ts";',
-    "raft imports src/protocol/y.ts, which is not on a lower floor",
+    "raft imports src/protocol/y.ts, which is not in a lower layer",
   ],
   [
     "src/base/x.ts",
     'import type { A } from "../engine/a.ts";',
-    "base imports src/engine/a.ts, which is not on a lower floor",
+    "base imports src/engine/a.ts, which is not in a lower layer",
   ],
   [
     "src/engine/x.test.ts",
     'import { a } from "../server/a.ts";',
-    "engine imports src/server/a.ts, which is not on a lower floor",
+    "engine imports src/server/a.ts, which is not in a lower layer",
   ],
   ["src/client/x.ts", 'import { a } from "../replica/a.ts";', "client imports src/replica/a.ts"],
   ["src/client/x.ts", 'import { a } from "../engine/a.ts";', "client imports src/engine/a.ts"],
@@ -94,49 +136,68 @@ const violations: readonly (readonly [file: string, source: string, broken: stri
   [
     "src/cli/x.ts",
     'import { a } from "../node/index.ts";',
-    "imports through the public door src/node/index.ts",
+    "imports the public entry point src/node/index.ts",
   ],
-  ["src/cli/x.ts", 'import { a } from "kvorum/server";', "imports through the public door kvorum/server"],
+  ["src/cli/x.ts", 'import { a } from "kvorum/server";', "imports the public entry point kvorum/server"],
   ["src/cli/x.ts", 'import { a } from "../../scripts/a.ts";', "imports scripts/a.ts, which is not in src"],
-  ["src/engine/x.ts", 'import { a } from "node:crypto";', "a pure room imports node:crypto"],
-  ["src/protocol/x.ts", 'import slot from "cluster-key-slot";', "a pure room imports cluster-key-slot"],
-  ["src/attic/x.ts", "", "lies in no room that has a floor: give it one in test/layers.ts"],
-  ["src/x.ts", "", "lies in no room that has a floor: give it one in test/layers.ts"],
-  ["src/engine/x.ts", "const now = Date.now();", "a pure room uses Date"],
-  ["src/engine/x.ts", "const now = `at $" + "{Date.now()}`;", "a pure room uses Date"],
-  ["src/base/x.ts", "const chance = Math.random();", "a pure room uses Math.random"],
-  ["src/raft/x.ts", "async function f() {}", "a pure room uses async"],
-  ["src/raft/x.ts", "let done: Promise<void>;", "a pure room uses Promise"],
-  ["src/protocol/x.ts", "setTimeout(f, 1);", "a pure room uses setTimeout"],
-  ["src/protocol/x.ts", "if (a.localeCompare(b) < 0) f();", "a pure room uses .localeCompare"],
+  ["src/engine/engine.ts", 'import { a } from "node:crypto";', "a pure module imports node:crypto"],
+  ["src/protocol/x.ts", 'import slot from "cluster-key-slot";', "a pure module imports cluster-key-slot"],
+  [
+    "src/engine/storage/x.ts",
+    'import type { State } from "../state/state.ts";',
+    "storage imports src/engine/state/state.ts, which is not in a lower layer",
+  ],
+  [
+    "src/engine/executor/x.ts",
+    'import { a } from "../commands/index.ts";',
+    "executor imports src/engine/commands/index.ts, which is not in a lower layer",
+  ],
+  [
+    "src/engine/commands/x.ts",
+    'import type { Engine } from "../engine.ts";',
+    "commands imports src/engine/engine.ts, which is not in a lower layer",
+  ],
+  ["src/engine/attic/x.ts", "", "is in no layer: add its folder to test/layers.ts"],
+  ["src/attic/x.ts", "", "is in no layer: add its folder to test/layers.ts"],
+  ["src/x.ts", "", "is in no layer: add its folder to test/layers.ts"],
+  ["src/engine/engine.ts", "const now = Date.now();", "a pure module uses Date"],
+  ["src/engine/engine.ts", "const now = `at $" + "{Date.now()}`;", "a pure module uses Date"],
+  ["src/base/x.ts", "const random = Math.random();", "a pure module uses Math.random"],
+  ["src/raft/x.ts", "async function f() {}", "a pure module uses async"],
+  ["src/raft/x.ts", "let done: Promise<void>;", "a pure module uses Promise"],
+  ["src/protocol/x.ts", "setTimeout(f, 1);", "a pure module uses setTimeout"],
+  ["src/protocol/x.ts", "if (a.localeCompare(b) < 0) f();", "a pure module uses .localeCompare"],
 ];
 
 test("the checker catches each kind of violation", () => {
-  for (const [file, source, broken] of violations) {
-    assert.deepEqual(floorBreaks(file, source, ["src/node/index.ts"]), [broken], `${file}: ${source}`);
+  for (const [file, source, message] of violations) {
+    assert.deepEqual(layerViolations(file, source, ["src/node/index.ts"]), [message], `${file}: ${source}`);
   }
 });
 
-test("the checker lets pass what is right", () => {
-  const right = [
+test("the checker accepts valid sources", () => {
+  const valid = [
     [
       "src/server/x.ts",
       'import type { Replica } from "../replica/contract.ts"; import { readFile } from "./y.ts";',
     ],
     ["src/platform/net/net-system.ts", 'import net from "node:net"; const now = Date.now();'],
     [
-      "src/engine/x.ts",
+      "src/engine/engine.ts",
       'import { assert } from "../base/assert.ts"; // not a Date\nconst f = { flag: "async" };',
     ],
-    ["src/engine/x.ts", "this.process = a.performance; const slashed = /\"Date'/; const updatedDate = 1;"],
+    [
+      "src/engine/engine.ts",
+      "this.process = a.performance; const slashed = /\"Date'/; const updatedDate = 1;",
+    ],
     ["src/base/x.test.ts", 'import { test } from "node:test"; import fs from "node:fs"; await test("x");'],
   ] as const;
-  for (const [file, source] of right) assert.deepEqual(floorBreaks(file, source, []), [], source);
+  for (const [file, source] of valid) assert.deepEqual(layerViolations(file, source, []), [], source);
 });
 
-test("the pure tsconfig holds all pure rooms", () => {
+test("the pure tsconfig includes all pure modules", () => {
   const text = readFileSync(join(root, "tsconfig.pure.json"), "utf8");
-  for (const room of pureRooms) assert.ok(text.includes(`"src/${room}"`), room);
+  for (const module of pureModules) assert.ok(text.includes(`"src/${module}"`), module);
 });
 
 test("the pure tsconfig sees nothing of Node.js but Buffer", () => {

@@ -1,115 +1,190 @@
 import { posix } from "node:path";
 
-/**
- * The rule of floors: a room of src imports only rooms of lower floors. Rooms of one floor do not know
- * each other.
- */
-const floors: Readonly<Record<string, number>> = {
-  base: 0,
-  protocol: 1,
-  raft: 1,
-  rdb: 1,
-  lua: 1,
-  engine: 2,
-  platform: 3,
-  log: 4,
-  peers: 4,
-  replica: 5,
-  watches: 6,
-  pubsub: 6,
-  client: 6,
-  server: 7,
-  adapters: 7,
-  etcd: 8,
-  http: 8,
-  sentinel: 8,
-  node: 9,
-  cli: 10,
-};
+/** Names by layer, lowest first. Each may import only those of lower layers, so names in one layer do not import each other. */
+type Layers = readonly (readonly string[])[];
 
-/** Rooms without I/O, timers, clock, chance or waiting: the simulator runs them as they are. */
-export const pureRooms: readonly string[] = ["base", "protocol", "raft", "rdb", "lua", "engine"];
+/** The modules, which are the folders of src. */
+const moduleLayers: Layers = [
+  ["base"],
+  ["protocol", "raft", "rdb", "lua"],
+  ["engine"],
+  ["platform"],
+  ["log", "peers", "settings"],
+  ["replica"],
+  ["watches", "pubsub", "client"],
+  ["server", "adapters"],
+  ["etcd", "http", "sentinel"],
+  ["node"],
+  ["cli"],
+];
 
-/** What the client may know, and what is built on it: whoever installs it for its client gets no server. */
-const serverless: Readonly<Record<string, readonly string[]>> = {
+/** The files and folders of src/engine. Tests are exempt, since most of them drive a whole Engine. */
+const engineLayers: Layers = [
+  ["version.ts"],
+  ["costs.ts"],
+  ["storage"],
+  ["structures"],
+  ["state"],
+  ["executor"],
+  ["snapshot", "etcd", "scripts"],
+  ["commands"],
+  ["engine.ts"],
+];
+
+/** The most files in one import cycle, type-only imports included. At run time there must be no cycle at all. */
+const cycleFilesMax = 20;
+/** The most files in one folder, not counting tests and subfolders. */
+const folderFilesMax = 25;
+
+/** Modules without I/O, timers, clocks, randomness or promises. The simulator runs them unchanged. */
+export const pureModules: readonly string[] = ["base", "protocol", "raft", "rdb", "lua", "engine"];
+
+/** The only modules that the client and its adapters may import, so that an application which uses them loads no server code. */
+const clientDependencies: Readonly<Record<string, readonly string[]>> = {
   client: ["base", "protocol", "platform"],
   adapters: ["client"],
 };
 
-/** The outside world comes in through platform/ alone, so that the simulator can stand in for it. */
+/** Only platform/ does I/O, so that the simulator can replace it. */
 const platformOnly = /^node:(?:fs|net|tls)(?:\/|$)/;
+/** The same built-in modules without the `node:` prefix. */
+const unprefixed: ReadonlySet<string> = new Set(["fs", "fs/promises", "net", "tls"]);
 
-/** Names that a pure room must not use: what the language itself brings, and what globals could smuggle in. */
+/** Globals and keywords that a pure module must not use. */
 const impureNames: readonly string[] = [
   ..."Date Promise async await Intl WeakRef FinalizationRegistry globalThis structuredClone".split(" "),
   ..."process performance crypto fetch console require".split(" "),
   ..."setTimeout setInterval setImmediate queueMicrotask".split(" "),
 ];
-/** Chance, and what depends on the machine's language. */
+/** Methods that are random or depend on the locale. */
 const impureMembers = /\bMath\s*\.\s*random\b|\.\s*(?:localeCompare|toLocale\w+)\b/.source;
 const impure = new RegExp(`(?<![\\w$.#])(?:${impureNames.join("|")})(?![\\w$])|${impureMembers}`, "g");
 
-/** What is wrong with one file of src, as sentences. `file` is its path from the root, with slashes. */
-export function floorBreaks(file: string, source: string, doors: readonly string[]): string[] {
-  const room = roomOf(file);
-  if (room === undefined || floors[room] === undefined) {
-    return ["lies in no room that has a floor: give it one in test/layers.ts"];
-  }
-  const isTest = file.endsWith(".test.ts");
-  const breaks = importsOf(source).flatMap((target) =>
+/** The text of source files by their path from the repository root, with forward slashes. */
+export type Sources = ReadonlyMap<string, string>;
+
+/** Describes each layering rule that one file of src violates. `entryPoints` are the sources of the package's exports. */
+export function layerViolations(file: string, source: string, entryPoints: readonly string[]): string[] {
+  const module = moduleOf(file);
+  if (module === undefined || layerOf(moduleLayers, module) < 0) return [hasNoLayer];
+  const violations = importsOf(source).flatMap((target) =>
     target.startsWith(".")
-      ? insideBreaks(file, room, target, isTest, doors)
-      : outsideBreaks(room, target, isTest),
+      ? checkRelativeImport(file, module, resolve(file, target), entryPoints)
+      : checkPackageImport(file, module, target),
   );
-  if (pureRooms.includes(room) && !isTest) breaks.push(...impureWords(source));
-  return breaks;
+  if (isTest(file)) return violations;
+  if (module === "engine" && layerOf(engineLayers, enginePartOf(file)) < 0) return [hasNoLayer];
+  return pureModules.includes(module) ? [...violations, ...checkPurity(source)] : violations;
 }
 
-/** An import of another file of this repository. */
-function insideBreaks(
+const hasNoLayer = "is in no layer: add its folder to test/layers.ts";
+
+function checkRelativeImport(
   file: string,
-  room: string,
-  target: string,
-  isTest: boolean,
-  doors: readonly string[],
+  module: string,
+  path: string,
+  entryPoints: readonly string[],
 ): string[] {
-  const path = posix.join(posix.dirname(file), target);
-  if (doors.includes(path)) return [`imports through the public door ${path}`];
-  const other = roomOf(path);
-  if (other === undefined) return isTest ? [] : [`imports ${path}, which is not in src`];
-  if (other === room) return [];
-  const known = serverless[room];
-  if (known !== undefined && !known.includes(other)) return [`${room} imports ${path}`];
-  const height = floors[other];
-  if (height === undefined) return [`imports ${path}, which has no floor`];
-  return height < floors[room]! ? [] : [`${room} imports ${path}, which is not on a lower floor`];
+  if (entryPoints.includes(path)) return [`imports the public entry point ${path}`];
+  const other = moduleOf(path);
+  if (other === undefined) return isTest(file) ? [] : [`imports ${path}, which is not in src`];
+  if (other === module) {
+    if (module !== "engine" || isTest(file)) return [];
+    return checkOrder(engineLayers, enginePartOf(file), enginePartOf(path), path);
+  }
+  if (clientDependencies[module]?.includes(other) === false) return [`${module} imports ${path}`];
+  return checkOrder(moduleLayers, module, other, path);
 }
 
-/** An import of Node.js or of a package. */
-function outsideBreaks(room: string, target: string, isTest: boolean): string[] {
+function checkOrder(layers: Layers, importer: string, imported: string, path: string): string[] {
+  const layer = layerOf(layers, imported);
+  if (importer === imported || (layer >= 0 && layer < layerOf(layers, importer))) return [];
+  return [`${importer} imports ${path}, which is not in a lower layer`];
+}
+
+/** Checks an import of a package or a built-in module. */
+function checkPackageImport(file: string, module: string, target: string): string[] {
   if (target === "kvorum" || target.startsWith("kvorum/"))
-    return [`imports through the public door ${target}`];
-  if (isTest) return [];
-  if (pureRooms.includes(room)) return [`a pure room imports ${target}`];
-  if (!target.startsWith("node:") && builtin.has(target)) return [`imports ${target} without node:`];
-  if (platformOnly.test(target) && room !== "platform") return [`only platform imports ${target}`];
+    return [`imports the public entry point ${target}`];
+  if (isTest(file)) return [];
+  if (pureModules.includes(module)) return [`a pure module imports ${target}`];
+  if (unprefixed.has(target)) return [`imports ${target} without node:`];
+  if (platformOnly.test(target) && module !== "platform") return [`only platform imports ${target}`];
   return [];
 }
 
-/** The modules that platform/ keeps to itself, as they could be named without `node:`. */
-const builtin: ReadonlySet<string> = new Set(["fs", "fs/promises", "net", "tls"]);
-
-function impureWords(source: string): string[] {
+function checkPurity(source: string): string[] {
   const words = withoutText(source).match(impure) ?? [];
-  return [...new Set(words)].map((word) => `a pure room uses ${word.replace(/\s/g, "")}`);
+  return [...new Set(words)].map((word) => `a pure module uses ${word.replace(/\s/g, "")}`);
+}
+
+/** The import cycles with more than `cycleFilesMax` files, type-only imports included. */
+export function largeCycles(sources: Sources): string[][] {
+  return cyclesOf(sources, importsOf).filter((cycle) => cycle.length > cycleFilesMax);
+}
+
+/** The import cycles that exist at run time, where a file may run before one that it imports. */
+export function runtimeCycles(sources: Sources): string[][] {
+  return cyclesOf(sources, runtimeImportsOf);
+}
+
+/** The folders with more than `folderFilesMax` source files. */
+export function crowdedFolders(sources: Sources): string[] {
+  const counts = new Map<string, number>();
+  for (const file of sources.keys())
+    if (!isTest(file)) counts.set(posix.dirname(file), (counts.get(posix.dirname(file)) ?? 0) + 1);
+  return [...counts].filter(([, count]) => count > folderFilesMax).map(([folder]) => folder);
+}
+
+/** The strongly connected components of the import graph that have more than one file (Tarjan's algorithm). */
+function cyclesOf(sources: Sources, targetsOf: (source: string) => string[]): string[][] {
+  const cycles: string[][] = [];
+  const stack: string[] = [];
+  const finished = new Set<string>();
+
+  /** Returns the lowest stack position that `file` can reach. */
+  function visit(file: string): number {
+    if (finished.has(file) || !sources.has(file)) return Number.POSITIVE_INFINITY;
+    if (stack.includes(file)) return stack.indexOf(file);
+    const position = stack.push(file) - 1;
+    const reached = targetsOf(sources.get(file)!).map((target) => visit(resolve(file, target)));
+    const lowest = Math.min(position, ...reached);
+    if (lowest === position) {
+      const component = stack.splice(position);
+      for (const member of component) finished.add(member);
+      if (component.length > 1) cycles.push(component.sort());
+    }
+    return lowest;
+  }
+
+  for (const file of sources.keys()) visit(file);
+  return cycles;
+}
+
+/** The index of the layer that contains `name`, or -1. */
+function layerOf(layers: Layers, name: string): number {
+  return layers.findIndex((layer) => layer.includes(name));
 }
 
 /** "engine" for src/engine/commands/string/strings.ts. */
-function roomOf(path: string): string | undefined {
+function moduleOf(path: string): string | undefined {
   return /^src\/([^/]+)\//.exec(path)?.[1];
 }
 
-/** Everything that a source imports or exports from: statically, for its effects, or with import(). */
+/** "commands" for src/engine/commands/string/strings.ts. */
+function enginePartOf(path: string): string {
+  return path.split("/")[2]!;
+}
+
+function resolve(file: string, target: string): string {
+  return posix.join(posix.dirname(file), target);
+}
+
+function isTest(file: string): boolean {
+  return file.endsWith(".test.ts");
+}
+
+/** The specifiers of all imports and re-exports in a source: static, side-effect and dynamic ones. */
 export function importsOf(source: string): string[] {
   const code = withoutComments(source);
   const statements = /(?:^|;)\s*(?:import|export)\b[^;"'`]*?\bfrom\s*["']([^"']+)["']/gm;
@@ -120,10 +195,15 @@ export function importsOf(source: string): string[] {
   );
 }
 
+/** The specifiers that are loaded before a source runs: all imports except type-only and dynamic ones. */
+function runtimeImportsOf(source: string): string[] {
+  return importsOf(source.replace(/^(?:import|export) type\b[^;]*;|\bimport\s*\(/gm, ""));
+}
+
 const comment = /\/\*[\s\S]*?\*\/|\/\/.*/.source;
 const quoted = /"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'/.source;
 const template = /`(?:\\[\s\S]|[^`\\])*`/.source;
-/** A regular expression, where an expression may begin: quotes and slashes in it begin nothing. */
+/** A regular expression literal, where an expression may start. Quotes and slashes inside it do not start a string or comment. */
 const pattern = /(?<=[(,=:[!&|?{};\n]\s*)\/(?![/*])(?:\\.|\[(?:\\.|[^\]\\\n])*\]|[^/\\\n[])+\//.source;
 const parts = new RegExp(`(${comment})|${quoted}|(${template})|${pattern}`, "g");
 
@@ -131,7 +211,7 @@ function withoutComments(source: string): string {
   return source.replace(parts, (part, isComment) => (isComment === undefined ? part : " "));
 }
 
-/** Leaves the code alone. What stands in a template's `${…}` is code too. */
+/** Removes comments and literals, but keeps the code in a template's `${…}`. */
 function withoutText(source: string): string {
   return source.replace(parts, (_part, _comment, text) =>
     text === undefined ? " " : [...text.matchAll(/\$\{([^}]*)\}/g)].map((hole) => hole[1]).join(";"),

@@ -1,5 +1,5 @@
-import { formatDouble } from "../base/math/double.ts";
 import { type Int64, parseInt64 } from "../base/int64.ts";
+import { formatDouble } from "../base/math/double.ts";
 import type { Output } from "./output.ts";
 import { intsetHeadBytes } from "./packed/intset.ts";
 import { Listpack } from "./packed/listpack.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { halfSipHash } from "./half-sip-hash.ts";
 import { viewOf } from "../words.ts";
+import { halfSipHash } from "./half-sip-hash.ts";
 
 // Computed with an independent implementation of HalfSipHash-1-3 (key 00 01 02 … 07).
 const vectors: readonly (readonly [string, number])[] = [

@@ -12,7 +12,15 @@ import { type QueueOptions, type Turn, takeTurn } from "../coordination/queue.ts
 import { type Instance, Service } from "../coordination/service.ts";
 import { KeyWatch, type WatchOptions } from "../coordination/watch.ts";
 import type { KvClientStats } from "../operations/telemetry.ts";
-import { optionsOfConfig, optionsOfConsume, optionsOfKeyLease, optionsOfKeyRange, optionsOfQueue, optionsOfSubscribe, optionsOfWatch } from "../options/coordination-options.ts";
+import {
+  optionsOfConfig,
+  optionsOfConsume,
+  optionsOfKeyLease,
+  optionsOfKeyRange,
+  optionsOfQueue,
+  optionsOfSubscribe,
+  optionsOfWatch,
+} from "../options/coordination-options.ts";
 import { type KvClientOptions, settingsOf } from "../options/options.ts";
 import { type SubscribeOptions, Subscription } from "../pubsub/subscription.ts";
 import { anyCommand } from "./call.ts";

@@ -11,7 +11,14 @@ import { deleteWords, type RedisSetOptions, setWords } from "./set-options.ts";
 /** The names of the options in a type. The compiler rejects a list in which one is missing. */
 export type NamesOf<Options> = Readonly<Record<keyof Options, 0>>;
 
-export const common: NamesOf<OperationOptions> = { timeout: 0, signal: 0, consistency: 0, r: 0, maxLag: 0, w: 0 };
+export const common: NamesOf<OperationOptions> = {
+  timeout: 0,
+  signal: 0,
+  consistency: 0,
+  r: 0,
+  maxLag: 0,
+  w: 0,
+};
 const ofReply: NamesOf<As> = { as: 0 };
 const ofRead = { ...common, ...ofReply };
 const conditions: NamesOf<Conditions> = { ifRevision: 0, ifValue: 0 };
@@ -37,7 +44,6 @@ const ofStreamRange: NamesOf<Omit<StreamRangeOptions<"text">, keyof OperationOpt
   limit: 0,
 };
 const ofAcquire: NamesOf<AcquireOptions> = { timeout: 0, signal: 0, node: 0 };
-
 
 /**
  * Builds the validator for the options in `own`. Names in `ignored` are accepted but have no effect in this

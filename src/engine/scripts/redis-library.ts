@@ -1,5 +1,5 @@
-import { limits } from "../../base/limits.ts";
 import { Sha1, sha1Bytes } from "../../base/hash/sha1.ts";
+import { limits } from "../../base/limits.ts";
 import { allocateString, spend } from "../../lua/budget.ts";
 import { fail, LuaError } from "../../lua/error.ts";
 import { none } from "../../lua/kinds.ts";

@@ -1,5 +1,5 @@
-import { formatShortest } from "../../base/math/double.ts";
 import { Sha1, sha1Bytes } from "../../base/hash/sha1.ts";
+import { formatShortest } from "../../base/math/double.ts";
 import { StreamId } from "../../base/stream-id.ts";
 import { viewOf } from "../../base/words.ts";
 import type { State } from "../state/state.ts";

@@ -7,7 +7,14 @@ import { Hash } from "../../structures/collections/hash.ts";
 import { readArgument, readInteger } from "../shared/arguments.ts";
 import { openToWrite } from "../shared/lookup.ts";
 import { replyInteger } from "../shared/reply.ts";
-import { digits, notAFloat, readLongDouble, sumOfFloats, sumOfIntegers, writeInteger } from "../string/counters.ts";
+import {
+  digits,
+  notAFloat,
+  readLongDouble,
+  sumOfFloats,
+  sumOfIntegers,
+  writeInteger,
+} from "../string/counters.ts";
 
 /** Commands that add to a number in a field of a hash. The field keeps its deadline. */
 export const hashCounterCommands: EngineCommands = {

@@ -1,5 +1,5 @@
-import { formatDigits, formatDouble } from "../../../base/math/double.ts";
 import { limits } from "../../../base/limits.ts";
+import { formatDigits, formatDouble } from "../../../base/math/double.ts";
 import { stepsPerDraw } from "../../costs.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";

@@ -1,5 +1,5 @@
-import { formatDouble } from "../../../base/math/double.ts";
 import { limits } from "../../../base/limits.ts";
+import { formatDouble } from "../../../base/math/double.ts";
 import { stepsPerElement, stepsPerScore } from "../../costs.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { givesUp } from "../../executor/work.ts";
