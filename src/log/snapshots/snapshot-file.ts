@@ -61,15 +61,11 @@ export interface SnapshotMeta {
 export const snapshotFormat = 8;
 
 /**
- * Returns the snapshot format to write for an engine version. Every member that supports the version can read
- * it.
+ * The format for a state of this engine version, which all members that support the version can read. Releases support versions 1, 7
+ * and 8, and a cluster runs at the lowest version of its members, so formats 3 to 6 are only read.
  */
 export function snapshotFormatOf(engineVersion: number): number {
   if (engineVersion < broughtBy.calendarDeadlines) return 2;
-  if (engineVersion < broughtBy.collections) return 3;
-  if (engineVersion < broughtBy.history) return 4;
-  if (engineVersion < broughtBy.longArguments) return 5;
-  if (engineVersion < broughtBy.applications) return 6;
   return engineVersion < broughtBy.containment ? 7 : snapshotFormat;
 }
 
