@@ -16,7 +16,7 @@ export const collections: readonly Mutant[] = [
     bug: "A node removes fields as soon as they have expired by its own clock.",
     rule: "Fields expire by the time of entries (src/engine/README.md).",
     foundBy: ["simulator"],
-    file: "replica/member.js",
+    file: "replica/pipeline.js",
     right: "this.#engine.tidy();",
     wrong: `for (const keyspace of this.#engine.keyspaces) {
             const before = { ...keyspace.context };

@@ -75,13 +75,13 @@ export const coordination: readonly Mutant[] = [
     foundBy: ["simulator"],
     run: { programs: 5 },
     file: "replica/apply/apply-loop.js",
-    right: `this.applied = { term, index };
+    right: `this.#progress.applied = { term, index };
         if (this.#awaited`,
     wrong: `const { leases } = this.#parts.engine;
-        if (term !== this.applied.term)
+        if (term !== this.#progress.applied.term)
             for (const id of leases.all())
                 leases.grant(id, leases.read(id)?.ttlMs ?? 0);
-        this.applied = { term, index };
+        this.#progress.applied = { term, index };
         if (this.#awaited`,
   },
   {

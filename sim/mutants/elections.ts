@@ -28,7 +28,7 @@ export const elections: readonly Mutant[] = [
     rule: "Term and vote survive a crash (paper fig. 2).",
     point: 6,
     foundBy: ["simulator"],
-    file: "replica/durable-member.js",
+    file: "replica/supervisor.js",
     right: 'vote: vote === "" ? undefined : vote }',
     wrong: "vote: undefined }",
   },

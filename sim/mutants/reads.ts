@@ -49,7 +49,7 @@ export const reads: readonly Mutant[] = [
     point: 11,
     foundBy: ["simulator"],
     file: "replica/apply/apply-loop.js",
-    right: "readIndex > this.applied.index",
+    right: "readIndex > this.#progress.applied.index",
     wrong: "readIndex === Number.POSITIVE_INFINITY",
   },
   {

@@ -102,7 +102,7 @@ export const storage: readonly Mutant[] = [
     rule: "A snapshot takes the place of the whole log (paper 7).",
     point: 10,
     foundBy: ["simulator"],
-    file: "replica/consensus/consensus.js",
+    file: "replica/consensus/snapshot-exchange.js",
     right: "log.reset(snapshot);\n",
     wrong: "",
   },

@@ -3,7 +3,7 @@ import type { Config } from "../../src/raft/index.ts";
 import type { Message, PreVoteReply, ReadIndexReply } from "../../src/raft/message.ts";
 import type { NodeStatus } from "../../src/raft/raw-node.ts";
 import type { LogIndex, NodeId, Term } from "../../src/raft/types.ts";
-import { consensusTickMs } from "../../src/replica/consensus/consensus.ts";
+import { tickMs } from "../../src/replica/words.ts";
 import type { Violation } from "../checkers/checker.ts";
 import { Elected } from "../checkers/cluster/elected.ts";
 import { LeadersTime } from "../checkers/cluster/leaders-time.ts";
@@ -46,12 +46,12 @@ export class Hearing {
     machines: () => readonly SimMachine[],
   ) {
     this.#machines = machines;
-    this.preVotes = new PreVotes(electionTicksMin * consensusTickMs, consensusTickMs);
-    this.leadership = new Leadership((checkQuorumTicks + 2) * consensusTickMs);
-    this.succession = new Succession(electionTicksMin * consensusTickMs + handOverLateMs);
+    this.preVotes = new PreVotes(electionTicksMin * tickMs, tickMs);
+    this.leadership = new Leadership((checkQuorumTicks + 2) * tickMs);
+    this.succession = new Succession(electionTicksMin * tickMs + handOverLateMs);
     this.#onVote = onVote;
     this.#committedIndex = committedIndex;
-    this.#patienceMs = (electionTicksMin - 2) * consensusTickMs;
+    this.#patienceMs = (electionTicksMin - 2) * tickMs;
   }
 
   finish(): readonly Violation[] {
@@ -97,13 +97,13 @@ export class Hearing {
       stoodMs: machine.time.upMs() - machine.time.wallSetMs,
     }));
     this.wallTime.told(life, id, { term, wallAheadMs, clocks });
-    const { role, configuration, configurationIndex, commitIndex } = life.member!.status!;
+    const { role, configuration, configurationIndex, commitIndex } = life.member!.status;
     if (role === "leader" && configurationIndex <= commitIndex && !votersOf(configuration).includes(id))
       this.leadership.leadsWithoutVote(id, term);
   }
 
   #tellsWhereToRead(life: NodeLife, { to, boot, request, term, index }: ReadIndexReply): void {
-    const commitTerm = life.log!.termOf(life.member!.status!.commitIndex);
+    const commitTerm = life.log!.termOf(life.member!.status.commitIndex);
     const question: ReadQuestion = { from: to, boot, request };
     this.readRounds.answers(life, { ...question, node: life.id, term, index, commitTerm });
   }
@@ -120,7 +120,7 @@ export class Hearing {
   }
 
   #toldToCampaign(life: NodeLife, term: Term, to: NodeId): void {
-    const { id: node, role, term: own, successor, lastIndex, peers } = life.member!.status!;
+    const { id: node, role, term: own, successor, lastIndex, peers } = life.member!.status;
     // A leader that has lost its vote tells whoever is best, and is none any more.
     if (role !== "leader" || term !== own || successor !== to) return;
     this.succession.told({ node, to, lastIndex }, peers.find(({ id }) => id === to)?.match ?? 0);
@@ -132,7 +132,7 @@ export class Hearing {
     if (said.type === "preVote") this.preVotes.asked(life, from, term, said.last);
     else if (said.type === "appendReply" || said.type === "heartbeatReply")
       this.leadership.heard(life, from, term, life.monotonicMs);
-    else if (said.type === "heartbeat" && said.isConfirmed && term >= life.member!.consensus!.term)
+    else if (said.type === "heartbeat" && said.isConfirmed && term >= life.member!.consensus.term)
       this.preVotes.confirmed(life, { leader: from, term, atMs: life.monotonicMs });
     else if (said.type === "voteReply" && said.isGranted) this.elected.given(life, from, term);
     else if (said.type === "readIndex") this.readRounds.asked(life, term, said, this.#committedIndex());
@@ -153,7 +153,7 @@ export class Hearing {
   }
 
   #preVoted(life: NodeLife, { to, isGranted }: PreVoteReply): void {
-    const { id: node, role, term, vote, leaderId, lastIndex, configuration } = life.member!.status!;
+    const { id: node, role, term, vote, leaderId, lastIndex, configuration } = life.member!.status;
     const { log, saved } = life;
     // Otherwise something is on its way into it.
     const isLogTrue = log!.lastIndex === lastIndex && saved.term === term && saved.vote === vote;
@@ -171,7 +171,7 @@ interface Saying {
 }
 
 function configurationOf(life: NodeLife): Configuration {
-  return life.member!.consensus!.configuration;
+  return life.member!.consensus.configuration;
 }
 
 export function votersOf({ members }: Configuration): string[] {

@@ -120,7 +120,7 @@ export class LostDisks {
   #copy(node: SimNode): void {
     const { directory, member } = node.alive!;
     const { boot } = directory!.identity;
-    const { members } = member!.inForce!.configuration;
+    const { members } = member!.inForce.configuration;
     if (members.filter(({ isVoter }) => isVoter).length < 2) return;
     this.#world.trace.note(`${node.id} is copied`);
     node.machine.crash(this.#random.pick(crashKinds), { isMachineOn: true });
@@ -152,7 +152,7 @@ export class LostDisks {
 
   /** Everybody whom the copy or the cluster knows has met a later start of the node. */
   #isKnownToAll({ id, incarnation }: SimNode, { boot, ids }: Copy): boolean {
-    const now = this.#orders.leader?.member?.inForce?.configuration.members.map((member) => member.id);
+    const now = this.#orders.leader?.member?.inForce.configuration.members.map((member) => member.id);
     if (now === undefined) return false;
     return this.#nodes.every((other) => {
       if (other.id === id || !(ids.includes(other.id) || now.includes(other.id))) return true;
@@ -277,7 +277,7 @@ export class LostDisks {
     const about = String(node.incarnation);
     const life = this.#orders.leader;
     if (life === undefined) return false;
-    const { configuration, index } = life.member!.inForce!;
+    const { configuration, index } = life.member!.inForce;
     const member = configuration.members.find((one) => one.id === id);
     // By the index: of members that came with a snapshot, consensus knows that one, and not their entry.
     const isCommitted = index <= life.member!.appliedIndex;

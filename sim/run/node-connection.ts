@@ -65,7 +65,7 @@ export class NodeConnection implements Origin {
 
   constructor(life: NodeLife, events: ConnectionEvents) {
     this.#life = life;
-    this.#replica = life.member!;
+    this.#replica = life.durable!.replica;
     this.#events = events;
     this.out = new ConnectionOutput(life.engine!, ({ bytes, from, to }, hasChanged) => {
       const { revision, now: time } = life.engine!;

@@ -13,7 +13,7 @@ export function serverOf(life: NodeLife, sockets: SimSockets, changes: Partial<S
   const { clusterId } = life.node.options.identity;
   const server = new Server(
     {
-      replica: life.member!,
+      replica: life.durable!.replica,
       clock: life.clock,
       net: sockets.netOf(life.process),
       logger: silentLogger,

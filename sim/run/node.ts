@@ -182,7 +182,7 @@ export class NodeLife {
   }
 
   get member(): Member | undefined {
-    return this.durable?.member;
+    return this.durable?.replica.member;
   }
 
   async start(): Promise<void> {
@@ -257,7 +257,7 @@ export class NodeLife {
   }
 
   #limit(engine: ObservedEngine, options: CacheOptions): void {
-    this.cache = new NodeCache(this.member!, engine, this.#platform.clock, options);
+    this.cache = new NodeCache(this.durable!.replica, engine, this.#platform.clock, options);
     engine.changes.listen((changes) => {
       const evicted = changes.filter(({ db, event }) => db === 0 && event === eviction);
       const keys = evicted.map(({ key }) => key!.toString("latin1"));

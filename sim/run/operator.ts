@@ -118,7 +118,7 @@ export class ClusterOperator implements Operator {
     const { voters, faults } = this.#world.knobs;
     const isFixed = voters >= 3 && !faults.some((fault) => changesMembers.includes(fault));
     const node = this.#nodes.find((one) => one.machine === machine)!;
-    const isMember = node.alive?.member?.inForce?.configuration.members.some(({ id }) => id === node.id);
+    const isMember = node.alive?.member?.inForce.configuration.members.some(({ id }) => id === node.id);
     if (!isFixed || !isMember || machine.process!.isPaused) return;
     const life = node.alive!;
     life.reach(() => {
@@ -126,8 +126,8 @@ export class ClusterOperator implements Operator {
       this.#repaired = node;
       this.#world.faults.count("state repair");
       this.#world.trace.note(`${node.id} takes its state for corrupt`);
-      life.durable!.guard.check.cancel();
-      life.durable!.guard.repair.begin(life.member!.appliedIndex);
+      life.durable!.supervisor.guard.check.cancel();
+      life.durable!.supervisor.guard.repair.begin(life.member!.appliedIndex);
     });
   }
 
@@ -159,7 +159,7 @@ export class ClusterOperator implements Operator {
     const life = this.#orders.leaderOrAnybody;
     if (life === undefined) return;
     if (this.#random.chance(0.25)) this.#cutOff(life.id, "asked while cut off");
-    const { configuration } = life.member!.status!;
+    const { configuration } = life.member!.status;
     const [first, ...others] = drawChanges(configuration, this.#nodes, this.#random);
     if (first === undefined) return;
     this.#change(life, first, () => this.#goOn(others, triesMax));

@@ -35,7 +35,7 @@ export class Orders {
 
   /** Who leads the latest term. */
   get leader(): NodeLife | undefined {
-    return this.#leaders.sort((a, b) => b.member!.status!.term - a.member!.status!.term)[0];
+    return this.#leaders.sort((a, b) => b.member!.status.term - a.member!.status.term)[0];
   }
 
   /** Somebody who leads, or believes so; seldom anybody. */
@@ -52,6 +52,6 @@ export class Orders {
   }
 
   get #leaders(): NodeLife[] {
-    return this.#lives.filter(({ member }) => member!.status!.role === "leader");
+    return this.#lives.filter(({ member }) => member!.status.role === "leader");
   }
 }

@@ -1,7 +1,7 @@
 import { limits } from "../../src/base/limits.ts";
 import { observeReached } from "../../src/base/reached.ts";
 import type { Member } from "../../src/raft/configuration.ts";
-import { consensusTickMs } from "../../src/replica/consensus/consensus.ts";
+import { tickMs } from "../../src/replica/words.ts";
 import { type Violation, Violations } from "../checkers/checker.ts";
 import { checkHistory, type Judgement } from "../checkers/history.ts";
 import { checkList, journalKey, queueKey } from "../checkers/lists.ts";
@@ -206,7 +206,7 @@ export class SimRun {
     return this.#members.every(({ life }) => {
       const wallMs = life?.wallMs;
       if (wallMs === undefined) return true;
-      const voters = votersOf(life!.member!.status!.configuration);
+      const voters = votersOf(life!.member!.status.configuration);
       const offMs = this.#nodes
         .filter(({ id }) => voters.includes(id))
         .map(({ machine }) => machine.time.wallMs() - wallMs);
@@ -226,7 +226,7 @@ export class SimRun {
     await this.#advance(scheduler.nowMs + 2 * calmNetwork.stallMsMax);
     await this.#until(() => this.#isSettled, scheduler.nowMs + restMsMax);
     const before = this.#terms;
-    await this.#advance(scheduler.nowMs + timeoutsOfRest * knobs.raft.electionTicksMax * consensusTickMs);
+    await this.#advance(scheduler.nowMs + timeoutsOfRest * knobs.raft.electionTicksMax * tickMs);
     if (this.#terms !== before)
       this.#violations.add(`There are elections, and nothing is wrong: ${before}, and then ${this.#terms}.`);
   }
@@ -237,14 +237,14 @@ export class SimRun {
 
   get #terms(): string {
     const states = this.#members.map(({ id, life }) => {
-      const { role, term } = life!.member!.status!;
+      const { role, term } = life!.member!.status;
       return `${id} ${role} in term ${term}`;
     });
     return states.join(", ");
   }
 
   get #leading(): readonly SimMachine[] {
-    return this.#nodes.filter(({ alive }) => alive?.member?.consensus?.leads).map(({ machine }) => machine);
+    return this.#nodes.filter(({ alive }) => alive?.member?.consensus.leads).map(({ machine }) => machine);
   }
 
   get #members(): SimNode[] {
@@ -259,7 +259,7 @@ export class SimRun {
     const last = members[0]?.status?.lastIndex ?? 0;
     return members.every(
       (member) =>
-        member?.status?.lastIndex === last && member.appliedIndex === last && member.isBetweenEntries,
+        member?.status.lastIndex === last && member.appliedIndex === last && member.isBetweenEntries,
     );
   }
 

@@ -221,7 +221,7 @@ export class Watch implements NodeObserver {
 
   /** Requests are for the incarnation that the sender's configuration names; the rest for the one that it has met. */
   #addressee(sender: NodeLife, message: PeerMessage): Addressee {
-    const named = sender.member?.inForce?.configuration.members.find(({ id }) => id === message.to)?.about;
+    const named = sender.member?.inForce.configuration.members.find(({ id }) => id === message.to)?.about;
     const met = sender.met.get(message.to)?.incarnation;
     return isReply(message) || named === undefined ? met?.toString() : named;
   }
@@ -251,7 +251,7 @@ export class Watch implements NodeObserver {
     const status = member?.status;
     if (log === undefined || status === undefined) return;
     life.node.hasTakenPart = true;
-    if (life.durable!.guard.check.failed > 0 && !this.#alarmed.has(life)) {
+    if (life.durable!.stateCheck.failed > 0 && !this.#alarmed.has(life)) {
       this.#alarmed.add(life);
       this.violations.add(`${life.id} raised an alarm: its state check found a difference between members.`);
     }
@@ -297,7 +297,7 @@ export class Watch implements NodeObserver {
       if (seen.counted.get(peer) === name) continue;
       seen.counted.set(peer, name);
       const matchTerm = match >= status.firstIndex ? life.log!.termOf(match) : undefined;
-      const peerTerm = this.#nodes.find(({ id }) => id === peer)?.life?.member?.status?.term ?? term;
+      const peerTerm = this.#nodes.find(({ id }) => id === peer)?.life?.member?.status.term ?? term;
       this.#counted.push({ counted: { node, term, peer, incarnation, match, matchTerm, peerTerm }, seen });
     }
   }

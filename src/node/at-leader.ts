@@ -70,7 +70,7 @@ export class AtLeader implements MemberChanges {
   async #try(work: (leader: NodeId) => Promise<void>): Promise<void> {
     const { member, clock } = this.#parts;
     for (const endMs = clock.monotonicMs() + triesMsMax; ; await pause(clock, retryMs)) {
-      const leader = member.status?.leaderId;
+      const leader = member.status.leaderId;
       try {
         if (leader === undefined) throw new KvorumError("CLUSTERDOWN", "no leader is known, try again");
         await work(leader);

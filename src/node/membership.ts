@@ -77,7 +77,7 @@ export class OwnMembership {
     this.#refuseOlder(from);
     await this.#describeSelf();
     await this.#takeIn(from, about);
-    const joinedAt = this.#parts.member.status?.configurationIndex ?? 0;
+    const joinedAt = this.#parts.member.status.configurationIndex ?? 0;
     return { hashKey: directory.identity.hashKey, joinedAt };
   }
 
@@ -98,7 +98,7 @@ export class OwnMembership {
     const { network, logger, directory } = this.#parts;
     const known = this.#find(id);
     const text = encodeAbout(about);
-    if (about.wantsVote && this.#parts.member.persistence?.fsync === "interval")
+    if (about.wantsVote && this.#parts.member.persistence.fsync === "interval")
       throw new KvorumError(
         "ERR",
         "its only voter syncs now and then (fsync interval): take replicas, or no others",
@@ -242,11 +242,11 @@ export class OwnMembership {
   }
 
   get #leader(): NodeId | undefined {
-    return this.#parts.member.status?.leaderId;
+    return this.#parts.member.status.leaderId;
   }
 
   get #members(): readonly Configured[] {
-    return this.#parts.member.status?.configuration.members ?? [];
+    return this.#parts.member.status.configuration.members ?? [];
   }
 
   #find(id: NodeId): Configured | undefined {

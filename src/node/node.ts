@@ -77,10 +77,15 @@ export async function startNode(
     .finally(() => opening.cancel());
   const backups =
     config.backups &&
-    new ScheduledBackups(config.backups, { ...platform, logger, replica: storage.member, nodeId: config.id });
+    new ScheduledBackups(config.backups, {
+      ...platform,
+      logger,
+      replica: storage.replica,
+      nodeId: config.id,
+    });
   const server = new Server(
     {
-      replica: storage.member,
+      replica: storage.replica,
       clock: platform.clock,
       net: tls?.net ?? platform.net,
       logger,
@@ -177,7 +182,7 @@ export async function startNode(
   const { address } = server;
   return {
     address,
-    replica: publicReplica(storage.member),
+    replica: publicReplica(storage.replica),
     ready,
     stopped: stopped.promise,
     stop: () => stop(true),
@@ -186,7 +191,7 @@ export async function startNode(
 
 /** The data of a node: in memory, or with a data directory. */
 interface Storage {
-  readonly member: Replica;
+  readonly replica: Replica;
   readonly network: PeerNetwork | undefined;
   /** Id of the cluster; "" if there is none, or it is not known yet. */
   readonly clusterId: () => string;
@@ -209,7 +214,7 @@ function inMemory({ random, clock }: Platform, logger: Logger): Storage {
   const hashKey = [random.uint32() | 0, random.uint32() | 0] as const;
   const engine = new Engine(hashKey);
   logScripts(engine, logger);
-  const member = new MemoryReplica(engine, clock);
+  const replica = new MemoryReplica(engine, clock);
   const ports = {
     listen: async () => {},
     reaches: () => true,
@@ -217,7 +222,7 @@ function inMemory({ random, clock }: Platform, logger: Logger): Storage {
     start: async () => {},
     handOver: async () => {},
   };
-  return { member, network: undefined, clusterId: () => "", ...ports, close: () => member.close() };
+  return { replica, network: undefined, clusterId: () => "", ...ports, close: () => replica.close() };
 }
 
 async function durable(
@@ -246,8 +251,17 @@ async function durable(
   const removed = (reason: string): void => endedBy({ reason, startsAgain: false });
   const place = new Place(config.place, { ...platform, directory, boots, logger, health, removed });
   const engine = new Engine(directory.identity.hashKey);
+  const traces =
+    config.otlpEndpoint === ""
+      ? undefined
+      : new WriteTraces(config.otlpEndpoint, { clock, random, logger, nodeId: config.id });
   const durable = new DurableMember(engine, directory, clock, logger, {
-    ...config,
+    fsync: config.fsync,
+    snapshotLogBytes: config.snapshotLogBytes,
+    writeTimeoutMs: config.writeTimeoutMs,
+    writeQuorum: config.writeQuorum,
+    stateCheckIntervalMs: config.stateCheckIntervalMs ?? 0,
+    writeTracer: traces,
     ...(config.server.redirect === "moved" && {
       leaderWaitMs: leaderWaitElections * config.electionTimeoutMs,
     }),
@@ -259,13 +273,8 @@ async function durable(
       raft: raftConfigOf(config),
     },
   });
-  const traces =
-    config.otlpEndpoint === ""
-      ? undefined
-      : new WriteTraces(config.otlpEndpoint, { clock, random, logger, nodeId: config.id });
-  durable.member.writeTracer = traces;
   return {
-    member: durable.member,
+    replica: durable.replica,
     network: place.network,
     clusterId: () => (directory.identity.isUnbound ? "" : directory.identity.clusterId),
     listen: (clientPort, others) => listen(place, config, clientPort, others),
@@ -278,7 +287,7 @@ async function durable(
       place.serve(durable.member);
     },
     async handOver() {
-      if (!durable.member.leads) return;
+      if (!durable.replica.leads) return;
       await new Promise<void>((resolve) => {
         const timer = clock.after(limits.handOverMsMax, resolve);
         // If no member takes over, the others hold an election.

@@ -1,3 +1,4 @@
+import { assert } from "../base/assert.ts";
 import type { Trouble } from "./contract.ts";
 import { corrupt, failedInstalling, loading } from "./trouble.ts";
 
@@ -16,6 +17,10 @@ export class Condition {
   shortage: Trouble | undefined;
   /** The state is being replaced because it failed the state check. */
   isCorrupt = false;
+  /** The code of the disk error that stopped all writing. */
+  diskFailure: string | undefined;
+  /** Whether the log and snapshots were discarded because they diverged from the leader's. */
+  isDiscarded = false;
   #stage: Stage = "loading";
   /** Why this member takes no part in consensus any more. A failure is final. */
   #failure: Trouble | undefined;
@@ -44,10 +49,12 @@ export class Condition {
 
   /** The engine has a whole state. At the only voter it may be an old one, until the rest of the log is applied. */
   loaded(isAlone: boolean): void {
+    assert(this.#stage === "loading", "a member starts once");
     this.#stage = isAlone && !this.hasFailed ? "starting" : "serving";
   }
 
   serves(): void {
+    assert(this.#stage !== "loading", "a member serves only after recovery");
     this.isCorrupt = false;
     this.#stage = "serving";
   }

@@ -4,7 +4,7 @@ import { createLogger } from "../../src/cli/logger.ts";
 import { addSettingOptions, readConfigOf } from "../../src/cli/setting-options.ts";
 import { startNode } from "../../src/node/node.ts";
 import { systemPlatform } from "../../src/platform/platform.ts";
-import { Member } from "../../src/replica/member.ts";
+import { DurableReplica } from "../../src/replica/durable-replica.ts";
 import type { Answer, NodeState, Numbered } from "./orders.ts";
 import { WoundedDisk } from "./wounded-disk.ts";
 
@@ -25,8 +25,8 @@ const node = await startNode(config, createLogger(config.loglevel, config.id), {
   ...{ disk, clock },
 });
 const { replica } = node;
-assert(replica instanceof Member);
-const member: Member = replica;
+assert(replica instanceof DurableReplica);
+const durable: DurableReplica = replica;
 
 process.on("message", (order: Numbered) => {
   const { number } = order;
@@ -57,17 +57,17 @@ async function carryOut(order: Numbered): Promise<void> {
       jumpedMs += order.jumpMs;
       return;
     case "change":
-      return member.changeMembers(order.change);
+      return durable.administration.changeMembers(order.change);
     case "transfer":
-      return member.transferLeadership(order.to);
+      return durable.administration.transferLeadership(order.to);
     case "state":
   }
 }
 
 function stateOf(hashes: boolean): NodeState | undefined {
-  const { status } = member;
-  if (status === undefined) return undefined;
-  const { role, term, leaderId, configuration } = status;
+  const { member } = durable;
+  if (member === undefined) return undefined;
+  const { role, term, leaderId, configuration } = member.status;
   const idsOf = (isVoter: boolean) =>
     configuration.members.filter((one) => one.isVoter === isVoter).map(({ id }) => id);
   return {

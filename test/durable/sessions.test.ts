@@ -16,6 +16,7 @@ import { emptyConfiguration } from "../../src/raft/configuration.ts";
 import type { EntryKind } from "../../src/raft/types.ts";
 import { Applier } from "../../src/replica/apply/applier.ts";
 import { ApplyLoop } from "../../src/replica/apply/apply-loop.ts";
+import { ApplyProgress } from "../../src/replica/apply/progress.ts";
 import { WriteQueue } from "../../src/replica/write/write-queue.ts";
 import { entry, TestLog } from "../support/log/harness.ts";
 import { DurableRun } from "../support/replica/durable-run.ts";
@@ -160,23 +161,26 @@ test("a node that is running applies nothing from an entry of a later engine ver
   }
   await log.settled();
   const failures: unknown[] = [];
-  const loop = new ApplyLoop({
-    skipped: [],
-    onApplyFailed: assert.fail,
-    ...{
-      engine,
-      clock: systemClock,
-      queue: new WriteQueue(systemClock, () => {}),
-      isHeld: () => true,
-      isBeyond: () => false,
-    },
-    numbering: { find: () => undefined, settled() {}, drop: () => [], opened() {} },
-    ...{ onAnswered() {}, onPlaced() {}, onProgress() {}, onFailed: (error) => failures.push(error) },
+  const progress = new ApplyProgress({
+    term: 0,
+    index: 0,
+    placed: { index: 0, configuration: emptyConfiguration },
   });
-  loop.begin(log.wal, { term: 0, index: 0, placed: { index: 0, configuration: emptyConfiguration } });
+  const loop = new ApplyLoop({
+    engine,
+    clock: systemClock,
+    log: log.wal,
+    progress,
+    skipped: [],
+    queue: new WriteQueue(systemClock, () => {}),
+    quorums: { isHeld: () => true, isBeyond: () => false },
+    numbering: { find: () => undefined, settled() {}, drop: () => [], opened() {} },
+    listener: { batchApplied() {}, configurationApplied() {}, progressed() {} },
+    failures: { applyFailed: assert.fail, failed: (error) => failures.push(error) },
+  });
   loop.mayApply(4);
   for (let i = 0; i < 3; i++) loop.run();
-  assert.deepEqual(loop.applied, { term: 1, index: 2 });
+  assert.deepEqual(progress.applied, { term: 1, index: 2 });
   assert.match(String(failures), /^KvorumError: a newer kvorum wrote this state \(/);
   assert.match(String(failures), laterVersion);
   assert.equal(failures.length, 1);

@@ -135,7 +135,7 @@ test("leases that end all at once cause no election", async (t) => {
       engine.leases.attach(0, new Span().set(key, 0, key.length), id);
     }
   }
-  const terms = (): string => nodes.map(({ durable }) => durable.member.status!.term).join();
+  const terms = (): string => nodes.map(({ durable }) => durable.member.status.term).join();
   const before = terms();
   for (const { engine } of nodes) engine.leases.reload();
   equal(nodes[0]!.engine.keyspaces[0]!.records, leases);

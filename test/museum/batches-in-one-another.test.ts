@@ -8,7 +8,7 @@ import type { EntryKind, LogIndex, Refusal } from "../../src/raft/types.ts";
 import { ClusterTime } from "../../src/replica/apply/cluster-time.ts";
 import type { Consensus } from "../../src/replica/consensus/consensus.ts";
 import type { Origin } from "../../src/replica/contract.ts";
-import { nodeSessionMs } from "../../src/replica/write/numbering.ts";
+import { Numbering, nodeSessionMs } from "../../src/replica/write/numbering.ts";
 import { Proposer } from "../../src/replica/write/proposer.ts";
 import { WriteQueue } from "../../src/replica/write/write-queue.ts";
 
@@ -77,9 +77,17 @@ class Line {
     } as unknown as Consensus;
     const engine = new Engine([1, 2]);
     this.proposer = new Proposer({
-      ...{ id: "n1", incarnation: "i", boot: 1, nodeSessionMs, clock: systemClock, engine, queue },
-      ...{ time: new ClusterTime(systemClock, engine, true), consensus: () => consensus },
-      ...{ onReads() {}, isOutOfReach: () => false, onTurn() {}, onTerm() {} },
+      id: "n1",
+      clock: systemClock,
+      engine,
+      queue,
+      time: new ClusterTime(systemClock, engine, true),
+      numbering: new Numbering("n1:i:1", nodeSessionMs, systemClock),
+      consensus,
+      condition: { isLoading: false },
+      quorums: { isOutOfReach: () => false },
+      ownEntries: { beginTerm() {} },
+      host: { readsSealed() {}, proposed() {} },
     });
     this.proposer.numbering.opened(7, "n1:i:1");
   }

@@ -21,7 +21,7 @@ test("what was forwarded before the others left is proposed first by who stays",
   const early = stays.client().call("APPEND", "a", "2");
   await until(() => lost > 0);
   await cluster.nodes.get("n2")!.durable.member.changeMembers({ type: "remove", id: "n2" });
-  await until(() => stays.durable.member.status!.role === "leader");
+  await until(() => stays.durable.member.status.role === "leader");
   const late = stays.client().call("APPEND", "a", "3");
   assert.deepEqual(await Promise.all([early, late]), [":2\r\n", ":3\r\n"]);
   await cluster.close();

@@ -43,12 +43,12 @@ test("acknowledged writes survive the leader's death, and the next leader goes o
 test("a member that lags behind the leader's log gets a snapshot, and then the log", async () => {
   const cluster = await ClusterRun.start(["n1", "n2", "n3"], { segmentBytes: 64 * 1024 });
   const { leader, late } = await cluster.leaveBehind();
-  assert.ok(leader.durable.member.status!.firstIndex > 10, "the log is compacted");
+  assert.ok(leader.durable.member.status.firstIndex > 10, "the log is compacted");
   const back = await cluster.startNode(late);
   await leader.client().call("SET", "last", "2");
   await cluster.settled();
   assert.equal(stateHash(back.engine), stateHash(leader.engine));
-  assert.ok(back.durable.member.status!.firstIndex > 10, "its log begins behind the snapshot");
+  assert.ok(back.durable.member.status.firstIndex > 10, "its log begins behind the snapshot");
   await cluster.close();
 });
 
@@ -234,7 +234,7 @@ test("a change whose leader is cut off has an unknown outcome after the write ti
   const other = [...cluster.nodes.keys()].find((id) => id !== leader)!;
   cluster.loses = ({ from, to }) => from === leader || to === leader;
   await assert.rejects(member.changeMembers({ type: "remove", id: other }), { code: "UNKNOWN_OUTCOME" });
-  await until(() => member.status!.role !== "leader");
+  await until(() => member.status.role !== "leader");
   await assert.rejects(member.changeMembers({ type: "remove", id: other }), { code: "CLUSTERDOWN" });
   await cluster.close();
 });
@@ -253,7 +253,7 @@ test("a change has not come about when another entry has taken its place", async
   });
   await until(() =>
     [...cluster.nodes.values()].some(
-      ({ durable }) => durable.member.status!.role === "leader" && durable.member !== successor,
+      ({ durable }) => durable.member.status.role === "leader" && durable.member !== successor,
     ),
   );
   cluster.loses = () => false;
@@ -292,7 +292,7 @@ test("whoever is to lead and lags behind gets a moment to catch up, and no more"
   cluster.loses = ({ to: receiver }) => receiver === to;
   // Until the leader has not heard it for longer than one may be unheard who is to lead.
   const isUnheard = (): boolean =>
-    member.status!.peers.some(({ id, ticksSinceHeard }) => id === to && ticksSinceHeard > unheardTicks);
+    member.status.peers.some(({ id, ticksSinceHeard }) => id === to && ticksSinceHeard > unheardTicks);
   for (let i = 0; !isUnheard(); i++) await client.call("SET", "a", String(i));
   await assert.rejects(member.transferLeadership(to), { code: "BUSY", message: /lags behind/ });
   const handing = member.transferLeadership(to);

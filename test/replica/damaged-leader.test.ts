@@ -92,7 +92,7 @@ test("a leader sends a snapshot in place of a damaged segment that ends in an un
   cluster.kill(id === "n1" ? "n2" : "n1");
   const { member } = cluster.nodes.get(id)!.durable;
   void cluster.nodes.get(id)!.client().call("SET", "more", "1");
-  await until(() => member.status!.stableIndex > member.appliedIndex);
+  await until(() => member.status.stableIndex > member.appliedIndex);
   const disk = cluster.disks.get(id)!;
   await damages["has a flipped bit"]!(disk, ...newestFile(disk, ".log"));
   const lagging = await cluster.startNode("n3");

@@ -17,7 +17,7 @@ test("a leader whose disk is full hands over, and the cluster goes on without it
     assert.ok(i < 200, "the disk is full in the end");
     await client.call("SET", `k${i}`, value);
   }
-  await until(() => member.status!.leaderId !== undefined && member.status!.leaderId !== full);
+  await until(() => member.status.leaderId !== undefined && member.status.leaderId !== full);
   const leader = cluster.nodes.get(await cluster.leader())!;
   // Far more than the full disk can take.
   for (let i = 0; i < 60; i++) assert.equal(await leader.client().call("SET", "more", value), "+OK\r\n");

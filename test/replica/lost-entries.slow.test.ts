@@ -58,9 +58,9 @@ for (const name of ["ends in zeros", "is truncated"])
     cluster.loses = (message) => message.type === "consensus" && message.message.type === "preVote";
     cluster.kill(damaged);
     await damageLog(cluster.disks.get(damaged)!, damages[name]!);
-    const { term } = cluster.nodes.get(leader)!.durable.member.status!;
+    const { term } = cluster.nodes.get(leader)!.durable.member.status;
     await cluster.startNode(damaged);
-    await until(() => cluster.nodes.get(leader)!.durable.member.status!.term > term);
+    await until(() => cluster.nodes.get(leader)!.durable.member.status.term > term);
 
     // The only copy of the write is offline now, and the follower must remember its loss across a restart.
     cluster.kill(leader);

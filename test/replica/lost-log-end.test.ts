@@ -43,8 +43,8 @@ for (const [name, damage, writes, role] of [
     const committed = member.appliedIndex;
     cluster.loses = ({ from, to }) => from === id || to === id;
     for (let i = 1; i <= writes; i++)
-      member.consensus!.propose(entryKinds.commands, Buffer.from(`uncommitted ${i};`));
-    await until(() => member.status!.stableIndex >= committed + writes);
+      member.consensus.propose(entryKinds.commands, Buffer.from(`uncommitted ${i};`));
+    await until(() => member.status.stableIndex >= committed + writes);
     await until(() => others.some((other) => cluster.nodes.get(other)!.durable.member.leads));
     const next = cluster.nodes.get(await cluster.leader())!;
     for (let i = 0; i < 3; i++) await next.client().call("SET", "key", "committed");
@@ -57,7 +57,7 @@ for (const [name, damage, writes, role] of [
     await cluster.settled();
     await next.durable.member.transferLeadership(role === "leader" ? id : third);
     await cluster.leader();
-    await until(() => member.status!.term > term && member.appliedIndex > appliedIndex);
+    await until(() => member.status.term > term && member.appliedIndex > appliedIndex);
     // An idle leader sends only heartbeats, which must be enough to reveal the loss.
     await cluster.settled();
 
@@ -99,7 +99,7 @@ test("two voters elect a leader after the follower's log was truncated", async (
   loseLogFrom(cluster, others[0]!, "last value", truncate);
   await until(() => !node.durable.member.leads);
   const follower = await cluster.startNode(others[0]!);
-  assert.equal(follower.durable.member.status!.isMissingEntries, true);
+  assert.equal(follower.durable.member.status.isMissingEntries, true);
   assert.equal(await follower.client().call("GET", "last"), "$10\r\nlast value\r\n");
-  assert.equal(follower.durable.member.status!.isMissingEntries, false);
+  assert.equal(follower.durable.member.status.isMissingEntries, false);
 });

@@ -40,7 +40,7 @@ test("an engine version that a leader proposed in vain keeps no member of an old
   await until(() => member.engineVersion === engineVersionMax);
   await until(() => [...cluster.nodes].some(([id, { durable }]) => id !== old && durable.member.leads));
   cluster.loses = () => false;
-  await until(() => member.status!.leaderId !== undefined && member.status!.leaderId !== old);
+  await until(() => member.status.leaderId !== undefined && member.status.leaderId !== old);
   await cluster.settled();
   await until(() => member.engineVersion === 1);
   await cluster.close();
@@ -59,7 +59,7 @@ test("snapshots have the format that members of the old release read until all k
   for (const id of ["n1", "n2", "n3"]) await cluster.startNode(id);
   const { leader, late } = await cluster.leaveBehind();
   const formatOf = (): unknown => {
-    const files = [...cluster.disks.get(leader.durable.member.status!.id)!.snapshotFiles()];
+    const files = [...cluster.disks.get(leader.durable.member.status.id)!.snapshotFiles()];
     const newest = files.filter(([path]) => path.endsWith(".snapshot")).at(-1)![1];
     return /"format":(\d)/.exec(newest.toString("latin1"))![1];
   };

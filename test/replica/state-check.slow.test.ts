@@ -48,9 +48,9 @@ test("a corrupt member refuses clients, also after a restart, and still counts t
   let bad = cluster.nodes.get(id)!;
   flipBit(bad);
   await bad.durable.save(true);
-  await until(() => bad.durable.isCorrupt);
+  await until(() => bad.durable.supervisor.isCorrupt);
   await assert.rejects(bad.durable.takeBackup(), /differs from the majority/);
-  await bad.durable.guard.repair.settled();
+  await bad.durable.supervisor.guard.repair.settled();
   cluster.kill(id);
   bad = await cluster.startNode(id);
   assert.match(bad.durable.member.trouble?.everything ?? "", /^LOADING .* differs from the majority/);
@@ -134,5 +134,5 @@ test("checks wait until all members run this release, and write nothing to the l
   await until(() => durable.stateCheck.passed >= 1);
   const { passed, passedIndex } = durable.stateCheck;
   await until(() => durable.stateCheck.passed >= passed + 2);
-  assert.equal(durable.member.status!.lastIndex, passedIndex);
+  assert.equal(durable.member.status.lastIndex, passedIndex);
 });

@@ -65,9 +65,9 @@ test("XREAD waits at any member, and only with BLOCK needs the log", async () =>
   const waiting = await wait(cluster, "n3", "XREAD", "BLOCK", "0", "STREAMS", "block", "$");
   const { durable } = cluster.nodes.get("n2")!;
   const client = cluster.nodes.get("n2")!.client();
-  const before = durable.member.status!.lastIndex;
+  const before = durable.member.status.lastIndex;
   assert.equal(await client.call("XREAD", "STREAMS", "block", "0"), "*-1\r\n");
-  assert.equal(durable.member.status!.lastIndex, before);
+  assert.equal(durable.member.status.lastIndex, before);
   assert.equal(await client.call("XADD", "block", "1-1", "a", "b"), "$3\r\n1-1\r\n");
   await until(() => waiting.reply !== undefined);
   assert.match(waiting.reply!, /1-1/);

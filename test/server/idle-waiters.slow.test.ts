@@ -12,10 +12,10 @@ test("ten thousand clients that wait need no timers and no log entries, and are 
   const spies = [t.mock.method(clock, "after"), t.mock.method(clock, "every")];
   const timers = (): number => spies.reduce((sum, { mock }) => sum + mock.callCount(), 0);
   const idleCosts = (): object => {
-    const before = { entries: member.status!.lastIndex, timers: timers(), turns: clock.turns };
+    const before = { entries: member.status.lastIndex, timers: timers(), turns: clock.turns };
     for (let i = 0; i < 10; i++) conversation.take({ passesMs: 1_000 });
     return {
-      entries: member.status!.lastIndex - before.entries,
+      entries: member.status.lastIndex - before.entries,
       timers: timers() - before.timers,
       turns: clock.turns - before.turns,
     };

@@ -8,8 +8,10 @@ import type { SkippedCommand } from "../../log/directory/skipped-commands.ts";
 import { entryKinds } from "../../log/entry.ts";
 import type { Wal } from "../../log/wal/wal.ts";
 import type { Clock } from "../../platform/clock.ts";
-import { decodeConfiguration, emptyConfiguration } from "../../raft/configuration.ts";
-import type { Entry, EntryId, LogIndex, PlacedConfiguration } from "../../raft/types.ts";
+import { decodeConfiguration } from "../../raft/configuration.ts";
+import type { Entry, EntryId, LogIndex } from "../../raft/types.ts";
+import type { FailureHandler } from "../consensus/host.ts";
+import type { Quorums } from "../read/quorums.ts";
 import { sessionLost, tooFewAtLeader } from "../trouble.ts";
 import type { WaitingClients } from "../waiting/waiting-clients.ts";
 import type { Batch } from "../write/batch.ts";
@@ -17,34 +19,31 @@ import type { Numbering } from "../write/numbering.ts";
 import type { WriteQueue } from "../write/write-queue.ts";
 import { Applier } from "./applier.ts";
 import { ApplyError } from "./apply-error.ts";
+import type { AppliedState, ApplyProgress } from "./progress.ts";
 
-/** The last entry that the engine's state contains, and the members as of then with the index of the entry that set them. */
-export interface AppliedState extends EntryId {
-  readonly placed: PlacedConfiguration;
+export interface ApplyListener {
+  /** Called when an entry that changes the members has been applied. */
+  configurationApplied(entry: EntryId): void;
+  /** Called when a batch of this node has been applied, with its number of writes. */
+  batchApplied(writes: number): void;
+  /** Called after each run of the loop, which may have applied entries or answered commands. */
+  progressed(): void;
 }
 
 export interface ApplyLoopParts {
   readonly engine: Engine;
   readonly clock: Clock;
+  readonly log: Wal;
+  readonly progress: ApplyProgress;
   readonly queue: WriteQueue;
   /** Absent at a node without clients. */
   readonly waiting?: WaitingClients;
   readonly numbering: Pick<Numbering, "find" | "settled" | "drop" | "opened">;
-  /** Whether the commit of an entry does not prove that so many voters hold it. */
-  readonly isBeyond: (voters: number) => boolean;
-  /** Whether so many voters hold this entry. */
-  readonly isHeld: (voters: number, index: LogIndex) => boolean;
-  /** Called when an entry that changes the members was applied. */
-  readonly onPlaced: (entry: EntryId) => void;
-  /** Called when a batch of this node was applied, with its number of writes. */
-  readonly onAnswered: (writes: number) => void;
-  /** Called when entries were applied or commands answered. */
-  readonly onProgress: () => void;
-  /** Called when a committed entry cannot be read from the log, or needs a newer program. */
-  readonly onFailed: (error: unknown) => void;
-  /** Called when the engine has thrown. Nothing is applied afterwards. */
-  readonly onApplyFailed: (error: KvorumError) => void;
+  readonly quorums: Pick<Quorums, "isBeyond" | "isHeld">;
+  /** Logged commands that the operator has excluded from execution. */
   readonly skipped: readonly SkippedCommand[];
+  readonly listener: ApplyListener;
+  readonly failures: Pick<FailureHandler, "failed" | "applyFailed">;
 }
 
 /**
@@ -62,20 +61,14 @@ export interface ApplyLoopParts {
  *   (numbering.ts).
  */
 export class ApplyLoop {
-  /** The last entry that is applied. */
-  applied: EntryId = { term: 0, index: 0 };
-  /** The members as of the last applied entry, and the index of the entry that set them. */
-  placed: PlacedConfiguration = { index: 0, configuration: emptyConfiguration };
-  /** Every write that any node acknowledged before this moment, in monotonic ms, is applied here. */
-  freshMs: number = Number.NEGATIVE_INFINITY;
-
   readonly #parts: ApplyLoopParts;
   readonly #applier: Applier;
-  #log: Wal | undefined;
+  readonly #log: Wal;
+  readonly #progress: ApplyProgress;
   /** Entries up to here may be applied. */
-  #target: LogIndex = 0;
+  #target: LogIndex;
   /** The last entry of the log when this member started. A member applies only what its log has durably, so nothing behind it was. */
-  #lastAtStart: EntryId | undefined;
+  readonly #lastAtStart: EntryId;
   #isPaused = false;
   /** The batch of an entry with local callers, if it is partly applied. */
   #begun: Batch | undefined;
@@ -90,7 +83,11 @@ export class ApplyLoop {
 
   constructor(parts: ApplyLoopParts) {
     this.#parts = parts;
-    const { engine, clock, numbering, waiting, skipped } = parts;
+    const { engine, clock, log, progress, numbering, waiting, skipped } = parts;
+    this.#log = log;
+    this.#progress = progress;
+    this.#target = progress.applied.index;
+    this.#lastAtStart = { index: log.lastIndex, term: log.termOf(log.lastIndex) ?? progress.applied.term };
     this.#applier = new Applier(engine, clock, skipped, (id, label) => numbering.opened(id, label), waiting);
   }
 
@@ -100,14 +97,14 @@ export class ApplyLoop {
   }
 
   get isBehind(): boolean {
-    return this.applied.index < this.#target;
+    return this.#progress.applied.index < this.#target;
   }
 
-  begin(log: Wal, { term, index, placed }: AppliedState): void {
-    this.#log = log;
-    this.#lastAtStart ??= { index: log.lastIndex, term: log.termOf(log.lastIndex) ?? term };
-    this.applied = { term, index };
-    this.placed = placed;
+  /** Continues from the state of a snapshot that has replaced the engine's. */
+  resume({ term, index, placed }: AppliedState): void {
+    assert(this.#isPaused, "nothing is applied while a snapshot is loaded");
+    this.#progress.applied = { term, index };
+    this.#progress.placed = placed;
     this.#target = index;
     this.#loaded = [];
     this.#isPaused = false;
@@ -128,8 +125,8 @@ export class ApplyLoop {
    */
   whenApplied(index: LogIndex, notify: (isExact: boolean) => void): void {
     this.#awaited = { index, notify };
-    if (this.#isPaused || index <= this.applied.index)
-      this.#notifyAwaited(!this.#isPaused && index === this.applied.index && this.isBetweenEntries);
+    if (this.#isPaused || index <= this.#progress.applied.index)
+      this.#notifyAwaited(!this.#isPaused && index === this.#progress.applied.index && this.isBetweenEntries);
   }
 
   #notifyAwaited(isExact: boolean): void {
@@ -151,11 +148,11 @@ export class ApplyLoop {
     } catch (error) {
       if (!(error instanceof ApplyError)) throw error;
       this.#isPaused = true;
-      const index = this.applied.index + 1;
-      this.#parts.onApplyFailed(error.inEntry({ index, term: this.#log!.termOf(index)! }));
+      const index = this.#progress.applied.index + 1;
+      this.#parts.failures.applyFailed(error.inEntry({ index, term: this.#log.termOf(index)! }));
       return;
     }
-    this.#parts.onProgress();
+    this.#parts.listener.progressed();
   }
 
   #runSoon(): void {
@@ -178,18 +175,19 @@ export class ApplyLoop {
 
   /** Returns whether the next entry is wholly applied. */
   #applyNext(): boolean {
-    const index = this.applied.index + 1;
-    const term = this.#log!.termOf(index);
+    const index = this.#progress.applied.index + 1;
+    const term = this.#log.termOf(index);
     assert(term !== undefined, "what is committed is in the log until it is applied");
+    assert(term >= this.#progress.applied.term, "terms never decrease along the applied log");
     const batch = this.#begun ?? this.#parts.queue.oldestWrite;
     const isOurs = batch !== undefined && batch.index === index && batch.term === term;
     const { changes } = this.#parts.engine;
     // An entry of a later term has taken the place of one that was never committed.
-    changes.isRepeated = index <= this.#lastAtStart!.index && term <= this.#lastAtStart!.term;
+    changes.isRepeated = index <= this.#lastAtStart.index && term <= this.#lastAtStart.term;
     const isApplied = isOurs ? this.#applyOurs(batch) : this.#applyEntry(index);
     changes.isRepeated = false;
     if (!isApplied) return false;
-    this.applied = { term, index };
+    this.#progress.applied = { term, index };
     if (this.#awaited?.index === index) this.#notifyAwaited(true);
     return true;
   }
@@ -205,7 +203,7 @@ export class ApplyLoop {
       if (!this.#carryOut(batch)) return false;
     }
     this.#begun = undefined;
-    this.#parts.onAnswered(batch.writes);
+    this.#parts.listener.batchApplied(batch.writes);
     return true;
   }
 
@@ -214,8 +212,8 @@ export class ApplyLoop {
     if (entry === undefined) return false;
     switch (entry.kind) {
       case entryKinds.configuration:
-        this.placed = { index, configuration: decodeConfiguration(entry.payload) };
-        this.#parts.onPlaced(entry);
+        this.#progress.placed = { index, configuration: decodeConfiguration(entry.payload) };
+        this.#parts.listener.configurationApplied(entry);
         return true;
       case entryKinds.commands:
       case entryKinds.time:
@@ -233,7 +231,7 @@ export class ApplyLoop {
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
       this.#isPaused = true;
-      this.#parts.onFailed(error);
+      this.#parts.failures.failed(error);
       return false;
     }
   }
@@ -278,7 +276,7 @@ export class ApplyLoop {
   }
 
   #entryAt(index: LogIndex): Entry | undefined {
-    const cached = this.#log!.cached(index, 0)?.[0];
+    const cached = this.#log.cached(index, 0)?.[0];
     if (cached !== undefined) return cached;
     const loaded = this.#loaded[index - (this.#loaded[0]?.index ?? index)];
     if (loaded !== undefined && loaded.index === index) return loaded;
@@ -291,13 +289,13 @@ export class ApplyLoop {
     if (this.#isLoading) return;
     reached("committed-read-from-disk");
     this.#isLoading = true;
-    this.#log!.read(index, limits.replayBytes).then(
+    this.#log.read(index, limits.replayBytes).then(
       (entries) => {
         this.#isLoading = false;
         this.#loaded = entries;
         this.run();
       },
-      (error) => this.#parts.onFailed(error),
+      (error) => this.#parts.failures.failed(error),
     );
   }
 
@@ -314,7 +312,7 @@ export class ApplyLoop {
 
   #mayRead({ isReadOnly, readIndex, readMode, sealedAtMs }: Batch): boolean {
     const { engine } = this.#parts;
-    if (!isReadOnly || readIndex > this.applied.index) {
+    if (!isReadOnly || readIndex > this.#progress.applied.index) {
       if (Number.isFinite(readIndex)) reached("read-waits-for-entries");
       return false;
     }
@@ -328,18 +326,18 @@ export class ApplyLoop {
    */
   #carryOut(batch: Batch): boolean {
     const { queue } = this.#parts;
-    const isNext = batch.index === this.applied.index + 1;
+    const isNext = batch.index === this.#progress.applied.index + 1;
     assert(batch.isReadOnly || batch.error !== undefined || isNext, "only what is committed is applied");
     const isFirst = queue.oldest === batch;
     if (batch.error !== undefined && isFirst) {
       queue.fail(batch.error);
       return true;
     }
-    if (batch.writeQuorum > 0 && !this.#parts.isBeyond(batch.writeQuorum)) batch.writeQuorum = 0;
+    if (batch.writeQuorum > 0 && !this.#parts.quorums.isBeyond(batch.writeQuorum)) batch.writeQuorum = 0;
     if (!isFirst || batch.writeQuorum > 0) batch.replies ??= [];
     if (batch.error === undefined && !this.#applier.applyBatch(batch)) return false;
     if (batch.error === undefined && (!batch.isReadOnly || batch.readMode !== "stale"))
-      this.freshMs = Math.max(this.freshMs, batch.sinceMs);
+      this.#progress.freshMs = Math.max(this.#progress.freshMs, batch.sinceMs);
     if (batch.replies === undefined) queue.finish();
     else {
       batch.isApplied = true;
@@ -350,9 +348,13 @@ export class ApplyLoop {
 
   /** Answers applied batches in order, until one has to wait for more voters. */
   #deliver(): void {
-    const { queue, isHeld } = this.#parts;
+    const { queue, quorums } = this.#parts;
     for (let batch = queue.oldest; batch?.isApplied; batch = queue.oldest) {
-      if (batch.writeQuorum > 0 && batch.error === undefined && !isHeld(batch.writeQuorum, batch.index))
+      if (
+        batch.writeQuorum > 0 &&
+        batch.error === undefined &&
+        !quorums.isHeld(batch.writeQuorum, batch.index)
+      )
         return;
       if (batch.replies!.length === batch.count) queue.deliver(batch.error);
       else queue.fail(batch.error!);

@@ -4,17 +4,17 @@ import { encodeEntry } from "../../engine/executor/batch.ts";
 import { encodeArguments } from "../../engine/executor/transaction.ts";
 import { broughtBy, encodeEngineVersion, engineVersionMax } from "../../engine/version.ts";
 import { entryKinds } from "../../log/entry.ts";
-import type { EntryId, EntryKind, NodeId } from "../../raft/types.ts";
+import type { EntryKind, NodeId } from "../../raft/types.ts";
 import type { Consensus } from "../consensus/consensus.ts";
 import type { ClusterTime } from "./cluster-time.ts";
+import type { ApplyProgress } from "./progress.ts";
 import { encodeWallTimeEntry } from "./wall-time-entry.ts";
 
 export interface OwnEntriesParts {
   readonly engine: Engine;
   readonly time: ClusterTime;
-  readonly consensus: () => Consensus;
-  /** The last entry applied. */
-  readonly applied: () => EntryId;
+  readonly consensus: Consensus;
+  readonly progress: ApplyProgress;
 }
 
 /**
@@ -45,11 +45,11 @@ export class OwnEntries {
   /** Writes such an entry if it is time for one. Called at each tick. */
   look(): void {
     // The entry of a leader that has lost office may never be committed.
-    if (this.#term !== this.#parts.consensus().term) this.proposedVersion = 1;
+    if (this.#term !== this.#parts.consensus.term) this.proposedVersion = 1;
     if (this.raisesVersion()) return;
     const { engine, time, consensus } = this.#parts;
     if (engine.waiters.count > 0 && this.#leads) this.#lookForAbsent();
-    const wallAheadMs = time.correctedWallAheadMs(consensus().otherVoters);
+    const wallAheadMs = time.correctedWallAheadMs(consensus.otherVoters);
     if (wallAheadMs === undefined || !this.#mayWrite) return;
     reached(wallAheadMs < engine.wallAheadMs ? "wall-time-set-back" : "wall-time-set-forward");
     this.#write(entryKinds.wallTime, encodeWallTimeEntry(time.estimate(), wallAheadMs));
@@ -57,25 +57,24 @@ export class OwnEntries {
 
   /** To be called before this node appends an entry of a client: in a new term, tells first which members are there. */
   beginTerm(): void {
-    const { engine, consensus, applied } = this.#parts;
-    const node = consensus();
-    if (this.#toldTerm === node.term || !node.leads) return;
+    const { engine, consensus, progress } = this.#parts;
+    if (this.#toldTerm === consensus.term || !consensus.leads) return;
     // Commands may wait that are in the log and not applied here. The last entry is the one with which the term began.
-    const mayWait = engine.waiters.count > 0 || node.status().lastIndex - applied().index > 1;
+    const mayWait = engine.waiters.count > 0 || consensus.status().lastIndex - progress.applied.index > 1;
     if (engine.version < broughtBy.applications || !mayWait || this.#tellPresent())
-      this.#toldTerm = node.term;
+      this.#toldTerm = consensus.term;
   }
 
   /** Ends the waiting of clients at members that are gone since they were told to be present. */
   #lookForAbsent(): void {
-    const node = this.#parts.consensus();
-    if (this.#present.some((id) => node.isAbsent(id))) this.#tellPresent();
+    const { consensus } = this.#parts;
+    if (this.#present.some((id) => consensus.roster.isAbsent(id))) this.#tellPresent();
     else this.#present = this.#presentMembers;
   }
 
   get #presentMembers(): NodeId[] {
-    const node = this.#parts.consensus();
-    return node.configuration.members.map(({ id }) => id).filter((id) => !node.isAbsent(id));
+    const { consensus } = this.#parts;
+    return consensus.configuration.members.map(({ id }) => id).filter((id) => !consensus.roster.isAbsent(id));
   }
 
   #tellPresent(): boolean {
@@ -83,7 +82,7 @@ export class OwnEntries {
     const present = this.#presentMembers;
     const words = ["KVORUM", "PRESENT", ...present].map((word) => Buffer.from(word));
     const entry = encodeEntry(time.estimate(), encodeArguments(words));
-    if (typeof consensus().propose(entryKinds.commands, entry) === "string") return false;
+    if (typeof consensus.propose(entryKinds.commands, entry) === "string") return false;
     this.#present = present;
     return true;
   }
@@ -106,29 +105,29 @@ export class OwnEntries {
 
   /** This node leads, and has applied all entries of leaders before it. */
   get #leads(): boolean {
-    const { consensus, applied } = this.#parts;
-    return consensus().leads && applied().term === consensus().term;
+    const { consensus, progress } = this.#parts;
+    return consensus.leads && progress.applied.term === consensus.term;
   }
 
   get #mayWrite(): boolean {
-    const { consensus, applied } = this.#parts;
-    return this.#leads && (this.#term !== consensus().term || this.#index <= applied().index);
+    const { consensus, progress } = this.#parts;
+    return this.#leads && (this.#term !== consensus.term || this.#index <= progress.applied.index);
   }
 
   /** The highest engine version that all members know, learners included. All know version 1. */
   get #versionOfAll(): number {
-    const node = this.#parts.consensus();
-    return node.configuration.members.reduce(
-      (lowest, { id }) => Math.min(lowest, node.engineVersionOf(id) ?? 1),
+    const { consensus } = this.#parts;
+    return consensus.configuration.members.reduce(
+      (lowest, { id }) => Math.min(lowest, consensus.roster.engineVersionOf(id) ?? 1),
       engineVersionMax,
     );
   }
 
   /** Proposes an entry. Returns whether it was appended. */
   #write(kind: EntryKind, payload: Buffer): boolean {
-    const node = this.#parts.consensus();
-    const { term } = node;
-    const index = node.propose(kind, payload);
+    const { consensus } = this.#parts;
+    const { term } = consensus;
+    const index = consensus.propose(kind, payload);
     if (typeof index === "string") return false;
     this.#index = index;
     this.#term = term;

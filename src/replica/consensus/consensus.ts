@@ -1,6 +1,5 @@
 import { limits } from "../../base/limits.ts";
 import { reached } from "../../base/reached.ts";
-import { engineVersionMax } from "../../engine/version.ts";
 import { isOutOfRoom } from "../../log/calls.ts";
 import type { DataDirectory } from "../../log/directory/data-directory.ts";
 import type { Wal } from "../../log/wal/wal.ts";
@@ -10,11 +9,10 @@ import type { Clock } from "../../platform/clock.ts";
 import type { Logger } from "../../platform/logger.ts";
 import type { Config } from "../../raft/config.ts";
 import type { Change, Configuration, Member } from "../../raft/configuration.ts";
-import type { InstallSnapshot, Message } from "../../raft/message.ts";
+import type { Message } from "../../raft/message.ts";
 import { type NodeStatus, RawNode } from "../../raft/raw-node.ts";
 import type { Ready, Status } from "../../raft/ready.ts";
 import type {
-  Entry,
   EntryKind,
   HardState,
   LogIndex,
@@ -23,22 +21,21 @@ import type {
   ReadToken,
   Refusal,
   Restored,
-  Snapshot,
 } from "../../raft/types.ts";
-import { SnapshotReceiver } from "../snapshots/snapshot-receiver.ts";
-import { SnapshotSender } from "../snapshots/snapshot-sender.ts";
+import type { ClusterTime } from "../apply/cluster-time.ts";
+import { tickMs } from "../words.ts";
 import { ConsensusLog } from "./consensus-log.ts";
+import type { ConsensusHost, FailureHandler, SnapshotKeeper } from "./host.ts";
 import { StoredLog } from "./log-view.ts";
 import { Persister } from "./persister.ts";
+import { Roster } from "./roster.ts";
+import { SnapshotExchange } from "./snapshot-exchange.ts";
 
-/** Time until a save of the hard state is tried again that found no room on the disk. */
-const roomRetryMs = 1000;
+/** Delay before saving the hard state is retried on a full disk. */
+const spaceRetryMs = 1000;
 
 /** Time until the core may ask again for entries that could not be read. */
 const loadRetryMs = 200;
-
-/** Length of a tick, in which raft/config.ts counts timeouts. */
-export const consensusTickMs = 10;
 
 export interface ConsensusParts {
   readonly config: Config;
@@ -51,51 +48,8 @@ export interface ConsensusParts {
   readonly snapshotPieceBytes: number;
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly host: ConsensusHost;
-  readonly keeper: ConsensusKeeper;
-}
-
-/** Takes the decisions of the Raft core. None of these methods may call Consensus back at once, except `turned`. */
-export interface ConsensusHost {
-  /** Entries up to this one are committed, and durable here. */
-  mayApply(index: LogIndex): void;
-  /** The reads of this token may be answered when `index` is applied. */
-  mayRead(token: ReadToken, index: LogIndex): void;
-  /** The question for this token was lost, or there was no leader to ask: ask again. */
-  readFailed(token: ReadToken): void;
-  /** The role, the term or the leader has changed. */
-  statusChanged(status: Status): void;
-  /** All decisions of a turn were passed on. */
-  turned(): void;
-  /** Decisions are waiting: the host calls `Consensus.finishTurn` at the end of this turn of the event loop. */
-  turnSoon(): void;
-  /** A message of another member that does not concern the Raft core. */
-  received(message: PeerMessage): void;
-  /** Cluster time by this node's estimate, in ms since 1970. */
-  readonly timeMs: number;
-  /** The leader's estimate of cluster time has arrived. */
-  heardTime(timeMs: number): void;
-  /** The wall clock of another member has arrived. */
-  heardWallTime(from: NodeId, wallMs: number): void;
-}
-
-/** The owner of the data directory, who decides what becomes of the node when consensus cannot go on by itself. */
-export interface ConsensusKeeper {
-  /** Loads a received snapshot, which is the newest of the directory. Resolves when the engine has the state. */
-  install(snapshot: Snapshot): Promise<void>;
-  /** The engine's state failed the state check, so this member's snapshots must not be sent. */
-  readonly isCorrupt: boolean;
-  /** Called when the transfer of a snapshot to another member begins, and again when it has succeeded. */
-  sendsSnapshot(): void;
-  /**
-   * Replaces a corrupt state by a received snapshot whose entries are all in the log, which is kept. `adopt` makes it the only snapshot
-   * of the directory. Returns undefined if the snapshot is not wanted.
-   */
-  repair(snapshot: Snapshot, adopt: () => Promise<void>): Promise<void> | undefined;
-  /** A write or a sync of the disk has failed: consensus has stopped for good. */
-  failed(error: unknown): void;
-  /** The only voter, another node, has lost entries that are committed here, from `index` on: consensus has stopped. */
-  diverged(index: LogIndex): void;
+  readonly keeper: SnapshotKeeper;
+  readonly failures: FailureHandler;
 }
 
 /**
@@ -109,22 +63,18 @@ export interface ConsensusKeeper {
  * one write of the log, and a leader sends one message to each member.
  */
 export class Consensus {
+  readonly roster: Roster;
   readonly #parts: ConsensusParts;
+  readonly #host: ConsensusHost;
+  readonly #time: ClusterTime;
   readonly #node: RawNode;
   readonly #view: StoredLog;
   readonly #persister: Persister;
-  readonly #sender: SnapshotSender;
-  readonly #receiver: SnapshotReceiver;
+  readonly #snapshots: SnapshotExchange;
   /** The members of which the peers were told last. */
   #members: Configuration | undefined;
   /** The voters in force besides this node. */
   otherVoters: readonly NodeId[] = [];
-  #tickedMs: number;
-  /** When each other member was heard last, and those whose processes have refused a connection since then. */
-  readonly #heardMs = new Map<NodeId, number>();
-  readonly #refused = new Set<NodeId>();
-  /** The other node that led last. */
-  #formerLeader: NodeId | undefined;
   #isTurning = false;
   /** An input is being taken whose decisions may wait for the end of the turn. */
   #isGathering = false;
@@ -134,20 +84,21 @@ export class Consensus {
   #toldLeader: NodeId | undefined;
   readonly #lines: ConsensusLog;
   #isStopped = false;
-  /** Why a received snapshot is being adopted and loaded; undefined if none is. */
-  #loading: "install" | "repair" | undefined;
 
-  constructor(parts: ConsensusParts) {
-    const { config, restored, directory, log, clock, peers, logger, snapshotPieceBytes: pieceBytes } = parts;
+  constructor(parts: ConsensusParts, host: ConsensusHost, time: ClusterTime) {
+    const { config, restored, directory, log, clock, peers, logger, keeper } = parts;
     this.#parts = parts;
+    this.#host = host;
+    this.#time = time;
     this.#lines = new ConsensusLog(logger);
     this.#view = new StoredLog(log, directory.snapshots, parts.first, directory.lastSkippedIndex);
-    const toleratesLostTail = (): boolean => this.#mayHaveLostTail;
+    const toleratesLostTail = (): boolean => this.roster.mayLeaderLoseTail;
     this.#node = new RawNode({ ...config, toleratesLostTail }, { ...restored, log: this.#view });
+    this.roster = new Roster(this.#node, config, peers, clock.monotonicMs());
     this.#persister = new Persister({
       log,
       saveHardState: (state) => this.#saveHardState(state),
-      install: (snapshot) => this.#install(snapshot),
+      install: (snapshot) => this.#snapshots.install(snapshot),
       onPersisted: (write) => {
         this.#node.persisted(write);
         if (this.otherVoters.length > 0) this.#turnSoon();
@@ -155,28 +106,29 @@ export class Consensus {
       },
       onFailed: (error) => this.#failed(error),
     });
-    const store = directory.snapshots;
-    const bytesPerSecond = limits.snapshotSendBytesPerSecond;
-    this.#sender = new SnapshotSender(
-      { store, pieceBytes, bytesPerSecond, clock, peers, logger },
-      (id, isDone) => {
-        if (isDone) parts.keeper.sendsSnapshot();
-        this.#input(() => this.#node.reportSnapshot(id, isDone));
-      },
-    );
-    this.#receiver = new SnapshotReceiver({ directory, peers, logger }, (message) => {
-      this.#snapshotArrived(message);
+    this.#snapshots = new SnapshotExchange({
+      node: this.#node,
+      view: this.#view,
+      log,
+      directory,
+      peers,
+      keeper,
+      pieceBytes: parts.snapshotPieceBytes,
+      clock,
+      logger,
+      input: (put) => this.#input(put),
+      onRepaired: () => host.mayApply(this.#node.status().applyIndex),
+      onFailed: (error) => this.#failed(error),
     });
-    this.#tickedMs = clock.monotonicMs();
     peers.listen({
       received: (message) => {
-        this.#heard(message.from);
+        this.roster.heard(message.from);
         if (isReplication(message)) this.#gather(() => this.#received(message));
         else this.#input(() => this.#received(message));
       },
       unreachable: (id) => this.#input(() => this.#node.reportUnreachable(id)),
       refused: (id) => {
-        this.#refused.add(id);
+        this.roster.refused(id);
         this.#input(() => this.#node.reportRefused(id));
       },
     });
@@ -189,7 +141,7 @@ export class Consensus {
     });
   }
 
-  /** Lets the core see that time has passed. To be called every `consensusTickMs`. */
+  /** Lets the core see that time has passed. To be called every `tickMs`. */
   tick(): void {
     this.#input(noInput);
   }
@@ -202,8 +154,7 @@ export class Consensus {
   /** Stops for good: nothing is written, sent or decided any more. */
   stop(): void {
     this.#isStopped = true;
-    this.#sender.close();
-    this.#receiver.close();
+    this.#snapshots.close();
     this.#persister.fail();
   }
 
@@ -242,17 +193,6 @@ export class Consensus {
     return this.#isStopped ? undefined : this.#node.successor;
   }
 
-  /** The other voter with the longest log, among those that this leader has heard lately. */
-  get bestSuccessor(): NodeId | undefined {
-    const { configuration, peers } = this.#node.status();
-    const isVoter = (id: NodeId): boolean =>
-      configuration.members.some((one) => one.id === id && one.isVoter);
-    const { electionTicksMin } = this.#parts.config;
-    return peers
-      .filter(({ id, ticksSinceHeard }) => isVoter(id) && ticksSinceHeard < electionTicksMin)
-      .sort((a, b) => b.match - a.match)[0]?.id;
-  }
-
   /** Asks which entry reads have to see. The answer comes as `mayRead` or `readFailed` of the host. */
   read(token: ReadToken): void {
     this.#input(() => this.#node.readIndex(token));
@@ -265,7 +205,7 @@ export class Consensus {
   /** Sends the newest snapshot to a member that has asked for it, if this node leads and is not sending it one already. */
   sendSnapshot(to: NodeId): void {
     const { config } = this.#parts;
-    if (!this.leads || this.#sender.isSendingTo(to)) return;
+    if (!this.leads || this.#snapshots.sender.isSendingTo(to)) return;
     this.#send({
       type: "installSnapshot",
       from: config.id,
@@ -276,11 +216,11 @@ export class Consensus {
   }
 
   stopSendingSnapshots(): void {
-    this.#sender.stopAll();
+    this.#snapshots.sender.stopAll();
   }
 
   get isLoadingSnapshot(): boolean {
-    return this.#loading !== undefined;
+    return this.#snapshots.isLoading;
   }
 
   get leads(): boolean {
@@ -334,66 +274,9 @@ export class Consensus {
     return this.#node.heldBy(count);
   }
 
-  /** Voters that this leader has heard within the shortest election timeout, itself included. */
-  get reachableVoters(): number {
-    const { configuration, peers } = this.#node.status();
-    const { id, electionTicksMin } = this.#parts.config;
-    const isHeard = (voter: NodeId): boolean =>
-      voter === id || peers.some((peer) => peer.id === voter && peer.ticksSinceHeard < electionTicksMin);
-    return configuration.members.filter((member) => member.isVoter && isHeard(member.id)).length;
-  }
-
   status(): NodeStatus {
     return this.#node.status();
   }
-
-  /**
-   * Whether a member seems to be gone, to this leader: its process has refused a connection, it was silent for an election timeout, or
-   * it was removed.
-   */
-  isAbsent(id: NodeId): boolean {
-    if (id === this.#parts.config.id) return false;
-    const silentMs = this.#tickedMs - (this.#heardMs.get(id) ?? Number.NEGATIVE_INFINITY);
-    return (
-      this.#refused.has(id) ||
-      silentMs >= this.#parts.config.electionTicksMin * consensusTickMs ||
-      !this.configuration.members.some((member) => member.id === id)
-    );
-  }
-
-  #heard(id: NodeId): void {
-    this.#heardMs.set(id, this.#tickedMs);
-    if (this.#refused.size > 0) this.#refused.delete(id);
-  }
-
-  /** The member has said that it runs with fsync interval, so it may forget its last second in a crash. */
-  syncsLate(id: NodeId): boolean {
-    return this.#parts.peers.syncsLate?.(id) ?? false;
-  }
-
-  /** The highest engine version that the member knows; undefined until it has told this node. */
-  engineVersionOf(id: NodeId): number | undefined {
-    const { peers, config } = this.#parts;
-    return id === config.id ? engineVersionMax : peers.engineVersionOf?.(id);
-  }
-
-  /**
-   * The leader is another node, the only voter, and runs with fsync interval: after a crash its log may end before entries that
-   * are committed here.
-   */
-  get #mayHaveLostTail(): boolean {
-    const { leaderId, configuration } = this.#node;
-    const voters = configuration.members.filter(({ isVoter }) => isVoter);
-    const isOnlyVoter = voters.length === 1 && voters[0]!.id === leaderId;
-    return isOnlyVoter && leaderId !== this.#parts.config.id && this.syncsLate(leaderId!);
-  }
-
-  /** An entry of the log if it is in memory; else undefined. */
-  entryAt(index: LogIndex): Entry | undefined {
-    return this.#parts.log.cached(index, 0)?.[0];
-  }
-
-  // The loop
 
   #input(put: () => void): void {
     if (this.#isStopped) return;
@@ -416,15 +299,15 @@ export class Consensus {
       this.#turn();
     else if (!this.#hasGathered && !this.#isStopped) {
       this.#hasGathered = true;
-      this.#parts.host.turnSoon();
+      this.#host.turnSoon();
     }
   }
 
   /** Counts all ticks that have passed before the core sees an input that waited meanwhile (raft/README.md, duty 5). */
   #passTime(): void {
-    const elapsed = Math.floor((this.#parts.clock.monotonicMs() - this.#tickedMs) / consensusTickMs);
+    const elapsed = Math.floor((this.#parts.clock.monotonicMs() - this.roster.nowMs) / tickMs);
     if (elapsed <= 0) return;
-    this.#tickedMs += elapsed * consensusTickMs;
+    this.roster.nowMs += elapsed * tickMs;
     this.#node.tick(elapsed);
   }
 
@@ -439,7 +322,7 @@ export class Consensus {
     this.#toldLeader = this.#node.leaderId;
     this.#lines.missingEntries(this.#node.isMissingEntries);
     this.#tellMembers();
-    this.#parts.host.turned();
+    this.#host.turned();
   }
 
   /**
@@ -456,9 +339,9 @@ export class Consensus {
   }
 
   #carryOut({ write, messages, loads, reads, failedReads, status, applyIndex }: Ready): void {
-    const { host } = this.#parts;
+    const host = this.#host;
     for (const message of messages) this.#send(message);
-    if (write?.snapshot !== undefined) this.#receiver.hold();
+    if (write?.snapshot !== undefined) this.#snapshots.receiver.hold();
     if (write !== undefined) this.#persister.begin(write);
     for (const load of loads) this.#load(load);
     if (status !== undefined) this.#statusChanged(status);
@@ -470,40 +353,36 @@ export class Consensus {
   #send(message: Message): void {
     this.#lines.message("→", message.to, message);
     if (message.type === "installSnapshot") {
-      if (this.#parts.keeper.isCorrupt) this.#node.reportSnapshot(message.to, false);
-      else {
-        this.#parts.keeper.sendsSnapshot();
-        this.#sender.send(message);
-      }
+      this.#snapshots.send(message);
       return;
     }
-    const { peers, host, clock } = this.#parts;
+    const { peers, clock } = this.#parts;
     const { from, to } = message;
     const wallMs = message.type === "heartbeatReply" ? clock.wallMs() : 0;
-    peers.send({ type: "consensus", from, to, message, timeMs: host.timeMs, wallMs });
+    peers.send({ type: "consensus", from, to, message, timeMs: this.#time.estimate(), wallMs });
   }
 
   #received(message: PeerMessage): void {
     switch (message.type) {
       case "consensus":
         this.#stepped(message.message, message.timeMs);
-        if (message.wallMs > 0) this.#parts.host.heardWallTime(message.from, message.wallMs);
+        if (message.wallMs > 0) this.#time.heardWall(message.from, message.wallMs);
         break;
       case "snapshotPiece":
-        this.#receiver.received(message, this.#node.term);
+        this.#snapshots.receiver.received(message, this.#node.term);
         break;
       case "snapshotProgress":
-        this.#sender.progressed(message);
+        this.#snapshots.sender.progressed(message);
         break;
       default:
-        this.#parts.host.received(message);
+        this.#host.received(message);
     }
   }
 
   #stepped(message: Message, timeMs: number): void {
     this.#lines.message("←", message.from, message);
     this.#node.step(message);
-    if (message.from === this.#node.leaderId) this.#parts.host.heardTime(timeMs);
+    if (message.from === this.#node.leaderId) this.#time.heard(timeMs);
   }
 
   #load(load: Ready["loads"][number]): void {
@@ -520,21 +399,16 @@ export class Consensus {
   #statusChanged(status: Status): void {
     if (status.divergedAt !== undefined) {
       this.stop();
-      this.#parts.keeper.diverged(status.divergedAt);
+      this.#parts.failures.diverged(status.divergedAt);
       return;
     }
     this.#lines.status(status, this.#node.term);
-    const { id: own } = this.#parts.config;
-    if (status.leaderId !== undefined && status.leaderId !== own) this.#formerLeader = status.leaderId;
-    // Until now only the leader has sent messages to this node all the time.
-    if (status.role === "leader")
-      for (const { id } of this.configuration.members)
-        if (id !== this.#formerLeader) this.#heardMs.set(id, this.#tickedMs);
-    if (status.role !== "leader") this.#sender.stopAll();
-    this.#parts.host.statusChanged(status);
+    this.roster.statusChanged(status);
+    if (status.role !== "leader") this.#snapshots.sender.stopAll();
+    this.#host.statusChanged(status);
   }
 
-  /** Saves term and vote. On a full disk this waits for room: until then the member gives no vote and does not lead. */
+  /** Saves the term and vote. On a full disk this waits for space, and until then the member neither votes nor leads. */
   async #saveHardState({ vote = "", ...state }: HardState): Promise<void> {
     const { directory, clock } = this.#parts;
     for (;;) {
@@ -548,46 +422,14 @@ export class Consensus {
         reached("vote-waits-for-room");
         if (await this.#parts.log.giveWay(limits.logBallastStepBytes)) continue;
       }
-      await new Promise<void>((resolve) => clock.after(roomRetryMs, resolve));
+      await new Promise<void>((resolve) => clock.after(spaceRetryMs, resolve));
     }
-  }
-
-  async #install(snapshot: Snapshot): Promise<void> {
-    const { log, keeper } = this.#parts;
-    this.#loading = "install";
-    await this.#receiver.adopt(snapshot);
-    log.reset(snapshot);
-    await log.sync();
-    if (!this.#isStopped) await keeper.install(snapshot);
-    this.#loading = undefined;
-  }
-
-  /** The core installs a snapshot only if the log lacks its entries. A corrupt member needs it in the other case too. */
-  #snapshotArrived(message: InstallSnapshot): void {
-    // The leader sends it again if it is still needed.
-    if (this.#loading === "repair") return;
-    this.#input(() => this.#node.step(message));
-    const { snapshot } = message;
-    const isInLog =
-      snapshot.index <= this.#node.status().applyIndex && this.#view.termOf(snapshot.index) === snapshot.term;
-    if (!isInLog || this.#loading !== undefined || this.#isStopped) return;
-    const repaired = this.#parts.keeper.repair(snapshot, () => this.#receiver.adopt(snapshot));
-    if (repaired === undefined) return;
-    this.#loading = "repair";
-    this.#receiver.hold();
-    repaired.then(
-      () => {
-        this.#loading = undefined;
-        this.#input(() => this.#parts.host.mayApply(this.#node.status().applyIndex));
-      },
-      (error) => this.#failed(error),
-    );
   }
 
   #failed(error: unknown): void {
     if (this.#isStopped) return;
     this.stop();
-    this.#parts.keeper.failed(error);
+    this.#parts.failures.failed(error);
   }
 }
 

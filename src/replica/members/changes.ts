@@ -3,6 +3,7 @@ import { limits } from "../../base/limits.ts";
 import type { Clock } from "../../platform/clock.ts";
 import { type Change, type Configuration, changed } from "../../raft/configuration.ts";
 import type { EntryId, NodeId, Refusal } from "../../raft/types.ts";
+import type { Condition } from "../condition.ts";
 import type { Consensus } from "../consensus/consensus.ts";
 
 export interface MembershipChangesParts {
@@ -12,8 +13,8 @@ export interface MembershipChangesParts {
   readonly writeQuorum: number;
   /** A change without a result after so long is answered with UNKNOWN_OUTCOME. */
   readonly writeTimeoutMs: number;
-  /** Undefined while this node loads, or when its disk has failed. */
-  readonly consensus: () => Consensus | undefined;
+  readonly consensus: Consensus;
+  readonly condition: Condition;
 }
 
 interface Waiting {
@@ -69,7 +70,7 @@ export class MembershipChanges {
   transfer(to?: NodeId): Promise<void> {
     const consensus = this.#leading();
     if (consensus instanceof KvorumError) return Promise.reject(consensus);
-    const target = to ?? consensus.bestSuccessor;
+    const target = to ?? consensus.roster.bestSuccessor;
     if (target === undefined)
       return Promise.reject(new KvorumError("ERR", "there is no other voter to hand over to"));
     const refusal = consensus.transfer(target);
@@ -118,9 +119,9 @@ export class MembershipChanges {
 
   #lookAtTransfers(before: number): void {
     if (this.#transfers.length === 0) return;
-    const consensus = this.#parts.consensus();
-    const leaderId = consensus?.leaderId;
-    if (consensus?.leads) this.#transfers = this.#transfers.filter((one) => !this.#isRefused(one, consensus));
+    const { consensus } = this.#parts;
+    const { leaderId } = consensus;
+    if (consensus.leads) this.#transfers = this.#transfers.filter((one) => !this.#isRefused(one, consensus));
     else if (leaderId !== undefined && leaderId !== this.#parts.id)
       for (const { resolve } of this.#transfers.splice(0)) resolve();
     for (const { sinceMs, reject } of this.#transfers)
@@ -147,9 +148,8 @@ export class MembershipChanges {
   }
 
   #leading(): Consensus | KvorumError {
-    const consensus = this.#parts.consensus();
-    if (consensus === undefined)
-      return new KvorumError("CLUSTERDOWN", "this node is loading or its disk failed: ask another member");
+    const { consensus, condition } = this.#parts;
+    if (condition.isLoading || condition.hasFailed) return notAvailable();
     return consensus.leads ? consensus : notLeader(consensus.leaderId);
   }
 
@@ -170,7 +170,7 @@ export class MembershipChanges {
 
 /** An error if a member with fsync interval would become a voter: it could forget its vote in a crash. */
 function syncsTooLate({ type, id }: Change, consensus: Consensus): KvorumError | undefined {
-  if (type !== "promote" || !consensus.syncsLate(id)) return undefined;
+  if (type !== "promote" || !consensus.roster.syncsLate(id)) return undefined;
   return new KvorumError(
     "ERR",
     `${id} syncs now and then (fsync interval): start it with --fsync always first`,
@@ -183,6 +183,11 @@ function isOf(one: EntryId, entry: EntryId): boolean {
 
 function votersIn({ members }: Configuration): number {
   return members.filter(({ isVoter }) => isVoter).length;
+}
+
+/** Rejects a membership change at a node that is not part of consensus at the moment. */
+export function notAvailable(): KvorumError {
+  return new KvorumError("CLUSTERDOWN", "this node is loading or its disk failed: ask another member");
 }
 
 function notLeader(leaderId: NodeId | undefined): KvorumError {

@@ -1,14 +1,16 @@
 import type { LogEnd, PeerMessage } from "../../peers/message.ts";
 import type { LogIndex, NodeId } from "../../raft/types.ts";
+import type { ApplyProgress } from "../apply/progress.ts";
+import type { Condition } from "../condition.ts";
 import type { Consensus } from "../consensus/consensus.ts";
 import type { Count } from "../contract.ts";
 
 export interface HoldersParts {
   readonly id: NodeId;
   readonly boot: number;
-  /** Undefined while this node loads. */
-  readonly consensus: () => Consensus | undefined;
-  readonly appliedIndex: () => LogIndex;
+  readonly consensus: Consensus;
+  readonly condition: Condition;
+  readonly progress: ApplyProgress;
 }
 
 interface Waiting {
@@ -40,7 +42,7 @@ export class Holders {
 
   /** See Replica.countHolders. */
   count(heard: (others: number) => void): Count {
-    const index = this.#parts.appliedIndex();
+    const { index } = this.#parts.progress.applied;
     const waiting: Waiting = { index, heard, others: this.#holding(index) };
     if (this.#waiting.size === 0) this.#ticksToAsk = 0;
     this.#waiting.add(waiting);
@@ -73,8 +75,8 @@ export class Holders {
   }
 
   #ask(): void {
-    const consensus = this.#parts.consensus();
-    if (consensus === undefined || consensus.leads || --this.#ticksToAsk > 0) return;
+    const { consensus, condition } = this.#parts;
+    if (condition.hasFailed || consensus.leads || --this.#ticksToAsk > 0) return;
     this.#ticksToAsk = askTicks;
     for (const to of this.#others(consensus)) consensus.send(this.#question(to));
   }
@@ -85,8 +87,8 @@ export class Holders {
   }
 
   #holding(index: LogIndex): number {
-    const consensus = this.#parts.consensus();
-    if (consensus === undefined) return 0;
+    const { consensus, condition } = this.#parts;
+    if (condition.hasFailed) return 0;
     const held = consensus.leads ? matchesOf(consensus) : this.#held;
     return this.#others(consensus).filter((id) => (held.get(id) ?? 0) >= index).length;
   }

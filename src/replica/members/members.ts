@@ -1,5 +1,6 @@
 import { KvorumError } from "../../base/errors.ts";
 import type { DataDirectory } from "../../log/directory/data-directory.ts";
+import type { Identity } from "../../log/directory/identity.ts";
 import { entryKinds } from "../../log/entry.ts";
 import type { Wal } from "../../log/wal/wal.ts";
 import { type Configuration, decodeConfiguration, encodeConfiguration } from "../../raft/configuration.ts";
@@ -26,9 +27,10 @@ export async function begin(directory: DataDirectory, log: Wal, first: Configura
     );
 }
 
-/** The configuration of a node on its own, which is the only voter. */
-export function alone(id: NodeId): Configuration {
-  return { members: [{ id, isVoter: true, about: "" }] };
+/** The initial members of a directory: its founders, or its own node as the only voter. */
+export function firstOf({ founders, nodeId }: Identity): Configuration {
+  const members = founders ?? [{ id: nodeId, about: "" }];
+  return { members: members.map(({ id, about }) => ({ id, isVoter: true, about })) };
 }
 
 export function isVoterIn({ members }: Configuration, id: NodeId): boolean {

@@ -1,3 +1,4 @@
+import { assert } from "../../base/assert.ts";
 import { limits } from "../../base/limits.ts";
 import type { Slice } from "../../engine/executor/execution.ts";
 import type { Clock } from "../../platform/clock.ts";
@@ -23,6 +24,7 @@ export class LongReads {
   }
 
   add(origin: Origin, slice: Slice): void {
+    assert(!this.has(origin), "an origin has one long read at a time");
     this.#line.set(origin, slice);
     if (this.#line.size === 1) this.#goOnSoon();
   }

@@ -1,6 +1,7 @@
 import type { LogEnd, LogEndRequest, PeerMessage } from "../../peers/message.ts";
 import type { Configuration } from "../../raft/configuration.ts";
-import type { LogIndex, NodeId, PlacedConfiguration, ReadToken } from "../../raft/types.ts";
+import type { LogIndex, NodeId, ReadToken } from "../../raft/types.ts";
+import type { ApplyProgress } from "../apply/progress.ts";
 import type { Consensus } from "../consensus/consensus.ts";
 import type { Batch } from "../write/batch.ts";
 import type { WriteQueue } from "../write/write-queue.ts";
@@ -13,12 +14,8 @@ export interface QuorumsParts {
   /** Voters that must hold a write (W), as configured; 0: a majority. */
   readonly writeQuorum: number;
   readonly queue: WriteQueue;
-  readonly consensus: () => Consensus;
-  /** The members as of the last entry applied. */
-  readonly placed: () => PlacedConfiguration;
-  readonly appliedIndex: () => LogIndex;
-  /** Whether a command that has waited now waits for voters. */
-  readonly keepsReplies: () => boolean;
+  readonly consensus: Consensus;
+  readonly progress: ApplyProgress;
 }
 
 /** Ticks between two rounds of questions to the voters. */
@@ -33,8 +30,8 @@ export class Quorums {
 
   constructor(parts: QuorumsParts) {
     this.#parts = parts;
-    const send = (message: PeerMessage): void => parts.consensus().send(message);
-    this.#reads = new ReadRounds((token) => parts.consensus().read(token));
+    const send = (message: PeerMessage): void => parts.consensus.send(message);
+    this.#reads = new ReadRounds((token) => parts.consensus.read(token));
     this.#rounds = new QuorumRounds(() => this.#ownState(), send);
   }
 
@@ -66,12 +63,12 @@ export class Quorums {
   }
 
   /** Repeats questions without an answer. Returns whether a write waits for voters, so that it may be time to answer it. */
-  tick(): boolean {
+  tick(keepsReplies: boolean): boolean {
     this.#reads.repeat();
     if (--this.#ticksToRound > 0) return false;
     this.#ticksToRound = roundTicks;
-    const isHolding = this.#parts.queue.oldest?.isApplied === true || this.#parts.keepsReplies();
-    this.#rounds.begin(isHolding && !this.#parts.consensus().leads);
+    const isHolding = this.#parts.queue.oldest?.isApplied === true || keepsReplies;
+    this.#rounds.begin(isHolding && !this.#parts.consensus.leads);
     return isHolding;
   }
 
@@ -84,7 +81,7 @@ export class Quorums {
   /** The voters that a write wants, if they are more than a majority; else 0. */
   beyondMajority(voters: number): number {
     if (voters === 0) return 0;
-    const all = votersOf(this.#parts.consensus().configuration).length;
+    const all = votersOf(this.#parts.consensus.configuration).length;
     return voters > Math.floor(all / 2) + 1 ? voters : 0;
   }
 
@@ -93,7 +90,7 @@ export class Quorums {
    * majority of the present members, or of those after the one change that may be under way, which may be one voter fewer.
    */
   isBeyond(voters: number): boolean {
-    const all = votersOf(this.#parts.placed().configuration).length;
+    const all = votersOf(this.#parts.progress.placed.configuration).length;
     return voters > Math.floor((all - 1) / 2) + 1;
   }
 
@@ -105,25 +102,32 @@ export class Quorums {
 
   /** Voters that this leader can reach. Other nodes cannot tell, and count all voters. */
   get reachableVoters(): number {
-    const consensus = this.#parts.consensus();
-    return consensus.leads ? consensus.reachableVoters : votersOf(consensus.configuration).length;
+    const { consensus } = this.#parts;
+    return consensus.leads ? consensus.roster.reachableVoters : votersOf(consensus.configuration).length;
   }
 
   /** Whether so many voters are known to hold this entry. */
   isHeld(voters: number, index: LogIndex): boolean {
-    const consensus = this.#parts.consensus();
+    const { consensus } = this.#parts;
     return (consensus.leads ? consensus.heldBy(voters) : this.#rounds.heldBy(voters)) >= index;
   }
 
   #ownState(): OwnState {
-    const { id, boot, consensus, placed, appliedIndex } = this.#parts;
-    const { lastIndex, applyIndex, configurationIndex } = consensus().status();
-    const { index, configuration } = placed();
-    const ends = { lastIndex, heldIndex: applyIndex };
+    const { id, boot, consensus, progress } = this.#parts;
+    const { lastIndex, applyIndex, configurationIndex } = consensus.status();
+    const { index, configuration } = progress.placed;
     // Consensus knows the members of an installed snapshot by the index of the snapshot; `placed` has the index of their entry.
-    const known = configurationIndex > appliedIndex() ? configurationIndex : index;
-    const members = { configurationIndex: index, knownConfigurationIndex: known };
-    return { id, boot, ...ends, voters: votersOf(configuration), ...members };
+    const known = configurationIndex > progress.applied.index ? configurationIndex : index;
+    const voters = votersOf(configuration);
+    return {
+      id,
+      boot,
+      voters,
+      lastIndex,
+      heldIndex: applyIndex,
+      configurationIndex: index,
+      knownConfigurationIndex: known,
+    };
   }
 }
 

@@ -7,6 +7,7 @@ import type { Command } from "../../protocol/commands/row.ts";
 import { commandNamed } from "../../protocol/commands/table.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
 import type { ClusterTime } from "../apply/cluster-time.ts";
+import type { ApplyProgress } from "../apply/progress.ts";
 import { DONE, LATER, type Origin, type ReadMode, type Request, type Verdict } from "../contract.ts";
 import { staleOnly } from "../trouble.ts";
 import type { WriteQueue } from "../write/write-queue.ts";
@@ -17,8 +18,7 @@ export interface ReadsParts {
   readonly clock: Clock;
   readonly time: ClusterTime;
   readonly queue: WriteQueue;
-  /** Every write that was acknowledged before this moment is applied here. */
-  readonly freshMs: () => number;
+  readonly progress: ApplyProgress;
 }
 
 /**
@@ -110,9 +110,10 @@ export class Reads {
    */
   #modeOf({ readMode, readLagMs }: Request): ReadMode {
     if (readMode !== "stale" || readLagMs === 0 || this.isAtOnce) return readMode;
-    const { clock, freshMs } = this.#parts;
-    const isKnown = freshMs() >= (clock.movedMs ?? Number.NEGATIVE_INFINITY);
-    return isKnown && clock.monotonicMs() - freshMs() <= readLagMs ? "stale" : "linearizable";
+    const { clock } = this.#parts;
+    const { freshMs } = this.#parts.progress;
+    const isKnown = freshMs >= (clock.movedMs ?? Number.NEGATIVE_INFINITY);
+    return isKnown && clock.monotonicMs() - freshMs <= readLagMs ? "stale" : "linearizable";
   }
 
   /**

@@ -4,7 +4,6 @@ import type { Engine } from "../../engine/engine.ts";
 import type { Wal } from "../../log/wal/wal.ts";
 import { type Clock, pause } from "../../platform/clock.ts";
 import type { Logger } from "../../platform/logger.ts";
-import type { Persistence } from "../contract.ts";
 import type { Member } from "../member.ts";
 import { diskAlmostFull, diskFull } from "../trouble.ts";
 import type { Snapshotter } from "./snapshotter.ts";
@@ -12,7 +11,8 @@ import type { Snapshotter } from "./snapshotter.ts";
 export interface DiskUpkeepParts {
   readonly engine: Engine;
   readonly member: Member;
-  readonly persistence: Persistence;
+  readonly snapshotter: Snapshotter;
+  readonly log: Wal;
   readonly clock: Clock;
   readonly logger: Logger;
   /** See DurableOptions. */
@@ -27,11 +27,7 @@ const roomRetryMs = 1000;
  * fails. Then writes that may need room are refused, old log is dropped, and a leader hands over to a member with room.
  */
 export class DiskUpkeep {
-  /** The disk is full, or almost. */
-  isShort = false;
   readonly #parts: DiskUpkeepParts;
-  #log: Wal | undefined;
-  #snapshotter: Snapshotter | undefined;
   #isRepairing = false;
   #triedRoomMs = Number.NEGATIVE_INFINITY;
   #handedOverMs = Number.NEGATIVE_INFINITY;
@@ -40,43 +36,35 @@ export class DiskUpkeep {
     this.#parts = parts;
   }
 
-  /** The member has its state and begins to serve. */
-  begin(log: Wal, snapshotter: Snapshotter): void {
-    this.#log = log;
-    this.#snapshotter = snapshotter;
-    snapshotter.isShort = this.isShort;
-    if (this.isShort) this.#lookForRoom(log);
+  /** Called before the member starts if the disk became full during recovery. */
+  beginShort(): void {
+    this.#parts.snapshotter.isShort = true;
+    this.#lookForRoom();
   }
 
-  /** The log could not create its next segment ahead of time, or could again. No write has failed. */
+  /** Called when the disk becomes almost full, or has enough space again. */
   spaceChanged(isEnough: boolean): void {
-    if (this.isShort !== isEnough) return;
-    const { member, logger, persistence } = this.#parts;
-    reached(isEnough ? "disk-has-room-again" : "disk-almost-full");
-    this.isShort = !isEnough;
-    if (this.#snapshotter !== undefined) this.#snapshotter.isShort = !isEnough;
+    const { member, snapshotter, logger } = this.#parts;
+    snapshotter.isShort = !isEnough;
     if (isEnough) {
       member.shortage = undefined;
-      logger.info("there is room on the disk again: writes go on");
       return;
     }
-    logger.error("the disk is almost full: writes that may need room are refused until there is some");
     this.look();
-    if (!persistence.isSaving) this.#snapshotter?.dropLog().catch((error) => logger.error(String(error)));
+    if (!snapshotter.isSaving) snapshotter.dropLog().catch((error) => logger.error(String(error)));
   }
 
   /** Takes a snapshot if the log has grown enough, and looks for room on a full disk. Called now and then. */
   look(): void {
-    const log = this.#log;
-    if (log === undefined) return;
-    const { clock, engine, member, persistence, snapshotLogBytes } = this.#parts;
-    if (this.isShort) this.#lookForRoom(log);
-    if (!this.#isRepairing) void this.#repair(this.#snapshotter!);
+    const { clock, engine, member, snapshotter, log, snapshotLogBytes } = this.#parts;
+    const { persistence } = member;
+    if (snapshotter.isShort) this.#lookForRoom();
+    if (!this.#isRepairing) void this.#repair(snapshotter);
     if (snapshotLogBytes === 0 || persistence.isSaving || persistence.entriesSinceSave === 0) return;
-    if (clock.monotonicMs() < this.#snapshotter!.failedMs + limits.snapshotRetryMs) return;
+    if (clock.monotonicMs() < snapshotter.failedMs + limits.snapshotRetryMs) return;
     const { recordBytes, residentBytes } = engine;
     // On a full disk, a snapshot that is smaller than the log before it makes room.
-    const isWorthIt = this.isShort
+    const isWorthIt = snapshotter.isShort
       ? log.bytesFreedBy(member.appliedIndex) > recordBytes
       : this.#bytesSinceSave(log) > Math.max(snapshotLogBytes, residentBytes);
     if (isWorthIt) persistence.save(false).catch(() => {});
@@ -101,15 +89,17 @@ export class DiskUpkeep {
 
   /** Log bytes since the newest snapshot, estimated: the log also holds entries back to the older snapshot. */
   #bytesSinceSave({ bytes, firstIndex, lastIndex }: Wal): number {
-    return (bytes * this.#parts.persistence.entriesSinceSave) / Math.max(1, lastIndex - firstIndex + 1);
+    return (
+      (bytes * this.#parts.member.persistence.entriesSinceSave) / Math.max(1, lastIndex - firstIndex + 1)
+    );
   }
 
   /**
    * Refuses writes that may need room, and all writes once the log itself has no room. A leader hands over to a member that may
    * have room.
    */
-  #lookForRoom(log: Wal): void {
-    const { clock, member } = this.#parts;
+  #lookForRoom(): void {
+    const { clock, member, log } = this.#parts;
     member.shortage = log.roomBytes > limits.logLastRoomBytes ? diskAlmostFull : diskFull;
     const nowMs = clock.monotonicMs();
     if (nowMs >= this.#triedRoomMs + roomRetryMs) {
@@ -123,7 +113,7 @@ export class DiskUpkeep {
   #handOver(): void {
     const { clock, member } = this.#parts;
     const nowMs = clock.monotonicMs();
-    if (!member.leads || member.consensus!.isAlone || nowMs < this.#handedOverMs + limits.fullLeaderRetryMs)
+    if (!member.leads || member.consensus.isAlone || nowMs < this.#handedOverMs + limits.fullLeaderRetryMs)
       return;
     reached("full-leader-hands-over");
     this.#handedOverMs = nowMs;

@@ -50,7 +50,7 @@ export class SnapshotSender {
   }
 
   send(install: InstallSnapshot): void {
-    const { store } = this.#parts;
+    const { store, pieceBytes, clock, peers } = this.#parts;
     const { to } = install;
     const meta = store.all.find(({ index }) => index === install.snapshot.index);
     assert(meta !== undefined, "the core speaks of the newest snapshot, which is there");
@@ -61,7 +61,9 @@ export class SnapshotSender {
       return;
     }
     const transfer = new OutgoingTransfer({
-      ...this.#parts,
+      pieceBytes,
+      clock,
+      peers,
       install,
       number: ++this.#number,
       hold: () => this.#hold(meta),

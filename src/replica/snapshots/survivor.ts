@@ -16,7 +16,7 @@ import { silentLogger } from "../../platform/logger.ts";
 import type { Random } from "../../platform/random.ts";
 import type { Configuration, Member } from "../../raft/configuration.ts";
 import { Applier } from "../apply/applier.ts";
-import { alone, configurationsOf, isAloneIn } from "../members/members.ts";
+import { configurationsOf, firstOf, isAloneIn } from "../members/members.ts";
 import { isMissingEntries } from "./lost-log-end.ts";
 import { loadNewest, replay } from "./recovery.ts";
 import { stateMetaOf } from "./state-meta.ts";
@@ -182,12 +182,6 @@ async function readAll(
   } finally {
     await log.close();
   }
-}
-
-/** The founding members, for a directory whose log and snapshot do not name any. */
-function firstOf({ founders, nodeId }: Identity): Configuration {
-  if (founders === undefined) return alone(nodeId);
-  return { members: founders.map(({ id, about }) => ({ id, about, isVoter: true })) };
 }
 
 /** The header of a snapshot, dated to the last entry: the lost members may have gone on since then. */

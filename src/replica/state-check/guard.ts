@@ -1,16 +1,40 @@
 import type { PeerMessage } from "../../peers/message.ts";
+import type { LogIndex } from "../../raft/types.ts";
 import type { StateAlarm, StateCheckView } from "../contract.ts";
 import { Repair, type RepairParts } from "./repair.ts";
 import { StateCheck, type StateCheckParts } from "./state-check.ts";
+
+/** The results of the state check while the member is recovering. */
+export const noChecks: StateCheckView = {
+  alarm: "none",
+  passed: 0,
+  passedIndex: 0,
+  passedWallMs: 0,
+  failed: 0,
+  costMs: 0,
+  hashFailure: undefined,
+  repairs: 0,
+  repairedMs: Number.NEGATIVE_INFINITY,
+};
 
 /** Connects the state check of a member with its repair, and reports on both. */
 export class StateGuard {
   readonly check: StateCheck;
   readonly repair: Repair;
 
-  constructor(parts: RepairParts & Omit<StateCheckParts, "onCorrupt">) {
-    this.repair = new Repair(parts);
-    this.check = new StateCheck({ ...parts, onCorrupt: (index) => this.repair.begin(index) });
+  constructor({
+    engine,
+    member,
+    snapshotter,
+    directory,
+    clock,
+    logger,
+    intervalMs,
+  }: RepairParts & Pick<StateCheckParts, "engine" | "intervalMs">) {
+    const { nodeId: id } = directory.identity;
+    const onCorrupt = (index: LogIndex): void => this.repair.begin(index);
+    this.repair = new Repair({ member, snapshotter, directory, clock, logger });
+    this.check = new StateCheck({ id, engine, member, clock, logger, intervalMs, onCorrupt });
   }
 
   get view(): StateCheckView {

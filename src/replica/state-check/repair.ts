@@ -11,7 +11,7 @@ import type { Snapshotter } from "../snapshots/snapshotter.ts";
 export interface RepairParts {
   readonly member: Member;
   readonly directory: DataDirectory;
-  readonly snapshotter: () => Snapshotter;
+  readonly snapshotter: Snapshotter;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -62,10 +62,10 @@ export class Repair {
   tick(): void {
     if (!this.isNeeded) return;
     const { member, directory, clock } = this.#parts;
-    const consensus = member.consensus!;
+    const { consensus } = member;
     const { leaderId: to } = consensus;
     if (consensus.leads) {
-      const { bestSuccessor } = consensus;
+      const { bestSuccessor } = consensus.roster;
       if (consensus.successor === undefined && bestSuccessor !== undefined) consensus.transfer(bestSuccessor);
     } else if (
       to !== undefined &&
@@ -85,18 +85,17 @@ export class Repair {
   /** Sends a new snapshot to a corrupt member. An older one could date from before this member's own state was checked. */
   requested({ from, index }: RepairRequest): void {
     const { member, snapshotter, directory, clock } = this.#parts;
-    const consensus = member.consensus!;
-    const saver = snapshotter();
+    const { consensus } = member;
     if (!consensus.leads || member.trouble?.everything !== undefined || member.appliedIndex < index) return;
     const newestIndex = directory.snapshots.newest()?.index ?? -1;
     if (this.#offeredIndex >= index && newestIndex >= index) consensus.sendSnapshot(from);
-    else if (!saver.isSaving && clock.monotonicMs() >= saver.failedMs + retryMs) {
+    else if (!snapshotter.isSaving && clock.monotonicMs() >= snapshotter.failedMs + retryMs) {
       const { appliedIndex } = member;
       const send = (): void => {
         this.#offeredIndex = appliedIndex;
         consensus.sendSnapshot(from);
       };
-      saver.save(true).then(send, () => {});
+      snapshotter.save(true).then(send, () => {});
     }
   }
 
@@ -108,9 +107,9 @@ export class Repair {
     reached("state-repaired");
     this.count++;
     this.endedMs = this.#parts.clock.monotonicMs();
-    const saver = this.#parts.snapshotter();
-    saver.refusal = undefined;
-    saver.lastSaveOk = true;
+    const { snapshotter } = this.#parts;
+    snapshotter.refusal = undefined;
+    snapshotter.lastSaveOk = true;
     this.#parts.logger.info(`state check: repaired from the leader's snapshot up to entry ${index}`);
   }
 
@@ -123,9 +122,9 @@ export class Repair {
     const { member, snapshotter } = this.#parts;
     this.isNeeded = true;
     this.#offeredIndex = -1;
-    snapshotter().refusal = "this member's data differs from the majority's: use another member";
+    snapshotter.refusal = "this member's data differs from the majority's: use another member";
     member.quarantine();
-    member.consensus!.stopSendingSnapshots();
+    member.consensus.stopSendingSnapshots();
   }
 
   #mark(index: LogIndex | undefined): Promise<void> {

@@ -151,13 +151,13 @@ export class StateCheck {
   }
 
   get #consensus(): Consensus {
-    return this.#parts.member.consensus!;
+    return this.#parts.member.consensus;
   }
 
   get #canHash(): boolean {
     const { member, engine } = this.#parts;
     const { trouble, persistence } = member;
-    const isBusy = engine.image !== undefined || persistence?.isSaving === true;
+    const isBusy = engine.image !== undefined || persistence.isSaving;
     return !isBusy && trouble?.everything === undefined;
   }
 
@@ -169,7 +169,7 @@ export class StateCheck {
       (clock.monotonicMs() - this.#beganMs) / Math.max(intervalMs, costMs * limits.stateCheckIntervalPerCost);
     if (intervals < 1) return false;
     const isAwaited = ({ id }: Configured): boolean =>
-      !this.#consensus.isAbsent(id) && this.#reportOf(id) === undefined;
+      !this.#consensus.roster.isAbsent(id) && this.#reportOf(id) === undefined;
     return intervals >= intervalsAwaitedMax || !(this.#round?.members.some(isAwaited) ?? false);
   }
 
@@ -210,7 +210,7 @@ export class StateCheck {
   #broadcast(message: StateCheckRequest | StateHashReport): void {
     const consensus = this.#consensus;
     for (const { id: to } of consensus.configuration.members)
-      if (to !== message.from && (consensus.engineVersionOf(to) ?? 0) >= broughtBy.containment)
+      if (to !== message.from && (consensus.roster.engineVersionOf(to) ?? 0) >= broughtBy.containment)
         consensus.send({ ...message, to });
   }
 

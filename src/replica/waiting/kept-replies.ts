@@ -1,17 +1,9 @@
 import type { LogIndex } from "../../raft/types.ts";
+import type { ApplyProgress } from "../apply/progress.ts";
 import type { Origin } from "../contract.ts";
+import type { Quorums } from "../read/quorums.ts";
 import { underReplicated } from "../trouble.ts";
 import type { Batch } from "../write/batch.ts";
-
-/** Where the entries of the log are, as far as replies depend on it. */
-export interface EntryProgress {
-  /** The entry that is being applied. */
-  readonly index: () => LogIndex;
-  /** Whether the commit of that entry does not prove that so many voters hold it. */
-  readonly isBeyond: (voters: number) => boolean;
-  /** Whether so many voters hold this entry. */
-  readonly isHeld: (voters: number, index: LogIndex) => boolean;
-}
 
 interface KeptReply {
   readonly origin: Origin;
@@ -27,10 +19,12 @@ interface KeptReply {
  * of the same client.
  */
 export class KeptReplies {
-  readonly #progress: EntryProgress;
+  readonly #progress: ApplyProgress;
+  readonly #quorums: Quorums;
   #kept: KeptReply[] = [];
 
-  constructor(progress: EntryProgress) {
+  constructor(progress: ApplyProgress, quorums: Quorums) {
+    this.#quorums = quorums;
     this.#progress = progress;
   }
 
@@ -40,19 +34,24 @@ export class KeptReplies {
 
   /** Whether a client may get a reply that the present entry gives it. `batch` has the command that has waited. */
   mayAnswer(batch: Batch): boolean {
-    const { isBeyond, index } = this.#progress;
     return (
       isFree(batch) &&
-      (batch.writeQuorum === 0 || !isBeyond(batch.writeQuorum) || this.#isHeld(batch, index()))
+      (batch.writeQuorum === 0 ||
+        !this.#quorums.isBeyond(batch.writeQuorum) ||
+        this.#isHeld(batch, this.#applyingIndex))
     );
   }
 
+  get #applyingIndex(): LogIndex {
+    return this.#progress.applied.index + 1;
+  }
+
   #isHeld({ writeQuorum }: Batch, index: LogIndex): boolean {
-    return writeQuorum === 0 || this.#progress.isHeld(writeQuorum, index);
+    return writeQuorum === 0 || this.#quorums.isHeld(writeQuorum, index);
   }
 
   keep(origin: Origin, batch: Batch, reply: Buffer, sinceMs: number): void {
-    this.#kept.push({ origin, batch, reply, index: this.#progress.index(), sinceMs });
+    this.#kept.push({ origin, batch, reply, index: this.#applyingIndex, sinceMs });
   }
 
   /** Gives replies that need not wait any more. Those from before `lateMs` become errors. */

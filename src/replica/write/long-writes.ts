@@ -1,3 +1,4 @@
+import { assert } from "../../base/assert.ts";
 import { limits } from "../../base/limits.ts";
 import { encodeArguments } from "../../engine/executor/transaction.ts";
 import { roomBefore } from "../../engine/state/long-arguments/joined-command.ts";
@@ -168,6 +169,7 @@ class LongWrite implements Origin {
   progressed(): void {}
 
   #end(): void {
+    assert(!this.#isOver, "a long write releases its pages once");
     this.#isOver = true;
     this.#queue.reservedPages -= this.#parts.pages;
     this.#args.clear();

@@ -1,17 +1,8 @@
+import { assert } from "../../base/assert.ts";
 import { reached } from "../../base/reached.ts";
 import type { ForwardReply } from "../../peers/message.ts";
 import type { Clock } from "../../platform/clock.ts";
-import type { NodeId } from "../../raft/types.ts";
 import type { Batch } from "./batch.ts";
-
-export interface NumberingParts {
-  readonly id: NodeId;
-  readonly incarnation: string;
-  readonly boot: number;
-  /** How long the session of this node lives without use, in cluster time. */
-  readonly nodeSessionMs: number;
-  readonly clock: Clock;
-}
 
 /** A message that the leader has not answered after so long is sent again. */
 const repeatMs = 150;
@@ -33,9 +24,14 @@ const idlePartMax = 1 / 3;
  * leader that is another node gets one batch at a time: the next one follows when it has confirmed the one before.
  */
 export class Numbering {
-  /** The name under which this node finds its session in the log. */
+  /**
+   * The name under which this node finds its session in the log: node, incarnation and boot. The incarnation is needed because a node
+   * that lost its directory counts its boots from 1 again, and must not mistake an old session for its own.
+   */
   readonly label: string;
-  readonly #parts: NumberingParts;
+  /** Idle timeout of the session, in cluster time. */
+  readonly ttlMs: number;
+  readonly #clock: Clock;
   /** The session and the number of its next batch. Session 0: there is none. */
   #session = 0;
   #next = 1;
@@ -47,11 +43,10 @@ export class Numbering {
   #askedMs = 0;
   #usedMs = 0;
 
-  constructor(parts: NumberingParts) {
-    this.#parts = parts;
-    // The incarnation is part of the name: a node that lost its directory counts its boots from 1 again, and must not take an
-    // old session in the log for its own.
-    this.label = `${parts.id}:${parts.incarnation}:${parts.boot}`;
+  constructor(label: string, ttlMs: number, clock: Clock) {
+    this.label = label;
+    this.ttlMs = ttlMs;
+    this.#clock = clock;
   }
 
   /** All numbered batches are applied. */
@@ -61,12 +56,12 @@ export class Numbering {
 
   /** The leader was sent a message a short time ago and has not answered it yet. */
   get isWaiting(): boolean {
-    return this.#askedMs > 0 && this.#parts.clock.monotonicMs() - this.#askedMs < repeatMs;
+    return this.#askedMs > 0 && this.#clock.monotonicMs() - this.#askedMs < repeatMs;
   }
 
   /** Whether the next batch has to wait for a new session: there is none, or it may expire soon. */
   get needsSession(): boolean {
-    const isIdle = this.#parts.clock.monotonicMs() - this.#usedMs > this.#parts.nodeSessionMs * idlePartMax;
+    const isIdle = this.#clock.monotonicMs() - this.#usedMs > this.ttlMs * idlePartMax;
     return this.#session === 0 || (this.isAtRest && isIdle);
   }
 
@@ -86,6 +81,7 @@ export class Numbering {
 
   /** Gives a batch the next number. The number is used up once `begin` is called. */
   number(batch: Batch): void {
+    assert(this.#session !== 0, "a batch is numbered within an open session");
     batch.number(this.#session, this.#next);
   }
 
@@ -102,7 +98,7 @@ export class Numbering {
 
   /** A message was sent to the leader, which is another node. */
   asked(): void {
-    this.#askedMs = this.#parts.clock.monotonicMs();
+    this.#askedMs = this.#clock.monotonicMs();
   }
 
   /** Takes the leader's answer to a forwarded batch. Returns whether the next batch may follow. */
@@ -125,7 +121,7 @@ export class Numbering {
     const place = this.#underWay.indexOf(batch);
     this.#underWay.splice(0, place + 1);
     this.#brought = Math.max(0, this.#brought - place - 1);
-    this.#usedMs = this.#parts.clock.monotonicMs();
+    this.#usedMs = this.#clock.monotonicMs();
   }
 
   /** An entry that opens a session was applied. `label` names the node, its incarnation and its boot. */
@@ -134,7 +130,7 @@ export class Numbering {
     this.#session = session;
     this.#next = 1;
     this.#askedMs = 0;
-    this.#usedMs = this.#parts.clock.monotonicMs();
+    this.#usedMs = this.#clock.monotonicMs();
   }
 
   /**

@@ -10,7 +10,7 @@ import type { EntryKind, LogIndex, Refusal } from "../../raft/types.ts";
 import { ClusterTime } from "../apply/cluster-time.ts";
 import type { Consensus } from "../consensus/consensus.ts";
 import type { Batch } from "./batch.ts";
-import type { Numbering } from "./numbering.ts";
+import { Numbering } from "./numbering.ts";
 import { Proposer } from "./proposer.ts";
 import { decodeSessionEntry } from "./session-entry.ts";
 import { WriteQueue } from "./write-queue.ts";
@@ -48,18 +48,16 @@ class Node {
     const queue = Object.defineProperty({ open: { isEmpty: true } }, "unproposed", { get: first });
     this.#proposer = new Proposer({
       id: "n1",
-      incarnation: "i",
-      boot: 3,
-      nodeSessionMs: 60_000,
       clock: this.clock,
       engine,
       time: new ClusterTime(this.clock, engine, false),
       queue: queue as unknown as WriteQueue,
-      consensus: () => consensus as unknown as Consensus,
-      isOutOfReach: () => false,
-      onReads() {},
-      onTurn() {},
-      onTerm() {},
+      numbering: new Numbering("n1:i:3", 60_000, this.clock),
+      consensus: consensus as unknown as Consensus,
+      condition: { isLoading: false },
+      quorums: { isOutOfReach: () => false },
+      ownEntries: { beginTerm() {} },
+      host: { readsSealed() {}, proposed() {} },
     });
   }
 

@@ -4,30 +4,37 @@ import { withoutCommands, writeBatchTime } from "../../engine/executor/batch.ts"
 import { entryKinds } from "../../log/entry.ts";
 import type { Forward, ForwardReply } from "../../peers/message.ts";
 import type { Clock } from "../../platform/clock.ts";
-import type { EntryKind, LogIndex, Refusal } from "../../raft/types.ts";
+import type { EntryKind, LogIndex, NodeId, Refusal } from "../../raft/types.ts";
 import type { ClusterTime } from "../apply/cluster-time.ts";
+import type { OwnEntries } from "../apply/own-entries.ts";
+import type { Condition } from "../condition.ts";
 import type { Consensus } from "../consensus/consensus.ts";
+import type { Quorums } from "../read/quorums.ts";
 import type { Batch } from "./batch.ts";
 import { Gathering } from "./gathering.ts";
-import { Numbering, type NumberingParts } from "./numbering.ts";
+import type { Numbering } from "./numbering.ts";
 import { encodeSessionEntry } from "./session-entry.ts";
 import type { WriteQueue } from "./write-queue.ts";
 
-export interface ProposerParts extends NumberingParts {
+export interface ProposerHost {
+  /** Called when a read-only batch has been sealed. It needs a read index. */
+  readsSealed(batch: Batch): void;
+  /** Called at the end of an event loop iteration in which something may have been proposed. */
+  proposed(): void;
+}
+
+export interface ProposerParts {
+  readonly id: NodeId;
   readonly engine: Engine;
   readonly clock: Clock;
   readonly time: ClusterTime;
   readonly queue: WriteQueue;
-  /** Undefined while this node is loading. */
-  readonly consensus: () => Consensus | undefined;
-  /** Called when a batch of reads alone was sealed: it needs to know which entry it has to see. */
-  readonly onReads: (batch: Batch) => void;
-  /** Whether this node knows that so many voters cannot be reached. */
-  readonly isOutOfReach: (voters: number) => boolean;
-  /** Called before this leader appends an entry of a client: its own first entry of a term comes before. */
-  readonly onTerm: () => void;
-  /** Called at the end of a turn in which something may have been proposed. */
-  readonly onTurn: () => void;
+  readonly numbering: Numbering;
+  readonly consensus: Consensus;
+  readonly condition: Pick<Condition, "isLoading">;
+  readonly quorums: Pick<Quorums, "isOutOfReach">;
+  readonly ownEntries: Pick<OwnEntries, "beginTerm">;
+  readonly host: ProposerHost;
 }
 
 /** An entry for the leader to append. If this node leads, it appends the entry itself; else the entry is sent in a message. */
@@ -47,6 +54,7 @@ export class Proposer {
   isStopped = false;
   readonly numbering: Numbering;
   readonly #parts: ProposerParts;
+  readonly #consensus: Consensus;
   readonly #gathering = new Gathering();
   #runsSoon = false;
   #isProposing = false;
@@ -55,7 +63,8 @@ export class Proposer {
 
   constructor(parts: ProposerParts) {
     this.#parts = parts;
-    this.numbering = new Numbering(parts);
+    this.#consensus = parts.consensus;
+    this.numbering = parts.numbering;
   }
 
   /** Calls `run` at the end of this turn, for all that was offered until then. */
@@ -65,26 +74,25 @@ export class Proposer {
     this.#parts.clock.nextTurn(() => {
       this.#runsSoon = false;
       this.run();
-      this.#parts.onTurn();
+      this.#parts.host.proposed();
     });
   }
 
   /** Proposes the sealed batches. Then seals the open batch, unless it should gather more writes. */
   run(): void {
-    const { queue, consensus } = this.#parts;
-    const node = consensus();
-    if (this.isStopped || node === undefined) return;
-    this.#propose(node);
+    const { queue, condition } = this.#parts;
+    if (this.isStopped || condition.isLoading) return;
+    this.#propose();
     const { open } = queue;
     if (open.isEmpty || queue.unproposed !== undefined) return;
     // A key has expired by the clock, but not yet by an entry. Reads must not see it, so they need an entry with the present
     // time.
-    if (node.leads && this.#isOverdue) {
+    if (this.#consensus.leads && this.#isOverdue) {
       reached("deadline-passed");
       open.isTick = true;
     }
-    if (open.isReadOnly) this.#parts.onReads(this.#seal(node));
-    else if (!node.leads || (node.isLogAtRest && !this.#gathers(open))) this.#seal(node);
+    if (open.isReadOnly) this.#parts.host.readsSealed(this.#seal());
+    else if (!this.#consensus.leads || (this.#consensus.isLogAtRest && !this.#gathers(open))) this.#seal();
   }
 
   /** A batch with so many writes was answered. */
@@ -94,10 +102,9 @@ export class Proposer {
 
   /** Appends an entry that another member has forwarded, if this node leads. */
   forwarded({ from, session, sequence, kind, voters, payload }: Forward): ForwardReply {
-    const node = this.#parts.consensus();
+    const mayAppend = this.#consensus.leads && !this.#parts.condition.isLoading;
     // The payload is part of the connection's buffer, which is reused; the log keeps its payloads. So it is copied.
-    const answer =
-      node?.leads === true ? this.#append(node, kind, Buffer.from(payload), voters) : "notLeader";
+    const answer = mayAppend ? this.#append(kind, Buffer.from(payload), voters) : "notLeader";
     const refusal = typeof answer === "string" ? answer : undefined;
     return { type: "forwardReply", from: this.#parts.id, to: from, session, sequence, refusal };
   }
@@ -115,16 +122,16 @@ export class Proposer {
       this.#passesTurn = false;
       this.#gathering.passTurn();
       this.run();
-      this.#parts.onTurn();
+      this.#parts.host.proposed();
     });
     return true;
   }
 
-  #seal(node: Consensus): Batch {
+  #seal(): Batch {
     const { queue, time } = this.#parts;
     this.#gathering.left(queue.open.writes);
     const batch = queue.seal(time.estimate());
-    this.#propose(node);
+    this.#propose();
     queue.drain();
     return batch;
   }
@@ -134,31 +141,31 @@ export class Proposer {
    * consensus has decided, which may call this method again. The inner call does nothing: a batch waits until the result of the
    * one before it is known.
    */
-  #propose(node: Consensus): void {
+  #propose(): void {
     if (this.#isProposing) return;
     this.#isProposing = true;
-    this.#proposeAll(node);
+    this.#proposeAll();
     this.#isProposing = false;
   }
 
-  #proposeAll(node: Consensus): void {
+  #proposeAll(): void {
     const { queue } = this.#parts;
     // The other members may have left since batches were numbered. Those go first, under their numbers.
-    const isDirect = node.isAlone && this.numbering.isAtRest;
-    if (!isDirect && !this.#bringAll(node)) return;
+    const isDirect = this.#consensus.isAlone && this.numbering.isAtRest;
+    if (!isDirect && !this.#bringAll()) return;
     for (let batch = queue.unproposed; batch !== undefined; batch = queue.unproposed)
-      if (isDirect ? !this.#appendAlone(node, batch) : !this.#bringFirst(node, batch)) return;
+      if (isDirect ? !this.#appendAlone(batch) : !this.#bringFirst(batch)) return;
   }
 
   /**
    * Appends a batch without a number: no other node can take leadership from the only voter, so the batch is never sent twice.
    */
-  #appendAlone(node: Consensus, batch: Batch): boolean {
-    if (!node.leads) return false;
-    const { term } = node;
-    this.#parts.onTerm();
+  #appendAlone(batch: Batch): boolean {
+    if (!this.#consensus.leads) return false;
+    const { term } = this.#consensus;
+    this.#parts.ownEntries.beginTerm();
     writeBatchTime(batch.payload, this.#parts.time.estimate());
-    const index = node.propose(kindOf(batch), batch.payload);
+    const index = this.#consensus.propose(kindOf(batch), batch.payload);
     if (typeof index === "string") return false;
     batch.isLogged = true;
     batch.term = term;
@@ -167,60 +174,61 @@ export class Proposer {
   }
 
   /** Brings those numbered batches to the leader that it does not have in this term. Returns whether it has them all. */
-  #bringAll(node: Consensus): boolean {
+  #bringAll(): boolean {
     const { numbering } = this;
-    numbering.beginTerm(node.term);
+    numbering.beginTerm(this.#consensus.term);
     for (let batch = numbering.next; batch !== undefined; batch = numbering.next) {
-      if (numbering.isWaiting || !this.#bring(node, batch)) return false;
-      if (!node.leads) return false;
+      if (numbering.isWaiting || !this.#bring(batch)) return false;
+      if (!this.#consensus.leads) return false;
       numbering.brought();
     }
     return true;
   }
 
   /** Gives a batch a number and brings it to the leader. Returns false if that is not possible now. */
-  #bringFirst(node: Consensus, batch: Batch): boolean {
+  #bringFirst(batch: Batch): boolean {
     const { numbering } = this;
-    numbering.beginTerm(node.term);
+    numbering.beginTerm(this.#consensus.term);
     if (numbering.needsSession) {
-      this.#openSession(node);
+      this.#openSession();
       return false;
     }
-    if (numbering.next !== undefined || (!node.leads && node.leaderId === undefined)) return false;
+    if (numbering.next !== undefined || (!this.#consensus.leads && this.#consensus.leaderId === undefined))
+      return false;
     numbering.number(batch);
-    if (!this.#bring(node, batch)) {
+    if (!this.#bring(batch)) {
       reached("number-used-again");
       batch.forgetNumber();
       return false;
     }
     numbering.begin(batch);
-    if (node.leads) numbering.brought();
+    if (this.#consensus.leads) numbering.brought();
     return true;
   }
 
-  #bring(node: Consensus, batch: Batch): boolean {
+  #bring(batch: Batch): boolean {
     const { session, sequence, writeQuorum: voters } = batch;
-    const payload = node.leads ? batch.takePayload() : batch.payload;
-    if (!this.#bringProposal(node, { kind: kindOf(batch), payload, session, sequence, voters })) return false;
+    const payload = this.#consensus.leads ? batch.takePayload() : batch.payload;
+    if (!this.#bringProposal({ kind: kindOf(batch), payload, session, sequence, voters })) return false;
     batch.isLogged = true;
     return true;
   }
 
-  #openSession(node: Consensus): void {
+  #openSession(): void {
     if (this.numbering.isWaiting) return;
-    const payload = encodeSessionEntry({ ttlMs: this.#parts.nodeSessionMs, label: this.numbering.label });
+    const payload = encodeSessionEntry({ ttlMs: this.numbering.ttlMs, label: this.numbering.label });
     const proposal = { kind: entryKinds.session, payload, session: 0, sequence: 0, voters: 0 };
     // The session is known when its entry is applied. Until then no other session is asked for.
-    if (this.#bringProposal(node, proposal)) this.numbering.asked();
+    if (this.#bringProposal(proposal)) this.numbering.asked();
   }
 
   /** Appends an entry here, or sends it to the leader. Returns false if no leader is known or this node refused the entry. */
-  #bringProposal(node: Consensus, proposal: Proposal): boolean {
-    if (node.leads)
-      return typeof this.#append(node, proposal.kind, proposal.payload, proposal.voters) === "number";
-    const to = node.leaderId;
+  #bringProposal(proposal: Proposal): boolean {
+    if (this.#consensus.leads)
+      return typeof this.#append(proposal.kind, proposal.payload, proposal.voters) === "number";
+    const to = this.#consensus.leaderId;
     if (to === undefined) return false;
-    node.send({ type: "forward", from: this.#parts.id, to, ...proposal });
+    this.#consensus.send({ type: "forward", from: this.#parts.id, to, ...proposal });
     this.numbering.asked();
     return true;
   }
@@ -230,13 +238,13 @@ export class Proposer {
    * appended, and its writes are refused. An error reply alone would not do: another copy of the entry may be in a log already
    * or on its way to one. The copy that comes first uses up the number.
    */
-  #append(node: Consensus, kind: EntryKind, payload: Buffer, voters: number): LogIndex | Refusal {
-    const isRefused = this.#parts.isOutOfReach(voters);
+  #append(kind: EntryKind, payload: Buffer, voters: number): LogIndex | Refusal {
+    const isRefused = this.#parts.quorums.isOutOfReach(voters);
     if (isRefused) reached("refused-by-number");
-    this.#parts.onTerm();
+    this.#parts.ownEntries.beginTerm();
     const taken = isRefused ? Buffer.from(withoutCommands(payload)) : payload;
     writeBatchTime(taken, this.#parts.time.estimate());
-    return node.propose(isRefused ? entryKinds.time : kind, taken);
+    return this.#consensus.propose(isRefused ? entryKinds.time : kind, taken);
   }
 }
 

@@ -18,7 +18,10 @@ test("a command that waits tries again at the next tick, although a later one is
   const gate = new VersionGate({
     engine,
     clock: { monotonicMs: () => nowMs } as Clock,
-    consensus: () => ({ configuration: { members }, engineVersionOf: () => known }) as unknown as Consensus,
+    consensus: {
+      configuration: { members },
+      roster: { engineVersionOf: () => known },
+    } as unknown as Consensus,
     writeTimeoutMs: 1_000,
   });
   const refusal = (): string | undefined => gate.refusalOf(commandOf(hset), hset);

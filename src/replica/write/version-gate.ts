@@ -9,7 +9,7 @@ import { olderMember, releaseUnknown, versionNotRaised } from "../trouble.ts";
 export interface VersionGateParts {
   readonly engine: Engine;
   readonly clock: Clock;
-  readonly consensus: () => Consensus;
+  readonly consensus: Consensus;
   /** For so long a command waits until all members are known to have its engine version. */
   readonly writeTimeoutMs: number;
 }
@@ -42,11 +42,11 @@ export class VersionGate {
   /** Answers as `refusalOf` does for anything that needs an engine version. The error calls it `what`. */
   refusalUntil(version: number, what: string): string | undefined {
     if (version <= this.#parts.engine.version) return "";
-    const node = this.#parts.consensus();
-    const { members } = node.configuration;
-    const older = members.find(({ id }) => (node.engineVersionOf(id) ?? version) < version);
+    const { roster, configuration } = this.#parts.consensus;
+    const { members } = configuration;
+    const older = members.find(({ id }) => (roster.engineVersionOf(id) ?? version) < version);
     if (older !== undefined) return olderMember(what, older.id);
-    const silent = members.find(({ id }) => node.engineVersionOf(id) === undefined);
+    const silent = members.find(({ id }) => roster.engineVersionOf(id) === undefined);
     if (this.#mayWaitFor(silent?.id ?? "")) return undefined;
     return silent === undefined ? versionNotRaised(what) : releaseUnknown(what, silent.id);
   }

@@ -1,3 +1,4 @@
+import { assert } from "../../base/assert.ts";
 import { limits } from "../../base/limits.ts";
 import type { Slice } from "../../engine/executor/execution.ts";
 import type { Clock } from "../../platform/clock.ts";
@@ -28,6 +29,7 @@ export class WriteInSlices {
 
   /** Begins to carry out a write, whose reply is written by its last slice. */
   begin(origin: Origin, slice: Slice): void {
+    assert(!this.isUnderWay, "one long write runs at a time");
     this.#origin = origin;
     this.#goOnSoon(slice);
   }

@@ -1,3 +1,4 @@
+import { assert } from "../../base/assert.ts";
 import { emptied } from "../../base/emptied.ts";
 import { Histogram } from "../../base/histogram.ts";
 import { limits } from "../../base/limits.ts";
@@ -144,6 +145,7 @@ export class WriteQueue {
     batch.isDone = true;
     this.#sealedBytes -= batch.sealedBytes;
     this.#sealedPages -= batch.pages;
+    assert(this.#sealedBytes >= 0 && this.#sealedPages >= 0, "a batch releases what it has reserved");
     if (batch.writes === 0) return;
     const endMs = this.#clock.monotonicMs();
     this.times.add(endMs - batch.sinceMs, batch.writes);

@@ -7,7 +7,6 @@ import { broughtBy, engineVersionMax } from "../../engine/version.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/row.ts";
 import { mayWait } from "../../protocol/commands/table.ts";
-import type { NodeId } from "../../raft/types.ts";
 import type { Condition } from "../condition.ts";
 import { DONE, type Origin, type Request, type Verdict } from "../contract.ts";
 import type { Quorums } from "../read/quorums.ts";
@@ -15,17 +14,18 @@ import { tooFewReplicas } from "../trouble.ts";
 import { pagesPerWait, type WaitingClients } from "../waiting/waiting-clients.ts";
 import { outOfMemory } from "../words.ts";
 import { LongWrites, longestOf } from "./long-writes.ts";
-import { VersionGate, type VersionGateParts } from "./version-gate.ts";
+import type { VersionGate } from "./version-gate.ts";
 import type { WriteQueue } from "./write-queue.ts";
 
-export interface WritesParts extends VersionGateParts {
+export interface WritesParts {
+  readonly engine: Engine;
   readonly queue: WriteQueue;
   readonly quorums: Quorums;
   readonly condition: Condition;
   readonly waiting: WaitingClients;
-  readonly id: NodeId;
-  readonly incarnation: string;
-  readonly boot: number;
+  readonly versionGate: VersionGate;
+  /** Identifies this run of this node: see Numbering.label. */
+  readonly label: string;
 }
 
 /**
@@ -47,8 +47,8 @@ export class Writes {
     this.#quorums = parts.quorums;
     this.#condition = parts.condition;
     this.#waiting = parts.waiting;
-    this.#versionGate = new VersionGate(parts);
-    this.#longWrites = new LongWrites(parts.queue, `${parts.id}:${parts.incarnation}:${parts.boot}`);
+    this.#versionGate = parts.versionGate;
+    this.#longWrites = new LongWrites(parts.queue, parts.label);
   }
 
   /** Whether a command of this origin comes to the log in parts. Then the next one has to wait. */

@@ -111,8 +111,8 @@ export class ClusterRun {
   async leader(): Promise<string> {
     for (;;) {
       for (const [id, node] of this.nodes) {
-        const { role, term } = node.durable.member.status!;
-        if (role === "leader" && [...this.nodes.values()].every((n) => n.durable.member.status!.term <= term))
+        const { role, term } = node.durable.member.status;
+        if (role === "leader" && [...this.nodes.values()].every((n) => n.durable.member.status.term <= term))
           return id;
       }
       await new Promise((resolve) => setTimeout(resolve, 5));
@@ -122,7 +122,7 @@ export class ClusterRun {
   /** Resolves when all that run have applied the same. */
   async settled(): Promise<void> {
     const isEven = (): boolean => {
-      const statuses = [...this.nodes.values()].map(({ durable }) => durable.member.status!);
+      const statuses = [...this.nodes.values()].map(({ durable }) => durable.member.status);
       const last = Math.max(...statuses.map(({ lastIndex }) => lastIndex));
       return [...this.nodes.values()].every(({ durable }) => durable.member.appliedIndex === last);
     };

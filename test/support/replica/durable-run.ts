@@ -18,7 +18,8 @@ import {
   type Replica,
   type Request,
 } from "../../../src/replica/contract.ts";
-import { DurableMember, type DurableOptions } from "../../../src/replica/durable-member.ts";
+import { DurableMember } from "../../../src/replica/durable-member.ts";
+import type { DurableOptions } from "../../../src/replica/durable-options.ts";
 
 export interface RunOptions extends Partial<DurableOptions> {
   readonly clock?: Clock;

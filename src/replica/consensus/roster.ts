@@ -1,0 +1,97 @@
+import { engineVersionMax } from "../../engine/version.ts";
+import type { Peers } from "../../peers/contract.ts";
+import type { Config } from "../../raft/config.ts";
+import type { NodeStatus, RawNode } from "../../raft/raw-node.ts";
+import type { Status } from "../../raft/ready.ts";
+import type { NodeId } from "../../raft/types.ts";
+import { isAloneIn, isVoterIn } from "../members/members.ts";
+import { tickMs } from "../words.ts";
+
+/** What this node knows about the other members: which ones are reachable, and how they run. */
+export class Roster {
+  /** The clock of the Raft core in monotonic ms, which advances in whole ticks. */
+  nowMs: number;
+  readonly #node: RawNode;
+  readonly #config: Config;
+  readonly #peers: Peers;
+  /** When the last message of each member arrived. */
+  readonly #heardMs = new Map<NodeId, number>();
+  /** Members that have refused a connection since their last message. */
+  readonly #refused = new Set<NodeId>();
+  /** The last leader other than this node. */
+  #formerLeader: NodeId | undefined;
+
+  constructor(node: RawNode, config: Config, peers: Peers, nowMs: number) {
+    this.#node = node;
+    this.#config = config;
+    this.#peers = peers;
+    this.nowMs = nowMs;
+  }
+
+  heard(id: NodeId): void {
+    this.#heardMs.set(id, this.nowMs);
+    if (this.#refused.size > 0) this.#refused.delete(id);
+  }
+
+  refused(id: NodeId): void {
+    this.#refused.add(id);
+  }
+
+  statusChanged({ role, leaderId }: Status): void {
+    if (leaderId !== undefined && leaderId !== this.#config.id) this.#formerLeader = leaderId;
+    if (role !== "leader") return;
+    // Only the former leader sent regular messages to this node, so the silence of the others means nothing yet.
+    for (const { id } of this.#node.configuration.members)
+      if (id !== this.#formerLeader) this.#heardMs.set(id, this.nowMs);
+  }
+
+  /** Whether this leader considers a member down: it refused a connection, was silent for an election timeout, or was removed. */
+  isAbsent(id: NodeId): boolean {
+    if (id === this.#config.id) return false;
+    const silentMs = this.nowMs - (this.#heardMs.get(id) ?? Number.NEGATIVE_INFINITY);
+    return (
+      this.#refused.has(id) ||
+      silentMs >= this.#config.electionTicksMin * tickMs ||
+      !this.#node.configuration.members.some((member) => member.id === id)
+    );
+  }
+
+  /** The reachable other voter with the longest log. Only a leader knows one. */
+  get bestSuccessor(): NodeId | undefined {
+    return this.#activeVoters.sort((a, b) => b.match - a.match)[0]?.id;
+  }
+
+  /** Number of voters that this leader can reach, including itself. */
+  get reachableVoters(): number {
+    return this.#activeVoters.length + (isVoterIn(this.#node.configuration, this.#config.id) ? 1 : 0);
+  }
+
+  /** The other voters that have replied to this leader within the shortest election timeout. */
+  get #activeVoters(): NodeStatus["peers"][number][] {
+    const { configuration, peers } = this.#node.status();
+    return peers.filter(
+      ({ id, ticksSinceHeard }) =>
+        isVoterIn(configuration, id) && ticksSinceHeard < this.#config.electionTicksMin,
+    );
+  }
+
+  /** Whether a member has reported that it runs with `fsync interval`, so that a crash may lose its last second of writes. */
+  syncsLate(id: NodeId): boolean {
+    return this.#peers.syncsLate?.(id) ?? false;
+  }
+
+  /** The highest engine version that a member supports; undefined until it has reported one. */
+  engineVersionOf(id: NodeId): number | undefined {
+    return id === this.#config.id ? engineVersionMax : this.#peers.engineVersionOf?.(id);
+  }
+
+  /**
+   * Whether the leader is another node, is the only voter, and runs with `fsync interval`. After a crash its log may end before
+   * entries that are committed here.
+   */
+  get mayLeaderLoseTail(): boolean {
+    const { leaderId, configuration } = this.#node;
+    if (leaderId === undefined || leaderId === this.#config.id) return false;
+    return isAloneIn(configuration, leaderId) && this.syncsLate(leaderId);
+  }
+}

@@ -1,0 +1,109 @@
+import { assert } from "../../base/assert.ts";
+import { limits } from "../../base/limits.ts";
+import type { DataDirectory } from "../../log/directory/data-directory.ts";
+import type { Wal } from "../../log/wal/wal.ts";
+import type { Peers } from "../../peers/contract.ts";
+import type { Clock } from "../../platform/clock.ts";
+import type { Logger } from "../../platform/logger.ts";
+import type { InstallSnapshot } from "../../raft/message.ts";
+import type { RawNode } from "../../raft/raw-node.ts";
+import type { Snapshot } from "../../raft/types.ts";
+import { SnapshotReceiver } from "../snapshots/snapshot-receiver.ts";
+import { SnapshotSender } from "../snapshots/snapshot-sender.ts";
+import type { SnapshotKeeper } from "./host.ts";
+import type { StoredLog } from "./log-view.ts";
+
+export interface SnapshotExchangeParts {
+  readonly node: RawNode;
+  readonly view: StoredLog;
+  readonly log: Wal;
+  readonly directory: DataDirectory;
+  readonly peers: Peers;
+  readonly keeper: SnapshotKeeper;
+  /** Size of the piece of a snapshot in one message. */
+  readonly pieceBytes: number;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Runs `put`, which may call the Raft core, and then executes the core's decisions. Does nothing after `close`. */
+  readonly input: (put: () => void) => void;
+  /** Called when a corrupt state has been replaced, so that entries can be applied again. */
+  readonly onRepaired: () => void;
+  readonly onFailed: (error: unknown) => void;
+}
+
+/** Connects the Raft core to snapshot transfers in both directions, and loads received snapshots. */
+export class SnapshotExchange {
+  readonly sender: SnapshotSender;
+  readonly receiver: SnapshotReceiver;
+  readonly #parts: SnapshotExchangeParts;
+  /** Why a received snapshot is being adopted and loaded; undefined if none is. */
+  #loading: "install" | "repair" | undefined;
+  #isClosed = false;
+
+  constructor(parts: SnapshotExchangeParts) {
+    const { node, directory, peers, keeper, pieceBytes, clock, logger, input } = parts;
+    const store = directory.snapshots;
+    const bytesPerSecond = limits.snapshotSendBytesPerSecond;
+    this.#parts = parts;
+    this.sender = new SnapshotSender(
+      { store, pieceBytes, bytesPerSecond, clock, peers, logger },
+      (id, isDone) => {
+        if (isDone) keeper.sendsSnapshot();
+        input(() => node.reportSnapshot(id, isDone));
+      },
+    );
+    this.receiver = new SnapshotReceiver({ directory, peers, logger }, (message) => this.#arrived(message));
+  }
+
+  get isLoading(): boolean {
+    return this.#loading !== undefined;
+  }
+
+  /** Starts a transfer, unless this member's state is corrupt. */
+  send(message: InstallSnapshot): void {
+    const { keeper, node } = this.#parts;
+    if (keeper.isCorrupt) node.reportSnapshot(message.to, false);
+    else {
+      keeper.sendsSnapshot();
+      this.sender.send(message);
+    }
+  }
+
+  /** Replaces the log and the engine's state with the received snapshot. Resolves when it is durable and loaded. */
+  async install(snapshot: Snapshot): Promise<void> {
+    const { log, keeper } = this.#parts;
+    assert(this.#loading === undefined, "one snapshot is loaded at a time");
+    this.#loading = "install";
+    await this.receiver.adopt(snapshot);
+    log.reset(snapshot);
+    await log.sync();
+    if (!this.#isClosed) await keeper.install(snapshot);
+    this.#loading = undefined;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.sender.close();
+    this.receiver.close();
+  }
+
+  /** The core installs a snapshot only if the log lacks its entries. A corrupt member needs it in the other case too. */
+  #arrived(message: InstallSnapshot): void {
+    const { node, view, keeper, input, onRepaired, onFailed } = this.#parts;
+    // The leader sends it again if it is still needed.
+    if (this.#loading === "repair") return;
+    input(() => node.step(message));
+    const { snapshot } = message;
+    const isInLog =
+      snapshot.index <= node.status().applyIndex && view.termOf(snapshot.index) === snapshot.term;
+    if (!isInLog || this.#loading !== undefined || this.#isClosed) return;
+    const repaired = keeper.repair(snapshot, () => this.receiver.adopt(snapshot));
+    if (repaired === undefined) return;
+    this.#loading = "repair";
+    this.receiver.hold();
+    repaired.then(() => {
+      this.#loading = undefined;
+      input(onRepaired);
+    }, onFailed);
+  }
+}

@@ -1,0 +1,87 @@
+import { assert } from "../base/assert.ts";
+import { Histogram } from "../base/histogram.ts";
+import type { NodeStatus } from "../raft/raw-node.ts";
+import type { Condition } from "./condition.ts";
+import {
+  type Administration,
+  type Count,
+  DONE,
+  type Persistence,
+  type Replica,
+  type Request,
+  type Store,
+  type Trouble,
+  type Verdict,
+  type WaitingCommands,
+} from "./contract.ts";
+import type { Member } from "./member.ts";
+import { notAvailable } from "./members/changes.ts";
+
+/**
+ * The replica that the server of a durable node holds. The server listens during recovery, when no `Member` exists yet. Until
+ * `attach` is called, this object rejects commands with LOADING and reports a node without consensus.
+ */
+export class DurableReplica implements Replica {
+  readonly store: Store;
+  readonly persistence: Persistence;
+  /** Undefined during recovery. */
+  member: Member | undefined = undefined;
+  waiting: WaitingCommands = {
+    has: () => false,
+    unblock: (_origin, _isError, ended) => ended(false),
+    leave() {},
+  };
+  writeTimes: Histogram = new Histogram();
+  administration: Administration;
+  readonly #condition: Condition;
+
+  /** `writeQuorum` is the configured number of voters that must hold a write; 0 means a majority. */
+  constructor(store: Store, persistence: Persistence, condition: Condition, writeQuorum: number) {
+    const reject = (): Promise<void> => Promise.reject(notAvailable());
+    this.store = store;
+    this.persistence = persistence;
+    this.#condition = condition;
+    this.administration = {
+      lags: new Map(),
+      writeQuorum: Math.max(1, writeQuorum),
+      changeMembers: reject,
+      transferLeadership: reject,
+    };
+  }
+
+  attach(member: Member): void {
+    assert(this.member === undefined, "a process recovers its member once");
+    this.member = member;
+    this.waiting = member.waiting;
+    this.writeTimes = member.writeTimes;
+    this.administration = member;
+  }
+
+  submit(request: Request): Verdict {
+    if (this.member !== undefined) return this.member.submit(request);
+    request.origin.out.error(this.trouble!.everything!);
+    return DONE;
+  }
+
+  get trouble(): Trouble | undefined {
+    return this.#condition.trouble;
+  }
+
+  get status(): NodeStatus | undefined {
+    return this.member?.status;
+  }
+
+  get leads(): boolean {
+    return this.member?.leads ?? false;
+  }
+
+  countHolders(heard: (others: number) => void): Count {
+    if (this.member !== undefined) return this.member.countHolders(heard);
+    heard(0);
+    return { end() {} };
+  }
+
+  async close(): Promise<void> {
+    await this.member?.close();
+  }
+}

@@ -1,0 +1,187 @@
+import { assert } from "../base/assert.ts";
+import { KvorumError } from "../base/errors.ts";
+import type { Engine } from "../engine/engine.ts";
+import type { DataDirectory } from "../log/directory/data-directory.ts";
+import type { StoredHardState } from "../log/directory/hard-state.ts";
+import type { Wal } from "../log/wal/wal.ts";
+import type { Clock } from "../platform/clock.ts";
+import type { Logger } from "../platform/logger.ts";
+import { type Configuration, emptyConfiguration } from "../raft/configuration.ts";
+import type { EntryId, LogIndex, PlacedConfiguration } from "../raft/types.ts";
+import { Applier } from "./apply/applier.ts";
+import type { AppliedState } from "./apply/progress.ts";
+import type { DurableOptions } from "./durable-options.ts";
+import {
+  begin,
+  configurationAt,
+  configurationsOf,
+  firstOf,
+  isAloneIn,
+  isVoterIn,
+} from "./members/members.ts";
+import { committedIndex, isMissingEntries, repairLostLogEnd } from "./snapshots/lost-log-end.ts";
+import { type Base, loadNewest, progressLogger, replay } from "./snapshots/recovery.ts";
+
+/** The result of recovery, from which a `Member` is built. */
+export interface Recovered {
+  readonly log: Wal;
+  readonly hardState: StoredHardState;
+  /** The initial members, which count until the log or a snapshot has a configuration. */
+  readonly first: Configuration;
+  readonly state: AppliedState;
+  /** Index of the snapshot that was loaded; 0 if there was none. */
+  readonly snapshotIndex: LogIndex;
+}
+
+/** The callbacks with which the log is opened. */
+export type LogEvents = Pick<Parameters<DataDirectory["openLog"]>[0], "onStable" | "onFailed" | "onSpace">;
+
+/** Loads the engine's state from the data directory: at startup, and after a snapshot has arrived from the leader. */
+export class Loader {
+  /** Progress of the current or last load, from 0 to 1. */
+  progress = 0;
+  /** The log, as soon as it is open. The owner closes it, even if recovery fails afterwards. */
+  log: Wal | undefined;
+  /** Set to abort loading: it then rejects with LOADING. */
+  isAborted = false;
+  readonly #engine: Engine;
+  readonly #directory: DataDirectory;
+  readonly #clock: Clock;
+  readonly #logger: Logger;
+  readonly #options: DurableOptions;
+
+  constructor(
+    engine: Engine,
+    directory: DataDirectory,
+    clock: Clock,
+    logger: Logger,
+    options: DurableOptions,
+  ) {
+    this.#engine = engine;
+    this.#directory = directory;
+    this.#clock = clock;
+    this.#logger = logger;
+    this.#options = options;
+  }
+
+  /** Loads the newest intact snapshot, opens the log and replays it. Rejects with KvorumError if the directory is damaged. */
+  async recover(events: LogEvents): Promise<Recovered> {
+    const directory = this.#directory;
+    const logger = this.#logger;
+    const first = await this.#bind();
+    const onProgress = this.#phase("loading the snapshot", 0, 0.5);
+    const { base, damage } = await loadNewest(
+      this.#engine,
+      directory.snapshots,
+      this.#clock,
+      logger,
+      onProgress,
+    );
+    const log = await this.#openLog(base, damage, events).catch(async (error: unknown) => {
+      const isRepaired =
+        error instanceof KvorumError && (await repairLostLogEnd(directory, base, first, logger));
+      if (!isRepaired) throw error;
+      return this.#openLog(base, damage, events);
+    });
+    await directory.snapshots.fallBackTo(base);
+    this.log = log;
+    await begin(directory, log, first);
+    const state = await this.#replay(log, base, first);
+    return { log, hardState: await directory.hardState(), first, state, snapshotIndex: base.index };
+  }
+
+  /** Replaces the engine's state with the snapshot that has just been received, which ends at `index`. */
+  async loadReceived(index: LogIndex): Promise<AppliedState> {
+    this.#engine.reset();
+    const { snapshots } = this.#directory;
+    const onProgress = this.#phase("loading the leader's snapshot", 0, 1);
+    const { base, damage } = await loadNewest(this.#engine, snapshots, this.#clock, this.#logger, onProgress);
+    // An older snapshot does not help, because the log continues from this one.
+    if (damage !== undefined) throw damage;
+    assert(base.index === index, "the installed snapshot is loaded");
+    return { index, term: base.term, placed: placedOf(base, emptyConfiguration) };
+  }
+
+  /** Waits until the directory belongs to a cluster. Resolves with the initial members of its log. */
+  async #bind(): Promise<Configuration> {
+    const { cluster } = this.#options;
+    const directory = this.#directory;
+    if (directory.identity.isUnbound && cluster?.bind !== undefined) {
+      await directory.bind(await cluster.bind());
+      this.#engine.databases.rekey(directory.identity.hashKey);
+    }
+    return cluster?.first ?? firstOf(directory.identity);
+  }
+
+  /** Opens the log, which must continue from `base`. If it does not because a newer snapshot is damaged, rejects with `damage`. */
+  async #openLog(base: EntryId, damage: Error | undefined, events: LogEvents): Promise<Wal> {
+    const { fsync, segmentBytes } = this.#options;
+    const onProgress = this.#phase("checking the log", 0.5, 0.6);
+    try {
+      return await this.#directory.openLog({
+        ...events,
+        fsync,
+        base,
+        ...(segmentBytes !== undefined && { segmentBytes }),
+        onProgress: (done, total) => onProgress(done / total),
+      });
+    } catch (error) {
+      throw damage !== undefined && !this.isAborted ? damage : error;
+    }
+  }
+
+  /** Applies the entries that are known to be committed. The leader decides about the rest. */
+  async #replay(log: Wal, base: Base, first: Configuration): Promise<AppliedState> {
+    const configurations = configurationsOf(log);
+    const inForce = configurations.at(-1)?.configuration ?? base.configuration ?? first;
+    const hardState = await this.#directory.hardState();
+    const { nodeId } = this.#directory.identity;
+    const isAlone = isAloneIn(inForce, nodeId);
+    const syncsLate = this.#options.fsync === "interval";
+    if (isAlone && isMissingEntries(hardState, log, base)) throw onlyVoterLostEntries(nodeId);
+    if (syncsLate && !isAlone && isVoterIn(inForce, nodeId)) throw voterMustSync();
+    const index = isAlone ? log.lastIndex : committedIndex(hardState, log, base);
+    const onProgress = this.#phase("replaying the log", 0.6, 1);
+    const applier = new Applier(this.#engine, this.#clock, this.#directory.skipped);
+    await replay(log, base, index, applier, this.#clock, onProgress);
+    // This is logged even without entries after the snapshot, because all of them may have been lost.
+    if (syncsLate && log.lastIndex > 0) {
+      this.#logger.info(
+        `fsync interval: if the machine stopped, up to a second of writes behind entry ${log.lastIndex} may be lost`,
+      );
+    }
+    const placed = configurationAt(configurations, index) ?? placedOf(base, first);
+    return { index, term: log.termOf(index) ?? base.term, placed };
+  }
+
+  /** Returns the progress callback of a phase that covers `from` to `to` of the whole load. The callback throws after an abort. */
+  #phase(what: string, from: number, to: number): (part: number) => void {
+    const report = progressLogger(this.#logger, this.#clock, what);
+    return (part) => {
+      this.progress = from + (to - from) * part;
+      report(part);
+      if (this.isAborted) throw new KvorumError("LOADING", "the start was given up");
+    };
+  }
+}
+
+function placedOf(
+  { configuration, configurationIndex = 0 }: Base,
+  first: Configuration,
+): PlacedConfiguration {
+  return { index: configurationIndex, configuration: configuration ?? first };
+}
+
+function onlyVoterLostEntries(nodeId: string): KvorumError {
+  return new KvorumError(
+    "ERR",
+    `${nodeId} is the only voter and has lost the end of its log: restore a backup, or run "kvorum recover" to continue without the lost writes`,
+  );
+}
+
+function voterMustSync(): KvorumError {
+  return new KvorumError(
+    "ERR",
+    "fsync interval is not safe for a voter among several, which could forget its vote in a crash: start it with --fsync always",
+  );
+}

@@ -1,0 +1,351 @@
+import { assert } from "../base/assert.ts";
+import type { Engine } from "../engine/engine.ts";
+import type { Wal } from "../log/wal/wal.ts";
+import type { PeerMessage } from "../peers/message.ts";
+import type { Clock } from "../platform/clock.ts";
+import type { Status } from "../raft/ready.ts";
+import type { EntryId, LogIndex, ReadToken } from "../raft/types.ts";
+import { type ApplyListener, ApplyLoop } from "./apply/apply-loop.ts";
+import { ClusterTime } from "./apply/cluster-time.ts";
+import { OwnEntries } from "./apply/own-entries.ts";
+import { type AppliedState, ApplyProgress } from "./apply/progress.ts";
+import type { Condition } from "./condition.ts";
+import { Consensus, type ConsensusParts } from "./consensus/consensus.ts";
+import type { ConsensusHost } from "./consensus/host.ts";
+import { MembershipChanges } from "./members/changes.ts";
+import { Holders, noRound } from "./members/holders.ts";
+import { Quorums } from "./read/quorums.ts";
+import { Reads } from "./read/reads.ts";
+import { notApplied, unknownInTime } from "./trouble.ts";
+import { KeptReplies } from "./waiting/kept-replies.ts";
+import { pagesPerWait, WaitingClients } from "./waiting/waiting-clients.ts";
+import type { Batch } from "./write/batch.ts";
+import { Numbering } from "./write/numbering.ts";
+import { Proposer, type ProposerHost } from "./write/proposer.ts";
+import { VersionGate } from "./write/version-gate.ts";
+import { WriteQueue } from "./write/write-queue.ts";
+import { Writes } from "./write/writes.ts";
+
+export interface MemberSettings {
+  /** Voters that must hold a write before it is answered, if that is more than a majority; 0 means a majority. */
+  readonly writeQuorum: number;
+  /** Time after which a pending command fails with UNKNOWN_OUTCOME or CLUSTERDOWN. */
+  readonly writeTimeoutMs: number;
+  /** Time without a known leader after which commands that need one are rejected immediately. */
+  readonly leaderWaitMs: number;
+  /** Idle timeout of the session under which this node numbers its batches, in cluster time. */
+  readonly nodeSessionMs: number;
+}
+
+export interface PipelineParts {
+  readonly engine: Engine;
+  readonly clock: Clock;
+  readonly settings: MemberSettings;
+  readonly condition: Condition;
+  /** What the engine has applied during recovery. */
+  readonly state: AppliedState;
+  readonly consensus: ConsensusParts;
+  /** Receives the peer messages of the state check. */
+  readonly onMessage: (message: PeerMessage) => void;
+}
+
+/**
+ * Builds the stages between a command and its reply, and runs each one when its input is ready. No stage blocks on another.
+ *
+ *     writes ─► write queue ─► proposer ─► consensus ─► log, peers ─► committed ─► apply loop ─► replies
+ *                   ▲           └─ read-only batches ─► quorums ──────────────────────▲
+ *     reads ────────┴─ or answered immediately, if their mode allows it
+ */
+export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
+  readonly time: ClusterTime;
+  readonly progress: ApplyProgress;
+  readonly consensus: Consensus;
+  readonly queue: WriteQueue;
+  readonly reads: Reads;
+  readonly writes: Writes;
+  readonly waiting: WaitingClients;
+  readonly ownEntries: OwnEntries;
+  readonly loop: ApplyLoop;
+  readonly holders: Holders;
+  readonly changes: MembershipChanges;
+
+  readonly #engine: Engine;
+  readonly #clock: Clock;
+  readonly #log: Wal;
+  readonly #settings: MemberSettings;
+  readonly #condition: Condition;
+  readonly #onMessage: (message: PeerMessage) => void;
+  readonly #quorums: Quorums;
+  readonly #kept: KeptReplies;
+  readonly #proposer: Proposer;
+  /** Whether the apply loop has new work. */
+  #wantsRun = false;
+  #isRunning = false;
+  #isOpen = true;
+  /** When the leader was lost, in monotonic ms; Infinity while one is known. */
+  #leaderlessSinceMs: number;
+  /** Called when all commands are answered. */
+  #onIdle: (() => void) | undefined;
+  /** Called when the only voter begins to serve clients. */
+  #onServing: (() => void) | undefined;
+
+  constructor(parts: PipelineParts) {
+    const { engine, clock, settings, condition } = parts;
+    const { writeQuorum, writeTimeoutMs, nodeSessionMs } = settings;
+    const { directory, log, failures } = parts.consensus;
+    const { nodeId: id, incarnation, boot } = directory.identity;
+    const label = `${id}:${incarnation}:${boot}`;
+    this.#engine = engine;
+    this.#clock = clock;
+    this.#log = log;
+    this.#settings = settings;
+    this.#condition = condition;
+    this.#onMessage = parts.onMessage;
+    this.#leaderlessSinceMs = clock.monotonicMs();
+
+    const time = new ClusterTime(clock, engine, false);
+    const progress = new ApplyProgress(parts.state);
+    const consensus = new Consensus(parts.consensus, this, time);
+    const queue = new WriteQueue(clock, () => this.#proposer.runSoon());
+    const quorums = new Quorums({ id, boot, writeQuorum, queue, consensus, progress });
+    const kept = new KeptReplies(progress, quorums);
+    const waiting = new WaitingClients({
+      id,
+      engine,
+      clock,
+      kept,
+      offer: (args, db, origin) => queue.addWrite(args, db, origin, quorums.wanted(0), pagesPerWait),
+    });
+    const ownEntries = new OwnEntries({ engine, time, consensus, progress });
+    const numbering = new Numbering(label, nodeSessionMs, clock);
+    const versionGate = new VersionGate({ engine, clock, consensus, writeTimeoutMs });
+    const { skipped } = directory;
+
+    this.time = time;
+    this.progress = progress;
+    this.consensus = consensus;
+    this.queue = queue;
+    this.#quorums = quorums;
+    this.#kept = kept;
+    this.waiting = waiting;
+    this.ownEntries = ownEntries;
+    this.#proposer = new Proposer({
+      id,
+      engine,
+      clock,
+      time,
+      queue,
+      numbering,
+      consensus,
+      condition,
+      quorums,
+      ownEntries,
+      host: this,
+    });
+    this.loop = new ApplyLoop({
+      engine,
+      clock,
+      log,
+      progress,
+      queue,
+      waiting,
+      numbering,
+      quorums,
+      skipped,
+      failures,
+      listener: this,
+    });
+    this.reads = new Reads({ engine, clock, time, queue, progress });
+    this.writes = new Writes({ engine, queue, quorums, condition, waiting, versionGate, label });
+    this.holders = new Holders({ id, boot, consensus, condition, progress });
+    this.changes = new MembershipChanges({ id, clock, writeQuorum, writeTimeoutMs, consensus, condition });
+  }
+
+  /** See Member.start. */
+  start(): Promise<void> {
+    const { consensus, time } = this;
+    // After a pause of the whole cluster its wall clocks may be far apart, so cluster time continues from the last applied entry.
+    if (consensus.isAlone) time.resume(this.#engine.now);
+    else time.heard(this.#engine.now);
+    this.#condition.loaded(consensus.isAlone);
+    this.waiting.loaded();
+    // The disk has failed during recovery, so only reads are served.
+    if (this.#condition.hasFailed) {
+      this.#halt();
+      return Promise.resolve();
+    }
+    const served = new Promise<void>((resolve) => {
+      this.#onServing = resolve;
+    });
+    consensus.start();
+    return consensus.isAlone ? served : Promise.resolve();
+  }
+
+  /** Stops consensus after a permanent failure, and answers all pending commands with the error `outcome`. */
+  fail(outcome: string): void {
+    assert(this.#condition.hasFailed, "the failure is recorded before clients are answered");
+    this.#halt();
+    this.queue.failAll(outcome, outcome);
+    this.waiting.failAll(outcome);
+    this.changes.failAll();
+    this.#onIdle?.();
+    // A pending start ends too, because reads are still served.
+    this.#onServing?.();
+  }
+
+  #halt(): void {
+    this.reads.hasFailed = true;
+    this.#proposer.isStopped = true;
+    this.consensus.stop();
+  }
+
+  /** Stops applying entries and fails all pending commands, because the engine's state is about to be replaced. */
+  suspend(): void {
+    this.loop.pause();
+    this.#condition.installs();
+    this.#proposer.numbering.drop();
+    this.queue.failAll(unknownInTime, notApplied);
+    this.changes.failAll();
+  }
+
+  /** Waits until all accepted commands are answered, then stops consensus. */
+  async close(): Promise<void> {
+    if (!this.queue.isAtRest) {
+      await new Promise<void>((resolve) => {
+        this.#onIdle = resolve;
+      });
+    }
+    this.#isOpen = false;
+    this.consensus.stop();
+    this.changes.failAll();
+    this.reads.close();
+  }
+
+  /** Runs the timeouts and periodic work of all stages. */
+  tick(): void {
+    const engine = this.#engine;
+    const { writeTimeoutMs, leaderWaitMs } = this.#settings;
+    if (!this.#isOpen || this.#condition.hasFailed || this.#condition.isLoading) return;
+    this.#engine.tidy();
+    this.changes.tick();
+    this.holders.tick();
+    this.ownEntries.look();
+    const isLeaderless = this.#clock.monotonicMs() - this.#leaderlessSinceMs > leaderWaitMs;
+    const isLate = this.queue.giveUp(writeTimeoutMs, isLeaderless);
+    if (this.#quorums.tick(this.#kept.areThere) || isLate) this.#wantsRun = true;
+    this.writes.tick();
+    this.waiting.tick();
+    const timeMs = this.time.estimate();
+    this.waiting.giveUp(timeMs - writeTimeoutMs);
+    const isDue = engine.isDue(timeMs) || engine.waiters.earliest <= timeMs;
+    if (this.consensus.leads && isDue) this.queue.addTick();
+    this.#proposer.run();
+    this.turned();
+  }
+
+  // ConsensusHost
+
+  mayApply(index: LogIndex): void {
+    this.loop.mayApply(index);
+    if (this.loop.isBehind) this.#wantsRun = true;
+  }
+
+  mayRead(token: ReadToken, index: LogIndex): void {
+    this.#quorums.confirmed(token, index);
+    this.#wantsRun = true;
+  }
+
+  readFailed(token: ReadToken): void {
+    this.#quorums.failed(token);
+  }
+
+  statusChanged({ role, leaderId }: Status): void {
+    this.time.leads = role === "leader";
+    if (leaderId !== undefined) this.#leaderlessSinceMs = Number.POSITIVE_INFINITY;
+    else this.#leaderlessSinceMs = Math.min(this.#leaderlessSinceMs, this.#clock.monotonicMs());
+    // Another voter may have joined this node and lead now, so reads need a read index again.
+    if (role !== "leader") this.reads.isAtOnce = false;
+    this.time.notBefore(this.#engine.now);
+    this.#proposer.runSoon();
+  }
+
+  /** Proposes this node's open batch first, so that it is written and sent together with the entries of other members. */
+  turnSoon(): void {
+    this.#proposer.runSoon();
+  }
+
+  /** Applies the entries and answers the commands that consensus has released. */
+  turned(): void {
+    if (this.#isRunning) return;
+    this.#isRunning = true;
+    while (this.#wantsRun && this.#isOpen && !this.#condition.hasFailed) {
+      this.#wantsRun = false;
+      this.loop.run();
+    }
+    this.#isRunning = false;
+    this.holders.look();
+  }
+
+  received(message: PeerMessage): void {
+    switch (message.type) {
+      case "logEndRequest":
+        this.#quorums.requested(message);
+        break;
+      case "logEnd":
+        if (message.round === noRound) {
+          this.holders.answered(message);
+          break;
+        }
+        this.#quorums.answered(message);
+        this.#wantsRun = true;
+        break;
+      case "forward":
+        this.consensus.send(this.#proposer.forwarded(message));
+        break;
+      case "forwardReply":
+        if (this.#proposer.numbering.answered(message)) this.#proposer.runSoon();
+        break;
+      default:
+        this.#onMessage(message);
+    }
+  }
+
+  // ProposerHost
+
+  readsSealed(batch: Batch): void {
+    this.#quorums.ask(batch);
+    this.#wantsRun = true;
+  }
+
+  proposed(): void {
+    this.consensus.finishTurn();
+    this.turned();
+  }
+
+  // ApplyListener
+
+  configurationApplied(entry: EntryId): void {
+    this.changes.placed(entry);
+  }
+
+  batchApplied(writes: number): void {
+    this.#proposer.answered(writes);
+  }
+
+  progressed(): void {
+    const { consensus, reads } = this;
+    const { applied } = this.progress;
+    if (this.#kept.areThere) this.#kept.release(this.#clock.monotonicMs() - this.#settings.writeTimeoutMs);
+    this.changes.applied(applied);
+    if (consensus.isWholeCluster) this.#log.forget(applied.index);
+    reads.isAtOnce = consensus.isAlone && consensus.leads && applied.term === consensus.term;
+    // A single node raises its engine version to the newest before it serves its first client.
+    if (this.#condition.isStarting && reads.isAtOnce && !this.ownEntries.raisesVersion()) {
+      this.#condition.serves();
+      this.#onServing?.();
+    }
+    this.#proposer.run();
+    this.queue.drain();
+    if (this.queue.isAtRest) this.#onIdle?.();
+  }
+}

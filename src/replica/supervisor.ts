@@ -1,0 +1,204 @@
+import { limits } from "../base/limits.ts";
+import { reached } from "../base/reached.ts";
+import type { Engine } from "../engine/engine.ts";
+import type { DataDirectory } from "../log/directory/data-directory.ts";
+import type { Peers } from "../peers/contract.ts";
+import type { Clock, Timer } from "../platform/clock.ts";
+import type { Logger } from "../platform/logger.ts";
+import { defaultConfig } from "../raft/config.ts";
+import type { Snapshot } from "../raft/types.ts";
+import type { Condition } from "./condition.ts";
+import type { ConsensusParts } from "./consensus/consensus.ts";
+import type { FailureHandler, SnapshotKeeper } from "./consensus/host.ts";
+import type { Persistence } from "./contract.ts";
+import { type DurableOptions, settingsOf } from "./durable-options.ts";
+import type { Loader, Recovered } from "./loader.ts";
+import { Member } from "./member.ts";
+import { configurationsOf } from "./members/members.ts";
+import { DiskUpkeep } from "./snapshots/disk-upkeep.ts";
+import { Snapshotter } from "./snapshots/snapshotter.ts";
+import { StateGuard } from "./state-check/guard.ts";
+import type { EngineStore } from "./store.ts";
+
+export interface SupervisorParts {
+  readonly engine: Engine;
+  readonly store: EngineStore;
+  readonly directory: DataDirectory;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly options: DurableOptions;
+  readonly condition: Condition;
+  readonly loader: Loader;
+  readonly persistence: Persistence;
+  readonly failures: FailureHandler;
+}
+
+/** Interval of disk maintenance and of the state check's timers. */
+const maintenanceMs = 200;
+
+/** The peers of a node that has none. */
+const noPeers: Peers = { send() {}, listen() {}, setMembers() {} };
+
+/** Builds the member from its recovered state and runs its background tasks: snapshots, disk maintenance and the state check. */
+export class Supervisor implements SnapshotKeeper {
+  readonly member: Member;
+  readonly snapshotter: Snapshotter;
+  readonly guard: StateGuard;
+  readonly upkeep: DiskUpkeep;
+  readonly #parts: SupervisorParts;
+  readonly #timer: Timer;
+  /** The engine version that was last logged, or with which the node started. */
+  #loggedVersion: number;
+  #repairing: Promise<void> | undefined;
+
+  constructor(parts: SupervisorParts, recovered: Recovered) {
+    const { engine, store, directory, clock, logger, options, condition, persistence } = parts;
+    const { log, state } = recovered;
+    const { clusterId, hashKey } = directory.identity;
+    this.#parts = parts;
+    this.#loggedVersion = engine.version;
+    const member = new Member({
+      store,
+      persistence,
+      writeTracer: options.writeTracer,
+      pipeline: {
+        engine,
+        clock,
+        condition,
+        state,
+        settings: settingsOf(options),
+        consensus: this.#consensusParts(recovered),
+        onMessage: (message) => this.guard.received(message),
+      },
+    });
+    const snapshotter = new Snapshotter({
+      engine,
+      member,
+      log,
+      clock,
+      logger,
+      clusterId,
+      hashKey,
+      store: directory.snapshots,
+      awaitImage: () => this.guard.check.hurry(),
+    });
+    const { stateCheckIntervalMs: intervalMs = 0, snapshotLogBytes } = options;
+    this.member = member;
+    this.snapshotter = snapshotter;
+    this.guard = new StateGuard({ engine, member, snapshotter, directory, clock, logger, intervalMs });
+    this.upkeep = new DiskUpkeep({ engine, member, snapshotter, log, clock, logger, snapshotLogBytes });
+    this.#timer = clock.every(maintenanceMs, () => this.tick());
+  }
+
+  #consensusParts({ log, hardState, first, state }: Recovered): ConsensusParts {
+    const { directory, clock, logger, failures } = this.#parts;
+    const { cluster } = this.#parts.options;
+    const { nodeId: id, boot } = directory.identity;
+    const { term, vote, lostEntries } = hardState;
+    return {
+      config: {
+        ...defaultConfig,
+        ...cluster?.raft,
+        id,
+        boot,
+        random: (below) => directory.random.uint32() % below,
+      },
+      restored: {
+        hardState: { ...(lostEntries && { lostEntries }), term, vote: vote === "" ? undefined : vote },
+        configurations: configurationsOf(log),
+        commitIndex: state.index,
+        appliedIndex: state.index,
+      },
+      first,
+      directory,
+      log,
+      peers: cluster?.peers ?? noPeers,
+      snapshotPieceBytes: cluster?.snapshotPieceBytes ?? limits.snapshotPieceBytes,
+      clock,
+      logger,
+      keeper: this,
+      failures,
+    };
+  }
+
+  /** Starts the member, and continues a repair that a restart has interrupted. See Member.start for the result. */
+  start(): Promise<void> {
+    const served = this.member.start();
+    this.guard.repair.resume();
+    return served;
+  }
+
+  tick(): void {
+    const { condition, persistence } = this.#parts;
+    this.#logVersion();
+    if (!condition.hasFailed) this.guard.tick();
+    if (condition.diskFailure !== undefined || this.snapshotter.refusal !== undefined) return;
+    this.upkeep.look();
+    if (this.#isSaveDueAfterSkip) persistence.save(true).catch(() => {});
+  }
+
+  /** Answers all accepted commands and ends the background tasks. With `saves`, takes a final snapshot if the log has newer entries. */
+  async close(saves: boolean): Promise<void> {
+    const { snapshotter, guard } = this;
+    const { persistence } = this.#parts;
+    this.#timer.cancel();
+    await this.member.close();
+    guard.check.cancel();
+    if (this.isCorrupt) await Promise.allSettled([this.#repairing, guard.repair.settled()]);
+    // The directory is unlocked next, so no snapshot may still be written in it.
+    if (snapshotter.isSaving) await snapshotter.save(true).catch(() => {});
+    const maySave =
+      persistence.diskState === "ok" &&
+      snapshotter.refusal === undefined &&
+      !this.#parts.condition.isDiscarded;
+    if (!saves || !maySave || persistence.entriesSinceSave <= 0) return;
+    reached("saved-at-end");
+    await snapshotter.save(true).catch(() => {});
+  }
+
+  // SnapshotKeeper
+
+  async install({ index }: Snapshot): Promise<void> {
+    this.guard.check.cancel();
+    this.member.install();
+    await this.snapshotter.giveUp();
+    const state = await this.#parts.loader.loadReceived(index);
+    if (this.isCorrupt) await this.guard.repair.finish(index);
+    this.member.installed(state);
+  }
+
+  get isCorrupt(): boolean {
+    return this.guard.repair.isNeeded;
+  }
+
+  sendsSnapshot(): void {
+    this.guard.check.stateCopied();
+  }
+
+  repair(snapshot: Snapshot, adopt: () => Promise<void>): Promise<void> | undefined {
+    if (!this.isCorrupt || this.#parts.loader.isAborted || snapshot.index < this.member.appliedIndex)
+      return undefined;
+    this.#repairing = this.snapshotter
+      .giveUp()
+      .then(adopt)
+      .then(() => this.install(snapshot));
+    return this.#repairing;
+  }
+
+  /** Members that join later need a snapshot that includes the last skipped command: see StoredLog.firstIndex. */
+  get #isSaveDueAfterSkip(): boolean {
+    const { directory, clock } = this.#parts;
+    const index = directory.lastSkippedIndex;
+    const isDue = index > (directory.snapshots.newest()?.index ?? 0) && this.member.appliedIndex >= index;
+    return isDue && clock.monotonicMs() >= this.snapshotter.failedMs + limits.snapshotRetryMs;
+  }
+
+  #logVersion(): void {
+    const { version } = this.#parts.engine;
+    if (version <= this.#loggedVersion) return;
+    this.#loggedVersion = version;
+    this.#parts.logger.info(
+      `the data was upgraded to engine version ${version}: releases of kvorum that do not know this version can no longer read it`,
+    );
+  }
+}
