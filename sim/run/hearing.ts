@@ -3,7 +3,7 @@ import type { Config } from "../../src/raft/index.ts";
 import type { Message, PreVoteReply, ReadIndexReply } from "../../src/raft/message.ts";
 import type { NodeStatus } from "../../src/raft/raw-node.ts";
 import type { LogIndex, NodeId, Term } from "../../src/raft/types.ts";
-import { tickMs } from "../../src/replica/words.ts";
+import { tickMs } from "../../src/replica/tick.ts";
 import type { Violation } from "../checkers/checker.ts";
 import { Elected } from "../checkers/cluster/elected.ts";
 import { LeadersTime } from "../checkers/cluster/leaders-time.ts";

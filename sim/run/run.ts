@@ -1,7 +1,7 @@
 import { limits } from "../../src/base/limits.ts";
 import { observeReached } from "../../src/base/reached.ts";
 import type { Member } from "../../src/raft/configuration.ts";
-import { tickMs } from "../../src/replica/words.ts";
+import { tickMs } from "../../src/replica/tick.ts";
 import { type Violation, Violations } from "../checkers/checker.ts";
 import { checkHistory, type Judgement } from "../checkers/history.ts";
 import { checkList, journalKey, queueKey } from "../checkers/lists.ts";

@@ -2,7 +2,7 @@ import { limits } from "../base/limits.ts";
 import { MetricsText, type Sample } from "../base/metrics-text.ts";
 import { version } from "../base/version.ts";
 import { commands } from "../protocol/commands/table.ts";
-import { diskAlmostFull, diskFull } from "../replica/trouble.ts";
+import { diskAlmostFull, diskFull } from "../replica/errors.ts";
 import { unreadiness } from "../server/cluster/readiness.ts";
 import { type Standing, standingOf } from "../server/cluster/standing.ts";
 import { lastSaveMs } from "../server/commands/persistence.ts";

@@ -1,6 +1,6 @@
 import { type Alarm, refusalAlarm } from "../base/health.ts";
 import { limits } from "../base/limits.ts";
-import { corrupt } from "../replica/trouble.ts";
+import { corrupt } from "../replica/errors.ts";
 import type { ServerContext } from "../server/context.ts";
 
 /** Memory counts as nearly full above this fraction of maxmemory. */

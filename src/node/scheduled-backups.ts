@@ -4,7 +4,7 @@ import type { Disk } from "../platform/disk/disk.ts";
 import type { Logger } from "../platform/logger.ts";
 import type { S3Access } from "../platform/s3/place.ts";
 import type { Replica } from "../replica/contract.ts";
-import { loading } from "../replica/trouble.ts";
+import { loading } from "../replica/errors.ts";
 import type { BackupState } from "../server/context.ts";
 import { isNotCurrent, refuseDivergent, takeBackup } from "../server/take-backup.ts";
 import { type BackupPlace, backupPlaceOf } from "./backup-place.ts";

@@ -13,93 +13,97 @@ import type { NodeId } from "../raft/types.ts";
 import type { Lag } from "./members/lag.ts";
 
 /**
- * How the server reaches the store. It offers a command with `submit`, and the replica writes the reply into the `out` of the
- * command's origin (a connection), at once or later. The commands of one origin are answered in the order in which they were
- * taken. The way of a write (log, replicate, commit, apply) is hidden behind this interface.
+ * The server's interface to the store. The server submits a command, and the replica writes the reply to the
+ * `out` of the command's origin (a connection), immediately or later. The commands of one origin are answered
+ * in the order in which they were accepted. The interface hides the write path: log, replicate, commit,
+ * apply.
  */
 export interface Replica {
   /**
-   * Offers one command. The caller may reuse the request and its bytes after this call: the replica copies what it keeps. Only
-   * the bytes of a command over limits.wholeArgumentBytesMax must not change until it is answered.
+   * Submits one command. The caller may reuse the request and its bytes afterwards, because the replica
+   * copies what it keeps. The exception is a command larger than limits.wholeArgumentBytesMax, whose bytes
+   * must not change until it is answered.
    *
    * - DONE: the reply is in `origin.out`.
-   * - LATER: taken. The reply comes to `origin.out` later, followed by a call of `origin.answered()`. The origin may offer more
-   *   commands meanwhile; they are answered after this one.
-   * - FULL: not taken. Offer the command again after `origin.drain()`, and no other command of this origin before it.
+   * - LATER: accepted. The reply is written to `origin.out` later, followed by a call of `origin.answered()`.
+   *   The origin may submit more commands meanwhile, which are answered after this one.
+   * - FULL: not accepted. Submit the command again after `origin.drain()`, before any other command of this
+   *   origin.
    *
-   * Takes the reads and writes of the engine, and EXEC as one item (engine/transaction.ts). WATCH and PUBLISH are like reads that
-   * the origin performs itself: the replica calls `perform` when their turn has come.
+   * Accepts the engine's reads and writes, and EXEC as a single item. WATCH and PUBLISH are ordered like
+   * reads but executed by the origin: the replica calls `origin.perform` for them.
    */
   submit(request: Request): Verdict;
 
   /** The data that this node has applied. */
   readonly store: Store;
 
-  /** Clients whose commands wait for a key. */
+  /** The clients that are blocked on a key. */
   readonly waiting: WaitingCommands;
 
-  /** Why commands cannot be taken at the moment; undefined where all can. */
+  /** Which commands are rejected at the moment, and why; undefined if none are. */
   readonly trouble: Trouble | undefined;
 
-  /** State of log and snapshots; undefined without a data directory. */
+  /** The state of the log and snapshots; undefined without a data directory. */
   readonly persistence: Persistence | undefined;
 
-  /** How long clients of this node have waited for their writes, from the request to the reply; undefined with --memory. */
+  /** Latency of this node's writes, from request to reply; undefined with --memory. */
   readonly writeTimes: Histogram | undefined;
 
-  /** State of consensus at this node; undefined with --memory, and while loading. */
+  /** The Raft status of this node; undefined with --memory and during recovery. */
   readonly status: NodeStatus | undefined;
 
-  /** Changes of members and leader by an operator; undefined with --memory. */
+  /** Membership changes and leadership transfers; undefined with --memory. */
   readonly administration: Administration | undefined;
 
-  /** This node leads, as far as it knows. Always true with --memory. */
+  /** Whether this node believes that it is the leader. Always true with --memory. */
   readonly leads: boolean;
 
   /**
-   * Counts the other members that hold durably everything that is applied here now. `heard` is called with the known number at
-   * once, and again whenever it grows, until the count is ended.
+   * Counts the other members that durably hold everything that is applied here now. Calls `heard` with the
+   * known number immediately, and again whenever it grows, until the count is ended.
    */
   countHolders(heard: (others: number) => void): Count;
 
-  /** Answers all commands that were taken, then refuses new ones. */
+  /** Answers all accepted commands, then rejects new ones. */
   close(): Promise<void>;
 }
 
-/** Chooses writes whose way is told in a trace, and takes it. Must not throw. */
+/** Samples batches of writes for tracing and receives their timings. Its methods must not throw. */
 export interface WriteTracer {
-  /** Whether to trace the batch of writes that leaves the queue now, in monotonic ms. */
+  /** Whether to trace the batch that is sealed at `nowMs`, in monotonic ms. */
   wants(nowMs: number): boolean;
   trace(way: WriteWay): void;
 }
 
-/** The way of a batch of writes through the node that took them. Times are monotonic ms. */
+/** The timings of a batch of writes at the node that accepted it, in monotonic ms. */
 export interface WriteWay {
-  /** When the first command was offered, and when the batch left for the leader's log. */
+  /** When the first command was submitted. `sealedMs` is when the batch left for the leader's log. */
   readonly offeredMs: number;
   readonly sealedMs: number;
-  /** When it was known to be committed, and this node began to apply it; 0: never. */
+  /** When the batch was known to be committed and this node began to apply it; 0 if that never happened. */
   readonly committedMs: number;
   readonly endMs: number;
   readonly writes: number;
   readonly bytes: number;
-  /** The place in the log; 0: not known. */
+  /** The log index of the batch; 0 if it is unknown. */
   readonly index: number;
   readonly error: string | undefined;
 }
 
-/** Commands that wait for a key, such as BLPOP. Each was taken with LATER, and is the last one of its origin. */
+/** Blocked commands, such as BLPOP. Each was accepted with LATER and is the last command of its origin. */
 export interface WaitingCommands {
-  /** Whether a command of this origin waits. */
+  /** Whether a command of this origin is blocked. */
   has(origin: Origin): boolean;
   /**
-   * Ends the command of this origin as if its time were over, or with an error. `ended` is told whether that was so: the command may
-   * have got something first. If the cluster takes no write, `ended` gets the text of that error.
+   * Unblocks the command of this origin as if it had timed out, or with an error. `ended` receives whether it
+   * did, because the command may have been served first. If the cluster accepts no writes, `ended` receives
+   * the text of that error.
    */
   unblock(origin: Origin, isError: boolean, ended: (outcome: boolean | string) => void): void;
   /**
-   * The client has disconnected, or is about to be: its command takes nothing any more. If the origin is not gone, `answered` is
-   * called then, without a reply.
+   * Cancels the blocked command of a client that has disconnected or is about to, so that it consumes no
+   * element. If the origin is not gone yet, its `answered` is called without a reply.
    */
   leave(origin: Origin): void;
 }
@@ -114,24 +118,25 @@ export const LATER = 1;
 export const FULL = 2;
 export type Verdict = typeof DONE | typeof LATER | typeof FULL;
 
-/** One command that an origin offers. Each origin has one such object and fills it again for each command. */
+/** A command that an origin submits. Each origin reuses one such object for all of its commands. */
 export interface Request {
   command: Command;
-  /** The command as raw RESP bytes, with the places of its arguments. The log holds the same bytes. */
+  /** The command as raw RESP bytes, with the offsets of its arguments. The log stores the same bytes. */
   args: Arguments;
   /** The selected database, 0 to 15. */
   db: number;
   origin: Origin;
-  /** The guarantee that a read asks for. */
+  /** The consistency level of a read. */
   readMode: ReadMode;
-  /** Voters that a read in mode "quorum" asks (R); 0: a majority, which is the least. */
+  /** Number of voters that a read in mode "quorum" asks (R); 0 means a majority, which is the minimum. */
   readQuorum: number;
   /**
-   * How old the data of a read in mode "stale" may be, in ms; 0: any age. If this node cannot prove that its data is that
-   * recent, it answers the read as a linearizable one, and thereby knows its age for the next reads.
+   * Maximum staleness of a read in mode "stale", in ms; 0 means unlimited. If this node cannot prove that its
+   * data is that recent, it executes the read as linearizable, which also establishes the staleness for the
+   * next reads.
    */
   readLagMs: number;
-  /** Voters that must hold a write before it is answered (W); 0: as configured. */
+  /** Number of voters that must hold a write before it is answered (W); 0 means the configured number. */
   writeQuorum: number;
 }
 
@@ -140,35 +145,39 @@ export type ReadMode = "linearizable" | "quorum" | "stale";
 /** A connection, as the replica sees it. */
 export interface Origin {
   readonly out: ReplyWriter;
-  /** The client has disconnected: replies are dropped. */
+  /** Whether the client has disconnected. Its replies are dropped then. */
   readonly isGone: boolean;
-  /** Commands of this origin were taken with LATER and are not answered yet. */
+  /** Whether commands of this origin were accepted with LATER and are not answered yet. */
   readonly isWaiting: boolean;
   /**
-   * Carries out a command that concerns the connection itself: WATCH, PUBLISH, or such a command within a transaction. The replica
-   * calls this when the state may be read, for a transaction also if the client is gone.
+   * Executes a command that concerns the connection itself: WATCH, PUBLISH, or such a command within a
+   * transaction. The replica calls it when the state may be read. For a transaction it does so even if the
+   * client is gone.
    */
   perform(command: Command, args: Arguments): void;
-  /** The oldest command that was taken with LATER is answered: its whole reply is in `out`. */
+  /** Called when the complete reply to the oldest pending command is in `out`. */
   answered(): void;
-  /** A part of a long reply is in `out` and may be sent. */
+  /** Called when part of a long reply is in `out` and may be sent. */
   progressed(): void;
-  /** The replica has room again for the command that it refused with FULL. */
+  /** Called when the origin should resubmit the command that got FULL. */
   drain(): void;
 }
 
-/** Errors with which commands are refused before they are offered; undefined: such commands are taken. */
+/**
+ * The errors with which the server rejects classes of commands before submitting them. An undefined class is
+ * accepted.
+ */
 export interface Trouble {
   /** The error for all commands that read or write data. */
   readonly everything: string | undefined;
   readonly everyWrite: string | undefined;
-  /** For writes that may need more room. */
+  /** The error for writes that may need more disk space. */
   readonly growth: string | undefined;
 }
 
 /** State of the data directory, for INFO, SAVE, LASTSAVE and similar commands. */
 export interface Persistence {
-  /** When the last snapshot was finished, in ms since 1970; 0: never. */
+  /** When the last snapshot was finished, in ms since 1970; 0 if there is none. */
   readonly lastSaveMs: number;
   readonly lastSaveOk: boolean;
   readonly isSaving: boolean;
@@ -176,7 +185,7 @@ export interface Persistence {
   readonly entriesSinceSave: number;
   /** Size of the log on the disk. */
   readonly logBytes: number;
-  /** How long the disk has taken for each write of the log; undefined while it is loaded. */
+  /** Latency of the log's disk writes; undefined until the log is open. */
   readonly logWriteTimes: Histogram | undefined;
   readonly fsync: "always" | "interval";
   /** "ok", or the code of the disk error that stopped all writing. */
@@ -185,12 +194,16 @@ export interface Persistence {
   /** Progress of loading, 0 to 1. */
   readonly loaded: number;
   /**
-   * Takes a snapshot, or joins the one that is being taken. `hurries`: write as fast as the disk can. Rejects with KvorumError.
+   * Takes a snapshot, or joins the one in progress. With `hurries` it is written without throttling. Rejects
+   * with KvorumError.
    */
   save(hurries: boolean): Promise<void>;
   /** Resolves when every write that was acknowledged before this call is on the disk. */
   sync(): Promise<void>;
-  /** Takes a snapshot that has every write applied here before this call. Its file stays until the snapshot is released. */
+  /**
+   * Takes a snapshot that contains every write applied here before this call. Its file is kept until it is
+   * released.
+   */
   takeBackup(): Promise<HeldSnapshot>;
 }
 
@@ -218,7 +231,7 @@ export interface StateCheckView {
   readonly costMs: number;
 }
 
-/** Changes of members and leader that an operator asks for. */
+/** Membership changes and leadership transfers that an operator requests. */
 export interface MemberChanges {
   /**
    * Adds, removes, promotes or demotes one member, if this node leads. Resolves when the change is committed. Rejects with
@@ -229,11 +242,11 @@ export interface MemberChanges {
   transferLeadership(to?: NodeId): Promise<void>;
 }
 
-/** Changes members at this node, and tells what the node knows of the others. */
+/** Changes the members through this node, and reports their replication state. */
 export interface Administration extends MemberChanges {
-  /** How far each other member is behind the end of this leader's log; empty if this node does not lead. */
+  /** The replication lag of each other member; empty if this node is not the leader. */
   readonly lags: ReadonlyMap<NodeId, Lag>;
-  /** Voters that hold a write before it is answered: a majority at least. */
+  /** Number of voters that hold a write before it is answered: at least a majority. */
   readonly writeQuorum: number;
 }
 
@@ -266,53 +279,59 @@ export interface Store {
   revisionOf(db: number, key: Buffer): number;
 
   keyspace(db: number): KeyspaceView;
-  /** Memory of all records and tables, as the operating system counts it. */
+  /** Resident memory of all records and tables, in bytes. */
   readonly residentBytes: number;
   readonly revision: number;
   readonly expiredKeys: number;
-  /** Fields of hashes. */
+  /** Number of hash fields that have expired. */
   readonly expiredFields: number;
   readonly evictedKeys: number;
-  /** Whether a session is open that numbers writes. */
+  /** Whether the client session with this id is open. */
   hasSession(id: number): boolean;
-  /** How many scripts, functions and libraries the cluster knows, and `busy-reply-threshold`. */
+  /** The numbers of scripts, functions and libraries in the cluster, and `busy-reply-threshold`. */
   readonly scripting: Readonly<Record<"scripts" | "functions" | "libraries" | "limitMs", number>>;
   /** Whether a command runs a script that cannot change a key. */
   isReadOnlyScript(command: Command, args: Arguments): boolean;
-  /** A hash that is equal on all members that have applied the same index. Walks through every record in one turn. */
+  /**
+   * Returns a hash that is equal on all members at the same applied index. It blocks while it reads every
+   * record.
+   */
   stateHash(): string;
 
-  /** By which limits OBJECT ENCODING names the forms of collections at this node. */
+  /** The size limits by which OBJECT ENCODING names the encodings of collections at this node. */
   forms: Readonly<FormLimits>;
 
-  // The rest is for DEBUG, and takes as long as it takes.
+  // The remaining methods serve DEBUG and may block for a long time.
 
-  /** The digest of all keys that Redis gives, in hex. */
+  /** Returns the same digest of all keys as Redis' DEBUG DIGEST, in hex. */
   digest(): string;
-  /** The digest of one value; zeros for an absent key. */
+  /** Returns the digest of one value; zeros if the key does not exist. */
   digestOf(db: number, key: Buffer): string;
-  /** Undefined: the key is absent. */
+  /** Describes a value for DEBUG OBJECT; undefined if the key does not exist. */
   describe(db: number, key: Buffer): ValueFacts | undefined;
-  /** Writes the state as a snapshot has it and reads it into another engine. What is wrong with that one; "": nothing. */
+  /**
+   * Serializes the state as a snapshot and loads it into another engine. Returns what differs there, or "" if
+   * nothing does.
+   */
   reloadFault(): string;
 }
 
 export interface ValueFacts {
-  /** A number for where the value lies in memory. */
+  /** An opaque number for the value's address in memory. */
   readonly place: number;
   readonly encoding: string;
-  /** Bytes of the value as DUMP writes it, without type and checksum. */
+  /** Size of the value as DUMP serializes it, without type and checksum. */
   readonly dumpedBytes: number;
   readonly idleSeconds: number;
 }
 
 export interface KeyspaceView {
-  /** Keys that have not expired. */
+  /** Number of keys that have not expired. */
   readonly keys: number;
-  /** Keys with a deadline. */
+  /** Number of keys with a TTL. */
   readonly expires: number;
-  /** Hashes with fields that have a deadline. */
+  /** Number of hashes that have a field with a TTL. */
   readonly expiringHashes: number;
-  /** The earliest deadline, in ms since 1970; 0: none. */
+  /** The earliest expiration time, in ms since 1970; 0 if there is none. */
   readonly earliestMs: number;
 }

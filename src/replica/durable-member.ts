@@ -14,11 +14,6 @@ import type { FailureHandler } from "./consensus/host.ts";
 import type { HeldSnapshot, Persistence, StateCheckView } from "./contract.ts";
 import type { DurableOptions } from "./durable-options.ts";
 import { DurableReplica } from "./durable-replica.ts";
-import { Loader } from "./loader.ts";
-import type { Member } from "./member.ts";
-import { noChecks } from "./state-check/guard.ts";
-import { EngineStore } from "./store.ts";
-import { Supervisor, type SupervisorParts } from "./supervisor.ts";
 import {
   applyFailed,
   diskTrouble,
@@ -28,7 +23,12 @@ import {
   unknownOutcome,
   unknownSinceApplyFailed,
   unknownSinceOutdated,
-} from "./trouble.ts";
+} from "./errors.ts";
+import { Loader } from "./loader.ts";
+import type { Member } from "./member.ts";
+import { noChecks } from "./state-check/guard.ts";
+import { EngineStore } from "./store.ts";
+import { Supervisor, type SupervisorParts } from "./supervisor.ts";
 
 /**
  * The life cycle of a node with a data directory. It recovers the state, builds the `Member`, reports on the directory, and decides
@@ -188,7 +188,7 @@ export class DurableMember implements Persistence, FailureHandler {
     const { logger } = this.#parts;
     reached(isEnough ? "disk-has-room-again" : "disk-almost-full");
     this.#isShortOfSpace = !isEnough;
-    if (isEnough) logger.info("there is room on the disk again: writes go on");
+    if (isEnough) logger.info("the disk has free space again: writes are accepted");
     else logger.error("the disk is almost full: writes that may need room are refused until there is some");
     this.#supervisor?.upkeep.spaceChanged(isEnough);
   }
@@ -209,11 +209,11 @@ export class DurableMember implements Persistence, FailureHandler {
     if (hadFailed) return;
     this.#condition.isDiscarded = true;
     logger.error(
-      `the master has lost the end of its log (from entry ${index} on): the data of this replica is thrown away and copied from the master again`,
+      `the master has lost the end of its log (from entry ${index} on): the data of this replica is discarded and copied from the master again`,
     );
     directory.voidState().then(
       () => options.cluster?.startAgain?.(),
-      (error: unknown) => logger.error(`${error}: mend the disk and restart the node`),
+      (error: unknown) => logger.error(`${error}: fix the disk and restart the node`),
     );
   }
 
@@ -235,7 +235,7 @@ export class DurableMember implements Persistence, FailureHandler {
     if (this.#condition.hasFailed) return;
     reached("disk-failed");
     this.#condition.diskFailure = code;
-    this.#parts.logger.error(`${message}: nothing is written any more; mend the disk and restart the node`);
+    this.#parts.logger.error(`${message}: nothing is written any more; fix the disk and restart the node`);
     if (this.#supervisor === undefined) this.#condition.fails(diskTrouble(code));
     else this.member.fail(diskTrouble(code), unknownOutcome(code));
   }

@@ -26,8 +26,8 @@ import { type Lag, LagHistory } from "./members/lag.ts";
 import { Pipeline, type PipelineParts } from "./pipeline.ts";
 import type { Reads } from "./read/reads.ts";
 import type { EngineStore } from "./store.ts";
+import { tickMs } from "./tick.ts";
 import type { WaitingClients } from "./waiting/waiting-clients.ts";
-import { tickMs } from "./words.ts";
 import type { Writes } from "./write/writes.ts";
 
 export interface MemberParts {

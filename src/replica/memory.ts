@@ -16,15 +16,16 @@ import {
   type Request,
   type Verdict,
 } from "./contract.ts";
+import { outOfMemory } from "./errors.ts";
 import { LongReads } from "./read/long-reads.ts";
 import { EngineStore } from "./store.ts";
+import { tickMs } from "./tick.ts";
 import { WaitingClients } from "./waiting/waiting-clients.ts";
-import { outOfMemory, tickMs } from "./words.ts";
 import { WriteInSlices } from "./write/write-in-slices.ts";
 
 /**
- * The replica of a node without a data directory (`--memory`). Each command is applied and answered at once, without a copy.
- * Without a log no other member can join.
+ * The replica of a node without a data directory (`--memory`). It applies and answers each command
+ * immediately, without copying it. It has no log, so no other member can join.
  */
 export class MemoryReplica implements Replica {
   readonly store: EngineStore;
@@ -85,7 +86,7 @@ export class MemoryReplica implements Replica {
     return DONE;
   }
 
-  /** Carries out a command that may wait. */
+  /** Executes a blocking command. */
   #submitWaiting(entry: Arguments, db: number, origin: Origin): Verdict {
     const { waiters } = this.#engine;
     this.#engine.executor.execute(commandOf(entry), entry, db, origin.out);
@@ -95,7 +96,10 @@ export class MemoryReplica implements Replica {
     return LATER;
   }
 
-  /** Carries out a command of the node itself in a later turn: now another one may be under way. */
+  /**
+   * Executes an internal command in a later event loop iteration, because another command may be executing
+   * now.
+   */
   #offer(args: Arguments, db: number, origin: Origin): Verdict {
     this.#clock.nextTurn(() => {
       if (this.#longWrite.isUnderWay) {
@@ -109,7 +113,7 @@ export class MemoryReplica implements Replica {
     return LATER;
   }
 
-  /** Answers a read beside a long write, from the state before that. Anything else has to wait. */
+  /** Answers a read during a long write, from the state before that write. Any other command has to wait. */
   #submitBeside({ command, args, db, origin }: Request): Verdict {
     if (command.route === "read" && !mayWait(command, args) && !this.#longWrite.isOf(origin)) {
       const { out } = origin;
@@ -120,13 +124,13 @@ export class MemoryReplica implements Replica {
         this.#longReads.add(origin, rest);
         return LATER;
       }
-      // A key has expired, and is removed when the write is done.
+      // The read met an expired key, which can be removed only after the write.
       out.truncate(before);
     }
     return this.#longWrite.later(origin);
   }
 
-  /** Counts no holders, since there are no other members. */
+  /** Reports no holders, because there are no other members. */
   countHolders(heard: (others: number) => void): Count {
     heard(0);
     return { end() {} };
@@ -139,7 +143,10 @@ export class MemoryReplica implements Replica {
     this.#ticks.cancel();
   }
 
-  /** Reads the clock once a turn, and removes keys that have expired before a command sees the new time. */
+  /**
+   * Reads the clock once per event loop iteration, and removes expired keys before a command sees the new
+   * time.
+   */
   #learnTime(): void {
     if (this.#knowsTime || this.#longWrite.isUnderWay) return;
     this.#knowsTime = true;

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { diskTrouble, unknownOutcome } from "../../src/replica/trouble.ts";
+import { diskTrouble, unknownOutcome } from "../../src/replica/errors.ts";
 import { ClusterRun } from "../support/replica/cluster-run.ts";
 import { until } from "../support/until.ts";
 

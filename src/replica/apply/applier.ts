@@ -24,8 +24,8 @@ import { ApplyError } from "./apply-error.ts";
 import { decodeWallAhead } from "./wall-time-entry.ts";
 
 /**
- * Applies committed entries to the engine, in order. The callers of an entry that was proposed at this node get their replies;
- * for any other entry the replies are dropped. Throws ApplyError if the engine throws.
+ * Applies committed entries to the engine, in order. An entry that this node proposed writes replies to its
+ * callers, and the replies of any other entry are dropped. Throws ApplyError if the engine throws.
  */
 export class Applier {
   readonly #engine: Engine;
@@ -33,17 +33,17 @@ export class Applier {
   readonly #onSession: (id: number, label: string) => void;
   readonly #waiting: WaitingClients | undefined;
   readonly #reader = new BatchReader();
-  /** Takes the replies that no caller waits for. */
+  /** Sink for replies that no caller waits for. */
   readonly #dropped = new ReplyWriter();
-  /** When this turn has to end, in monotonic ms. */
+  /** When the current time slice ends, in monotonic ms. */
   #untilMs = 0;
-  /** The rest of a long command that is being carried out. No other command is applied until it is done. */
+  /** The continuation of a long command. No other command is applied until it is done. */
   #rest: Slice | undefined;
-  /** Takes the reply of the command that goes on in slices. */
+  /** Receives the reply of the long command. */
   #restOut: ReplyWriter = this.#dropped;
-  /** What the command in slices has answered so far, if the replies of its batch are kept back. */
+  /** The long command's reply so far, if the replies of its batch are buffered. */
   #restReply: Buffer[] = [];
-  /** The command in slices is a read, which is not in the log. */
+  /** Whether the long command is a read, which is not in the log. */
   #isRestRead = false;
   /** Position of the current write in its entry, from 1. */
   #position = 0;
@@ -51,7 +51,10 @@ export class Applier {
   /** Positions of the commands to skip in the current entry. */
   #skippedHere: readonly number[] = [];
 
-  /** `onSession` is called for each session that a node opens. `waiting` is absent while a node starts and has no clients. */
+  /**
+   * `onSession` is called for each session that a node opens. `waiting` is absent during recovery, when there
+   * are no clients.
+   */
   constructor(
     engine: Engine,
     clock: Clock,
@@ -67,13 +70,13 @@ export class Applier {
     this.#dropped.muted = true;
   }
 
-  /** Forgets what is partly applied, since other data takes its place. */
+  /** Drops the partly applied command, because a snapshot replaces the state. */
   forget(): void {
     this.#rest = undefined;
     this.#restReply = [];
   }
 
-  /** Begins a turn, which may take limits.applyMsPerTurn. */
+  /** Begins a time slice of limits.applyMsPerTurn. */
   beginTurn(): void {
     this.#untilMs = this.#clock.monotonicMs() + limits.applyMsPerTurn;
   }
@@ -82,15 +85,15 @@ export class Applier {
     return this.#clock.monotonicMs() >= this.#untilMs;
   }
 
-  /** Reads the number of a batch: the session (0: none) and the place in it. */
+  /** Reads a batch's session (0 if it has none) and its sequence number in that session. */
   numberOf({ payload }: Entry): { readonly session: number; readonly sequence: number } {
     this.#reader.begin(payload);
     return this.#reader;
   }
 
   /**
-   * Applies a whole entry without callers. Throws KvorumError, and changes nothing, if the entry raises the engine version to
-   * one that this program does not know.
+   * Applies a whole entry without callers. Throws KvorumError and changes nothing if the entry raises the
+   * engine version to one that this release does not support.
    */
   applyEntry(entry: Entry): void {
     const { kind, payload } = entry;
@@ -101,8 +104,8 @@ export class Applier {
   }
 
   /**
-   * Applies an entry without callers until the turn is over. Returns whether the whole entry is applied; if not, `goOn` applies
-   * the rest.
+   * Applies an entry without callers until the time slice ends. Returns whether it is fully applied. If not,
+   * call `resume`.
    */
   beginEntry(entry: Entry): boolean {
     if (entry.kind === entryKinds.commands || entry.kind === entryKinds.time)
@@ -111,7 +114,7 @@ export class Applier {
     return true;
   }
 
-  /** Goes on with the entry in another turn. Returns whether it is done. */
+  /** Continues the current entry in a new time slice. Returns whether it is fully applied. */
   goOn(): boolean {
     const reader = this.#reader;
     if (!this.#goOnWithRest()) return false;
@@ -134,7 +137,7 @@ export class Applier {
     return admission;
   }
 
-  /** Moves the engine to the time of a batch, then asks the session whether the batch is the next one. */
+  /** Advances the engine to a batch's time, then checks whether the batch is the next one of its session. */
   admit({ kind, payload, index, term }: Entry): Admission {
     if (this.#skipped.length > 0)
       this.#skippedHere = this.#skipped
@@ -146,8 +149,8 @@ export class Applier {
   }
 
   /**
-   * Applies a batch with its callers, from its next item on, until the turn is over. Returns whether the batch is done. Callers
-   * that were answered an error meanwhile, since the disk has failed, get nothing more.
+   * Applies a batch with its callers, from its next item until the time slice ends. Returns whether the batch
+   * is done. Callers that already got an error because the disk failed get no second reply.
    */
   applyBatch(batch: Batch): boolean {
     if (!batch.isBegun && !batch.isReadOnly && !batch.isAdmitted)
@@ -175,7 +178,10 @@ export class Applier {
     if (id > 0) this.#onSession(id, label);
   }
 
-  /** The engine changes nothing if expired keys would come back. Then the leader tries again when they are removed. */
+  /**
+   * The engine ignores a correction that would revive expired keys. The leader then retries after they are
+   * removed.
+   */
   #correctWallTime(payload: Buffer): void {
     this.#begin(payload, true);
     this.#engine.setWallAhead(decodeWallAhead(payload));
@@ -191,7 +197,7 @@ export class Applier {
     }
   }
 
-  /** Applies one item of a batch, or goes on with it. Returns whether the turn is over. */
+  /** Applies or continues one item of a batch. Returns whether the time slice has ended. */
   #applyItem(batch: Batch, item: number, origin: Origin): boolean {
     if (this.#rest !== undefined) return this.#finishItem(batch);
     const isRead = batch.isRead(item);
@@ -214,7 +220,9 @@ export class Applier {
     return this.#isTurnOverAfter(item, command);
   }
 
-  /** Goes on with a long item of a batch, whose reply goes on at `before`. Returns whether the turn is over. */
+  /**
+   * Continues a long item whose reply continues at offset `before`. Returns whether the time slice has ended.
+   */
   #finishItem(batch: Batch, before: number = this.#restOut.length): boolean {
     const out = this.#restOut;
     out.willBeCut = batch.replies !== undefined || batch.isDone;
@@ -228,7 +236,7 @@ export class Applier {
     return this.isTurnOver;
   }
 
-  /** Goes on with a long command until the turn is over. Returns whether the command is done. */
+  /** Continues a long command until the time slice ends. Returns whether the command is done. */
   #goOnWithRest(): boolean {
     while (this.#rest !== undefined) {
       if (this.#runSlice(this.#rest)) this.#rest = undefined;
@@ -263,7 +271,7 @@ export class Applier {
     return ((item & (looksApart - 1)) === 0 || !isQuick(command)) && this.isTurnOver;
   }
 
-  /** Whether the command that was just applied waits, so that its caller is answered later. */
+  /** Whether the command that was just applied has blocked, so that its caller is answered later. */
   #hasBegunToWait(origin: Origin | undefined, batch?: Batch): boolean {
     const { waiters } = this.#engine;
     if (waiters.begun === 0) return false;
@@ -302,9 +310,9 @@ export class Applier {
   }
 
   /**
-   * Carries out a read that waited in the queue. It sees the time at which its batch was sealed, so that TTL and idle times go on in a
-   * cluster that has no writes. That time stops before the next deadline, so the read never has to be repeated. If it turns out to be
-   * long, the entries behind it wait.
+   * Executes a queued read at the time at which its batch was sealed, so that TTLs and idle times advance in
+   * a cluster without writes. That time stops before the next expiration, so the read never has to be
+   * repeated. A long read delays the entries after it.
    */
   #read(command: Command, args: Arguments, db: number, out: ReplyWriter, origin: Origin, batch: Batch): void {
     if (command.route === "local" || command.route === "transaction") {
@@ -336,10 +344,10 @@ function outsideCommands(step: () => void): void {
 
 const none: Buffer = Buffer.alloc(0);
 
-/** Number of fast commands between two looks at the clock. */
+/** Number of fast commands between two checks of the clock. */
 const looksApart = 64;
 
-/** The caller of entries that were not proposed here: it takes no replies. */
+/** The origin of entries that were not proposed here. It ignores all replies. */
 export const noOrigin: Origin = {
   out: new ReplyWriter(),
   isGone: true,

@@ -11,8 +11,8 @@ import type { Clock } from "../../platform/clock.ts";
 import { decodeConfiguration } from "../../raft/configuration.ts";
 import type { Entry, EntryId, LogIndex } from "../../raft/types.ts";
 import type { FailureHandler } from "../consensus/host.ts";
+import { sessionLost, tooFewAtLeader } from "../errors.ts";
 import type { Quorums } from "../read/quorums.ts";
-import { sessionLost, tooFewAtLeader } from "../trouble.ts";
 import type { WaitingClients } from "../waiting/waiting-clients.ts";
 import type { Batch } from "../write/batch.ts";
 import type { Numbering } from "../write/numbering.ts";
@@ -47,32 +47,36 @@ export interface ApplyLoopParts {
 }
 
 /**
- * Applies committed entries in order, a few milliseconds a turn, and answers the callers that wait for them:
+ * Applies committed entries in order, a few milliseconds per event loop iteration, and answers the callers
+ * that wait for them:
  *
- *     line of this node    [ reads ] [ entry 8 ] [ reads ] [ entry 9 ]
+ *     queue of this node   [ reads ] [ entry 8 ] [ reads ] [ entry 9 ]
  *     committed entries     … 7        8 (ours)              9 …
  *
  * - An entry of this node is applied with its callers, any other entry without.
- * - Reads wait until the entry that they have to see is applied, or until the next write of this node in the line is about to
- *   be applied. That write was proposed after the reads came, so all that was committed before they came is in front of it in
- *   the log. Its commit proves as much as a round of questions for the reads.
- * - An entry of the only voter is never replaced by another one: a new leader would need its vote, and does not get it without
- *   that entry. Batches of nodes that are not alone have numbers, and are proposed again if another entry takes their place
- *   (numbering.ts).
+ * - Reads wait until their read index is applied, or until this node's next queued write is about to be
+ *   applied. That write was proposed after the reads arrived, so everything committed before them precedes it
+ *   in the log. Its commit therefore proves as much as a read index.
+ * - An entry of the only voter is never replaced: a new leader would need its vote, and does not get it
+ *   without that entry. Other nodes number their batches, and propose them again if another entry replaces
+ *   them (numbering.ts).
  */
 export class ApplyLoop {
   readonly #parts: ApplyLoopParts;
   readonly #applier: Applier;
   readonly #log: Wal;
   readonly #progress: ApplyProgress;
-  /** Entries up to here may be applied. */
+  /** Entries up to this index may be applied. */
   #target: LogIndex;
-  /** The last entry of the log when this member started. A member applies only what its log has durably, so nothing behind it was. */
+  /**
+   * The last log entry when this member started. A member applies only durable entries, so no earlier run
+   * applied a later one.
+   */
   readonly #lastAtStart: EntryId;
   #isPaused = false;
   /** The batch of an entry with local callers, if it is partly applied. */
   #begun: Batch | undefined;
-  /** An entry without local callers is partly applied. */
+  /** Whether an entry without local callers is partly applied. */
   #isHalfway = false;
   #runsSoon = false;
   #isLoading = false;
@@ -91,7 +95,7 @@ export class ApplyLoop {
     this.#applier = new Applier(engine, clock, skipped, (id, label) => numbering.opened(id, label), waiting);
   }
 
-  /** No entry is partly applied. */
+  /** Whether no entry is partly applied. */
   get isBetweenEntries(): boolean {
     return this.#begun === undefined && !this.#isHalfway;
   }
@@ -113,7 +117,7 @@ export class ApplyLoop {
     this.#applier.forget();
   }
 
-  /** The engine is being replaced: nothing is applied until `begin`. */
+  /** Stops applying until `resume` is called, because the engine's state is being replaced. */
   pause(): void {
     this.#isPaused = true;
     this.#notifyAwaited(false);
@@ -139,7 +143,7 @@ export class ApplyLoop {
     if (index > this.#target) this.#target = index;
   }
 
-  /** Applies and answers as much as this turn's time allows. */
+  /** Applies entries and answers commands for one time slice. */
   run(): void {
     if (this.#isPaused) return;
     this.#applier.beginTurn();
@@ -164,7 +168,10 @@ export class ApplyLoop {
     });
   }
 
-  /** Returns false if the turn is over, or if an entry is being read from the disk. */
+  /**
+   * Applies all committed entries. Returns false if the time slice has ended or an entry is being read from
+   * disk.
+   */
   #applyAll(): boolean {
     while (this.isBehind) {
       if (!this.#applyNext()) return false;
@@ -173,7 +180,7 @@ export class ApplyLoop {
     return true;
   }
 
-  /** Returns whether the next entry is wholly applied. */
+  /** Applies the next entry. Returns whether it is fully applied. */
   #applyNext(): boolean {
     const index = this.#progress.applied.index + 1;
     const term = this.#log.termOf(index);
@@ -182,7 +189,7 @@ export class ApplyLoop {
     const batch = this.#begun ?? this.#parts.queue.oldestWrite;
     const isOurs = batch !== undefined && batch.index === index && batch.term === term;
     const { changes } = this.#parts.engine;
-    // An entry of a later term has taken the place of one that was never committed.
+    // A later term means that this entry has replaced an uncommitted one, so no earlier run has applied it.
     changes.isRepeated = index <= this.#lastAtStart.index && term <= this.#lastAtStart.term;
     const isApplied = isOurs ? this.#applyOurs(batch) : this.#applyEntry(index);
     changes.isRepeated = false;
@@ -223,7 +230,10 @@ export class ApplyLoop {
     }
   }
 
-  /** An entry that raises the engine version may ask for one that this program does not know. Then nothing more is applied. */
+  /**
+   * Applies an entry without commands. If it needs an engine version that this release does not support,
+   * applying stops.
+   */
   #applyOther(entry: Entry): boolean {
     try {
       this.#applier.applyEntry(entry);
@@ -237,8 +247,8 @@ export class ApplyLoop {
   }
 
   /**
-   * Applies a batch that any member may have proposed. By its number this node recognises its own, whose callers may still
-   * wait.
+   * Applies a batch that any member may have proposed. This node recognizes its own by the number, since
+   * their callers may still be waiting.
    */
   #applyBatch(entry: Entry): boolean {
     if (this.#isHalfway) return this.#isApplied(this.#applier.goOn());
@@ -260,7 +270,10 @@ export class ApplyLoop {
     return true;
   }
 
-  /** Returns whether the session has admitted the batch. If the session has expired, all batches under way fail. */
+  /**
+   * Returns whether the session has admitted the batch. If the session has expired, all in-flight batches
+   * fail.
+   */
   #admitted(batch: Batch, admission: Admission): boolean {
     if (admission === "unknown") {
       reached("node-session-lost");
@@ -299,7 +312,9 @@ export class ApplyLoop {
     );
   }
 
-  /** Answers the batches at the head of the line that have nothing more to wait for. Returns false if the turn is over. */
+  /**
+   * Answers the batches at the head of the queue that are ready. Returns false if the time slice has ended.
+   */
   #answerReads(): boolean {
     const { queue } = this.#parts;
     this.#deliver();
@@ -321,8 +336,8 @@ export class ApplyLoop {
   }
 
   /**
-   * Applies the first batch in line that is not applied. Its replies are kept back while the batch, or one before it, has to
-   * wait for more voters.
+   * Applies the oldest unapplied batch. Its replies are buffered while it, or an earlier batch, waits for
+   * more voters. Returns whether it is done.
    */
   #carryOut(batch: Batch): boolean {
     const { queue } = this.#parts;

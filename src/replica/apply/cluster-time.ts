@@ -6,25 +6,26 @@ import type { Clock } from "../../platform/clock.ts";
 import type { NodeId } from "../../raft/types.ts";
 
 /**
- * Cluster time: the time that entries carry. It advances with the leader's monotonic clock and never goes back. So a jump of a
- * machine's clock does not expire all keys, nor keep them from expiring.
+ * Cluster time is the time that log entries carry. It advances with the leader's monotonic clock and never
+ * goes back, so a jump of a machine's clock neither expires all keys nor keeps them from expiring.
  *
- * The engine's state contains the difference between wall time and cluster time. While the leader's wall clock is within a
- * second of what that says, cluster time slews until both agree. If it is further away, a wall clock was set: cluster time goes
- * on as before, and once wall time has been steady for some seconds, an entry corrects the difference.
+ * The engine's state contains the offset between wall time and cluster time. While the leader's wall clock
+ * agrees with that offset to within a second, cluster time slews until they match. A larger difference means
+ * that a wall clock was set. Cluster time then continues unchanged, and an entry corrects the offset once
+ * wall time has been steady for a few seconds.
  *
- * Wall time is that of the leader's clock, unless this is more than a second from the median of the voters' clocks. So the state
- * follows no single member whose clock is wrong:
+ * Wall time is the leader's clock, unless that is more than a second from the median of the voters' clocks.
+ * So the state never follows a single member whose clock is wrong:
  *
- *     difference in the state   0 h                 median
- *     voters' clocks            1 h   0 h   0 h      0 h     one is wrong, and nothing changes
- *     voters' clocks            1 h   1 h   0 h      1 h     most of them were set: corrected
- *     voters' clocks            1 h   0 h   (0 h)    0 h     with an even number of voters, the state has a voice
+ *     offset in the state   0 h                 median
+ *     voters' clocks        1 h   0 h   0 h      0 h     one is wrong, and nothing changes
+ *     voters' clocks        1 h   1 h   0 h      1 h     most of them were set: corrected
+ *     voters' clocks        1 h   0 h   (0 h)    0 h     with an even number of voters, the state breaks the tie
  *
- * In engine version 1 the difference is always 0, and cluster time slews to wall time from any distance.
+ * In engine version 1 the offset is always 0, and cluster time slews toward wall time from any distance.
  *
- * A node that does not lead takes the highest time that leaders have told it, plus the monotonic time since then. It ignores
- * its own wall clock, which may be far off, also at the moment when it begins to lead.
+ * A follower uses the highest time that a leader has sent it, plus the monotonic time since then. It ignores
+ * its own wall clock, which may be far off, even at the moment when it becomes leader.
  */
 export class ClusterTime {
   readonly #clock: Clock;
@@ -35,15 +36,15 @@ export class ClusterTime {
   #monotonicMs: number;
   /** The highest cluster time that other nodes are known to have seen. */
   #knownMs = 0;
-  /** How far the wall clock is ahead since it was set, and since when it has stayed there, in monotonic ms. */
+  /** The offset of the wall clock after it was set. It has been steady since `#setAtMs`, in monotonic ms. */
   #setAheadMs = 0;
   #setAtMs = Number.POSITIVE_INFINITY;
-  /** By how much the wall clock of this leader is ahead of wall time. */
+  /** How far this leader's wall clock is ahead of the voters' median, if it counts as wrong. */
   #wrongMs = 0;
-  /** By how much the wall clocks of other members are ahead of cluster time, as far as they have told this leader. */
+  /** How far each other member's wall clock is ahead of cluster time, as reported to this leader. */
   readonly #othersAheadMs = new Map<NodeId, number>();
 
-  /** Begins with this machine's wall time. */
+  /** Starts from this machine's wall clock. */
   constructor(clock: Clock, engine: Pick<Engine, "version" | "wallAheadMs">, leads: boolean) {
     this.#clock = clock;
     this.#engine = engine;
@@ -52,7 +53,7 @@ export class ClusterTime {
     this.#monotonicMs = clock.monotonicMs();
   }
 
-  /** Cluster time now, in whole ms since 1970. */
+  /** Returns the current cluster time, in whole ms since 1970. */
   estimate(): number {
     const monotonicMs = this.#clock.monotonicMs();
     const passedMs = Math.max(0, monotonicMs - this.#monotonicMs);
@@ -64,7 +65,8 @@ export class ClusterTime {
       reached("wall-clock-far-off");
       if (this.#engine.version >= broughtBy.calendarDeadlines) room = 0;
     }
-    // The wall clock tells whole ms: cluster time agrees with it as long as it shows the same ms.
+    // The wall clock has a resolution of 1 ms, so cluster time agrees with it while both show the same
+    // millisecond.
     const missingMs = offMs > 0 ? offMs : Math.min(0, offMs + 0.999);
     this.#timeMs = aheadMs + Math.max(-room, Math.min(room, missingMs));
     this.#monotonicMs = monotonicMs;
@@ -72,8 +74,8 @@ export class ClusterTime {
   }
 
   /**
-   * The new difference between wall time and cluster time, if wall time was set and has been steady for long enough; else
-   * undefined. To be called at each tick of a leader.
+   * Returns the new offset between wall time and cluster time if wall time was set and has been steady long
+   * enough, and undefined otherwise. A leader calls it at each tick.
    */
   correctedWallAheadMs(otherVoters: readonly NodeId[]): number | undefined {
     const { version, wallAheadMs } = this.#engine;
@@ -96,7 +98,10 @@ export class ClusterTime {
     return this.#monotonicMs - this.#setAtMs >= limits.wallClockSteadyMs ? Math.round(aheadMs) : undefined;
   }
 
-  /** The median of how far the voters' wall clocks are ahead. Voters that have not told theirs count as right. */
+  /**
+   * Returns the median offset of the voters' wall clocks. Voters that have not reported theirs count as
+   * correct.
+   */
   #medianAheadMs(ownAheadMs: number, otherVoters: readonly NodeId[]): number {
     if (otherVoters.length === 0) return ownAheadMs;
     const { wallAheadMs } = this.#engine;
@@ -106,8 +111,8 @@ export class ClusterTime {
   }
 
   /**
-   * Takes the wall clock of another member, if this node leads. A message that took long makes the clock look behind, so of
-   * values within a second the highest one counts.
+   * Records another member's wall clock, if this node is the leader. A delayed message makes the clock appear
+   * slow, so the highest of the values within one second counts.
    */
   heardWall(from: NodeId, wallMs: number): void {
     if (!this.#leads) return;
@@ -117,7 +122,7 @@ export class ClusterTime {
     this.#othersAheadMs.set(from, isSame ? Math.max(aheadMs, beforeMs) : aheadMs);
   }
 
-  /** Whether this node leads, and so decides what time it is. */
+  /** Sets whether this node is the leader, which defines cluster time. */
   set leads(leads: boolean) {
     if (leads === this.#leads) return;
     this.#goOnFrom(this.estimate());
@@ -127,7 +132,7 @@ export class ClusterTime {
     this.#othersAheadMs.clear();
   }
 
-  /** Takes the time of a leader. A node that does not lead goes back to that if its own clock was too fast. */
+  /** Adopts the leader's time. A follower whose clock ran too fast steps back to it. */
   heard(timeMs: number): void {
     if (this.#leads || timeMs <= this.#knownMs) return;
     if (timeMs < this.estimate()) reached("clock-ahead-of-leader");
@@ -135,7 +140,7 @@ export class ClusterTime {
     this.#goOnFrom(timeMs);
   }
 
-  /** Goes on from a time that was seen in an entry, if that is ahead. */
+  /** Advances the estimate to the time of an applied entry, if that is later. */
   notBefore(timeMs: number): void {
     this.#knownMs = Math.max(this.#knownMs, timeMs);
     if (timeMs <= this.estimate()) return;
@@ -144,8 +149,8 @@ export class ClusterTime {
   }
 
   /**
-   * Begins at the only voter after a restart, with a state of this time. Only the wall clock can tell how long the node was
-   * down.
+   * Initializes the estimate at the only voter after a restart, whose state has the time `timeMs`. Only the
+   * wall clock can show how long the node was down.
    */
   resume(timeMs: number): void {
     this.#goOnFrom(this.#clock.wallMs() - this.#engine.wallAheadMs);

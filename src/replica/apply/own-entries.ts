@@ -18,14 +18,15 @@ export interface OwnEntriesParts {
 }
 
 /**
- * Entries that a leader writes without a client's command, since all members have to change at the same place of the log:
+ * Proposes the entries that a leader writes without a client command, because all members must change at the
+ * same log index:
  *
- *     all members know a higher engine version      ──► the engine's version is raised       engine/version.ts
- *     the wall clocks of most voters show another time ──► wall time is corrected            engine/deadline.ts
- *     a member seems to be gone                        ──► its clients wait no longer       engine/waiting/
+ *     all members support a higher engine version   ──► the engine version is raised
+ *     most voters' wall clocks show another time    ──► wall time is corrected
+ *     a member seems to be down                     ──► its blocked clients are removed
  *
- * The first two are written only when the one before is applied. The last one is the first entry of each leader, before any
- * client's: else elements could go to clients of the dead leader.
+ * The first two are proposed only after the previous one is applied. The third precedes all client entries of
+ * a new leader, because elements could otherwise go to clients of the dead leader.
  */
 export class OwnEntries {
   readonly #parts: OwnEntriesParts;
@@ -34,7 +35,7 @@ export class OwnEntries {
   /** Index and term of the last entry that was proposed here. */
   #index = 0;
   #term = 0;
-  /** The term in which this node has told who is present, and those who were. */
+  /** The last term in which this node logged the present members, which are in `#present`. */
   #toldTerm = 0;
   #present: readonly NodeId[] = [];
 
@@ -42,9 +43,9 @@ export class OwnEntries {
     this.#parts = parts;
   }
 
-  /** Writes such an entry if it is time for one. Called at each tick. */
+  /** Proposes an entry if one is due. Called at each tick. */
   look(): void {
-    // The entry of a leader that has lost office may never be committed.
+    // The entry of a deposed leader may never be committed.
     if (this.#term !== this.#parts.consensus.term) this.proposedVersion = 1;
     if (this.raisesVersion()) return;
     const { engine, time, consensus } = this.#parts;
@@ -55,17 +56,20 @@ export class OwnEntries {
     this.#write(entryKinds.wallTime, encodeWallTimeEntry(time.estimate(), wallAheadMs));
   }
 
-  /** To be called before this node appends an entry of a client: in a new term, tells first which members are there. */
+  /**
+   * Must be called before this node appends a client's entry. In a new term it first logs which members are
+   * present.
+   */
   beginTerm(): void {
     const { engine, consensus, progress } = this.#parts;
     if (this.#toldTerm === consensus.term || !consensus.leads) return;
-    // Commands may wait that are in the log and not applied here. The last entry is the one with which the term began.
+    // Unapplied entries may contain blocking commands too. The last entry is the no-op that began this term.
     const mayWait = engine.waiters.count > 0 || consensus.status().lastIndex - progress.applied.index > 1;
     if (engine.version < broughtBy.applications || !mayWait || this.#tellPresent())
       this.#toldTerm = consensus.term;
   }
 
-  /** Ends the waiting of clients at members that are gone since they were told to be present. */
+  /** Removes the blocked clients of members that have gone down since they were logged as present. */
   #lookForAbsent(): void {
     const { consensus } = this.#parts;
     if (this.#present.some((id) => consensus.roster.isAbsent(id))) this.#tellPresent();
@@ -87,7 +91,9 @@ export class OwnEntries {
     return true;
   }
 
-  /** Raises the engine version if all members know a higher one. Returns whether an entry that does so is under way. */
+  /**
+   * Raises the engine version if all members support a higher one. Returns whether such an entry is pending.
+   */
   raisesVersion(): boolean {
     const { engine } = this.#parts;
     if (engine.version === engineVersionMax || !this.#leads) return false;
@@ -103,7 +109,7 @@ export class OwnEntries {
     return true;
   }
 
-  /** This node leads, and has applied all entries of leaders before it. */
+  /** Whether this node is the leader and has applied all entries of earlier terms. */
   get #leads(): boolean {
     const { consensus, progress } = this.#parts;
     return consensus.leads && progress.applied.term === consensus.term;
@@ -114,7 +120,10 @@ export class OwnEntries {
     return this.#leads && (this.#term !== consensus.term || this.#index <= progress.applied.index);
   }
 
-  /** The highest engine version that all members know, learners included. All know version 1. */
+  /**
+   * The highest engine version that all members support, including learners. Every release supports version
+   * 1.
+   */
   get #versionOfAll(): number {
     const { consensus } = this.#parts;
     return consensus.configuration.members.reduce(

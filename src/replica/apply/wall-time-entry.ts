@@ -1,9 +1,10 @@
 import { batchHeaderBytes } from "../../engine/executor/batch.ts";
 
 /**
- * The payload of an entry that corrects wall time. Deadlines that clients gave as a date follow wall time.
+ * Encodes the payload of an entry that corrects wall time. Expirations that clients gave as a timestamp
+ * follow wall time.
  *
- *     0   f64   cluster time of the entry, at the same place as in a batch of commands
+ *     0   f64   cluster time of the entry, at the same offset as in a batch of commands
  *     8   f64   wall time minus cluster time from this entry on, in whole ms
  */
 export function encodeWallTimeEntry(timeMs: number, wallAheadMs: number): Buffer {

@@ -4,7 +4,7 @@ import { messageText } from "../../raft/message-text.ts";
 import type { Status } from "../../raft/ready.ts";
 import type { NodeId, Term } from "../../raft/types.ts";
 
-/** Log lines about consensus: who leads, and on the debug level, the messages between members. */
+/** Writes log lines about consensus: changes of leader and, at debug level, the messages between members. */
 export class ConsensusLog {
   readonly #logger: Logger;
   /** The leader that was logged last. */
@@ -15,7 +15,7 @@ export class ConsensusLog {
     this.#logger = logger;
   }
 
-  /** Logs a message, unless it is of a type that goes along with every write and read. */
+  /** Logs a message, unless its type accompanies every write and read. */
   message(arrow: "→" | "←", other: NodeId, message: Message): void {
     if (this.#logger.isDebugging !== true || withEveryCommand.has(message.type)) return;
     this.#logger.debug(`${arrow} ${other} ${messageText(message)}`);

@@ -23,7 +23,7 @@ import type {
   Restored,
 } from "../../raft/types.ts";
 import type { ClusterTime } from "../apply/cluster-time.ts";
-import { tickMs } from "../words.ts";
+import { tickMs } from "../tick.ts";
 import { ConsensusLog } from "./consensus-log.ts";
 import type { ConsensusHost, FailureHandler, SnapshotKeeper } from "./host.ts";
 import { StoredLog } from "./log-view.ts";
@@ -34,13 +34,13 @@ import { SnapshotExchange } from "./snapshot-exchange.ts";
 /** Delay before saving the hard state is retried on a full disk. */
 const spaceRetryMs = 1000;
 
-/** Time until the core may ask again for entries that could not be read. */
+/** Delay before the core may ask again for entries that could not be read. */
 const loadRetryMs = 200;
 
 export interface ConsensusParts {
   readonly config: Config;
   readonly restored: Omit<Restored, "log">;
-  /** The members, until the log or a snapshot names them. */
+  /** The initial members, which count until the log or a snapshot has a configuration. */
   readonly first: Configuration;
   readonly directory: DataDirectory;
   readonly log: Wal;
@@ -53,14 +53,14 @@ export interface ConsensusParts {
 }
 
 /**
- * The host of the Raft core (raft/README.md): passes time, messages and proposals to it, and carries out its decisions.
+ * Drives the Raft core (raft/README.md): feeds it time, messages and proposals, and executes its decisions.
  *
  *     inputs ──► core ──ready──┬─► log, hard state ──persisted──► core
- *                              ├─► peers, beside the write
+ *                              ├─► peers, in parallel with the write
  *                              └─► apply, reads, status ──► host
  *
- * Entries and acknowledgements that come in one turn of the event loop are carried out together at its end. So entries share
- * one write of the log, and a leader sends one message to each member.
+ * Entries and acknowledgements that arrive in one event loop iteration are processed together at its end. So
+ * entries share one log write, and a leader sends one message to each member.
  */
 export class Consensus {
   readonly roster: Roster;
@@ -71,15 +71,15 @@ export class Consensus {
   readonly #view: StoredLog;
   readonly #persister: Persister;
   readonly #snapshots: SnapshotExchange;
-  /** The members of which the peers were told last. */
+  /** The configuration that was last passed to the peers. */
   #members: Configuration | undefined;
-  /** The voters in force besides this node. */
+  /** The current voters other than this node. */
   otherVoters: readonly NodeId[] = [];
   #isTurning = false;
-  /** An input is being taken whose decisions may wait for the end of the turn. */
+  /** Whether the decisions of the current input may be deferred to the end of the event loop iteration. */
   #isGathering = false;
   #hasGathered = false;
-  /** Term and leader as the host knows them. */
+  /** The term and leader that were last reported to the host. */
   #toldTerm = 0;
   #toldLeader: NodeId | undefined;
   readonly #lines: ConsensusLog;
@@ -134,36 +134,36 @@ export class Consensus {
     });
   }
 
-  /** Begins to take part. The only voter stands for election at once. */
+  /** Starts participating. The only voter campaigns immediately. */
   start(): void {
     this.#input(() => {
       if (this.isAlone) this.#node.campaign();
     });
   }
 
-  /** Lets the core see that time has passed. To be called every `tickMs`. */
+  /** Advances the core's clock. Must be called every `tickMs`. */
   tick(): void {
     this.#input(noInput);
   }
 
-  /** Carries out the decisions that have waited for the end of this turn of the event loop. */
+  /** Executes the decisions that were deferred to the end of this event loop iteration. */
   finishTurn(): void {
     if (this.#hasGathered) this.#input(noInput);
   }
 
-  /** Stops for good: nothing is written, sent or decided any more. */
+  /** Stops permanently. Nothing is written, sent or decided afterwards. */
   stop(): void {
     this.#isStopped = true;
     this.#snapshots.close();
     this.#persister.fail();
   }
 
-  /** The log has written some records. */
+  /** Must be called when the log has written records. */
   written(): void {
     if (!this.#isStopped) this.#persister.written();
   }
 
-  /** Appends an entry if this node leads. Returns its index, or why the entry was refused. */
+  /** Appends an entry if this node is the leader. Returns its index, or why it was rejected. */
   propose(kind: EntryKind, payload: Buffer): LogIndex | Refusal {
     let answer: LogIndex | Refusal = "notLeader";
     this.#input(() => {
@@ -188,12 +188,12 @@ export class Consensus {
     return answer;
   }
 
-  /** The voter to which this leader is transferring leadership; undefined when that was given up. */
+  /** The voter to which this leader is transferring leadership; undefined if no transfer is running. */
   get successor(): NodeId | undefined {
     return this.#isStopped ? undefined : this.#node.successor;
   }
 
-  /** Asks which entry reads have to see. The answer comes as `mayRead` or `readFailed` of the host. */
+  /** Requests a read index. The result arrives through the host's `mayRead` or `readFailed`. */
   read(token: ReadToken): void {
     this.#input(() => this.#node.readIndex(token));
   }
@@ -243,12 +243,12 @@ export class Consensus {
     return this.#node.configuration;
   }
 
-  /** The members in force, and the index of the entry or snapshot that set them. */
+  /** The current configuration, with the index of the entry or snapshot that set it. */
   get inForce(): PlacedConfiguration {
     return { index: this.#node.configurationIndex, configuration: this.#node.configuration };
   }
 
-  /** This node is the only voter. */
+  /** Whether this node is the only voter. */
   get isAlone(): boolean {
     let isVoterHere = false;
     for (const { id, isVoter } of this.#node.configuration.members) {
@@ -258,18 +258,18 @@ export class Consensus {
     return isVoterHere;
   }
 
-  /** There is no other member, not even one without a vote. */
+  /** Whether there is no other member, not even a learner. */
   get isWholeCluster(): boolean {
     return this.#node.configuration.members.length === 1;
   }
 
-  /** All appended entries are on the disk. */
+  /** Whether all appended entries are durable. */
   get isLogAtRest(): boolean {
     const { lastIndex, stableIndex } = this.#parts.log;
     return lastIndex === stableIndex;
   }
 
-  /** The highest entry that at least so many voters hold durably, as far as this leader knows; 0 at other nodes. */
+  /** Returns the highest index that this leader knows `count` voters to hold durably; 0 at other nodes. */
   heldBy(count: number): LogIndex {
     return this.#node.heldBy(count);
   }
@@ -292,7 +292,10 @@ export class Consensus {
     this.#turnSoon();
   }
 
-  /** Lets decisions wait, unless term, leader or members have changed: the host must hear of that before it answers a client. */
+  /**
+   * Defers decisions, unless the term, leader or members have changed: the host must know that before it
+   * answers a client.
+   */
   #turnSoon(): void {
     const { term, leaderId, configuration } = this.#node;
     if (term !== this.#toldTerm || leaderId !== this.#toldLeader || configuration !== this.#members)
@@ -303,7 +306,10 @@ export class Consensus {
     }
   }
 
-  /** Counts all ticks that have passed before the core sees an input that waited meanwhile (raft/README.md, duty 5). */
+  /**
+   * Counts all elapsed ticks before the core sees an input that may have waited during them (raft/README.md,
+   * duty 5).
+   */
   #passTime(): void {
     const elapsed = Math.floor((this.#parts.clock.monotonicMs() - this.roster.nowMs) / tickMs);
     if (elapsed <= 0) return;
@@ -326,8 +332,8 @@ export class Consensus {
   }
 
   /**
-   * Tells the peers about the members. A change is in force as soon as its entry is in the log, and until that entry is
-   * truncated.
+   * Passes a changed configuration to the peers. It is in force from when its entry is appended until that
+   * entry is truncated.
    */
   #tellMembers(): void {
     const { configuration } = this.#node;
@@ -435,7 +441,7 @@ export class Consensus {
 
 function noInput(): void {}
 
-/** Whether a message brings entries or acknowledges them. */
+/** Whether a message carries entries or acknowledges them. */
 function isReplication(message: PeerMessage): boolean {
   if (message.type !== "consensus") return message.type === "forward";
   return message.message.type === "appendEntries" || message.message.type === "appendReply";

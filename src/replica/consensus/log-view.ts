@@ -15,7 +15,7 @@ import type { Entry, LogIndex, LogView, NodeId, Snapshot, Term } from "../../raf
 export class StoredLog implements LogView {
   readonly #log: Wal;
   readonly #store: SnapshotStore;
-  /** The members, until the log or a snapshot names them. */
+  /** The initial members, which count until the log or a snapshot has a configuration. */
   readonly #first: Configuration;
   readonly #loaded = new Map<NodeId, readonly Entry[]>();
   #snapshot: Snapshot | undefined;

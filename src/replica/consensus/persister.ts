@@ -46,7 +46,7 @@ export class Persister {
     this.#goOn();
   }
 
-  /** The log has written some records. */
+  /** Must be called when the log has written records. */
   written(): void {
     this.#report();
   }

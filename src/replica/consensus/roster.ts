@@ -5,7 +5,7 @@ import type { NodeStatus, RawNode } from "../../raft/raw-node.ts";
 import type { Status } from "../../raft/ready.ts";
 import type { NodeId } from "../../raft/types.ts";
 import { isAloneIn, isVoterIn } from "../members/members.ts";
-import { tickMs } from "../words.ts";
+import { tickMs } from "../tick.ts";
 
 /** What this node knows about the other members: which ones are reachable, and how they run. */
 export class Roster {

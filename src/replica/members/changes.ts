@@ -9,9 +9,9 @@ import type { Consensus } from "../consensus/consensus.ts";
 export interface MembershipChangesParts {
   readonly id: NodeId;
   readonly clock: Clock;
-  /** Voters that must hold a write (W), as configured; 0: a majority. */
+  /** The configured number of voters that must hold a write (W); 0 means a majority. */
   readonly writeQuorum: number;
-  /** A change without a result after so long is answered with UNKNOWN_OUTCOME. */
+  /** Time after which a change without a result fails with UNKNOWN_OUTCOME. */
   readonly writeTimeoutMs: number;
   readonly consensus: Consensus;
   readonly condition: Condition;
@@ -33,8 +33,8 @@ interface Transfer extends Waiting {
 type Proposed = Waiting & EntryId;
 
 /**
- * Membership changes and transfers of leadership that an operator asks this node for, until their outcome is known. Only a
- * leader takes them. Each change concerns one member (src/raft/README.md, "Members").
+ * Tracks the membership changes and leadership transfers that an operator requests, until their outcome is
+ * known. Only the leader accepts them. Each change concerns one member (src/raft/README.md, "Members").
  */
 export class MembershipChanges {
   readonly #parts: MembershipChangesParts;
@@ -54,7 +54,8 @@ export class MembershipChanges {
     if (consensus instanceof KvorumError) return Promise.reject(consensus);
     const problem = this.#tooFewFor(change, consensus.configuration) ?? syncsTooLate(change, consensus);
     if (problem !== undefined) return Promise.reject(problem);
-    // The term is read first, since a proposal also carries out what consensus has decided, and that may end the term.
+    // Read the term first: a proposal also executes the pending decisions of consensus, which may end the
+    // term.
     const { term } = consensus;
     const index = consensus.proposeChange(change);
     if (typeof index === "string") return Promise.reject(refused(index, change.id));
@@ -64,8 +65,8 @@ export class MembershipChanges {
   }
 
   /**
-   * Transfers leadership to `to`, or to the voter with the longest log. Gives a voter that lags a moment to catch up. Resolves
-   * when another node leads; rejects with KvorumError if this one still does.
+   * Transfers leadership to `to`, or to the voter with the longest log. A lagging voter gets a moment to
+   * catch up. Resolves when another node leads, and rejects with KvorumError if this one still does.
    */
   transfer(to?: NodeId): Promise<void> {
     const consensus = this.#leading();
@@ -81,15 +82,15 @@ export class MembershipChanges {
     });
   }
 
-  /** The entry that changes the members was applied. */
+  /** Resolves the change whose configuration entry has been applied. */
   placed(entry: EntryId): void {
     for (const one of this.#proposed) if (isOf(one, entry)) one.resolve();
     this.#proposed = this.#proposed.filter((one) => !isOf(one, entry));
   }
 
   /**
-   * An entry was applied. Changes that were proposed in an earlier term, or for this index or a lower one, will never be
-   * committed.
+   * Rejects the changes that can no longer be committed now that `entry` is applied: those of an earlier
+   * term, and those at its index or a lower one.
    */
   applied(entry: EntryId): void {
     if (this.#proposed.length === 0) return;
@@ -98,7 +99,7 @@ export class MembershipChanges {
     this.#proposed = this.#proposed.filter((one) => !isLost(one));
   }
 
-  /** Rejects changes that have waited too long, and follows transfers. Called at each tick. */
+  /** Rejects changes that have timed out, and advances transfers. Called at each tick. */
   tick(): void {
     if (this.#proposed.length === 0 && this.#transfers.length === 0) return;
     const before = this.#nowMs - this.#parts.writeTimeoutMs;
@@ -107,7 +108,7 @@ export class MembershipChanges {
     this.#lookAtTransfers(before);
   }
 
-  /** Rejects all changes under way: this node hears no more of consensus, so their outcome is unknown. */
+  /** Rejects all pending changes with UNKNOWN_OUTCOME, because this node will not learn their result. */
   failAll(): void {
     for (const { reject } of this.#proposed.splice(0)) reject(unknown("the membership change"));
     for (const { reject } of this.#transfers.splice(0)) reject(unknown("the transfer of leadership"));
@@ -153,7 +154,7 @@ export class MembershipChanges {
     return consensus.leads ? consensus : notLeader(consensus.leaderId);
   }
 
-  /** An error if the change would leave fewer voters than each write wants (W). */
+  /** Returns an error if the change would leave fewer voters than the write quorum (W). */
   #tooFewFor(change: Change, configuration: Configuration): KvorumError | undefined {
     const { writeQuorum } = this.#parts;
     if (writeQuorum === 0 || (change.type !== "remove" && change.type !== "demote")) return undefined;
@@ -168,7 +169,10 @@ export class MembershipChanges {
   }
 }
 
-/** An error if a member with fsync interval would become a voter: it could forget its vote in a crash. */
+/**
+ * Returns an error if a member with `fsync interval` would become a voter, because it could forget its vote
+ * in a crash.
+ */
 function syncsTooLate({ type, id }: Change, consensus: Consensus): KvorumError | undefined {
   if (type !== "promote" || !consensus.roster.syncsLate(id)) return undefined;
   return new KvorumError(

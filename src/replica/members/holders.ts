@@ -20,19 +20,19 @@ interface Waiting {
   others: number;
 }
 
-/** Round number of questions for WAIT. The rounds of quorum-rounds.ts count from 1. */
+/** The round number of polls for WAIT. The rounds of quorum-rounds.ts count from 1. */
 export const noRound = 0;
 const askTicks = 2;
 
 /**
- * Counts the other members, voters or not, that hold durably what is applied here, for WAIT. A leader knows that. Any other
- * node asks the members while a count is running. A member that holds a committed entry never loses it, so old answers stay
- * true.
+ * Counts the other members, including learners, that durably hold what is applied here, for WAIT. A leader
+ * knows this already. Any other node polls the members while a count is running. A member never loses a
+ * committed entry, so old replies stay true.
  */
 export class Holders {
   readonly #parts: HoldersParts;
   readonly #waiting = new Set<Waiting>();
-  /** The last committed entry that each member holds, by its own answer. */
+  /** The last committed entry that each member has reported to hold. */
   readonly #held = new Map<NodeId, LogIndex>();
   #ticksToAsk = 0;
 
@@ -67,7 +67,7 @@ export class Holders {
     this.look();
   }
 
-  /** Takes the answer of another member. */
+  /** Handles another member's reply. */
   answered({ from, boot, heldIndex }: LogEnd): void {
     if (boot !== this.#parts.boot) return;
     this.#held.set(from, heldIndex);

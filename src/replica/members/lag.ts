@@ -1,39 +1,39 @@
 import { limits } from "../../base/limits.ts";
 import type { LogIndex } from "../../raft/types.ts";
 
-/** How far something is behind the end of a log. */
+/** Replication lag: the part of the leader's log that a member does not have yet. */
 export interface Lag {
   readonly entries: number;
   /** Size of the payloads of these entries. */
   readonly bytes: number;
-  /** Age of the first of these entries, at most. */
+  /** Upper bound on the age of the first of these entries. */
   readonly ms: number;
 }
 
-/** The end of the log at one look, if it had grown since the look before. */
+/** A sample of the end of the log. It is recorded only if the log has grown since the previous sample. */
 interface Mark {
   readonly index: LogIndex;
-  /** Bytes of payloads up to this entry. */
+  /** Total payload bytes up to this entry. */
   readonly bytes: number;
-  /** Time of the look before: the new entries are not older than that. */
+  /** Time of the previous sample. The new entries are not older than that. */
   readonly sinceMs: number;
   readonly atMs: number;
 }
 
 /**
- * Remembers when the log of a node grew. From that it tells how far a member is behind, in bytes and milliseconds. The log is
- * looked at once a tick, which costs the same however much was written.
+ * Records when the log grew, to express a member's replication lag in bytes and milliseconds. The log is
+ * sampled once per tick, so the cost does not depend on the write rate.
  *
- *     marks    ─┼───────┼───┼──┼─┼┼┼     the longer ago, the fewer: what is long ago is known less exactly
+ *     marks    ─┼───────┼───┼──┼─┼┼┼     older marks are sparser, and so less precise
  *              old                now
  */
 export class LagHistory {
   #marks: Mark[] = [];
-  /** The first look. Nothing is known of the time before it. */
+  /** The first sample. Nothing is known about the time before it. */
   #first: Mark | undefined;
   #lookedMs = 0;
 
-  /** Notes the end of the log, and how many bytes of payloads were appended since it was opened. */
+  /** Records the end of the log, and the payload bytes appended since it was opened. */
   look(nowMs: number, index: LogIndex, bytes: number): void {
     this.#first ??= { index, bytes, sinceMs: nowMs, atMs: nowMs };
     const last = this.#marks.at(-1) ?? this.#first;
@@ -43,13 +43,13 @@ export class LagHistory {
     this.#lookedMs = nowMs;
   }
 
-  /** How far a member is behind that has the log up to `index`, when the log ends at `last`. */
+  /** Returns the lag of a member whose log ends at `index`, when the leader's ends at `last`. */
   behind(index: LogIndex, last: LogIndex, nowMs: number): Lag {
     const entries = Math.max(0, last - index);
     const at = this.#markBehind(index);
     const mark = this.#marks[at];
     if (entries === 0 || this.#first === undefined) return { entries, bytes: 0, ms: 0 };
-    // The missing entries came after the last look.
+    // The missing entries were appended after the last sample.
     if (mark === undefined) return { entries, bytes: 0, ms: Math.ceil(nowMs - this.#lookedMs) };
     const before = this.#marks[at - 1] ?? this.#first;
     const bytesEach = (mark.bytes - before.bytes) / Math.max(1, mark.index - before.index);
@@ -58,7 +58,7 @@ export class LagHistory {
     return { entries, bytes, ms: Math.ceil(nowMs - mark.sinceMs) };
   }
 
-  /** Position of the first mark behind this entry. */
+  /** Returns the position of the first mark after this entry. */
   #markBehind(index: LogIndex): number {
     let [from, to] = [0, this.#marks.length];
     while (from < to) {
@@ -69,13 +69,13 @@ export class LagHistory {
     return from;
   }
 
-  /** The log was truncated behind this entry. */
+  /** Drops the marks after `index`, where the log was truncated. */
   #cut(index: LogIndex): void {
     this.#marks.length = this.#markBehind(index);
     if (this.#first!.index > index) this.#first = undefined;
   }
 
-  /** Merges marks that lie close together in relation to their age. If that is not enough, drops the oldest. */
+  /** Merges marks that are close together relative to their age. If that is not enough, drops the oldest. */
   #thin(nowMs: number): void {
     const kept: Mark[] = [];
     for (const mark of this.#marks) {
@@ -88,7 +88,7 @@ export class LagHistory {
   }
 }
 
-/** The age of old entries is reported too high by this part of it at most. */
+/** Largest fraction by which the age of old entries is overestimated. */
 const coarseness = 1 / 16;
-/** Marks that are kept, so that there is room for new ones for some time. */
+/** Most marks left after thinning, so that it is not needed again soon. */
 const thinnedMarks = limits.lagMarks * 0.75;

@@ -7,11 +7,11 @@ import { type Configuration, decodeConfiguration, encodeConfiguration } from "..
 import type { LogIndex, NodeId, PlacedConfiguration } from "../../raft/types.ts";
 
 /**
- * Writes the members of a new cluster as entry 1 of its log. All founding members write the same entry. Later only the log and
- * the snapshot say who the members are. Resolves when the entry is durable.
+ * Bootstraps a cluster by writing its members as entry 1 of the log. All founding members write the same
+ * entry, and afterwards only the log and the snapshot define the members. Resolves when the entry is durable.
  *
- * Does nothing if the log has entries, or if the node waits to be added. A member that has lost its disk must not found its
- * cluster again.
+ * Does nothing if the log has entries, or if the node waits to be added. A member that has lost its disk must
+ * not bootstrap its cluster again.
  */
 export async function begin(directory: DataDirectory, log: Wal, first: Configuration): Promise<void> {
   if (log.lastIndex > 0 || first.members.length === 0) return;
@@ -50,7 +50,7 @@ export function isAloneIn({ members }: Configuration, id: NodeId): boolean {
   return voters.length === 1 && voters[0]!.id === id;
 }
 
-/** The configuration that was in force at this entry; undefined if it is older than all of these. */
+/** Returns the configuration that was in force at `index`; undefined if all of `placed` are newer. */
 export function configurationAt(
   placed: readonly PlacedConfiguration[],
   index: LogIndex,

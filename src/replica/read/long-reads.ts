@@ -5,8 +5,8 @@ import type { Clock } from "../../platform/clock.ts";
 import type { Origin } from "../contract.ts";
 
 /**
- * Long reads, which are answered in slices: a few milliseconds a turn, for each read in turn. While an origin has a long read, it
- * offers no other command.
+ * Runs long reads round-robin, a few milliseconds per event loop iteration. An origin submits no other
+ * command while it has a long read.
  */
 export class LongReads {
   readonly #clock: Clock;

@@ -7,28 +7,29 @@ import type { Batch } from "../write/batch.ts";
 export interface OwnState {
   readonly id: NodeId;
   readonly boot: number;
-  /** Voters of the last configuration that is applied here. */
+  /** The voters of the last configuration that is applied here. */
   readonly voters: readonly NodeId[];
   readonly configurationIndex: LogIndex;
   /** Index of the last configuration in the log, committed or not. */
   readonly knownConfigurationIndex: LogIndex;
   readonly lastIndex: LogIndex;
-  /** The last entry that is committed, and durable here. */
+  /** The last entry that is committed and durable here. */
   readonly heldIndex: LogIndex;
 }
 
 /**
- * Asks the voters where their logs end, in rounds, while reads or writes wait for the answers:
+ * Polls the voters for the end of their logs, in rounds, while reads or writes wait for the replies:
  *
- * - A quorum read has to see every acknowledged write. W voters hold each of them, and W + R > N, so at least one of any R
- *   voters does. The read may be answered when everything is applied that R voters had in **one** round begun after the read
- *   came. A later round may end at a lower entry, if an earlier one met entries that are never committed.
- * - A write that wants W voters is answered when W voters say that they hold it committed.
+ * - A quorum read must see every acknowledged write. W voters hold each of them and W + R > N, so at least
+ *   one of any R voters does. The read may be answered when everything is applied that R voters had in
+ *   **one** round that began after the read arrived. A later round may end at a lower index, if an earlier
+ *   one saw entries that are never committed.
+ * - A write with quorum W is answered when W voters report that they hold it as committed.
  *
- * An answer does not count if the voter knows newer members than this node, committed or not: later writes may be on voters
- * that were not asked. If those members are committed, no majority without such a voter is left. No answer counts while this
- * node itself has newer members in its log: one of them may have replaced a voter that has lost its disk, and answer in its
- * place.
+ * A reply does not count if the voter has a newer configuration than this node, committed or not, because
+ * later writes may be on voters that were not asked. If that configuration is committed, every majority
+ * includes such a voter. No reply counts while this node itself has a newer configuration in its log: a new
+ * member may have replaced a voter that lost its disk, and reply in its name.
  */
 export class QuorumRounds {
   readonly #own: () => OwnState;
@@ -38,7 +39,7 @@ export class QuorumRounds {
   /** Index of the configuration whose voters were asked. */
   #configurationIndex: LogIndex = 0;
   #answers = new Map<NodeId, { lastIndex: LogIndex; heldIndex: LogIndex }>();
-  /** Batches of reads that wait for this round. */
+  /** The read batches that wait for the current round. */
   #asking: Batch[] = [];
 
   constructor(own: () => OwnState, send: (message: PeerMessage) => void) {
@@ -51,7 +52,10 @@ export class QuorumRounds {
     this.#reads.add(batch);
   }
 
-  /** Begins a round if a read waits, or a write (`isHoldWanted`). Reads of earlier rounds wait for this one too. */
+  /**
+   * Begins a round if a read is waiting, or a write (`isHoldWanted`). Reads of earlier rounds wait for this
+   * one too.
+   */
   begin(isHoldWanted: boolean): void {
     for (const batch of this.#reads) if (batch.isDone) this.#reads.delete(batch);
     if (this.#reads.size === 0 && !isHoldWanted) return;
@@ -79,14 +83,14 @@ export class QuorumRounds {
     this.#send({ type: "logEnd", from: id, to: from, ...reply });
   }
 
-  /** Takes the answer of a voter. Returns whether reads may go on. */
+  /** Handles a voter's reply. Returns whether any reads have received their read index. */
   answered({ from, boot, round, lastIndex, heldIndex, configurationIndex }: LogEnd): boolean {
     const own = this.#own();
     if (boot !== own.boot || round !== this.#round || !own.voters.includes(from)) {
       reached("late-round-answer");
       return false;
     }
-    // This node has newer members in its log than when the round began. The next round asks those.
+    // The configuration has changed since the round began. The next round asks the new voters.
     if (this.#configurationIndex !== own.configurationIndex) return false;
     if (this.#configurationIndex !== own.knownConfigurationIndex) return false;
     if (configurationIndex > own.configurationIndex) {
@@ -97,7 +101,7 @@ export class QuorumRounds {
     return this.#judge();
   }
 
-  /** The highest entry that at least so many voters hold, by the answers of this round. */
+  /** Returns the highest index that at least `count` voters hold, according to the replies of this round. */
   heldBy(count: number): LogIndex {
     const held = [...this.#answers.values()].map(({ heldIndex }) => heldIndex).sort((a, b) => b - a);
     return held[count - 1] ?? 0;

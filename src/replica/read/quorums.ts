@@ -11,17 +11,20 @@ import { ReadRounds } from "./read-rounds.ts";
 export interface QuorumsParts {
   readonly id: NodeId;
   readonly boot: number;
-  /** Voters that must hold a write (W), as configured; 0: a majority. */
+  /** The configured number of voters that must hold a write (W); 0 means a majority. */
   readonly writeQuorum: number;
   readonly queue: WriteQueue;
   readonly consensus: Consensus;
   readonly progress: ApplyProgress;
 }
 
-/** Ticks between two rounds of questions to the voters. */
+/** Ticks between two rounds of polling the voters. */
 const roundTicks = 3;
 
-/** Finds out when enough of the N voters hold a batch of writes (W), or have answered for a batch of reads (R). */
+/**
+ * Determines when enough of the N voters hold a batch of writes (W), or have replied for a batch of reads
+ * (R).
+ */
 export class Quorums {
   readonly #parts: QuorumsParts;
   readonly #reads: ReadRounds;
@@ -35,7 +38,7 @@ export class Quorums {
     this.#rounds = new QuorumRounds(() => this.#ownState(), send);
   }
 
-  /** Finds out which entry a batch of reads has to see. */
+  /** Requests the read index of a read-only batch. */
   ask(batch: Batch): void {
     if (batch.readMode === "linearizable") this.#reads.begin(batch);
     else if (batch.readMode === "stale") batch.readIndex = 0;
@@ -62,7 +65,10 @@ export class Quorums {
     this.#rounds.answered(message);
   }
 
-  /** Repeats questions without an answer. Returns whether a write waits for voters, so that it may be time to answer it. */
+  /**
+   * Repeats unanswered requests. `keepsReplies` is whether the reply of an unblocked command waits for
+   * voters. Returns whether any reply does, so that the caller checks it again.
+   */
   tick(keepsReplies: boolean): boolean {
     this.#reads.repeat();
     if (--this.#ticksToRound > 0) return false;
@@ -72,13 +78,16 @@ export class Quorums {
     return isHolding;
   }
 
-  /** The voters that a write wants: the number that it names, or the configured one; 0: the majority that commits it. */
+  /**
+   * Returns the quorum of a write: the one it requests, or else the configured one. 0 means the majority that
+   * commits it.
+   */
   wanted(writeQuorum: number): number {
     const voters = writeQuorum || this.#parts.writeQuorum;
     return voters > 1 ? voters : 0;
   }
 
-  /** The voters that a write wants, if they are more than a majority; else 0. */
+  /** Returns `voters` if that is more than a majority, and 0 otherwise. */
   beyondMajority(voters: number): number {
     if (voters === 0) return 0;
     const all = votersOf(this.#parts.consensus.configuration).length;
@@ -86,27 +95,28 @@ export class Quorums {
   }
 
   /**
-   * Whether the commit of the entry being applied does not prove that so many voters hold it. The entry was committed by a
-   * majority of the present members, or of those after the one change that may be under way, which may be one voter fewer.
+   * Whether `voters` is more than the commit of the current entry proves. The entry was committed by a
+   * majority of the current voters, or of those after the one change that may be pending, which may be one
+   * voter fewer.
    */
   isBeyond(voters: number): boolean {
     const all = votersOf(this.#parts.progress.placed.configuration).length;
     return voters > Math.floor((all - 1) / 2) + 1;
   }
 
-  /** Whether fewer voters can be reached than a write wants. */
+  /** Whether fewer than `voters` voters are reachable, for a quorum above the majority. */
   isOutOfReach(voters: number): boolean {
     const wanted = this.beyondMajority(voters);
     return wanted > 0 && this.reachableVoters < wanted;
   }
 
-  /** Voters that this leader can reach. Other nodes cannot tell, and count all voters. */
+  /** Number of voters that this leader can reach. Other nodes cannot know, and count all voters. */
   get reachableVoters(): number {
     const { consensus } = this.#parts;
     return consensus.leads ? consensus.roster.reachableVoters : votersOf(consensus.configuration).length;
   }
 
-  /** Whether so many voters are known to hold this entry. */
+  /** Whether at least `voters` voters are known to hold the entry at `index`. */
   isHeld(voters: number, index: LogIndex): boolean {
     const { consensus } = this.#parts;
     return (consensus.leads ? consensus.heldBy(voters) : this.#rounds.heldBy(voters)) >= index;
@@ -116,7 +126,8 @@ export class Quorums {
     const { id, boot, consensus, progress } = this.#parts;
     const { lastIndex, applyIndex, configurationIndex } = consensus.status();
     const { index, configuration } = progress.placed;
-    // Consensus knows the members of an installed snapshot by the index of the snapshot; `placed` has the index of their entry.
+    // Consensus dates the configuration of an installed snapshot to the snapshot's index, while `placed` has
+    // the index of its entry.
     const known = configurationIndex > progress.applied.index ? configurationIndex : index;
     const voters = votersOf(configuration);
     return {

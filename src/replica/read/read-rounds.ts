@@ -2,8 +2,8 @@ import type { LogIndex, ReadToken } from "../../raft/types.ts";
 import type { Batch } from "../write/batch.ts";
 
 /**
- * Batches of linearizable reads that wait for the leader to say which entry they have to see. The question is repeated if there
- * is no leader, or if it has changed.
+ * Tracks batches of linearizable reads that wait for a read index from the leader. The request is repeated if
+ * there is no leader, or if the leader has changed.
  */
 export class ReadRounds {
   readonly #ask: (token: ReadToken) => void;
@@ -33,7 +33,7 @@ export class ReadRounds {
     if (batch !== undefined) this.#failed.push(batch);
   }
 
-  /** Repeats failed questions for batches whose callers still wait. */
+  /** Repeats the failed requests of batches whose callers are still waiting. */
   repeat(): void {
     const failed = this.#failed;
     this.#failed = [];

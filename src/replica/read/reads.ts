@@ -9,7 +9,7 @@ import { ReplyWriter } from "../../protocol/reply-writer.ts";
 import type { ClusterTime } from "../apply/cluster-time.ts";
 import type { ApplyProgress } from "../apply/progress.ts";
 import { DONE, LATER, type Origin, type ReadMode, type Request, type Verdict } from "../contract.ts";
-import { staleOnly } from "../trouble.ts";
+import { staleOnly } from "../errors.ts";
 import type { WriteQueue } from "../write/write-queue.ts";
 import { LongReads } from "./long-reads.ts";
 
@@ -22,19 +22,22 @@ export interface ReadsParts {
 }
 
 /**
- * Answers reads in their three modes. A stale read is answered at once, and so is any read at the only voter, which has applied
- * every acknowledged write. Other reads join the open batch of the queue.
+ * Answers reads in their three modes. A stale read is answered immediately, and so is any read at the only
+ * voter, which has applied every acknowledged write. Other reads join the open batch of the queue.
  */
 export class Reads {
-  /** Every write that was ever acknowledged is applied here. */
+  /** Whether every acknowledged write is applied here, so that all reads can be answered immediately. */
   isAtOnce = false;
-  /** The disk has failed. Without new entries no more keys expire: reads see the time of the last entry. */
+  /**
+   * Whether the member has left consensus. No keys expire without new entries, so reads see the time of the
+   * last entry.
+   */
   hasFailed = false;
   readonly #parts: ReadsParts;
   readonly #longReads: LongReads;
-  /** Long reads that wait for their turn to begin. */
+  /** The barriers of long reads that have not begun yet. */
   readonly #arriving = new WeakMap<Origin, Arrival>();
-  /** Cluster time of this turn, if `#knowsTime`. */
+  /** Cluster time of this event loop iteration; valid while `#isTimeFresh`. */
   #turnMs = 0;
   #knowsTime = false;
 
@@ -43,7 +46,7 @@ export class Reads {
     this.#longReads = new LongReads(parts.clock, () => this.learnTime());
   }
 
-  /** A long read of this origin is being answered. */
+  /** Whether a long read of this origin is running. */
   isBusyWith(origin: Origin): boolean {
     return this.#longReads.has(origin);
   }
@@ -76,7 +79,7 @@ export class Reads {
     return this.#inTurn(request);
   }
 
-  /** Reads the clock once a turn. */
+  /** Reads the clock, once per event loop iteration. */
   learnTime(): void {
     if (this.#knowsTime) return;
     this.#knowsTime = true;
@@ -90,10 +93,7 @@ export class Reads {
     this.#longReads.close();
   }
 
-  /**
-   * Puts a read into the queue. It waits there for writes before it, for a round of questions, or until an expired key is
-   * removed.
-   */
+  /** Queues a read. It waits for earlier writes, for its read index, or for the removal of an expired key. */
   #inTurn(request: Request): Verdict {
     const { args, db, origin, readQuorum } = request;
     if (this.hasFailed) {
@@ -104,9 +104,10 @@ export class Reads {
   }
 
   /**
-   * The mode in which a read is answered. A stale read with a limit for the age of the data becomes linearizable if this node
-   * cannot prove that its data is that recent. After a jump of the wall clock it cannot, until another read or write has been
-   * answered: the machine may have slept for any time.
+   * Returns the mode in which a read is executed. A stale read with a staleness limit becomes linearizable if
+   * this node cannot prove that its data is recent enough. After a jump of the wall clock it cannot until
+   * another read or write has been answered, because the machine may have been suspended for any length of
+   * time.
    */
   #modeOf({ readMode, readLagMs }: Request): ReadMode {
     if (readMode !== "stale" || readLagMs === 0 || this.isAtOnce) return readMode;
@@ -117,8 +118,9 @@ export class Reads {
   }
 
   /**
-   * A long read begins when all commands before it are answered and keys that had expired when it came are removed. If this
-   * node cannot tell at once, a short read takes its place in the queue, and the long read begins when that is answered.
+   * Starts a long read once all earlier commands are answered and the keys that had expired on its arrival
+   * are removed. If that is not certain yet, a short read is queued as a barrier, and the long read begins
+   * when the barrier is answered.
    */
   #submitLong(request: Request): Verdict {
     const { command, args, db, origin } = request;
@@ -160,7 +162,10 @@ const shortRead: Pick<Request, "command" | "args"> = {
   args: encodeArguments([Buffer.from("DBSIZE")]),
 };
 
-/** Waits in the queue in place of a long read, which may begin when this is answered. */
+/**
+ * The origin of the short read that is queued in place of a long one. The long read may begin when it is
+ * answered.
+ */
 class Arrival implements Origin {
   readonly out: ReplyWriter = new ReplyWriter();
   readonly isWaiting = false;
@@ -177,7 +182,7 @@ class Arrival implements Origin {
 
   perform(_command: Command, _args: Arguments): void {}
 
-  /** The long read is offered again when the queue tells refused origins to do so. */
+  /** The long read is submitted again at the queue's next `drain`. */
   answered(): void {
     this.isOver = true;
   }

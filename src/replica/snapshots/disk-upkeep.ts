@@ -4,8 +4,8 @@ import type { Engine } from "../../engine/engine.ts";
 import type { Wal } from "../../log/wal/wal.ts";
 import { type Clock, pause } from "../../platform/clock.ts";
 import type { Logger } from "../../platform/logger.ts";
+import { diskAlmostFull, diskFull } from "../errors.ts";
 import type { Member } from "../member.ts";
-import { diskAlmostFull, diskFull } from "../trouble.ts";
 import type { Snapshotter } from "./snapshotter.ts";
 
 export interface DiskUpkeepParts {
@@ -19,12 +19,13 @@ export interface DiskUpkeepParts {
   readonly snapshotLogBytes: number;
 }
 
-/** How often a full disk is asked whether there is room again. Each attempt may write some MB in vain. */
+/** Interval at which a full disk is checked for free space. Each failed attempt may write a few MB. */
 const roomRetryMs = 1000;
 
 /**
- * Keeps the log short by snapshots, and the member useful while the disk is full. The log notices a shortage before a write
- * fails. Then writes that may need room are refused, old log is dropped, and a leader hands over to a member with room.
+ * Keeps the log short with snapshots, and keeps the member useful while the disk is full. The log detects a
+ * lack of space before a write fails. Writes that may need space are then rejected, old log segments are
+ * dropped, and a leader transfers leadership.
  */
 export class DiskUpkeep {
   readonly #parts: DiskUpkeepParts;
@@ -54,7 +55,9 @@ export class DiskUpkeep {
     if (!snapshotter.isSaving) snapshotter.dropLog().catch((error) => logger.error(String(error)));
   }
 
-  /** Takes a snapshot if the log has grown enough, and looks for room on a full disk. Called now and then. */
+  /**
+   * Takes a snapshot if the log has grown enough, and checks a full disk for free space. Called periodically.
+   */
   look(): void {
     const { clock, engine, member, snapshotter, log, snapshotLogBytes } = this.#parts;
     const { persistence } = member;
@@ -63,7 +66,7 @@ export class DiskUpkeep {
     if (snapshotLogBytes === 0 || persistence.isSaving || persistence.entriesSinceSave === 0) return;
     if (clock.monotonicMs() < snapshotter.failedMs + limits.snapshotRetryMs) return;
     const { recordBytes, residentBytes } = engine;
-    // On a full disk, a snapshot that is smaller than the log before it makes room.
+    // On a full disk, a snapshot frees space if it is smaller than the log that it replaces.
     const isWorthIt = snapshotter.isShort
       ? log.bytesFreedBy(member.appliedIndex) > recordBytes
       : this.#bytesSinceSave(log) > Math.max(snapshotLogBytes, residentBytes);
@@ -95,8 +98,8 @@ export class DiskUpkeep {
   }
 
   /**
-   * Refuses writes that may need room, and all writes once the log itself has no room. A leader hands over to a member that may
-   * have room.
+   * Rejects writes that may need space, or all writes once the log itself has none, and checks whether space
+   * has been freed. A leader transfers leadership to a member that may have space.
    */
   #lookForRoom(): void {
     const { clock, member, log } = this.#parts;

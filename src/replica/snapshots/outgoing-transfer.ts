@@ -80,7 +80,8 @@ export class OutgoingTransfer {
     if (hasFailed) this.end(this.#highest >= bytes ? "rejected" : "abandoned");
     else if (received >= bytes) this.end("done");
     else if (received > this.#confirmed) this.#advanceTo(received);
-    // The receiver has restarted, or this answer was overtaken. In that case its next one moves the transfer forward again.
+    // The receiver has restarted, or this reply arrived out of order. In the second case its next reply moves
+    // the transfer forward again.
     else if (received < this.#confirmed) this.#rewindTo(received);
   }
 

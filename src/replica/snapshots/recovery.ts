@@ -17,9 +17,12 @@ import type { Applier } from "../apply/applier.ts";
 import { ApplyError } from "../apply/apply-error.ts";
 import { beginState } from "./state-meta.ts";
 
-/** The last entry that a snapshot contains, and the members then; entry 0: there is no snapshot. */
+/**
+ * The last entry that a snapshot contains, and the configuration as of that entry. Index 0 means that there
+ * is no snapshot.
+ */
 export type Base = EntryId & Pick<SnapshotMeta, "configuration" | "configurationIndex">;
-/** The snapshot that was loaded. `damage`: why a newer one could not be. */
+/** The snapshot that was loaded. `damage` is the reason why a newer one could not be. */
 export interface Loaded {
   readonly base: Base;
   readonly damage?: Error;
@@ -79,8 +82,8 @@ async function load(
 }
 
 /**
- * Compares the loaded state with the counts in the header. The file itself is whole at this point, so a difference is a bug of
- * kvorum, and is found before the state spreads.
+ * Compares the loaded state with the counts in the header. The file is intact at this point, so a difference
+ * is a bug in kvorum, which is caught before the state spreads.
  */
 function checkCounts({ keyspaces, sessions }: Engine, meta: SnapshotMeta): void {
   const keys = keyspaces.map((keyspace) => keyspace.records);
@@ -88,7 +91,7 @@ function checkCounts({ keyspaces, sessions }: Engine, meta: SnapshotMeta): void 
   if (problem !== "") throw new KvorumError("ERR", `snapshot up to entry ${meta.index}: ${problem}`);
 }
 
-/** Divides long work into turns of the event loop. Between them clients are answered LOADING. */
+/** Divides long work into event loop iterations, between which clients are answered LOADING. */
 class Turns {
   readonly #clock: Clock;
   #untilMs = 0;
@@ -144,8 +147,8 @@ export async function replay(
 }
 
 /**
- * Refuses entries of a kind that only a later release of kvorum can apply. Without them the state would differ from that of
- * other members.
+ * Throws for an entry of a kind that only a later release can apply. Skipping it would make the state differ
+ * from that of other members.
  */
 function refuseUnknown({ kind, index }: Entry): void {
   if (!unknownKinds.includes(kind)) return;
@@ -155,7 +158,7 @@ function refuseUnknown({ kind, index }: Entry): void {
 
 const unknownKinds: readonly EntryKind[] = [entryKinds.system];
 
-/** Logs the progress of a long start every few seconds. */
+/** Returns a callback that logs the progress of a long load every few seconds. */
 export function progressLogger(logger: Logger, clock: Clock, what: string): (part: number) => void {
   let toldMs = clock.monotonicMs();
   return (part) => {

@@ -23,19 +23,19 @@ interface Arrival {
   readonly first: Pick<SnapshotPiece, "from" | "to" | "transfer" | "install" | "totalBytes">;
   /** Bytes that are written or queued, from the beginning of the file. */
   accepted: number;
-  /** Bytes that the sender was told of. The last ones are confirmed only after the file is verified. */
+  /** Bytes that were confirmed to the sender. The last ones are confirmed only after the file is verified. */
   confirmed: number;
   /** Accepted pieces that wait for the disk. */
   queue: Buffer[];
   file: ReceivedSnapshot | undefined;
   meta: SnapshotMeta | undefined;
-  /** The file was dropped. Pieces that are still in flight are answered with the failure. */
+  /** Whether the file was dropped. Pieces that are still in flight are answered with the failure. */
   hasFailed: boolean;
 }
 
 /**
- * Receives snapshots from a leader, one at a time, and verifies them. When one is complete, the Raft core is told and may ask
- * to install it: `adopt` then makes it the newest snapshot of this node.
+ * Receives snapshots from a leader, one at a time, and verifies them. The Raft core is notified of a complete
+ * one and may decide to install it. `adopt` then makes it the newest snapshot of this node.
  *
  *     pieces ──► queue ──► received.partial ──verify──► onComplete ──► adopt
  */
@@ -43,7 +43,10 @@ export class SnapshotReceiver {
   readonly #parts: SnapshotReceiverParts;
   readonly #onComplete: (install: InstallSnapshot) => void;
   #arrival: Arrival | undefined;
-  /** The disk is in use for the current arrival. Pieces of other transfers are dropped meanwhile; their sender repeats them. */
+  /**
+   * Whether a disk operation is running for the current transfer. Pieces of other transfers are dropped
+   * meanwhile, and their sender repeats them.
+   */
   #isBusy = false;
   #isHeld = false;
   #isClosed = false;
@@ -53,7 +56,10 @@ export class SnapshotReceiver {
     this.#onComplete = onComplete;
   }
 
-  /** Takes a piece. `term` is this node's: a piece of a lower term is dropped, since its sender no longer leads. */
+  /**
+   * Handles a piece. One of a lower term than this node's `term` is dropped, because its sender no longer
+   * leads.
+   */
   received(piece: SnapshotPiece, term: number): void {
     const isCurrent = this.#arrival !== undefined && isSameTransfer(this.#arrival.first, piece);
     const mayBegin = !this.#isBusy && !(this.#arrival !== undefined && isEarlier(piece, this.#arrival.first));
@@ -74,13 +80,13 @@ export class SnapshotReceiver {
       arrival.accepted += piece.bytes.length;
     } else {
       reached("snapshot-piece-out-of-order");
-      // The answer also keeps the sender waiting while a large file is verified.
+      // The reply also keeps the sender from timing out while a large file is verified.
       this.#tell(arrival);
     }
     if (!this.#isBusy) void this.#store(arrival, previous);
   }
 
-  /** The core installs the complete snapshot: other pieces are dropped until that is done. */
+  /** Drops all further pieces until the complete snapshot has been adopted. */
   hold(): void {
     this.#isHeld = true;
   }

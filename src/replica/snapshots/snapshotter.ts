@@ -27,12 +27,13 @@ export interface SnapshotterParts {
 }
 
 /**
- * Takes snapshots while writes go on, one at a time, and drops the log that they make superfluous.
+ * Takes snapshots, one at a time, while writes continue, and drops the log that they make obsolete.
  *
- *     between two entries: image begins ──► a bounded part of it each turn ──► file, at its pace
- *                                             ▲ records are saved just before their first change
+ *     between two entries: image opens ──► a bounded part per event loop iteration ──► file, throttled
+ *                                            ▲ records are saved just before their first change
  *
- * Saved records wait in memory for the disk. If they become too many, new writes are refused until the disk has caught up.
+ * Saved records wait in memory for the disk. If there are too many, new writes are held back until the disk
+ * has caught up.
  */
 export class Snapshotter {
   isSaving = false;
@@ -41,34 +42,37 @@ export class Snapshotter {
   failedMs: number = Number.NEGATIVE_INFINITY;
   #isShort = false;
   readonly #parts: SnapshotterParts;
-  /** The snapshot under way is written as fast as the disk can. */
+  /** Whether the current snapshot is written without throttling. */
   #hurries = false;
   #underWay: Promise<void> = Promise.resolve();
   #isGivenUp = false;
-  /** Why no snapshot may be taken, while the engine's state is not trustworthy. Also ends a snapshot in progress. */
+  /**
+   * Why no snapshot may be taken, while the engine's state is not trustworthy. Setting it also aborts the
+   * current snapshot.
+   */
   refusal: string | undefined;
 
   constructor(parts: SnapshotterParts) {
     this.#parts = parts;
   }
 
-  /** The disk is full: only the newest snapshot is kept, with the log since then. */
+  /** Whether the disk is almost full. Only the newest snapshot and the log after it are kept then. */
   get isShort(): boolean {
     return this.#isShort;
   }
 
   set isShort(isShort: boolean) {
     this.#isShort = isShort;
-    // From now on the log lends its room to snapshots, so one that has just failed may succeed.
+    // From now on the log lends its reserved space to snapshots, so one that has just failed may succeed.
     if (isShort) this.failedMs = Number.NEGATIVE_INFINITY;
   }
 
-  /** When the newest snapshot was taken, in ms since 1970; 0: never. */
+  /** When the newest snapshot was taken, in ms since 1970; 0 if there is none. */
   get lastSaveMs(): number {
     return this.#parts.store.newest()?.createdWallMs ?? 0;
   }
 
-  /** Takes a snapshot, or joins the one that is under way. */
+  /** Takes a snapshot, or joins the one in progress. With `hurries` it is written without throttling. */
   save(hurries: boolean): Promise<void> {
     this.#hurries ||= hurries;
     if (!this.isSaving) {
@@ -80,14 +84,18 @@ export class Snapshotter {
 
   /** Takes a snapshot that begins after this call, and keeps its file for a reader. */
   async saveAndHold(): Promise<HeldSnapshot> {
-    // A snapshot under way may lack writes that were acknowledged since it began. Its result does not matter here.
+    // A snapshot in progress may lack writes that were acknowledged since it began. Its result does not
+    // matter here.
     if (this.isSaving) await this.save(true).catch(() => {});
     await this.save(true);
     const { store } = this.#parts;
     return store.hold(store.newest()!);
   }
 
-  /** Ends the snapshot under way, since the engine's state is about to be replaced. Resolves when that is done. */
+  /**
+   * Aborts the current snapshot, because the engine's state is about to be replaced. Resolves when it has
+   * ended.
+   */
   async giveUp(): Promise<void> {
     this.#isGivenUp = true;
     await this.#underWay.catch(() => {});
@@ -103,7 +111,7 @@ export class Snapshotter {
       await this.dropLog();
     } catch (error) {
       this.lastSaveOk = false;
-      // A disk that ran full meanwhile has ended it. The next one gets room from the log at once.
+      // No backoff if the disk became full meanwhile, because the next attempt can borrow space from the log.
       if (this.isShort === wasShort) this.failedMs = this.#parts.clock.monotonicMs();
       logger.error(`the snapshot failed: ${error instanceof Error ? error.message : String(error)}`);
       throw error;
@@ -113,7 +121,7 @@ export class Snapshotter {
     }
   }
 
-  /** Writes a snapshot. On a full disk, its first bytes take room that the log lends. */
+  /** Writes a snapshot. On a full disk it borrows the log's reserved space for its first bytes. */
   async #writeInRoom(): Promise<void> {
     if (!this.isShort) return this.#write();
     const { log, engine } = this.#parts;
@@ -125,7 +133,9 @@ export class Snapshotter {
     }
   }
 
-  /** Drops the log before the older of the two snapshots. A start needs the rest if the newer one is damaged. */
+  /**
+   * Drops the log before the older of the two snapshots. Recovery needs the rest if the newer one is damaged.
+   */
   async dropLog(): Promise<void> {
     const { store, log } = this.#parts;
     await log.compact(this.isShort ? await store.keepNewest() : store.oldestIndex);

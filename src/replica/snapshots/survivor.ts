@@ -38,25 +38,26 @@ export interface SurvivorFacts {
   /** The last entry of its log, all of which is kept, whether it was committed or not. */
   readonly index: number;
   readonly term: number;
-  /** Wall time of the last entry, in ms since 1970; 0: nothing was ever written. */
+  /** Wall time of the last entry, in ms since 1970; 0 if nothing was ever written. */
   readonly timeMs: number;
   readonly keys: number;
   /** Why the directory may lack writes that this member has acknowledged; absent if no loss is known. */
   readonly knownLoss?: "lostEntries" | "outdatedCopy";
 }
 
-/** Holds the state while the directory moves from the old cluster to the new one. */
+/** The file that holds the state while the directory is converted from the old cluster to the new one. */
 const stateFile = "recovery.kvorum";
 
 /**
- * Turns the directory of a member into the first node of a new cluster, with all its data, when the old cluster has lost its
- * majority or a learner its master (docs/operations/troubleshooting.md, "A majority is lost for good").
+ * Turns a member's directory into the first node of a new cluster, with all its data, when the old cluster
+ * has lost its majority or a learner its master (docs/operations/troubleshooting.md, "A majority is lost for
+ * good").
  *
  *     snapshot + log ──► recovery.kvorum, durable ──► identity of the new cluster, "recovering" ──► as in a restore
- *     └─ a crash leaves the member that it was ──┘    └─ no node starts; begun anew from recovery.kvorum ─┘
+ *     └─ a crash leaves the old member intact ───┘    └─ no node starts; repeated from recovery.kvorum ───┘
  *
- * Members of the old cluster refuse to talk to the new one. Revisions and session ids go on behind all that the lost members
- * can have given, as after a restore.
+ * Members of the old cluster reject connections from the new one. As after a restore, revisions and session
+ * ids continue above any that the lost members can have assigned.
  */
 export class Survivor {
   readonly facts: SurvivorFacts;
@@ -78,8 +79,9 @@ export class Survivor {
   }
 
   /**
-   * Reads the whole directory, as a start does. Rejects with KvorumError if it is in use, damaged, or no member's, or if the
-   * node is the only voter and can start, so that there is nothing to recover.
+   * Reads the whole directory, as a start does. Rejects with KvorumError if it is in use, is damaged or
+   * belongs to no member, or if the node is the only voter and can start, so that there is nothing to
+   * recover.
    */
   static async open(parts: SurvivorParts): Promise<Survivor> {
     const identity = await readIdentity(parts.disk, parts.directory);
@@ -90,7 +92,10 @@ export class Survivor {
     return isRecovering ? Survivor.#openUnfinished(parts, nodeId) : Survivor.#openMember(parts, nodeId);
   }
 
-  /** Continues a recovery that broke off. The state file is complete; the other files may be half replaced. */
+  /**
+   * Continues an interrupted recovery. The state file is complete, but the other files may be partly
+   * replaced.
+   */
   static async #openUnfinished(parts: SurvivorParts, nodeId: string): Promise<Survivor> {
     const { disk, directory, onProgress } = parts;
     const lock = await disk.lock(directory);
@@ -184,7 +189,10 @@ async function readAll(
   }
 }
 
-/** The header of a snapshot, dated to the last entry: the lost members may have gone on since then. */
+/**
+ * Returns the header of a snapshot that is dated to the last entry, because the lost members may have
+ * continued since then.
+ */
 function metaOf(
   clock: Clock,
   { clusterId, hashKey }: Identity,
@@ -202,7 +210,7 @@ function metaOf(
   };
 }
 
-/** Wall time of the last entry; 0: there is none. */
+/** Returns the wall time of the last entry, or 0 if there is none. */
 function writtenMsOf({ timeMs, wallAheadMs = 0 }: Pick<SnapshotMeta, "timeMs" | "wallAheadMs">): number {
   return timeMs > 0 ? timeMs + wallAheadMs : 0;
 }

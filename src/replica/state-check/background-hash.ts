@@ -11,12 +11,12 @@ export interface BackgroundHashParts {
 }
 
 /**
- * Computes an ImageHash in slices of a millisecond. While the image is open, writes must preserve the old versions of what they
- * change, so the pause between slices depends on the load:
+ * Computes an ImageHash in slices of a millisecond. While the image is open, writes must preserve the old
+ * versions of what they change, so the pause between slices depends on the load:
  *
  *     few writes                                          limits.stateHashQuietPauseMs
  *     many writes                                         limits.stateHashBusyPauseMs
- *     old versions pile up, or a snapshot is waiting      one turn of the event loop
+ *     old versions pile up, or a snapshot is waiting      one event loop iteration
  */
 export class BackgroundHash {
   /** Resolves with the hash, or with "" if it was cancelled. */

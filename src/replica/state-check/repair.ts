@@ -26,15 +26,15 @@ export interface RepairParts {
  * leadership again.
  */
 export class Repair {
-  /** This member's state is corrupt: it is neither served nor saved nor sent. */
+  /** Whether this member's state is corrupt. It is neither served, saved nor sent then. */
   isNeeded = false;
   /** Repairs completed since the start. */
   count = 0;
-  /** When the last one ended, in monotonic ms. */
+  /** When the last repair ended, in monotonic ms. */
   endedMs: number = Number.NEGATIVE_INFINITY;
   readonly #parts: RepairParts;
   #requestedMs = Number.NEGATIVE_INFINITY;
-  /** Settles when the last change of the mark is on disk. */
+  /** Settles when the last change of the corruption marker is on disk. */
   #marking: Promise<void> = Promise.resolve();
   /** The index of the last snapshot that this leader took for a repair. */
   #offeredIndex: LogIndex = -1;

@@ -68,7 +68,7 @@ export class StateCheck {
     this.#beganMs = parts.clock.monotonicMs();
   }
 
-  /** This member's state differs from another's, and no majority says which one is right. */
+  /** Whether this member's state differs from another's, with no majority to say which one is right. */
   get isDisputed(): boolean {
     return this.#disputed.size > 0;
   }

@@ -1,22 +1,22 @@
 import type { LogIndex } from "../../raft/types.ts";
 import type { ApplyProgress } from "../apply/progress.ts";
 import type { Origin } from "../contract.ts";
+import { underReplicated } from "../errors.ts";
 import type { Quorums } from "../read/quorums.ts";
-import { underReplicated } from "../trouble.ts";
 import type { Batch } from "../write/batch.ts";
 
 interface KeptReply {
   readonly origin: Origin;
   readonly batch: Batch;
-  /** The entry that has given the client something. */
+  /** The entry that served the client. */
   readonly index: LogIndex;
   readonly reply: Buffer;
   readonly sinceMs: number;
 }
 
 /**
- * Replies to commands that have waited, and which now wait for more voters (W beyond the majority), or for replies to earlier commands
- * of the same client.
+ * Buffers the replies of unblocked commands while they wait for more voters (W above the majority), or for
+ * the replies to earlier commands of the same client.
  */
 export class KeptReplies {
   readonly #progress: ApplyProgress;
@@ -32,7 +32,10 @@ export class KeptReplies {
     return this.#kept.length > 0;
   }
 
-  /** Whether a client may get a reply that the present entry gives it. `batch` has the command that has waited. */
+  /**
+   * Whether a client may receive the reply that the current entry produces. `batch` contains its blocked
+   * command.
+   */
   mayAnswer(batch: Batch): boolean {
     return (
       isFree(batch) &&
@@ -54,7 +57,7 @@ export class KeptReplies {
     this.#kept.push({ origin, batch, reply, index: this.#applyingIndex, sinceMs });
   }
 
-  /** Gives replies that need not wait any more. Those from before `lateMs` become errors. */
+  /** Writes the replies that are ready. Those buffered before `lateMs`, in monotonic ms, become errors. */
   release(lateMs: number): void {
     if (this.#kept.length === 0) return;
     const kept = this.#kept;
@@ -74,7 +77,7 @@ export class KeptReplies {
   }
 }
 
-/** Whether the replies to the commands before the one that has waited were given. */
+/** Whether the commands before the blocked one have been answered. */
 function isFree({ replies, isDone }: Batch): boolean {
   return replies === undefined || isDone;
 }

@@ -13,7 +13,7 @@ import { readWholeCommand } from "../../protocol/whole-command.ts";
 import type { NodeId } from "../../raft/types.ts";
 import { Call, type CallTarget } from "../caller.ts";
 import { FULL, type Origin, type Verdict, type WaitingCommands } from "../contract.ts";
-import { unknownWait } from "../trouble.ts";
+import { unknownWait } from "../errors.ts";
 import type { Batch } from "../write/batch.ts";
 import { giveBack } from "./give-back.ts";
 import type { KeptReplies } from "./kept-replies.ts";
@@ -24,17 +24,17 @@ export interface WaitingClientsParts {
   readonly clock: Clock;
   /** Submits a command to the log, bypassing the checks of `Replica.submit`. */
   readonly offer: (args: Arguments, db: number, origin: Origin) => Verdict;
-  /** Absent where each reply may be given at once. */
+  /** Absent if every reply may be written immediately. */
   readonly kept?: KeptReplies;
 }
 
 interface Client {
   readonly origin: Origin;
-  /** The batch in which the command came. */
+  /** The batch that contained the command. */
   readonly batch: Batch | undefined;
 }
 
-/** A command that this node lets wait again. */
+/** A command that this node has to block again. */
 interface Again {
   readonly origin: Origin;
   readonly db: number;
@@ -42,21 +42,25 @@ interface Again {
 }
 
 /**
- * The clients of this node whose commands wait. That a command waits, and what it gets, is state of the engine and the same on all
- * members (engine/waiting). Here stands which connection gets the reply:
+ * The blocked clients of this node. That a command is blocked, and what it receives, is engine state and
+ * equal on all members. This class only knows which connection gets the reply:
  *
  *     BLPOP q 5 ──► KVORUM WAIT n1 0 BLPOP q 5 ──► log ──► engine: waiter 17 begins ──► 17 is this connection
  *     RPUSH q a, from any client at any node   ──► log ──► engine: a is for 17      ──► outOf, answered
  *
- * A client that disconnects is removed by an entry, too. If it was given an element before that, the element goes back.
+ * A client that disconnects is removed by a log entry too. If it was served before that, the element is put
+ * back.
  */
 export class WaitingClients implements Callers, WaitingCommands {
   readonly #parts: WaitingClientsParts;
   readonly #clients = new Map<number, Client>();
   readonly #ids = new Map<Origin, number>();
-  /** Clients that have sent the end of their stream, or that this node is about to disconnect: they get no null as reply. */
+  /**
+   * Clients that have half-closed their connection, or that this node is about to disconnect. They get no
+   * null reply.
+   */
   readonly #leaving = new WeakSet<Origin>();
-  /** Waiters of this node without a client: they have to be removed. */
+  /** Waiters of this node that have no client and must be removed. */
   readonly #abandoned = new Set<number>();
   /** A command that removes abandoned waiters is pending. */
   #isRemoving = false;
@@ -64,12 +68,12 @@ export class WaitingClients implements Callers, WaitingCommands {
   readonly #retries: Call[] = [];
   readonly #log: CallTarget = { submit: ({ args, db, origin }) => this.#parts.offer(args, db, origin) };
   #again: Again[] = [];
-  /** Takes a reply that cannot be given to its client now. */
+  /** Receives a reply that cannot be written to its client now. */
   readonly #out = new ReplyWriter();
 
-  /** What stands in front of a command without a deadline of its own. */
+  /** The log prefix of a blocking command that has no absolute deadline yet. */
   readonly #waitForEver: Arguments;
-  /** What `entryOf` returns, and room for the bytes of usual commands. */
+  /** The result of `entryOf`, and a buffer that is large enough for typical commands. */
   readonly #entry = new Arguments();
   readonly #entryBytes = Buffer.alloc(1_024);
 
@@ -79,7 +83,7 @@ export class WaitingClients implements Callers, WaitingCommands {
     parts.engine.waiters.callers = this;
   }
 
-  /** The command that stands in the log for one that may wait. The result is good until the next call. */
+  /** Returns the form in which a blocking command is logged. The result is valid until the next call. */
   entryOf(args: Arguments): Arguments {
     const head = this.#waitForEver;
     const headFrom = firstBulk(head);
@@ -94,8 +98,8 @@ export class WaitingClients implements Callers, WaitingCommands {
   }
 
   /**
-   * Notes whose command has just begun to wait: its reply comes later. Without an origin, no client of this process has sent the
-   * command.
+   * Registers the origin of a command that has just blocked as waiter `id`. Without an origin, the command
+   * did not come from a client of this process.
    */
   begun(id: number, origin: Origin | undefined, batch?: Batch): void {
     if (origin !== undefined) {
@@ -108,7 +112,7 @@ export class WaitingClients implements Callers, WaitingCommands {
     this.#abandon(id);
   }
 
-  // What the engine tells
+  // Called by the engine
 
   outOf({ id }: Waiter): ReplyWriter {
     const client = this.#clients.get(id);
@@ -116,7 +120,7 @@ export class WaitingClients implements Callers, WaitingCommands {
     out.muted = client === undefined;
     if (client === undefined) return out;
     const { origin } = client;
-    // What goes back is read from the reply in RESP2.
+    // The element to put back is parsed from a RESP2 reply.
     out.protocol = origin.isGone ? 2 : origin.out.protocol;
     return this.#mayAnswer(client) ? origin.out : out;
   }
@@ -136,7 +140,7 @@ export class WaitingClients implements Callers, WaitingCommands {
       this.#parts.kept!.keep(origin, batch!, reply, this.#parts.clock.monotonicMs());
       return;
     }
-    // A session keeps the reply for a client that comes back.
+    // A session keeps the reply for a client that reconnects, so nothing is put back then.
     const back = session === 0 ? giveBack(args, reply) : undefined;
     if (back !== undefined) this.#write(back, db);
   }
@@ -158,7 +162,7 @@ export class WaitingClients implements Callers, WaitingCommands {
       origin.answered();
       return;
     }
-    // The leader took this node for gone. The client does not notice.
+    // The leader considered this node down. Block the command again, invisibly to the client.
     const whole = session === 0 ? args : command(["SESSION", "ID", session, sequence, 1], args);
     this.#again.push({ origin, db, args: command(["KVORUM", "WAIT", this.#parts.id, deadline], whole) });
     this.#letWaitAgain();
@@ -170,7 +174,7 @@ export class WaitingClients implements Callers, WaitingCommands {
     this.#abandoned.delete(id);
   }
 
-  // What the server asks for
+  // Called by the server
 
   has(origin: Origin): boolean {
     return this.#ids.has(origin);
@@ -183,10 +187,10 @@ export class WaitingClients implements Callers, WaitingCommands {
         if (reply instanceof ReplyError) ended(reply.message);
         else then(reply === 1);
       };
-      // A client waits for the outcome, so a refused write is not repeated.
+      // A client waits for the outcome, so a rejected write is not retried.
       this.#write(command(["KVORUM", "UNBLOCK", isError ? "ERROR" : "TIMEOUT", id]), 0, done, false);
     };
-    // A command that is on its way through the log has no id yet. It has one when a write behind it is applied.
+    // A command that is still in flight to the log has no id. It has one once a later write is applied.
     if (this.has(origin)) end(ended);
     else end(() => (this.has(origin) ? end(ended) : ended(false)));
   }
@@ -199,9 +203,12 @@ export class WaitingClients implements Callers, WaitingCommands {
     this.#abandon(id);
   }
 
-  // What the replica tells
+  // Called by the replica
 
-  /** The state was loaded from a disk. Clients whose commands wait no longer have missed their replies. */
+  /**
+   * Called after the state was loaded from disk. Clients that are no longer blocked in it have missed their
+   * replies.
+   */
   loaded(): void {
     const { engine, id } = this.#parts;
     const own = engine.waiters.all().filter(({ member }) => member === id);
@@ -212,14 +219,14 @@ export class WaitingClients implements Callers, WaitingCommands {
     this.#removeAbandoned();
   }
 
-  /** Answers all clients that wait with an error, since the node applies no more entries. */
+  /** Answers all blocked clients with an error, because the node applies no more entries. */
   failAll(error: string): void {
     for (const [id, client] of [...this.#clients]) this.#fail(id, client, error);
   }
 
   /**
-   * Answers clients whose commands should have ended before `beforeMs`, in cluster time: this node is cut off from the others, and
-   * does not know what became of them.
+   * Fails the clients whose commands should have timed out before `beforeMs`, in cluster time. This node is
+   * partitioned from the others and does not know their outcome.
    */
   giveUp(beforeMs: number): void {
     const { waiters } = this.#parts.engine;
@@ -240,21 +247,21 @@ export class WaitingClients implements Callers, WaitingCommands {
     origin.answered();
   }
 
-  /** Offers again what was not applied yet. */
+  /** Retries the internal writes that are not applied yet. */
   tick(): void {
     this.#removeAbandoned();
     for (const write of this.#retries.splice(0)) write.submit();
     if (this.#again.length > 0) this.#letWaitAgain();
   }
 
-  // Writes of this node
+  // Internal writes
 
   #abandon(id: number): void {
     this.#abandoned.add(id);
     this.#removeAbandoned();
   }
 
-  /** Removes waiters without a client, many with one entry. */
+  /** Removes waiters that have no client, many in one entry. */
   #removeAbandoned(): void {
     if (this.#abandoned.size === 0 || this.#isRemoving) return;
     this.#isRemoving = true;
@@ -285,7 +292,7 @@ export class WaitingClients implements Callers, WaitingCommands {
   }
 }
 
-/** Encodes a command from words, and the words of another one behind them. */
+/** Encodes a command from the arguments `head`, followed by those of `rest`. */
 function command(head: readonly (string | number)[], rest?: Arguments): Arguments {
   const words: Buffer[] = head.map((word) => Buffer.from(String(word)));
   for (let i = 0; i < (rest?.count ?? 0); i++)
@@ -293,12 +300,12 @@ function command(head: readonly (string | number)[], rest?: Arguments): Argument
   return encodeArguments(words);
 }
 
-/** Length of the line that tells the number of arguments. */
+/** Maximum length of the RESP line with the number of arguments. */
 const countBytesMax = 16;
-/** Waiters that one entry removes: a few milliseconds. */
+/** Most waiters that one entry removes, which takes a few milliseconds. */
 const removedTogether = 1_000;
-/** Pages of memory that a command takes at most which moves one element, or begins to wait. */
+/** The most memory pages that a command allocates when it moves one element or blocks. */
 export const pagesPerWait = 2;
 
-/** An id that no waiter has: ids are revisions. */
+/** An id that no waiter has, since ids are revisions. */
 const noWaiter: number = u48Max;

@@ -8,15 +8,18 @@ import type { Origin, ReadMode } from "../contract.ts";
 
 const none: Buffer = Buffer.alloc(0);
 
-/** Stands among the replies of a batch for a command that waits: its reply comes when it has something (waiting/). */
+/**
+ * Placeholder among a batch's replies for a command that has blocked. Its reply is written when it is served:
+ * see waiting/.
+ */
 export const comesLater: Buffer = Buffer.alloc(0);
 
 /**
- * Commands that become one log entry, in the order in which they take effect. The bytes of writes are the payload of the entry.
- * Reads wait behind the writes before them; their bytes stay at this node.
+ * Commands that become one log entry, in execution order. The bytes of the writes are the entry's payload.
+ * Reads are ordered after the writes before them, but their bytes stay on this node.
  *
  *     origins   o1      o2      o1       o3
- *     places    8       ~0      41       77        place of a write in the payload, ~place of a read in #reads
+ *     offsets   8       ~0      41       77        offset of a write in the payload, ~offset of a read in #reads
  *     payload   [time][db SET a 1][db SET b 2][db DEL a]
  *     #reads    [db GET a]
  */
@@ -24,53 +27,63 @@ export class Batch {
   readonly origins: Origin[] = [];
   /** Number of items: writes and reads. */
   count = 0;
-  /** The index of the batch's log entry; 0: it has none yet. */
+  /** The index of the batch's log entry; 0 until it has one. */
   index = 0;
   term = 0;
-  /** For a batch of reads alone: the entry that must be applied before they are answered. Infinity: not known yet. */
+  /**
+   * For a read-only batch, the entry that must be applied before it is answered; Infinity until that is
+   * known.
+   */
   readIndex: number = Number.POSITIVE_INFINITY;
   /** Cluster time when the batch was sealed. Its reads must not see keys that had expired by then. */
   sealedAtMs = 0;
   /** When the first command was added, in monotonic ms. */
   sinceMs = 0;
-  /** When the batch was sealed, and when this node began to apply it, in monotonic ms; 0: it is not traced. */
+  /**
+   * When the batch was sealed and when this node began to apply it, in monotonic ms; 0 if it is not traced.
+   */
   tracedMs = 0;
   committedMs = 0;
-  /** The error that callers get instead of their replies, when it is their turn. */
+  /** The error that all commands get instead of their replies, once earlier batches are answered. */
   error: string | undefined;
-  /** The error that writes get instead of their replies: the leader has logged the number of the batch without its commands. */
+  /**
+   * The error that the writes get because the leader has logged only the batch's number, without its
+   * commands.
+   */
   refusal: string | undefined;
-  /** The strictest mode of the reads, and the number of voters that they ask. */
+  /**
+   * The strictest mode among the reads. `readQuorum` is the largest number of voters that one of them asks.
+   */
   readMode: ReadMode = "stale";
   readQuorum = 0;
   /**
-   * Voters that must hold the batch before it is answered; 0: the majority that commits it. Set to 0 when the batch is applied,
-   * if its commit proves enough.
+   * Number of voters that must hold the batch before it is answered; 0 means the majority that commits it. It
+   * is reset to 0 when the batch is applied, if the commit already proves that number.
    */
   writeQuorum = 0;
-  /** The reply to each item, if the batch is applied and its callers still have to wait. */
+  /** The buffered reply of each item, if the batch is applied before it may be answered. */
   replies: Buffer[] | undefined;
-  /** All items are applied. */
+  /** Whether all items are applied. */
   isApplied = false;
-  /** The batch has left the queue. */
+  /** Whether the batch has left the queue. */
   isDone = false;
-  /** Some of the batch may be applied already. */
+  /** Whether applying has begun. */
   isBegun = false;
-  /** The next item to be applied: a long batch is applied in several turns. */
+  /** The next item to apply. A long batch takes several event loop iterations. */
   next = 0;
-  /** A key has expired: the batch becomes an entry even without writes. */
+  /** Whether the batch becomes an entry even without writes, to advance time past an expired key. */
   isTick = false;
   writes = 0;
-  /** Pages of memory that the batch takes at most when it is applied: Engine.executor.hasRoomFor. */
+  /** The most memory pages that applying the batch can allocate: see Executor.hasRoomFor. */
   pages = 0;
-  /** The session and the number of the batch in it; 0: it has none. */
+  /** The session of the batch and its sequence number in that session; 0 if it is not numbered. */
   session = 0;
   sequence = 0;
-  /** The session has admitted the batch: its items are being applied. */
+  /** Whether the session has admitted the batch, so that its items are being applied. */
   isAdmitted = false;
-  /** The payload is in a log, or on its way to one, so it must not change. */
+  /** Whether the payload is in a log or in flight to one. It must not change then. */
   isLogged = false;
-  /** Bytes of the batch when it was sealed. */
+  /** Size of the batch when it was sealed. */
   sealedBytes = 0;
   /** The payload of the log entry, once the batch is sealed. */
   payload: Buffer = none;
@@ -79,7 +92,7 @@ export class Batch {
   readonly #slab: Slab;
   #reads: Buffer = none;
   #readBytes = 0;
-  /** By how many bytes the writes have moved to make room for a number in front of them. */
+  /** Length of the number that precedes the writes, by which their offsets have shifted. */
   #shift = 0;
 
   constructor(slab: Slab) {
@@ -91,7 +104,7 @@ export class Batch {
     return this.count === 0 && !this.isTick;
   }
 
-  /** Bytes of writes and reads. */
+  /** Total size of the writes and reads. */
   get bytes(): number {
     return this.#slab.length + this.#readBytes;
   }
@@ -119,31 +132,31 @@ export class Batch {
     this.#readBytes += length;
   }
 
-  /** The leader has logged the number of the batch without its writes, which get this error. */
+  /** Makes the writes fail with `refusal`, because the leader has logged the batch's number without them. */
   refuse(refusal: string): void {
     this.refusal = refusal;
     this.writeQuorum = 0;
   }
 
-  /** The batch may be in a log. */
+  /** Whether the batch may be in a log. */
   get isProposed(): boolean {
     return this.index > 0 || this.sequence > 0;
   }
 
-  /** The batch needs no log entry, since nothing in it changes data. */
+  /** Whether the batch needs no log entry, because nothing in it changes data. */
   get isReadOnly(): boolean {
     return this.writes === 0 && !this.isTick;
   }
 
-  /** Ends the batch: no more items are added. */
+  /** Finishes the payload. No items may be added afterwards. */
   seal(): void {
     if (this.isReadOnly) this.#slab.giveBack();
     else this.payload = beginningAt(batchNumberBytesMax, this.#slab.end());
   }
 
   /**
-   * Gives the batch its number, by which members apply it only once. The number is written in front of the writes, so their
-   * places within the payload move.
+   * Assigns the number by which members apply the batch only once. It is written before the writes, which
+   * shifts their offsets in the payload.
    */
   number(session: number, sequence: number): void {
     assert(!this.isLogged, "what is in a log has its number");
@@ -156,7 +169,7 @@ export class Batch {
     bytes.copy(this.payload, batchHeaderBytes + 1, from, to);
   }
 
-  /** Takes the number back: this node refused the batch, and no other node has it. */
+  /** Removes the number again, because this node rejected the proposal and no other node has seen it. */
   forgetNumber(): void {
     this.payload = beginningAt(this.#shift, this.payload);
     this.payload.fill(0, 0, batchHeaderBytes);
@@ -166,8 +179,8 @@ export class Batch {
   }
 
   /**
-   * The payload to be appended to this node's log. If another log may have it already, this is a copy, since the time in it
-   * will change.
+   * Returns the payload to append to this node's log. It is a copy if another log may have it already,
+   * because its timestamp will be overwritten.
    */
   takePayload(): Buffer {
     return this.isLogged ? Buffer.from(this.payload) : this.payload;
@@ -177,7 +190,9 @@ export class Batch {
     return this.#places[item]! < 0;
   }
 
-  /** Where the database and the command of an item begin: of a write in `payload`, of a read in `reads`. */
+  /**
+   * Returns the offset of an item's database and command: in `payload` for a write, in `reads` for a read.
+   */
   placeOf(item: number): number {
     const place = this.#places[item]!;
     return place < 0 ? ~place : place + this.#shift;
@@ -198,17 +213,18 @@ export class Batch {
   }
 }
 
-/** A view of the same memory that begins at another place. */
+/** Returns a view of the same memory whose start is moved by `offset`. */
 function beginningAt(offset: number, { buffer, byteOffset, length }: Buffer): Buffer {
   return Buffer.from(buffer, byteOffset + offset, length - offset);
 }
 
-/** A stricter mode keeps the promises of the laxer ones too, but a quorum read needs no leader. */
+/** A stricter mode also gives the guarantees of the weaker ones, although a quorum read needs no leader. */
 const strictness: Readonly<Record<ReadMode, number>> = { stale: 0, quorum: 1, linearizable: 2 };
 
 /**
- * Memory for payloads, one behind the other, so that an entry needs no buffer of its own. Each has room for a number in front.
- * A payload that does not fit into the rest moves to a new slab; the old one lives as long as its payloads.
+ * Allocates payloads consecutively, so that an entry needs no buffer of its own. Each payload is preceded by
+ * space for a number. One that outgrows the slab moves to a new slab, and the old one stays alive as long as
+ * its payloads.
  *
  *     … payload │ number? │ time │ writes ………│ number? │ time │ writes …
  */
@@ -227,7 +243,8 @@ export class Slab {
     this.#from = this.#to;
     this.#reserve(batchNumberBytesMax + batchHeaderBytes);
     this.#to += batchNumberBytesMax + batchHeaderBytes;
-    // The payload may be sent to another member before its time is written, so old contents of this memory are cleared.
+    // The payload may be sent to another member before its timestamp is written, so clear the uninitialized
+    // memory.
     this.#bytes.fill(0, this.#from, this.#to);
   }
 
@@ -239,7 +256,7 @@ export class Slab {
     this.#to += length;
   }
 
-  /** Drops the payload that was begun. */
+  /** Discards the current payload. */
   giveBack(): void {
     this.#to = this.#from;
   }
@@ -263,15 +280,16 @@ export class Slab {
 const slabBytes = 1_048_576;
 
 /**
- * An upper bound that is quick to calculate: a page for each key that the command may set. Within a transaction, a key and its
- * value take at least eight bytes.
+ * A cheap upper bound on allocated pages: one for each key that the command may set. Within a transaction, a
+ * key and its value take at least eight bytes.
  */
 function pagesAtMost(args: Arguments): number {
   return args.count <= 3 || isShortNumbered(args) ? 1 : (args.to - args.from) >>> 3;
 }
 
 /**
- * Whether this is a command of at most three words with a session number in front. EXEC with a command in it has at least four.
+ * Whether this is a command of at most three arguments with a session prefix. A non-empty EXEC has at least
+ * four.
  */
 function isShortNumbered(args: Arguments): boolean {
   return args.count <= numberArguments + 3 && isNumbered(args);

@@ -1,45 +1,49 @@
-/** The longest wait, in turns of the event loop: some tenths of a millisecond, less than a quick disk takes to sync. */
+/**
+ * Longest delay, in event loop iterations: a few tenths of a millisecond, less than an fsync on a fast disk.
+ */
 const turnsMax = 12;
-/** After waits in vain, so many entries at most leave at once before the next attempt. */
+/** Longest backoff, in entries, after a delay that gathered too few writes. */
 const pauseMax = 64;
 
 /**
- * Decides whether the next entry should wait for a few turns of the event loop. Clients that were just answered send their next
- * write some turns later. If an entry leaves at once, they always miss it: then two halves of the clients take turns, with a
- * sync for each.
+ * Group commit: decides whether to delay the next entry by a few event loop iterations. Clients that were
+ * just answered send their next write a few iterations later. Without a delay they always miss the entry, so
+ * two halves of the clients alternate, with one fsync for each.
  *
- *     at once    A A A │ B B B │ A A A │ B B B │        gathered    A A A B B B │ A A A B B B │
- *                sync    sync    sync    sync                       sync          sync
+ *     no delay   A A A │ B B B │ A A A │ B B B │        gathered    A A A B B B │ A A A B B B │
+ *                fsync   fsync   fsync   fsync                      fsync         fsync
  *
- * An entry leaves as soon as it has all writes that may be expected. If waiting brought few of them, the next entries leave at
- * once. A single client never waits.
+ * An entry is proposed as soon as it has all expected writes. If a delay gathered few of them, the next
+ * entries are not delayed. A single client is never delayed.
  */
 export class Gathering {
-  /** Writes expected in the next entry: those that wait already, and as many as were just answered. */
+  /**
+   * Number of writes expected in the next entry: those already queued, plus as many as were just answered.
+   */
   #expected = 0;
   #answered = 0;
   #turns = 0;
-  /** How many entries still leave at once, and how many will after the next wait in vain. */
+  /** Entries that remain in the current backoff. `#backoff` is the length of the next one. */
   #paused = 0;
   #pause = 1;
 
-  /** `writes` were just answered, while `waiting` others are in the open batch. */
+  /** Records that `writes` writes were just answered while `waiting` others are in the open batch. */
   answered(writes: number, waiting: number): void {
     this.#answered += writes;
     this.#expected = waiting + this.#answered;
   }
 
-  /** Whether an entry with so many writes should leave now. */
+  /** Whether an entry with `writes` writes should be proposed now. */
   isOver(writes: number): boolean {
     return writes >= this.#expected || this.#turns >= turnsMax || this.#paused > 0;
   }
 
-  /** A turn has passed in which the entry waited. */
+  /** Records that the entry was delayed by one event loop iteration. */
   passTurn(): void {
     this.#turns++;
   }
 
-  /** An entry with so many writes leaves. */
+  /** Records that an entry with `writes` writes is being proposed. */
   left(writes: number): void {
     if (this.#paused > 0) this.#paused--;
     else if (this.#turns > 0) this.#judge(writes);
@@ -48,7 +52,9 @@ export class Gathering {
     this.#turns = 0;
   }
 
-  /** Finds out whether the wait paid: at least half of the answered clients must have sent another write. */
+  /**
+   * Adjusts the backoff. A delay was worthwhile if at least half of the answered clients sent another write.
+   */
   #judge(writes: number): void {
     const missing = this.#expected - writes;
     if (2 * missing <= this.#answered) {

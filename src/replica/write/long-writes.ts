@@ -7,19 +7,20 @@ import type { Command } from "../../protocol/commands/row.ts";
 import { commandOf, committing } from "../../protocol/commands/table.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { FULL, LATER, type Origin, type Request, type Verdict } from "../contract.ts";
-import { partLost } from "../trouble.ts";
+import { partLost } from "../errors.ts";
 import type { WriteQueue } from "./write-queue.ts";
 
 /**
- * Brings commands with a long argument into the log, in entries between which those of other clients find their place:
+ * Splits a command with a long argument into several log entries, so that other clients' entries can be
+ * interleaved:
  *
  *     SET key ‹64 MiB› ─► KVORUM PART ‹256 KiB› ─► KVORUM PART ‹256 KiB› … ─► KVORUM JOIN SET key ─► the client's reply
  *
- * Only the last entry changes data. If a part is lost, nothing was applied.
+ * Only the last entry changes data. If a part is lost, nothing is applied.
  */
 export class LongWrites {
   readonly #queue: WriteQueue;
-  /** Names this start of this node: ids of long arguments begin with it. */
+  /** Identifies this run of this node. It is the prefix of the ids of long arguments. */
   readonly #label: string;
   readonly #underWay = new Map<Origin, LongWrite>();
   #count = 0;
@@ -29,7 +30,10 @@ export class LongWrites {
     this.#label = label;
   }
 
-  /** Whether a long write of this origin is under way. Then its next command is refused, until `drain`. */
+  /**
+   * Whether a long write of this origin is in flight. Its next command is then held back until `drain` is
+   * called.
+   */
   refuses(origin: Origin): boolean {
     if (this.#underWay.size === 0) return false;
     const write = this.#underWay.get(origin);
@@ -38,8 +42,8 @@ export class LongWrites {
   }
 
   /**
-   * Takes a command whose longest argument has this index, and keeps its bytes until it is answered. `pages`: the memory that
-   * the command may take.
+   * Accepts a command whose longest argument is at index `longest`, and references its bytes until it is
+   * answered. `pages` is the most memory that it can allocate.
    */
   submit(request: Request, longest: number, quorum: number, pages: number): Verdict {
     const { origin } = request;
@@ -62,11 +66,11 @@ interface LongWriteParts {
   readonly pages: number;
 }
 
-/** One command with a long argument. Stands for its client in the queue, until all parts are applied. */
+/** One command with a long argument. It acts as the origin of its parts until all of them are applied. */
 class LongWrite implements Origin {
   readonly out: ReplyWriter = new ReplyWriter();
   readonly isGone = false;
-  /** The client has offered another command meanwhile. */
+  /** Whether the client has submitted another command meanwhile, and so needs `drain`. */
   hasRefused = false;
   readonly #queue: WriteQueue;
   readonly #args: Arguments = new Arguments();
@@ -77,7 +81,7 @@ class LongWrite implements Origin {
   readonly #argument: Buffer;
   readonly #room: number;
   #sent = 0;
-  /** Parts that are not applied yet. */
+  /** Number of submitted parts that are not applied yet. */
   #pending = 0;
   #isOver = false;
 
@@ -102,9 +106,9 @@ class LongWrite implements Origin {
     return this.#pending > 0;
   }
 
-  /** Offers the next parts; after the last one, the command itself. */
+  /** Submits the next parts, and after the last one the command itself. */
   goOn(): void {
-    // If the client is gone, the parts that are there expire.
+    // If the client is gone, the parts that are already stored expire.
     if (!this.#isOver && this.#origin.isGone) this.#end();
     if (this.#isOver) return;
     while (this.#sent < this.#argument.length) if (!this.#offerPart()) return;
@@ -113,7 +117,7 @@ class LongWrite implements Origin {
 
   #offerPart(): boolean {
     if (this.#pending >= limits.partsUnderWay) return false;
-    // The rest of the batch is for other clients.
+    // Leave the rest of the batch to other clients.
     if (this.#queue.open.bytes > limits.batchBytesMax / 2) {
       this.#queue.later(this);
       return false;
@@ -124,7 +128,7 @@ class LongWrite implements Origin {
       [...wordsOf("KVORUM", "PART", this.#parts.id, ...numbers), part],
       partMemory,
     );
-    // A part takes no pages of the data: others must not wait for them.
+    // A part allocates no data pages, so it reserves none that other writes would have to wait for.
     if (this.#queue.addWrite(args, 0, this, this.#parts.quorum, 0) === FULL) return false;
     this.#pending++;
     this.#sent += part.length;
@@ -177,20 +181,23 @@ class LongWrite implements Origin {
   }
 }
 
-/** Each part is written here, and copied by the queue: new memory would cost more than the copy. */
+/**
+ * Scratch buffer for encoding a part, which the queue then copies. Allocating one each time would cost more
+ * than the copy.
+ */
 const partMemory: Buffer = Buffer.allocUnsafeSlow(limits.partBytes + 4_096);
 
-/** Index of the longest argument, if the command has to come in parts because of it; else 0. */
+/** Returns the index of the longest argument if the command must be split because of it, and 0 otherwise. */
 export function longestOf(command: Command, args: Arguments): number {
   if (args.to - args.from <= limits.wholeArgumentBytesMax || command.route !== "write") return 0;
-  // A transaction is one item of the log.
+  // A transaction is a single item in the log and cannot be split.
   if (command.carriesAt !== undefined && args.is(command.carriesAt, committing.name)) return 0;
   let longest = 0;
   for (let i = 1; i < args.count; i++) if (args.lengthOf(i) > args.lengthOf(longest)) longest = i;
   return args.lengthOf(longest) > limits.wholeArgumentBytesMax ? longest : 0;
 }
 
-/** Index of the first key. */
+/** Returns the index of the command's first key. */
 function keyOf(command: Command, args: Arguments): number {
   if (command.carriesAt === undefined) return command.firstKey;
   const inner = new Arguments();

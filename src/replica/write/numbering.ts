@@ -4,24 +4,26 @@ import type { ForwardReply } from "../../peers/message.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Batch } from "./batch.ts";
 
-/** A message that the leader has not answered after so long is sent again. */
+/** Time after which a message that the leader has not acknowledged is sent again. */
 const repeatMs = 150;
-/** How long a node's session lives without use. */
+/** Default idle timeout of a node's session. */
 export const nodeSessionMs = 60_000;
 /**
- * A session that was unused for this part of its life is not used again: it may have expired when the next batch is applied.
+ * A session that was idle for this fraction of its timeout is not used again, because it may expire before
+ * the next batch is applied.
  */
 const idlePartMax = 1 / 3;
 
 /**
- * Numbers the batches of this node within its own session, and knows where they are. A batch may be sent to several leaders in
- * turn. All members recognise it by its number and apply it once.
+ * Numbers this node's batches within its own session, and tracks them until they are applied. A batch may be
+ * sent to several successive leaders. All members recognize it by its number and apply it once.
  *
- *     number ──► under way: [ the leader of this term has them │ still to be brought to it ] ──► applied
+ *     number ──► in flight: [ delivered to the leader of this term │ not delivered yet ] ──► applied
  *
- * Members apply a batch only as the next one of its session. So a batch that was sent to a leader once is sent to each new
- * leader, in order, until it is applied, even if its callers have given up. Its number is never used for another batch. A
- * leader that is another node gets one batch at a time: the next one follows when it has confirmed the one before.
+ * Members apply a batch only if it is the next one of its session. So a batch that was sent once is resent to
+ * each new leader, in order, until it is applied, even if its callers have timed out. Its number is never
+ * reused. A remote leader gets one batch at a time: the next one follows when it has acknowledged the
+ * previous one.
  */
 export class Numbering {
   /**
@@ -32,14 +34,14 @@ export class Numbering {
   /** Idle timeout of the session, in cluster time. */
   readonly ttlMs: number;
   readonly #clock: Clock;
-  /** The session and the number of its next batch. Session 0: there is none. */
+  /** The id of the session, or 0 if there is none. `#next` is the number of its next batch. */
   #session = 0;
   #next = 1;
   readonly #underWay: Batch[] = [];
-  /** How many batches under way the leader of this term has, as far as this node knows. */
+  /** Number of in-flight batches that the leader of this term is known to have. */
   #brought = 0;
   #term = 0;
-  /** When the message was sent that the leader has not answered yet; 0: there is none. */
+  /** When the unacknowledged message to the leader was sent; 0 if there is none. */
   #askedMs = 0;
   #usedMs = 0;
 
@@ -49,12 +51,12 @@ export class Numbering {
     this.#clock = clock;
   }
 
-  /** All numbered batches are applied. */
+  /** Whether all numbered batches are applied. */
   get isAtRest(): boolean {
     return this.#underWay.length === 0;
   }
 
-  /** The leader was sent a message a short time ago and has not answered it yet. */
+  /** Whether a message to the leader is unacknowledged and not yet due to be resent. */
   get isWaiting(): boolean {
     return this.#askedMs > 0 && this.#clock.monotonicMs() - this.#askedMs < repeatMs;
   }
@@ -65,12 +67,16 @@ export class Numbering {
     return this.#session === 0 || (this.isAtRest && isIdle);
   }
 
-  /** The next batch under way that the leader of this term does not have; undefined: it has them all. */
+  /**
+   * The first in-flight batch that the leader of this term does not have; undefined if it has all of them.
+   */
   get next(): Batch | undefined {
     return this.#underWay[this.#brought];
   }
 
-  /** In a new term, all batches under way are sent again: the new leader may have none of them. */
+  /**
+   * In a new term, marks all in-flight batches to be resent, because the new leader may have none of them.
+   */
   beginTerm(term: number): void {
     if (term === this.#term) return;
     if (!this.isAtRest) reached("forwarded-to-next-leader");
@@ -85,23 +91,23 @@ export class Numbering {
     batch.number(this.#session, this.#next);
   }
 
-  /** The batch with the next number was sent or appended for the first time. */
+  /** Records that the batch with the next number was sent or appended for the first time. */
   begin(batch: Batch): void {
     this.#next++;
     this.#underWay.push(batch);
   }
 
-  /** This node leads, and has appended the next batch under way. */
+  /** Records that this node, as the leader, has appended the batch `next`. */
   brought(): void {
     this.#brought++;
   }
 
-  /** A message was sent to the leader, which is another node. */
+  /** Records that a message was sent to a remote leader. */
   asked(): void {
     this.#askedMs = this.#clock.monotonicMs();
   }
 
-  /** Takes the leader's answer to a forwarded batch. Returns whether the next batch may follow. */
+  /** Handles the leader's reply to a forwarded batch. Returns whether the next batch may be sent. */
   answered({ session, sequence, refusal }: ForwardReply): boolean {
     if (session === 0 || session !== this.#session || this.next?.sequence !== sequence) return false;
     if (refusal !== undefined) return false;
@@ -110,13 +116,13 @@ export class Numbering {
     return true;
   }
 
-  /** Finds the batch of this node with this number, unless it is applied. */
+  /** Returns this node's in-flight batch with this number, if there is one. */
   find(session: number, sequence: number): Batch | undefined {
     if (session !== this.#session || session === 0) return undefined;
     return this.#underWay.find((batch) => batch.sequence === sequence);
   }
 
-  /** The batch is applied, and so are all before it. */
+  /** Records that this batch and all before it are applied. */
   settled(batch: Batch): void {
     const place = this.#underWay.indexOf(batch);
     this.#underWay.splice(0, place + 1);
@@ -124,7 +130,7 @@ export class Numbering {
     this.#usedMs = this.#clock.monotonicMs();
   }
 
-  /** An entry that opens a session was applied. `label` names the node, its incarnation and its boot. */
+  /** Called when an entry that opens a session is applied. Adopts the session if `label` is this node's. */
   opened(session: number, label: string): void {
     if (label !== this.label || !this.isAtRest) return;
     this.#session = session;
@@ -134,8 +140,8 @@ export class Numbering {
   }
 
   /**
-   * The session has expired, or a snapshot was installed that hides what was applied. Returns the batches under way: their
-   * outcome is unknown.
+   * Abandons the session, because it has expired or an installed snapshot hides what was applied. Returns the
+   * in-flight batches, whose outcome is unknown.
    */
   drop(): readonly Batch[] {
     this.#session = 0;

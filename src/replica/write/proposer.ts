@@ -37,20 +37,20 @@ export interface ProposerParts {
   readonly host: ProposerHost;
 }
 
-/** An entry for the leader to append. If this node leads, it appends the entry itself; else the entry is sent in a message. */
+/** An entry for the leader's log. This node appends it if it is the leader, and forwards it otherwise. */
 type Proposal = Omit<Forward, "type" | "from" | "to">;
 
 /**
- * Brings batches from the queue into the log of the leader, which may be this node or another one:
+ * Moves batches from the queue into the log of the leader, which may be this node or another one:
  *
- *     queue.open ──seal, at the end of a turn──► queue's line ──number──► consensus here, or Forward to the leader
+ *     queue.open ──seal, after the current I/O──► sealed batches ──number──► local consensus, or Forward to the leader
  *
- * The open batch gathers writes while the disk is busy, and while the batch before it cannot be proposed. It waits a few turns
- * longer if that makes larger entries (gathering.ts). So there is no timer, and at most one entry of this node is on its way to
- * its disk.
+ * The open batch collects writes while the disk is busy, and while the previous batch cannot be proposed. It
+ * is delayed by a few more event loop iterations if that makes entries larger (gathering.ts). So no timer is
+ * involved, and at most one entry of this node is being written to its disk.
  */
 export class Proposer {
-  /** Consensus has stopped: nothing is proposed any more. */
+  /** Set when consensus has stopped. Nothing is proposed afterwards. */
   isStopped = false;
   readonly numbering: Numbering;
   readonly #parts: ProposerParts;
@@ -58,7 +58,7 @@ export class Proposer {
   readonly #gathering = new Gathering();
   #runsSoon = false;
   #isProposing = false;
-  /** A turn was scheduled for which the open batch waits. */
+  /** Whether the open batch is waiting for an event loop iteration that is already scheduled. */
   #passesTurn = false;
 
   constructor(parts: ProposerParts) {
@@ -67,7 +67,10 @@ export class Proposer {
     this.numbering = parts.numbering;
   }
 
-  /** Calls `run` at the end of this turn, for all that was offered until then. */
+  /**
+   * Schedules `run` for the end of this event loop iteration, so that it covers every command submitted until
+   * then.
+   */
   runSoon(): void {
     if (this.#runsSoon) return;
     this.#runsSoon = true;
@@ -85,8 +88,8 @@ export class Proposer {
     this.#propose();
     const { open } = queue;
     if (open.isEmpty || queue.unproposed !== undefined) return;
-    // A key has expired by the clock, but not yet by an entry. Reads must not see it, so they need an entry with the present
-    // time.
+    // A key has expired by the clock, but no entry has removed it yet. Reads must not see it, so they need an
+    // entry with the current time.
     if (this.#consensus.leads && this.#isOverdue) {
       reached("deadline-passed");
       open.isTick = true;
@@ -95,7 +98,7 @@ export class Proposer {
     else if (!this.#consensus.leads || (this.#consensus.isLogAtRest && !this.#gathers(open))) this.#seal();
   }
 
-  /** A batch with so many writes was answered. */
+  /** Records that a batch with `writes` writes was answered. */
   answered(writes: number): void {
     this.#gathering.answered(writes, this.#parts.queue.open.writes);
   }
@@ -103,7 +106,7 @@ export class Proposer {
   /** Appends an entry that another member has forwarded, if this node leads. */
   forwarded({ from, session, sequence, kind, voters, payload }: Forward): ForwardReply {
     const mayAppend = this.#consensus.leads && !this.#parts.condition.isLoading;
-    // The payload is part of the connection's buffer, which is reused; the log keeps its payloads. So it is copied.
+    // Copy the payload: it is a view of the connection's reused buffer, and the log keeps its payloads.
     const answer = mayAppend ? this.#append(kind, Buffer.from(payload), voters) : "notLeader";
     const refusal = typeof answer === "string" ? answer : undefined;
     return { type: "forwardReply", from: this.#parts.id, to: from, session, sequence, refusal };
@@ -113,7 +116,7 @@ export class Proposer {
     return this.#parts.engine.isDue(this.#parts.time.estimate());
   }
 
-  /** Whether the open batch should wait for another turn. If so, `run` is called again then. */
+  /** Whether to delay the open batch by another event loop iteration. If so, `run` is called again then. */
   #gathers({ writes, isTick }: Batch): boolean {
     if (isTick || this.#gathering.isOver(writes)) return false;
     if (this.#passesTurn) return true;
@@ -137,9 +140,9 @@ export class Proposer {
   }
 
   /**
-   * Proposes the sealed batches in order, as far as the leader takes them. Appending an entry carries out everything that
-   * consensus has decided, which may call this method again. The inner call does nothing: a batch waits until the result of the
-   * one before it is known.
+   * Proposes the sealed batches in order, as far as the leader accepts them. Appending an entry executes the
+   * pending decisions of consensus, which may re-enter this method. The inner call does nothing, because a
+   * batch must wait for the result of the previous one.
    */
   #propose(): void {
     if (this.#isProposing) return;
@@ -150,7 +153,8 @@ export class Proposer {
 
   #proposeAll(): void {
     const { queue } = this.#parts;
-    // The other members may have left since batches were numbered. Those go first, under their numbers.
+    // The other members may have left since batches were numbered. Those batches go first, with their
+    // numbers.
     const isDirect = this.#consensus.isAlone && this.numbering.isAtRest;
     if (!isDirect && !this.#bringAll()) return;
     for (let batch = queue.unproposed; batch !== undefined; batch = queue.unproposed)
@@ -173,7 +177,10 @@ export class Proposer {
     return true;
   }
 
-  /** Brings those numbered batches to the leader that it does not have in this term. Returns whether it has them all. */
+  /**
+   * Delivers the numbered batches that the leader of this term does not have. Returns whether it now has all
+   * of them.
+   */
   #bringAll(): boolean {
     const { numbering } = this;
     numbering.beginTerm(this.#consensus.term);
@@ -185,7 +192,7 @@ export class Proposer {
     return true;
   }
 
-  /** Gives a batch a number and brings it to the leader. Returns false if that is not possible now. */
+  /** Numbers a batch and delivers it to the leader. Returns false if that is not possible now. */
   #bringFirst(batch: Batch): boolean {
     const { numbering } = this;
     numbering.beginTerm(this.#consensus.term);
@@ -218,11 +225,14 @@ export class Proposer {
     if (this.numbering.isWaiting) return;
     const payload = encodeSessionEntry({ ttlMs: this.numbering.ttlMs, label: this.numbering.label });
     const proposal = { kind: entryKinds.session, payload, session: 0, sequence: 0, voters: 0 };
-    // The session is known when its entry is applied. Until then no other session is asked for.
+    // The session's id is known once its entry is applied. No other session is requested meanwhile.
     if (this.#bringProposal(proposal)) this.numbering.asked();
   }
 
-  /** Appends an entry here, or sends it to the leader. Returns false if no leader is known or this node refused the entry. */
+  /**
+   * Appends an entry locally or forwards it to the leader. Returns false if no leader is known or this node
+   * rejected it.
+   */
   #bringProposal(proposal: Proposal): boolean {
     if (this.#consensus.leads)
       return typeof this.#append(proposal.kind, proposal.payload, proposal.voters) === "number";
@@ -234,9 +244,9 @@ export class Proposer {
   }
 
   /**
-   * Appends an entry that has a number, with the present time. If fewer voters can be reached than it wants, only its number is
-   * appended, and its writes are refused. An error reply alone would not do: another copy of the entry may be in a log already
-   * or on its way to one. The copy that comes first uses up the number.
+   * Appends a numbered entry with the current time. If fewer than `voters` voters are reachable, only its
+   * number is appended and its writes are rejected. An error reply alone would be unsafe, because another
+   * copy of the entry may already be in a log or in flight. The first copy consumes the number.
    */
   #append(kind: EntryKind, payload: Buffer, voters: number): LogIndex | Refusal {
     const isRefused = this.#parts.quorums.isOutOfReach(voters);

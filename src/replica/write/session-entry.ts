@@ -3,8 +3,8 @@ import { batchHeaderBytes } from "../../engine/executor/batch.ts";
 /**
  * The payload of an entry that opens a session for a node's forwarded batches:
  *
- *     0   f64   cluster time of the entry, at the same place as in a batch of commands
- *     8   u32   how long the session lives without use, in ms
+ *     0   f64   cluster time of the entry, at the same offset as in a batch of commands
+ *     8   u32   idle timeout of the session, in ms
  *     12  …     name of the session: node, incarnation and boot, in UTF-8
  */
 export interface SessionEntry {
@@ -14,7 +14,7 @@ export interface SessionEntry {
 
 const labelAt = batchHeaderBytes + 4;
 
-/** Leaves the time at 0: it is written when the entry is proposed. */
+/** Encodes the payload with a time of 0. The time is written when the entry is proposed. */
 export function encodeSessionEntry({ ttlMs, label }: SessionEntry): Buffer {
   const payload = Buffer.alloc(labelAt + Buffer.byteLength(label));
   payload.writeUInt32LE(ttlMs, batchHeaderBytes);

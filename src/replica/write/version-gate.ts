@@ -4,28 +4,31 @@ import type { Clock } from "../../platform/clock.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/row.ts";
 import type { Consensus } from "../consensus/consensus.ts";
-import { olderMember, releaseUnknown, versionNotRaised } from "../trouble.ts";
+import { olderMember, releaseUnknown, versionNotRaised } from "../errors.ts";
 
 export interface VersionGateParts {
   readonly engine: Engine;
   readonly clock: Clock;
   readonly consensus: Consensus;
-  /** For so long a command waits until all members are known to have its engine version. */
+  /** Longest time that a command waits until all members are known to support its engine version. */
   readonly writeTimeoutMs: number;
 }
 
 /**
- * Keeps commands out of the log that a member of an older release could not apply (EngineCommand.since):
+ * Keeps commands out of the log that a member of an older release could not apply:
  *
- *     a member has told that it is older       the command is refused
- *     a member has not told its version yet    the command waits
- *     all members know the command             it waits until the leader has raised the engine version (own-entries.ts)
+ *     a member has reported an older version       the command is rejected
+ *     a member has not reported its version yet    the command waits
+ *     all members support the command              it waits until the leader has raised the engine version (own-entries.ts)
  */
 export class VersionGate {
   readonly #parts: VersionGateParts;
-  /** Commands wait until the release of each member is known. Cleared by the caller, who lets them try again. */
+  /** Whether commands are waiting at this gate. The caller clears it when it lets them retry. */
   isAwaited = false;
-  /** The member whose version is missing, or "" for the leader's entry; and since when commands wait for it. */
+  /**
+   * The member whose version is unknown, or "" if only the leader's entry is missing. Commands have waited
+   * since `#sinceMs`.
+   */
   #missing: string | undefined;
   #sinceMs = 0;
 
@@ -33,13 +36,16 @@ export class VersionGate {
     this.#parts = parts;
   }
 
-  /** Why a command may not be proposed. "": it may. Undefined: it has to wait. */
+  /**
+   * Returns the error with which to reject a command, "" if it may be proposed, or undefined if it has to
+   * wait.
+   */
   refusalOf(command: Command, args: Arguments): string | undefined {
     const newest = newestWithin(command, args);
     return this.refusalUntil(sinceOf(newest), newest.fullName);
   }
 
-  /** Answers as `refusalOf` does for anything that needs an engine version. The error calls it `what`. */
+  /** Like `refusalOf`, for anything that needs engine version `version`. The error text calls it `what`. */
   refusalUntil(version: number, what: string): string | undefined {
     if (version <= this.#parts.engine.version) return "";
     const { roster, configuration } = this.#parts.consensus;
@@ -58,7 +64,7 @@ export class VersionGate {
       this.#sinceMs = nowMs;
     }
     const mayWait = nowMs - this.#sinceMs < this.#parts.writeTimeoutMs;
-    // Commands that wait already look again at the next tick, also if this one is refused.
+    // Commands that are already waiting retry at the next tick, even if this one is rejected.
     if (mayWait) this.isAwaited = true;
     return mayWait;
   }

@@ -4,7 +4,10 @@ import type { Slice } from "../../engine/executor/execution.ts";
 import type { Clock } from "../../platform/clock.ts";
 import { FULL, type Origin, type Verdict } from "../contract.ts";
 
-/** A long write at a node without a log: a few milliseconds a turn. Other writes wait until it is done. */
+/**
+ * Runs a long write at a node without a log, a few milliseconds per event loop iteration. Other writes wait
+ * until it is done.
+ */
 export class WriteInSlices {
   readonly #clock: Clock;
   #origin: Origin | undefined;
@@ -19,7 +22,7 @@ export class WriteInSlices {
     return this.#origin !== undefined;
   }
 
-  /** Resolves when no long write is under way. */
+  /** Resolves when no long write is running. */
   get ended(): Promise<void> {
     if (!this.isUnderWay) return Promise.resolve();
     return new Promise((resolve) => {
@@ -27,19 +30,19 @@ export class WriteInSlices {
     });
   }
 
-  /** Begins to carry out a write, whose reply is written by its last slice. */
+  /** Starts a write. Its last slice writes the reply. */
   begin(origin: Origin, slice: Slice): void {
     assert(!this.isUnderWay, "one long write runs at a time");
     this.#origin = origin;
     this.#goOnSoon(slice);
   }
 
-  /** Whether the write is this origin's: its next command has to wait. */
+  /** Whether the running write belongs to this origin, whose next command then has to wait. */
   isOf(origin: Origin): boolean {
     return origin === this.#origin;
   }
 
-  /** Refuses a command for now. The origin is told to offer it again when the write is done. */
+  /** Returns FULL, and calls the origin's `drain` when the write is done. */
   later(origin: Origin): Verdict {
     this.#waiting.add(origin);
     return FULL;

@@ -6,24 +6,25 @@ import { reached } from "../../base/reached.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import { FULL, LATER, type Origin, type ReadMode, type Verdict, type WriteTracer } from "../contract.ts";
-import { noLeader, notCaughtUp, tooFewAnswers, underReplicated, unknownInTime } from "../trouble.ts";
+import { noLeader, notCaughtUp, tooFewAnswers, underReplicated, unknownInTime } from "../errors.ts";
 import { Batch, comesLater, Slab } from "./batch.ts";
 
 /**
- * The commands that clients of this node have offered and that are not answered yet, in their order:
+ * The commands that this node has accepted and not answered yet, in order:
  *
- *     addWrite, addRead ──► open batch ──seal──► line: [ being applied │ in a log │ to be proposed ] ──► replies
+ *     addWrite, addRead ──► open batch ──seal──► sealed: [ being applied │ in a log │ to be proposed ] ──► replies
  *
- * The proposer (proposer.ts) seals the open batch and brings it into the leader's log. The apply loop (apply-loop.ts) answers
- * the line from its head. Reads stand in the line too, since the commands of one origin are answered in order.
+ * The proposer (proposer.ts) seals the open batch and delivers it to the leader. The apply loop
+ * (apply-loop.ts) answers the sealed batches from the head. Reads are queued too, because the commands of one
+ * origin are answered in order.
  */
 export class WriteQueue {
   open: Batch;
-  /** How long clients have waited for the replies to their writes. */
+  /** Latency of writes, from submission to reply. */
   readonly times: Histogram = new Histogram();
-  /** No write is taken, even if there is room: a snapshot waits for the disk. */
+  /** Whether writes are held back regardless of capacity, because a snapshot is waiting for the disk. */
   isHeld = false;
-  /** Takes the way of some writes; undefined: nobody wants to know. */
+  /** Receives the timings of sampled batches; undefined if tracing is off. */
   tracer: WriteTracer | undefined;
   readonly #clock: Clock;
   readonly #onOffered: () => void;
@@ -31,7 +32,7 @@ export class WriteQueue {
   readonly #sealed: Batch[] = [];
   #sealedBytes = 0;
   #sealedPages = 0;
-  /** Pages that long writes may take, whose commands are not in the queue yet. */
+  /** Memory pages reserved for long writes whose final command is not queued yet. */
   reservedPages = 0;
   #waiting = new Set<Origin>();
 
@@ -43,8 +44,8 @@ export class WriteQueue {
   }
 
   /**
-   * Takes a write. `quorum`: voters that must hold it before it is answered; 0: the majority that commits it. `pages`: the most
-   * memory that it takes, if its words do not tell that.
+   * Queues a write. `quorum` is the number of voters that must hold it, or 0 for the majority that commits
+   * it. `pages` is the most memory that it can allocate, if that does not follow from its arguments.
    */
   addWrite(args: Arguments, db: number, origin: Origin, quorum: number, pages?: number): Verdict {
     const { open } = this;
@@ -65,51 +66,54 @@ export class WriteQueue {
     return LATER;
   }
 
-  /** Asks for an entry with the present time, even if no client offers a command. */
+  /** Requests an entry with the current time, even if no client submits a command. */
   addTick(): void {
     this.#begin();
     this.open.isTick = true;
     this.#onOffered();
   }
 
-  /** Refuses a command for now. The origin is told when to offer it again. */
+  /** Returns FULL, and registers the origin for the next `drain`. */
   later(origin: Origin): Verdict {
     this.#waiting.add(origin);
     return FULL;
   }
 
-  /** The open batch, or everything that waits in the queue, has reached its limit: nothing more is taken for now. */
+  /**
+   * Whether the open batch or the whole queue has reached its size limit, so that nothing more is accepted
+   * for now.
+   */
   get isFull(): boolean {
     const { bytes } = this.open;
     return bytes > limits.batchBytesMax || this.#sealedBytes + bytes > limits.proposalBytesMax;
   }
 
-  /** Pages of memory that the writes in the queue may take at most when they are applied. */
+  /** The most memory pages that applying the queued writes can allocate. */
   get pages(): number {
     return this.#sealedPages + this.open.pages + this.reservedPages;
   }
 
-  /** The queue is empty: all commands are answered. */
+  /** Whether all commands are answered. */
   get isAtRest(): boolean {
     return this.#sealed.length === 0 && this.open.isEmpty;
   }
 
-  /** The first batch in line. */
+  /** The oldest sealed batch. */
   get oldest(): Batch | undefined {
     return this.#sealed[0];
   }
 
-  /** The first batch in line that is not applied. */
+  /** The oldest sealed batch that is not applied. */
   get next(): Batch | undefined {
     return this.#sealed.find((batch) => !batch.isApplied);
   }
 
-  /** The first batch in line that waits for its own log entry to be applied. */
+  /** The oldest sealed batch that waits for its own log entry to be applied. */
   get oldestWrite(): Batch | undefined {
     return this.#sealed.find(needsEntry);
   }
 
-  /** The first batch in line that is not proposed yet. */
+  /** The oldest sealed batch that is not proposed yet. */
   get unproposed(): Batch | undefined {
     return this.#sealed.find(isUnproposed);
   }
@@ -122,7 +126,7 @@ export class WriteQueue {
     if (this.open.isEmpty) this.open.sinceMs = this.#clock.monotonicMs();
   }
 
-  /** Ends the open batch and begins the next. */
+  /** Seals the open batch at cluster time `timeMs` and opens a new one. */
   seal(timeMs: number): Batch {
     const batch = this.open;
     batch.sealedBytes = batch.bytes;
@@ -139,7 +143,7 @@ export class WriteQueue {
     return batch;
   }
 
-  /** Removes the first batch in line, whose callers are answered. */
+  /** Removes the oldest batch, whose commands are answered. */
   finish(): void {
     const batch = this.#sealed.shift()!;
     batch.isDone = true;
@@ -166,7 +170,7 @@ export class WriteQueue {
     });
   }
 
-  /** Removes the first batch in line. Callers that have no reply yet get the error. */
+  /** Removes the oldest batch, and answers its unanswered commands with `error`. */
   fail(error: string): void {
     const batch = this.#sealed[0]!;
     this.finish();
@@ -174,8 +178,7 @@ export class WriteQueue {
   }
 
   /**
-   * Removes the first batch in line, and hands out the replies that were kept back. If there is an error, writes get that
-   * instead.
+   * Removes the oldest batch and writes its buffered replies. If `error` is given, the writes get it instead.
    */
   deliver(error?: string): void {
     const batch = this.#sealed[0]!;
@@ -184,17 +187,17 @@ export class WriteQueue {
   }
 
   /**
-   * Marks batches as failed that have waited longer than the timeout; without a leader, also those that need one. Returns
-   * whether there are any: the apply loop then answers them.
+   * Marks batches as failed that are older than `timeoutMs`, and with `isLeaderless` also those that need a
+   * leader. Returns whether there are any, which the apply loop then answers.
    */
   giveUp(timeoutMs: number, isLeaderless: boolean): boolean {
     const before = this.#clock.monotonicMs() - timeoutMs;
     let isLate = false;
     for (const batch of this.#sealed) {
       if (batch.sinceMs > before && !(isLeaderless && needsLeader(batch))) continue;
-      // The batch is being applied, so its callers get their replies any moment.
+      // The batch is being applied, so its replies are imminent.
       if ((batch.isBegun || batch.isAdmitted) && !batch.isApplied) continue;
-      // The batch itself is complete. It only waits for a batch in front of it, which is late.
+      // The batch itself is complete, and only waits for an earlier batch that is late.
       if (batch.isApplied && batch.writeQuorum === 0) continue;
       batch.error ??= lateError(batch);
       isLate = true;
@@ -202,7 +205,7 @@ export class WriteQueue {
     return isLate;
   }
 
-  /** Tells all refused origins to offer their commands again. */
+  /** Notifies all origins that got FULL to submit their commands again. */
   drain(): void {
     if (this.#waiting.size === 0) return;
     const waiting = [...this.#waiting];
@@ -225,7 +228,7 @@ export class WriteQueue {
   }
 }
 
-/** The batch needs a leader: to be proposed, or to learn which entry its reads have to see. */
+/** Whether the batch needs a leader, to be proposed or to get its read index. */
 function needsLeader({ isProposed, isReadOnly, readMode, readIndex }: Batch): boolean {
   return isReadOnly ? readMode === "linearizable" && !Number.isFinite(readIndex) : !isProposed;
 }
@@ -250,7 +253,7 @@ function isUnproposed(batch: Batch): boolean {
 }
 
 function settleAll(batch: Batch, error: string): void {
-  // Some commands may be applied already, with their replies kept back.
+  // Some commands may be applied already, with buffered replies.
   for (let i = 0; i < (batch.replies?.length ?? 0); i++) answer(batch, i, undefined);
   for (let i = batch.next; i < batch.count; i++) {
     const origin = batch.origins[i]!;
@@ -264,7 +267,7 @@ function deliver(batch: Batch, error: string | undefined): void {
   for (let i = 0; i < batch.count; i++) answer(batch, i, error);
 }
 
-/** Answers one command with the reply that was kept back, or a write with the error if there is one. */
+/** Answers one command with its buffered reply. A write gets `error` instead, if one is given. */
 function answer(batch: Batch, item: number, error: string | undefined): void {
   const origin = batch.origins[item]!;
   const reply = batch.replies![item]!;

@@ -9,10 +9,9 @@ import type { Command } from "../../protocol/commands/row.ts";
 import { mayWait } from "../../protocol/commands/table.ts";
 import type { Condition } from "../condition.ts";
 import { DONE, type Origin, type Request, type Verdict } from "../contract.ts";
+import { outOfMemory, tooFewReplicas } from "../errors.ts";
 import type { Quorums } from "../read/quorums.ts";
-import { tooFewReplicas } from "../trouble.ts";
 import { pagesPerWait, type WaitingClients } from "../waiting/waiting-clients.ts";
-import { outOfMemory } from "../words.ts";
 import { LongWrites, longestOf } from "./long-writes.ts";
 import type { VersionGate } from "./version-gate.ts";
 import type { WriteQueue } from "./write-queue.ts";
@@ -29,8 +28,8 @@ export interface WritesParts {
 }
 
 /**
- * Takes writes into the queue. An entry of the log is always carried out, so a write is refused here if that would take more memory
- * or time than there is, or if it could not reach enough voters.
+ * Admits writes to the queue. A log entry is always executed, so a write must be rejected here if it would
+ * exceed the memory or time limits, or could not reach enough voters.
  */
 export class Writes {
   readonly #engine: Engine;
@@ -51,7 +50,7 @@ export class Writes {
     this.#longWrites = new LongWrites(parts.queue, parts.label);
   }
 
-  /** Whether a command of this origin comes to the log in parts. Then the next one has to wait. */
+  /** Whether a command of this origin is being logged in parts, so that its next command has to wait. */
   refuses(origin: Origin): boolean {
     return this.#longWrites.refuses(origin);
   }
@@ -64,13 +63,13 @@ export class Writes {
       return DONE;
     }
     if (!this.#engine.executor.hasRoomFor(command, args, this.#queue.pages)) {
-      // Writes under way may take less memory than was reserved for them: then there is room after all.
+      // In-flight writes may allocate less than they have reserved, so there may be enough memory after them.
       if (!this.#queue.isAtRest) return this.#queue.later(origin);
       origin.out.error(outOfMemory);
       return DONE;
     }
     let longest = longestOf(command, args);
-    // Members of an older release may be there.
+    // The cluster may still have members of an older release.
     if (this.#engine.version < engineVersionMax) {
       if (this.#engine.version < broughtBy.longArguments) longest = 0;
       const refusal = this.#refusalWhileUpgrading(command, args);
@@ -82,7 +81,7 @@ export class Writes {
     }
     const wanted = this.#quorums.wanted(writeQuorum);
     if (this.#quorums.isOutOfReach(wanted)) {
-      // The error has to come after the replies that this origin waits for.
+      // The error must follow the origin's pending replies.
       if (origin.isWaiting) return this.#queue.later(origin);
       reached("too-few-voters");
       origin.out.error(tooFewReplicas(wanted, this.#quorums.reachableVoters));
@@ -96,14 +95,17 @@ export class Writes {
     return this.#longWrites.submit(request, longest, wanted, pages);
   }
 
-  /** Lets commands try again that wait until the release of each member is known. */
+  /** Lets the commands retry that are waiting at the version gate. */
   tick(): void {
     if (!this.#versionGate.isAwaited) return;
     this.#versionGate.isAwaited = false;
     this.#queue.drain();
   }
 
-  /** Why a write that may be too long for one log entry is refused. "": it is taken. Undefined: it has to wait. */
+  /**
+   * Checks a write that may be too long for one log entry. Returns its error, "" to accept it, or undefined
+   * if it has to wait.
+   */
   #refusalOfLong({ fullName }: Command, args: Arguments): string | undefined {
     const { elementBytesMax, itemBytesMax } = limits;
     const bytes = args.to - args.from;
@@ -115,8 +117,8 @@ export class Writes {
   }
 
   /**
-   * Why a write is refused that members of an older release could not apply, or not in the same way. "": it may be proposed.
-   * Undefined: it has to wait.
+   * Checks whether members of an older release would apply a write in the same way. Returns its error, "" if
+   * it may be proposed, or undefined if it has to wait.
    */
   #refusalWhileUpgrading(command: Command, args: Arguments): string | undefined {
     const refusal = this.#versionGate.refusalOf(command, args);

@@ -14,7 +14,10 @@ export const corrupt: Trouble = {
   growth: undefined,
 };
 
-/** Refuses writes after a failed write or sync. What is on the disk is unknown then, so nothing is written to it again. */
+/**
+ * Rejects writes after a failed write or fsync. The contents of the disk are unknown then, so nothing is
+ * written to it again.
+ */
 export function diskTrouble(code: string): Trouble {
   return {
     everything: undefined,
@@ -38,54 +41,64 @@ export const applyFailed: Trouble = {
   growth: undefined,
 };
 
-/** Answers writes that were in progress when applying an entry threw. */
+/** The error for writes that were in flight when applying an entry threw. */
 export const unknownSinceApplyFailed =
   "UNKNOWN_OUTCOME this member failed to apply a log entry and is exiting: the write may or may not be applied";
 
-/** Refuses writes after the cluster has raised its engine version to one that this program does not know. */
+/**
+ * Rejects writes after the cluster has raised its engine version to one that this release does not support.
+ */
 export function outdatedTrouble(reason: string): Trouble {
   const everyWrite = `MISCONF ${reason}; this node takes no more writes, and knows nothing that is newer`;
   return { everything: undefined, everyWrite, growth: undefined };
 }
 
-/** Refuses writes that may need room. The shortage was noticed before a write failed: the log still has room for deletions. */
+/**
+ * Rejects writes that may need more space. No write has failed, and the log still has space for deletions.
+ */
 export const diskAlmostFull: Trouble = {
   everything: undefined,
   everyWrite: undefined,
   growth: "MISCONF the disk is almost full: writes that may need room are refused until there is some",
 };
 
-/** Refuses all writes: the log has no room left even for deletions. No write has failed. */
+/** Rejects all writes, because the log has no space left even for deletions. No write has failed. */
 export const diskFull: Trouble = {
   everything: undefined,
   everyWrite: "MISCONF the disk is full: writes are refused until there is room on it",
   growth: undefined,
 };
 
-/** Answers writes that were under way when the disk failed. */
+/** The error for writes that were in flight when the disk failed. */
 export function unknownOutcome(code: string): string {
   return `UNKNOWN_OUTCOME the disk failed (${code}) while this was being written: it may be there after a restart, or not`;
 }
 
-/** Answers writes that were under way when an entry came that this program cannot apply. */
+/** The error for writes that were in flight when an entry arrived that this release cannot apply. */
 export const unknownSinceOutdated =
   "UNKNOWN_OUTCOME this node is too old to apply what is committed: this may be applied by others, or not";
 
-/** Answer writes that were never proposed: a snapshot of the leader was installed, or no leader was found in time. */
+/**
+ * The errors for writes that were never proposed: the leader's snapshot was installed, or no leader was found
+ * in time.
+ */
 export const notApplied = "CLUSTERDOWN the leader has changed: this was not applied, try again";
 export const noLeader = "CLUSTERDOWN no leader is known: this was not applied, try again";
-/** Answers a quorum read whose R voters did not all answer in time. */
+/** The error for a quorum read that did not get R replies in time. */
 export const tooFewAnswers =
   "CLUSTERDOWN too few voters have answered for this quorum read: nothing was read, try again";
-/** Answers a read that knows which entry it has to see, if this node did not apply that entry in time. */
+/** The error for a read whose read index this node did not apply in time. */
 export const notCaughtUp =
   "CLUSTERDOWN this node has not applied yet what this read has to see: nothing was read, try again";
-/** Answers writes that were proposed and are not known to be committed in time. */
+/** The error for writes that were proposed but are not known to be committed in time. */
 export const unknownInTime =
   "UNKNOWN_OUTCOME not known to be committed within the write timeout: it may be applied, or not";
-/** Refuses linearizable and quorum reads after the disk failed: this node hears no more of newer writes. */
+/**
+ * The error for linearizable and quorum reads after a disk failure, since this node no longer learns of newer
+ * writes.
+ */
 export const staleOnly = "CLUSTERDOWN the disk of this node failed: it answers stale reads only";
-/** Answers writes that want more voters than a majority (W), if those did not confirm in time. */
+/** The error for writes whose quorum (W) exceeds a majority and was not confirmed in time. */
 export const underReplicated =
   "UNDER_REPLICATED this was applied, but fewer voters than wanted are known to hold it in time";
 
@@ -93,33 +106,41 @@ export function tooFewReplicas(wanted: number, reached: number): string {
   return `NOREPLICAS ${wanted} voters are wanted for this write and ${reached} can be reached`;
 }
 
-/** Refuses a write that was forwarded. Only the leader knows how many voters it can reach. */
+/**
+ * The error for a forwarded write whose quorum the leader cannot reach. Only the leader knows the reachable
+ * number.
+ */
 export function tooFewAtLeader(wanted: number): string {
   return `NOREPLICAS ${wanted} voters are wanted for this write and the leader cannot reach so many`;
 }
 
-/** Refuses a command that a member of an older release could not apply. */
+/** The error for a command that a member of an older release could not apply. */
 export function olderMember(command: string, member: string): string {
   return `ERR '${command}' needs a newer release than ${member} runs: upgrade ${member} first`;
 }
 
-/** Refuses a command that a member may not know: the member has not connected to this node since its start. */
+/**
+ * The error for a command that a member may not support, because it has not connected since this node
+ * started.
+ */
 export function releaseUnknown(command: string, member: string): string {
   return `CLUSTERDOWN '${command}' waits until ${member} tells which release it runs: this was not applied, start ${member} and try again`;
 }
 
-/** Refuses a command that all members know, if no leader has raised the engine version in time. */
+/** The error for a command that all members support, if no leader has raised the engine version in time. */
 export function versionNotRaised(command: string): string {
   return `CLUSTERDOWN '${command}' waits for a leader that knows the releases of all members: this was not applied, try again`;
 }
 
-/** Answers a command with a long argument of which a part did not get into the log. */
+/** The error for a command with a long argument, part of which did not reach the log. */
 export const partLost =
   "CLUSTERDOWN not all parts of a long argument were taken in time: this was not applied, try again";
 
-/** Answers a command that has waited, if this node has missed what became of it. */
+/** The error for a blocked command whose outcome this node has missed. */
 export const unknownWait =
   "UNKNOWN_OUTCOME this node was cut off while the command waited: it may have taken something, or not";
 
-/** Answers forwarded writes after the session of this node has expired. */
+/** The error for forwarded writes after this node's session has expired. */
 export const sessionLost = "UNKNOWN_OUTCOME this node's session has expired: it may be applied, or not";
+
+export const outOfMemory = "OOM command not allowed when used memory > 'maxmemory'.";
