@@ -112,7 +112,7 @@ test("status and the dashboard report failing backups, a dead voter and an outag
       /WARNING n3 does not answer\. 2 of 3 voters are available; writes stop if one more fails/,
     );
     assert.match(text, /WARNING n2: backups are failing/);
-    assert.doesNotMatch(text, /tolerates the loss of any 1/);
+    assert.doesNotMatch(text, /without any 1/);
 
     await cluster.kill("n2");
     await headline("There is no leader");

@@ -48,7 +48,7 @@ test("voters that the leader does not hear either, or that leave nobody to lead,
 test("a voter whose connection has just closed is down, although the leader heard it a moment ago", () => {
   const text = said("n1", { lag, heardMs: 40, isConnected: false });
   assert.match(text, /1 of 3 voters is available/);
-  assert.doesNotMatch(text, /tolerates the loss of any|still connected to the leader/);
+  assert.doesNotMatch(text, /without any|still connected to the leader/);
 });
 
 test("a leader that its follower has lost is no leader", () => {

@@ -124,7 +124,7 @@ function sentences(cluster: ClusterStatus, health: Health): string[] {
   const { leader, members, writeQuorum } = cluster;
   const { voters, majority, spare } = countVoters(memberHealthOf(cluster), writeQuorum);
   const tolerance =
-    spare === 0 ? "; tolerates no voter failure" : `; tolerates the loss of any ${spare} of them`;
+    spare === 0 ? "; tolerates no voter failure" : `; keeps working without any ${spare} of them`;
   const learners = members.length - voters;
   return [
     leader === "" ? "No leader is known: writes wait, stale reads are served." : `${leader} is the leader.`,

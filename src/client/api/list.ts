@@ -26,12 +26,12 @@ export class List<T extends Value> extends Collection {
     return this.run("write", "LPOP", [], bulk, options);
   }
 
-  /** Reads the elements from one index to another, both included: `range(0, 9)` gives the first ten, `range(-10)` the last ten. */
+  /** Reads the elements from `start` to `stop` inclusive: `range(0, 9)` gives the first ten, `range(-10)` the last ten. */
   range<A extends Form = "text">(start = 0, stop = -1, options?: FormOptions<A>): Promise<Stored<T, A>[]> {
     return this.run("read", "LRANGE", [start, stop], list, options);
   }
 
-  /** Keeps only the elements from one index to another, both included: `trim(0, 99)` keeps the first hundred. */
+  /** Keeps only the elements from `start` to `stop` inclusive: `trim(0, 99)` keeps the first hundred. */
   trim(start: number, stop: number, options?: OperationOptions): Promise<void> {
     return this.run("write", "LTRIM", [start, stop], () => {}, options);
   }

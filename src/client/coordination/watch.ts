@@ -76,7 +76,7 @@ export class KeyWatch<V extends Bulk = string> implements AsyncIterableIterator<
     const batches = batchesOf(client, prefix, options, signal, begin);
     const first = batches.next();
     this.ready = first.then(() => {});
-    // A program that does not wait for `ready` gets the error from its loop over the changes.
+    // Avoid an unhandled rejection: a caller that ignores `ready` gets the error when iterating over changes.
     this.ready.catch(() => {});
     this.#changes = oneByOne(first, batches);
   }

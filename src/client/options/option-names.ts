@@ -23,7 +23,7 @@ export class OptionNames {
 
   /** Throws KvClientError ERR for an unknown option, with the one that was probably meant. */
   check(options: unknown): void {
-    // A number comes from `keys.map(client.get.bind(client))`, which passes the index.
+    // Accept a number, because `keys.map(client.get.bind(client))` passes the index as the options.
     if (options === undefined || (typeof options === "number" && this.#takesNumber)) return;
     if (typeof options !== "object" || options === null || Array.isArray(options))
       throw this.#noOptions(options);

@@ -61,7 +61,7 @@ function addPlace(place: Partial<Record<keyof Place, unknown>>, add: Add): void 
   if (place.host !== undefined || place.port !== undefined) add("addresses", addressOf(place));
 }
 
-/** HOST:PORT, or HOST alone. A host with several colons is an IPv6 address; with one colon it already has its port. */
+/** Formats HOST:PORT, or HOST alone. A host with several colons is an IPv6 address; with one colon it already has its port. */
 function addressOf({ host = "127.0.0.1", port }: Partial<Record<keyof Place, unknown>>): string {
   const name = /^[^[]*:[^[]*:/.test(String(host)) ? `[${host}]` : String(host);
   return port === undefined || port === null ? name : `${name}:${port}`;

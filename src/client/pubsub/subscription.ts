@@ -67,7 +67,7 @@ export class Subscription<V extends Bulk = string> implements AsyncIterableItera
         this.#settle();
       });
     });
-    // A program that does not wait for `ready` gets the error from its loop over the messages.
+    // Avoid an unhandled rejection: a caller that ignores `ready` gets the error when iterating over messages.
     this.ready.catch(() => {});
   }
 
