@@ -136,12 +136,15 @@ const engineCommands: EngineCommands = {
   ...sortedSetWaitCommands,
 };
 
-/** Commands of the engine by id; undefined for a command that the connection or the node carries out. */
+/** Commands of the engine by id; undefined for a command that the connection or the node executes. */
 export const commandsById: readonly (EngineCommand | undefined)[] = commands.map(
   ({ fullName }) => engineCommands[fullName],
 );
 
-/** Their handlers alone. Each request looks here: an array of functions is read faster than fields of so many different objects. */
+/**
+ * The handlers by command id. Every request reads this, and an array of functions is faster than a field of
+ * objects with many shapes.
+ */
 export const handlersById: readonly (Handler | undefined)[] = commandsById.map((known) => known?.run);
 
 /** Which commands are a transaction of their own, by command id. */
@@ -163,8 +166,9 @@ export const commandEvents: readonly KeyspaceEvent[] = Object.values(engineComma
 export const commandTable: CommandTable = { commandsById, handlersById, isTransactionById, changeNamesById };
 
 /**
- * Whether a command always takes a short time, apart from copying a value into its reply. The caller then saves a look at
- * the clock. Redis' flag "fast" alone does not tell: EXPIRE has it, and may copy a long value here.
+ * Whether a command always takes a short time, apart from copying a value into its reply, so that the caller
+ * need not read the clock. The Redis flag "fast" is not sufficient: EXPIRE has it, but may copy a long value
+ * here.
  */
 export function isQuick({ id }: Command): boolean {
   return quickById[id]!;

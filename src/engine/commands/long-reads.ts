@@ -1,4 +1,4 @@
-import { limits } from "../../base/limits.ts";
+import { isLarge } from "../executor/long/runner.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import { firstKeyOf, keysAfter } from "../../protocol/commands/keys.ts";
 import type { Command } from "../../protocol/commands/row.ts";
@@ -6,7 +6,10 @@ import type { State } from "../state/state.ts";
 import { countOf, isTree } from "../storage/trees/head.ts";
 import { commandsById } from "./index.ts";
 
-/** Whether a read looks at all keys, or at their order, which is not complete yet: it has to be answered in slices. */
+/**
+ * Whether a read will run in slices because it visits all keys, or needs their ordered index, which is not
+ * complete yet.
+ */
 export function readsAllKeys({ keyspaces }: State, { id }: Command, db: number): boolean {
   const known = commandsById[id];
   if (known?.needsOrder === true) return keyspaces[db]!.order?.isComplete !== true;
@@ -14,8 +17,8 @@ export function readsAllKeys({ keyspaces }: State, { id }: Command, db: number):
 }
 
 /**
- * Whether a read that has to wait for its turn will be answered in slices then, since it has to look at many elements of large
- * collections. Others find out when they are carried out.
+ * Whether a queued read will run in slices because it visits many elements of large collections. For other
+ * reads, the runner decides when they execute.
  */
 export function isLongRead(state: State, command: Command, args: Arguments, db: number): boolean {
   const isLong = commandsById[command.id]?.isLong;
@@ -31,5 +34,5 @@ export function isLongRead(state: State, command: Command, args: Arguments, db: 
     const handle = keyspace.peek(args.bytes, args.start[key]!, args.end[key]!);
     counts.push(handle !== 0 && isTree(keyspace.arena, handle) ? countOf(keyspace.arena, handle) : 0);
   }
-  return isLong(counts, args) > limits.elementsAtOnce;
+  return isLarge(isLong(counts, args), 0);
 }

@@ -8,13 +8,13 @@ import { readInteger } from "../shared/arguments.ts";
 import { syntaxError } from "../shared/errors.ts";
 import { readString } from "../shared/lookup.ts";
 
-/** BITCOUNT and BITPOS, which look at all bits of a value or at a range of them. */
+/** BITCOUNT and BITPOS, which scan all bits of a value or a range of them. */
 export const bitRangeCommands: EngineCommands = {
   bitcount: { run: bitcount, since: 4, allocates: "none", event: "none" },
   bitpos: { run: bitpos, since: 4, allocates: "none", event: "none" },
 };
 
-/** Redis looks for the key first: where it is absent, wrong arguments are not noticed. */
+/** Redis looks up the key first, so invalid arguments go unnoticed if it is absent. */
 function bitcount(x: Execution): void {
   const { count } = x.args;
   const handle = readString(x, 1);
@@ -54,7 +54,7 @@ function bitpos(x: Execution): void {
   const handle = readString(x, 1);
   if (handle === undefined) return;
   if (handle === 0) {
-    // An absent key is an endless row of zeros.
+    // An absent key is an endless sequence of zeros.
     x.out.integer(bit === 1 ? -1 : 0);
     return;
   }
@@ -72,12 +72,15 @@ function bitpos(x: Execution): void {
   const first = firstBit(start, size, unit);
   const last = lastBit(end, size, unit);
   const found = first > last ? -1 : look(x, findBit, handle, first, last, Number(bit));
-  // Without an end, zeros follow the value, and the first of them is found.
+  // Without an end argument, the value counts as padded with zeros, and the first of them is found.
   const isBehind = found < 0 && bit === 0 && count < 5 && first <= last;
   x.out.integer(isBehind ? size * 8 : found);
 }
 
-/** The bits in one unit of a range: 8 for BYTE, which is usual, 1 for BIT. For another word, answers the error and returns 0. */
+/**
+ * Reads the unit of a range and returns its bits: 8 for BYTE (the default), 1 for BIT. Otherwise replies with
+ * an error and returns 0.
+ */
 function readUnit(x: Execution, index: number): number {
   const { args } = x;
   if (index >= args.count || args.is(index, "byte")) return 8;
@@ -97,7 +100,10 @@ function lastBit(end: Int64, size: number, unit: number): number {
   return Math.min(last, size * 8 - 1);
 }
 
-/** Goes over bits `first` to `last` of a record's value by one of the functions of base/bits.ts. */
+/**
+ * Applies `over`, a function of base/bits.ts, to bits `first` to `last` of a record's value, and counts the
+ * work.
+ */
 function look(
   x: Execution,
   over: typeof countBits | typeof findBit,

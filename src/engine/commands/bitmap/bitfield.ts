@@ -47,12 +47,15 @@ function bitfield(x: Execution, mayWrite: boolean): void {
   for (const operation of operations) carryOut(x, operation, value);
 }
 
-/** Bytes that a value needs to hold a number. */
+/** The length in bytes that a value needs to contain the operation's field. */
 function endOf({ offset, width }: Operation): number {
   return Math.ceil((offset + width) / 8);
 }
 
-/** The value of the first key. Its record gets a next version only if a number changes, so that a watched key stays as it was. */
+/**
+ * The value of the first key. Its record gets a new version only if a field changes, so that WATCH is not
+ * triggered needlessly.
+ */
 class EditedValue {
   readonly #x: Execution;
   #handle: number;
@@ -87,7 +90,10 @@ class EditedValue {
   }
 }
 
-/** Answers SET by the old number, the others by the one that is there now, and null for what FAIL refuses. */
+/**
+ * Executes one operation. SET replies with the old number, the others with the current one, and an overflow
+ * under FAIL with null.
+ */
 function carryOut(x: Execution, operation: Operation, value: EditedValue): void {
   const old = value.read(operation);
   if (operation.kind === "get") {
@@ -103,7 +109,7 @@ function carryOut(x: Execution, operation: Operation, value: EditedValue): void 
   replyInteger(x, operation.kind === "set" ? old : next);
 }
 
-/** The number that SET or INCRBY leaves; undefined where it does not fit and FAIL was given. */
+/** The number that SET or INCRBY stores. Undefined if it overflows and the mode is FAIL. */
 function nextNumber(operation: Operation, old: Int64): Int64 | undefined {
   const { kind, isSigned, width, given, overflow } = operation;
   const wanted = kind === "set" ? given : sumOf(old, given);
@@ -120,14 +126,15 @@ function sumOf(a: Int64, b: Int64): Int64 {
   return Number.isSafeInteger(sum) ? sum : toInt64(BigInt(a) + BigInt(b));
 }
 
-/** The largest number of so many bits. */
+/** The largest unsigned number that fits in `bits` bits. */
 function largest(bits: number): Int64 {
   return bits <= 52 ? 2 ** bits - 1 : 2n ** BigInt(bits) - 1n;
 }
 
 /**
- * Whether a number that does not fit is too large, for SAT. Redis also takes for too large what SET gives below the range of an
- * unsigned number, or so far below that of a signed one that the distance has more than 63 bits.
+ * Whether SAT clamps an overflowing number to the maximum. Redis also does so when SET gives a number below
+ * the range of an unsigned field, or so far below that of a signed field that the difference needs more than
+ * 63 bits.
  */
 function isOver({ kind, isSigned, width }: Operation, wanted: Int64, most: Int64): boolean {
   if (wanted > most) return true;
@@ -135,7 +142,7 @@ function isOver({ kind, isSigned, width }: Operation, wanted: Int64, most: Int64
   return !isSigned || (width < 64 && BigInt(most) - BigInt(wanted) >= 2n ** 63n);
 }
 
-/** Reads all operations. If one is wrong, answers the error and returns undefined. */
+/** Reads all operations. Replies with an error and returns undefined on invalid input. */
 function readOperations(x: Execution): Operation[] | undefined {
   const { args } = x;
   const found: Operation[] = [];
@@ -177,7 +184,7 @@ function readOperation(
   const width = readWidth(x, i + 1);
   if (width === 0) return undefined;
   const bits = Math.abs(width);
-  // A number that is written must lie in the longest value with its last bit.
+  // The last bit of a written field must be within the maximum value length.
   const most = kind === "get" ? readBitsMax : writtenBitsMax(x) - bits + 1;
   const offset = readBitOffset(x, i + 2, most, bits);
   if (offset === undefined) return undefined;
@@ -189,7 +196,7 @@ function readOperation(
 const LETTER_I = 105;
 const LETTER_U = 117;
 
-/** Reads the type of a number: 8 for u8, -8 for i8. If it is none, answers the error and returns 0. */
+/** Reads the type of a number: 8 for u8, -8 for i8. Replies with an error and returns 0 on invalid input. */
 function readWidth(x: Execution, index: number): number {
   const { bytes, start, end } = x.args;
   const first = start[index]!;

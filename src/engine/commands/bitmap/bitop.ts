@@ -13,16 +13,16 @@ export const bitopCommands: EngineCommands = {
   bitop: { run: bitop, since: 4, allocates: "value", event: ["string", "set"] },
 };
 
-/** Where the keys that BITOP reads begin: BITOP operation destination key [key ...]. */
+/** Index of the first source key in BITOP operation destination key [key ...]. */
 const firstSource = 3;
 
-/** What BITOP makes of its values, one after the other. */
+/** How BITOP combines its values, one after the other. */
 interface Operation {
-  /** Every byte of the result before the first value. */
+  /** The initial value of every byte of the result. */
   readonly before: number;
-  /** A mask of all bits where a 1 beside a 0 gives 1, else 0. */
+  /** All ones if combining 1 with 0 gives 1, otherwise 0. */
   readonly differing: number;
-  /** A mask of all bits where a 1 beside a 1 gives 1, else 0. */
+  /** All ones if combining 1 with 1 gives 1, otherwise 0. */
   readonly common: number;
 }
 
@@ -31,7 +31,7 @@ const or: Operation = { before: 0, differing: -1, common: -1 };
 const xor: Operation = { before: 0, differing: -1, common: 0 };
 const not: Operation = { before: 0xff, differing: -1, common: 0 };
 
-/** Joins the bits of several values. Absent keys and shorter values count as filled up with zeros. */
+/** Combines the bits of several values. Absent keys and shorter values are padded with zeros. */
 function bitop(x: Execution): void {
   const operation = readOperation(x);
   if (operation === undefined) return;
@@ -51,7 +51,7 @@ function bitop(x: Execution): void {
   x.out.integer(size);
 }
 
-/** Joins the value of a record, or an empty one for handle 0, to what the values before it gave. */
+/** Combines the value of a record, or an empty value for handle 0, into `joined`. */
 function join(x: Execution, handle: number, { differing, common }: Operation, joined: Buffer): void {
   const { arena } = x.keyspace;
   const length = handle === 0 ? 0 : valueLength(arena, handle);
@@ -74,7 +74,10 @@ function readOperation(x: Execution): Operation | undefined {
   return undefined;
 }
 
-/** The records that BITOP reads, 0 for absent keys. If one is no string, or all are too long, answers the error. */
+/**
+ * Returns the source records, with 0 for absent keys. Replies with an error if one is not a string or they
+ * are too long in total.
+ */
 function findSources(x: Execution): number[] | undefined {
   const { arena } = x.keyspace;
   const sources: number[] = [];

@@ -17,14 +17,14 @@ export function writtenBitsMax({ state }: Execution): number {
   return state.valueBytesMax * 8;
 }
 
-/** Bits of the longest value in Redis: a command may read there, and finds zeros. */
+/** Bits of the longest value in Redis. A command may read up to there, and finds zeros. */
 export const readBitsMax: number = limits.bulkBytesMax * 8;
 
 const HASH = 35;
 
 /**
- * Reads the place of a bit from an argument. For fields of `width` bits, "#3" is where the fourth of them begins. If it is no
- * place before `most`, answers the error and returns undefined.
+ * Reads a bit offset from an argument. For fields of `width` bits, "#3" is the offset of the fourth field.
+ * Replies with an error and returns undefined unless the offset is below `most`.
  */
 export function readBitOffset(x: Execution, index: number, most: number, width = 0): number | undefined {
   const { bytes, start, end } = x.args;
@@ -68,7 +68,7 @@ function getbit(x: Execution): void {
   if (handle !== undefined) x.out.integer(bitAt(x, handle, offset) ?? 0);
 }
 
-/** A bit of a record's value; undefined behind its end, and where there is no record. */
+/** A bit of a record's value. Undefined past its end, and for handle 0. */
 function bitAt(x: Execution, handle: number, offset: number): number | undefined {
   const { arena } = x.keyspace;
   const byte = offset >>> 3;

@@ -7,13 +7,13 @@ import type { Execution } from "../../executor/execution.ts";
 import { KeyVersion } from "../../state/history/key-version.ts";
 import { findKey } from "../shared/lookup.ts";
 
-/** Conditions of a transaction, which decide what of it is carried out. */
+/** IF and ELSE, which decide which commands of a transaction are executed. */
 export const conditionCommands: EngineCommands = {
   if: { run: decide, since: 7, allocates: "none", event: "none" },
   else: { run: turn, since: 7, allocates: "none", event: "none" },
 };
 
-/** IF key fact comparison operand [AND …]: answers 1 if all conditions hold, else 0. */
+/** IF key fact comparison operand [AND …]: replies with 1 if all conditions hold, else 0. */
 function decide(x: Execution): void {
   const { state, out } = x;
   if (!state.isInTransaction) {
@@ -31,7 +31,7 @@ function decide(x: Execution): void {
   out.integer(holds ? 1 : 0);
 }
 
-/** ELSE: answers 1 if the commands behind it are carried out, else 0. */
+/** ELSE: replies with 1 if the commands after it are executed, else 0. */
 function turn({ state, executor, out }: Execution): void {
   if (!state.isInTransaction) {
     out.error("ERR ELSE without MULTI");
@@ -48,8 +48,8 @@ function isFulfilled(x: Execution, condition: Condition): boolean {
 }
 
 /**
- * Compares what a key has with the operand: below 0 if the key has less. Undefined if the key has nothing to compare. An absent key has
- * the number 0, as for INCR, but no value; a collection has neither.
+ * Compares a property of a key with the operand. Negative if the property is smaller, undefined if the key
+ * does not have it. An absent key has the number 0, as for INCR, but no value; a collection has neither.
  */
 function orderOf({ args }: Execution, { fact, operand, number }: Condition): number | undefined {
   const { exists, value, lease } = version;
@@ -69,7 +69,7 @@ function orderOf({ args }: Execution, { fact, operand, number }: Condition): num
   return compare(fact === "revision" ? version.modified : version[fact], number);
 }
 
-/** Reads a number: exactly if it is whole. */
+/** Parses a number, without loss of precision if it is an integer. */
 function numberIn(bytes: Buffer, from: number, to: number): Int64 | undefined {
   return parseInt64(bytes, from, to) ?? parseDouble(bytes, from, to);
 }

@@ -12,7 +12,10 @@ import { syntaxError } from "../shared/errors.ts";
 import { findKey } from "../shared/lookup.ts";
 import { putArgument } from "../shared/values.ts";
 
-/** Owners of keys: the keys end with the lease, which its owner renews. etcd's clients see the same leases. */
+/**
+ * Leases, which their owners renew. The keys of a lease are deleted when it expires. etcd clients see the
+ * same leases.
+ */
 export const leaseCommands: EngineCommands = {
   "lease|grant": { run: grant, since: 5, allocates: "request", event: "none" },
   "lease|renew": { run: renew, since: 5, allocates: "request", event: "none" },
@@ -22,7 +25,7 @@ export const leaseCommands: EngineCommands = {
   "lease|keys": { run: keys, since: 5, allocates: "none", event: "none" },
 };
 
-/** LEASE GRANT milliseconds: answers the lease's number. */
+/** LEASE GRANT milliseconds: replies with the lease's id. */
 function grant(x: Execution): void {
   const ttlMs = readInteger(x, 2);
   if (ttlMs === undefined) return;
@@ -30,14 +33,15 @@ function grant(x: Execution): void {
     x.out.error(`ERR a lease may last 1 to ${limits.leaseMsMax} milliseconds`);
     return;
   }
-  // The number is the revision of this write, which must take one. A transaction may grant several leases with one revision.
+  // The id is the revision of this write, so the write must take one. A transaction may grant several leases
+  // in one revision.
   const number = x.state.leases.firstUnused(x.state.revision + 1);
   x.state.leases.grant(idOf(BigInt(number)), Number(ttlMs));
   x.changed = true;
   x.out.integer(number);
 }
 
-/** LEASE RENEW lease: gives it its whole life again, and answers that in ms; 0: it has ended. */
+/** LEASE RENEW lease: resets the TTL and replies with it in ms, or with 0 if the lease has expired. */
 function renew(x: Execution): void {
   const id = readId(x);
   if (id === undefined) return;
@@ -47,7 +51,7 @@ function renew(x: Execution): void {
   x.out.integer(times?.ttlMs ?? 0);
 }
 
-/** LEASE REVOKE lease: ends it with its keys. Answers 1; 0: it had ended. */
+/** LEASE REVOKE lease: deletes the lease and its keys. Replies with 1, or with 0 if it did not exist. */
 function revoke(x: Execution): void {
   const id = readId(x);
   if (id === undefined) return;
@@ -61,8 +65,8 @@ function revoke(x: Execution): void {
 }
 
 /**
- * LEASE SET lease key value [NX]: sets a key that ends with the lease. Answers the revision that created the key, which only grows
- * for later owners of the same key; with NX null if the key exists.
+ * LEASE SET lease key value [NX]: sets a key that expires with the lease. Replies with the key's create
+ * revision, which is higher for each later owner of the key. With NX, replies with null if the key exists.
  */
 function set(x: Execution): void {
   const { args, out, state, db } = x;
@@ -87,7 +91,7 @@ function set(x: Execution): void {
   out.integer(createdOf(x.keyspace.arena, record));
 }
 
-/** LEASE TTL lease: answers the time that is left in ms; -2: it has ended. */
+/** LEASE TTL lease: replies with the remaining time in ms, or with -2 if the lease does not exist. */
 function ttl(x: Execution): void {
   const id = readId(x);
   if (id === undefined) return;
@@ -95,7 +99,7 @@ function ttl(x: Execution): void {
   x.out.integer(times === undefined ? -2 : times.deadline - x.now);
 }
 
-/** LEASE KEYS lease: answers its keys in the selected database. */
+/** LEASE KEYS lease: replies with its keys in the selected database. */
 function keys(x: Execution): void {
   const id = readId(x);
   if (id === undefined) return;
@@ -109,7 +113,7 @@ function keys(x: Execution): void {
   for (const { key: name } of found) x.out.bulk(name, 0, name.length);
 }
 
-/** Reads the number of a lease. If it is none, answers the error and returns undefined. */
+/** Reads a lease id. Replies with an error and returns undefined if it is not an integer. */
 function readId(x: Execution): LeaseId | undefined {
   const number = readInteger(x, 2);
   return number === undefined ? undefined : idOf(BigInt(number));

@@ -15,14 +15,17 @@ export interface Place {
   readonly token: number;
 }
 
-/** The key with which a lease stands in a queue: NAME/LEASE, in hexadecimal digits. KvClient and etcd's clients make the same one. */
+/**
+ * The key of a lease in a lock's queue: NAME/LEASE, with the id in hexadecimal. KvClient and etcd clients
+ * build the same key.
+ */
 export function keyOfPlace(name: Buffer, lease: bigint): Buffer {
   return Buffer.concat([name, Buffer.from(`/${BigInt.asUintN(64, lease).toString(16)}`)]);
 }
 
 /**
- * Reads the queue of a lock, the holder first. If it is too long, answers the error and returns undefined. The rows of leased keys are in
- * order already, so the database need not order all its keys.
+ * Reads the queue of a lock, holder first. Replies with an error and returns undefined if it is too long. The
+ * table of leased keys is sorted already, so the database needs no ordered index.
  */
 export function readQueue(x: Execution, name: Buffer): Place[] | undefined {
   const prefix = Buffer.concat([Buffer.from([x.db]), name, Buffer.from("/")]);
@@ -39,7 +42,7 @@ export function readQueue(x: Execution, name: Buffer): Place[] | undefined {
     }
     leased.push({ key: row.subarray(1), lease: viewOf(rows.readValue(found).copy()).getBigInt64(0) });
   }
-  // Finding a key that has expired may remove its row, so the walk over the rows comes first.
+  // Looking up an expired key may remove its row, so the rows are read before any lookup.
   return leased
     .flatMap(({ key, lease }) => {
       const handle = key.equals(keyOfPlace(name, lease)) ? x.keyspace.find(key, 0, key.length) : 0;

@@ -8,7 +8,7 @@ import { Span } from "../../storage/trees/item.ts";
 import { readInteger } from "../shared/arguments.ts";
 import { keyOfPlace, type Place, queueIsFull, readQueue } from "./lock-queue.ts";
 
-/** Locks: the oldest key of a queue holds one. A member makes LOCK ACQUIRE of JOIN and LEAVE (server/commands/lock.ts). */
+/** Locks. The oldest key in a lock's queue holds it. A member implements LOCK ACQUIRE with JOIN and LEAVE. */
 export const lockCommands: EngineCommands = {
   "lock|try": { run: withClaim(tryLock), since: 7, allocates: "request", event: ["string", "set"] },
   "lock|join": { run: withClaim(join), since: 7, allocates: "request", event: ["string", "set"] },
@@ -17,17 +17,20 @@ export const lockCommands: EngineCommands = {
   "lock|holder": { run: holder, since: 7, allocates: "none", event: "none" },
 };
 
-/** How a lease stands to a lock. */
+/** The relation of a lease to a lock. */
 interface Claim {
   readonly id: LeaseId;
   readonly isAlive: boolean;
   readonly key: Buffer;
   readonly queue: readonly Place[];
-  /** Position of the lease in the queue; 0: it holds the lock; -1: it has no place. */
+  /** Position of the lease in the queue: 0 if it holds the lock, -1 if it is not queued. */
   readonly position: number;
 }
 
-/** LOCK TRY name lease: answers the token, also if the lease held the lock before; null: another one holds it. */
+/**
+ * LOCK TRY name lease: replies with the fencing token, also if the lease already held the lock, or with null
+ * if another lease holds it.
+ */
 function tryLock(x: Execution, claim: Claim): void {
   if (!claim.isAlive) x.out.error(noLease);
   else if (claim.queue.length === 0 || claim.position === 0) join(x, claim);
@@ -35,8 +38,9 @@ function tryLock(x: Execution, claim: Claim): void {
 }
 
 /**
- * LOCK JOIN name lease: gives the lease a place, unless it has one. Answers the token if the lease holds the lock. Else answers what to
- * watch: a revision, the own key, and the key in front.
+ * LOCK JOIN name lease: adds the lease to the queue unless it is there. Replies with the token if the lease
+ * holds the lock, and otherwise with what to watch: a revision, the lease's own key, and the key of its
+ * predecessor.
  */
 function join(x: Execution, claim: Claim): void {
   const { out } = x;
@@ -54,8 +58,8 @@ function join(x: Execution, claim: Claim): void {
 }
 
 /**
- * LOCK LEAVE name lease: ends a wait, and answers null. A lease that holds the lock by now keeps it, and gets its token: its client may
- * have been told so by another member.
+ * LOCK LEAVE name lease: stops waiting and replies with null. A lease that has acquired the lock meanwhile
+ * keeps it and gets its token, because another member may already have reported that to the client.
  */
 function leave(x: Execution, claim: Claim): void {
   if (claim.position === 0 && claim.isAlive) x.out.integer(claim.queue[0]!.token);
@@ -65,7 +69,7 @@ function leave(x: Execution, claim: Claim): void {
   }
 }
 
-/** LOCK RELEASE name lease: removes the place of the lease. Answers 1 if that held the lock. */
+/** LOCK RELEASE name lease: removes the lease from the queue. Replies with 1 if it held the lock. */
 function release(x: Execution, claim: Claim): void {
   removePlace(x, claim);
   x.out.integer(claim.position === 0 ? 1 : 0);
@@ -93,7 +97,7 @@ function holder(x: Execution): void {
   out.integer(queue.length - 1);
 }
 
-/** Returns the token of the new place, or an error. */
+/** Adds the lease to the queue. Returns its token, or an error message. */
 function addPlace(x: Execution, { id, key, queue }: Claim): number | string {
   const { keyspace } = x;
   if (queue.length === limits.lockPlacesMax) return queueIsFull;
@@ -127,7 +131,7 @@ function withClaim(run: (x: Execution, claim: Claim) => void): Handler {
   };
 }
 
-/** Reads the name of a lock. If it is none, answers the error and returns undefined. */
+/** Reads the name of a lock. Replies with an error and returns undefined on invalid input. */
 function readName({ args, out }: Execution): Buffer | undefined {
   if (args.lengthOf(2) > 0 && args.lengthOf(2) <= limits.lockNameBytesMax) return args.copyOf(2);
   out.error(wrongLockName);

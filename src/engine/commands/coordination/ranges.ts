@@ -21,7 +21,7 @@ import { readInteger } from "../shared/arguments.ts";
 import { syntaxError } from "../shared/errors.ts";
 import { inOrder } from "../shared/key-order.ts";
 
-/** Reads keys in the order of their bytes. */
+/** RANGE, which reads keys in byte order. */
 export const rangeCommands: EngineCommands = {
   range: { run: inOrder(countedRange), since: 5, allocates: "none", event: "none", needsOrder: true },
 };
@@ -29,11 +29,11 @@ export const rangeCommands: EngineCommands = {
 interface RangeOptions {
   range: KeyRange;
   isReversed: boolean;
-  /** 0: now. */
+  /** The revision to read at, or 0 for the current one. */
   revision: number;
   limit: number;
   answer: "values" | "keys" | "count" | "full";
-  /** FULL also answers the number of keys in the whole range. */
+  /** FULL also replies with the number of keys in the whole range. */
   withTotal: boolean;
 }
 
@@ -107,7 +107,7 @@ function visit(
   else forEachKey(keyspace, wanted, isReversed, visitKey);
 }
 
-/** Writes a key in the form that was asked for. A collection has its type as value. */
+/** Writes a key in the requested form. The value of a collection is the name of its type. */
 function writeKey(
   { scratch }: Execution,
   answer: RangeOptions["answer"],

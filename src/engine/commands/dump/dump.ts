@@ -23,7 +23,7 @@ import { DumpSize, dumpBytesMaxOf, giveValue, hasFieldDeadlines } from "./dumped
 import { GatheredValue } from "./gathered-value.ts";
 import { RestoredValue, ValueCheck } from "./restored-value.ts";
 
-/** Commands that give a value in Redis' own format, and take one. */
+/** Commands that serialize and deserialize values in the RDB format of Redis. */
 export const dumpCommands: EngineCommands = {
   dump: { run: dump, since: 4, allocates: "none", event: "none" },
   restore: { run: restore, since: 4, allocates: "result", event: ["generic", "restore"] },
@@ -31,13 +31,15 @@ export const dumpCommands: EngineCommands = {
 };
 
 /**
- * Redis refuses payloads of a later version than its own. Version 9 suits every Redis from 5 on. It has no deadlines for fields of
- * hashes, which version 12 has. A session may keep the reply to a transaction, and sessions are state. So a change of these
- * versions, or of the forms that `rdb` chooses for values, needs a new engine version.
+ * Redis rejects payloads of a later RDB version than its own. Version 9 suits Redis 5 and later, but hash
+ * field TTLs need version 12. A session may store the reply to a transaction, and sessions are replicated
+ * state. So changing these versions, or the encodings that `rdb` chooses, needs a new engine version.
  */
 const usualVersion = 9;
 const versionWithDeadlines = 12;
-/** DUMP writes streams in the format of Redis 7.0, the first one that tells how many entries a group has read. */
+/**
+ * DUMP writes streams in the format of Redis 7.0, the first that records how many entries a group has read.
+ */
 const versionOfStreams = 10;
 
 function dump(x: Execution): void {
@@ -92,7 +94,7 @@ function restore(x: Execution): void {
   const { args } = x;
   const [from, to] = [args.start[3]!, args.end[3]!];
   try {
-    // The payload may be damaged at its very end. So all of it is read once before the first change.
+    // The payload may be corrupt at its very end, so all of it is validated before the first change.
     check.begins(x);
     if (x.state.version >= broughtBy.applications && isStreamDump(args.bytes, from, to)) {
       const value = streamAt(x, 3);
@@ -112,7 +114,7 @@ function restore(x: Execution): void {
   putChecked(x, old, deadline);
 }
 
-/** XRESTORE key payload: brings one more part of a stream that is too large for one RESTORE. */
+/** XRESTORE key payload: appends one more part of a stream that is too large for a single RESTORE. */
 function xrestore(x: Execution): void {
   const { args } = x;
   try {
@@ -123,7 +125,7 @@ function xrestore(x: Execution): void {
   }
 }
 
-/** Reads the stream in the payload that an argument is. Throws KvorumError if it is damaged or too large. */
+/** Decodes the stream payload in argument `index`. Throws KvorumError if it is corrupt or too large. */
 function streamAt(x: Execution, index: number): ReturnType<typeof takeStream> {
   const { bytes, start, end } = x.args;
   size.begins(x);
@@ -137,7 +139,7 @@ function roundsIntegers({ state }: Execution): boolean {
   return state.version < broughtBy.containment;
 }
 
-/** Puts the value that was just checked in the place of the record `old`; 0: the key is absent. */
+/** Replaces the record `old` (0 if the key is absent) with the value that was just validated. */
 function putChecked(x: Execution, old: number, deadline: number): void {
   const { args } = x;
   if (deadline === 0 || !hasPassed(x, deadline)) {
@@ -157,7 +159,7 @@ function putChecked(x: Execution, old: number, deadline: number): void {
     restored.begins(x, deadline);
     decodeDump(args.bytes, args.start[3]!, args.end[3]!, restored, undefined, roundsIntegers(x));
   }
-  // No value has come where the time to live is over already, or that of all fields of a hash.
+  // Nothing was stored if the key's TTL, or that of all fields of a hash, has already passed.
   if (!x.changed && old !== 0) removeRecord(x, old);
   if (x.changed) noteUse(x);
   x.out.ok();
@@ -165,7 +167,7 @@ function putChecked(x: Execution, old: number, deadline: number): void {
 
 function* putInSlices(x: Execution, budget: Budget, deadline: number, given: typeof options): Steps {
   const { args } = x;
-  // The first slice shares its turn with the check of the payload.
+  // The first slice runs in the same event loop iteration as the validation of the payload.
   yield;
   const value = new GatheredValue(x);
   decodeDump(args.bytes, args.start[3]!, args.end[3]!, value, undefined, roundsIntegers(x));
@@ -177,14 +179,14 @@ function* putInSlices(x: Execution, budget: Budget, deadline: number, given: typ
 /** The options of the running RESTORE. */
 const options = {
   replaces: false,
-  /** The time to live is a point of the calendar. */
+  /** ABSTTL: the TTL argument is a Unix time. */
   isPoint: false,
-  /** -1: not given. */
+  /** IDLETIME and FREQ are -1 if they are not given. */
   idleSeconds: -1,
   frequency: -1,
 };
 
-/** Reads the options into `options`. If one is wrong, answers the error and returns false. */
+/** Reads the options into `options`. Replies with an error and returns false on invalid input. */
 function parseOptions(x: Execution): boolean {
   const { args } = x;
   options.replaces = false;
@@ -216,7 +218,10 @@ function refuse(x: Execution, text: string): false {
   return false;
 }
 
-/** Reads the time to live as a deadline; 0: none. If it is wrong, answers the error and returns undefined. */
+/**
+ * Reads the time to live as a deadline, or 0 for none. Replies with an error and returns undefined on invalid
+ * input.
+ */
 function readDeadline(x: Execution): number | undefined {
   const time = readInteger(x, 2);
   if (time === undefined) return undefined;
@@ -233,7 +238,7 @@ function readDeadline(x: Execution): number | undefined {
   return options.isPoint ? calendarDeadline(endMs, x.state.version) : endMs;
 }
 
-/** Remembers how the key was used where it comes from, for a policy that evicts by that. */
+/** Records IDLETIME or FREQ for the eviction policy. */
 function noteUse(x: Execution, { idleSeconds, frequency }: typeof options = options): void {
   const { accesses } = x.state;
   if (accesses.kind === undefined || (idleSeconds < 0 && frequency < 0)) return;
@@ -242,7 +247,10 @@ function noteUse(x: Execution, { idleSeconds, frequency }: typeof options = opti
     accesses.brought(x.keyspace, x.keyspace.hashOf(handle), idleSeconds * 1_000, frequency, x.now);
 }
 
-/** Answers why a value cannot be read or written. Where a payload is damaged, Redis does not say how. */
+/**
+ * Replies with the reason why a value cannot be encoded or decoded. Like Redis, it gives no details for a
+ * corrupt payload.
+ */
 function answer(x: Execution, error: unknown): void {
   if (!(error instanceof KvorumError)) throw error;
   x.out.error(error.message.startsWith(badFormat) ? `ERR ${badFormat}` : `${error.code} ${error.message}`);

@@ -25,7 +25,10 @@ const pending = new Pending();
 const key = new Span();
 const value = new Span();
 
-/** Writes the stream of the first key as Redis 7.0 does, with its type in front. Throws KvorumError if it is too large. */
+/**
+ * Serializes the stream at the first key as Redis 7.0 does, preceded by its type. Throws KvorumError if it is
+ * too large.
+ */
 export function writeStream(x: Execution, out: Output, size: DumpSize): void {
   stream.open(x, 1);
   out.byte(valueTypes.stream2);
@@ -50,7 +53,7 @@ export function writeStream(x: Execution, out: Output, size: DumpSize): void {
   for (const name of names) writeGroup(x, out, name, size);
 }
 
-/** The keys of all rows with this number. */
+/** Returns the keys of all rows in part `part` of the open stream. */
 function namesAt(part: number): Span[] {
   const names: Span[] = [];
   const { leaf } = stream.tree;
@@ -99,7 +102,10 @@ interface StreamValue extends StreamState {
   readonly entries: readonly StreamEntry[];
 }
 
-/** Reads the stream that a payload has behind its type, and counts its elements. Throws KvorumError if it is damaged or too large. */
+/**
+ * Decodes a stream from `input`, which is positioned after the type, and counts its elements. Throws
+ * KvorumError if it is corrupt or too large.
+ */
 export function takeStream(input: RdbInput, type: number, size: DumpSize): StreamValue {
   const entries: StreamEntry[] = [];
   let taken: StreamValue | undefined;
@@ -117,13 +123,15 @@ export function takeStream(input: RdbInput, type: number, size: DumpSize): Strea
   return taken;
 }
 
-/** Puts a stream in the place of the first key. */
+/** Replaces the value of the first key with a stream. */
 export function putStream(x: Execution, from: StreamValue, deadline: number): void {
   stream.openNew(x, 1, deadline);
   addTo(x, from);
 }
 
-/** Adds a stream to that of the first key. Answers an error if it does not continue that one. */
+/**
+ * Appends a stream to the one at the first key. Replies with an error unless its ids continue that stream.
+ */
 export function continueStream(x: Execution, from: StreamValue): void {
   if (!stream.open(x, 1)) wrongType(x);
   else if (!stream.exists) x.out.error("ERR no such key");
@@ -139,7 +147,10 @@ function isBehind({ entries: [first], lastId }: StreamValue, id: StreamId): bool
   return first === undefined ? lastId.compare(id) >= 0 : first.id.compare(id) > 0;
 }
 
-/** Adds entries, groups and consumers to the open stream. Groups, consumers and pending entries that it has already are changed. */
+/**
+ * Adds entries, groups and consumers to the open stream. Existing groups, consumers and pending entries are
+ * updated.
+ */
 function addTo(x: Execution, from: StreamValue): void {
   const { wallAheadMs } = x.state;
   const isContinued = stream.exists;

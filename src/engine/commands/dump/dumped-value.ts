@@ -20,7 +20,10 @@ const sorted = new SortedSet();
 const element = new Span();
 const value = new Span();
 
-/** Hands the value of the first key, whose record is `handle`, to a sink. Throws KvorumError if it is too large. */
+/**
+ * Passes the value of the first key, whose record is `handle`, to `sink`. Throws KvorumError if it is too
+ * large.
+ */
 export function giveValue(x: Execution, handle: number, sink: ValueSink): void {
   const { arena } = x.keyspace;
   size.begins(x);
@@ -73,7 +76,7 @@ function giveFields(x: Execution, handle: number, sink: ValueSink): void {
   }
 }
 
-/** Whether the first key, whose record is `handle`, holds a hash of which fields will expire. */
+/** Whether the first key, whose record is `handle`, holds a hash with field TTLs. */
 export function hasFieldDeadlines(x: Execution, handle: number): boolean {
   if (!mayExpireInPart(x.keyspace.arena, handle)) return false;
   hash.open(x, 1);
@@ -91,12 +94,12 @@ function giveMembers(x: Execution, sink: ValueSink): void {
   });
 }
 
-/** Bytes of a value without compression that DUMP writes and RESTORE reads: the largest string at least. */
+/** The largest uncompressed value that DUMP and RESTORE accept, in bytes. Any string fits. */
 export function dumpBytesMaxOf({ state }: Execution): number {
   return Math.max(limits.dumpBytesMax, state.valueBytesMax);
 }
 
-/** Counts what DUMP or RESTORE handles, so that none takes too long. */
+/** Counts the elements and bytes of a DUMP or RESTORE, and enforces their limits. */
 export class DumpSize {
   #x!: Execution;
   #elements = 0;
@@ -108,7 +111,7 @@ export class DumpSize {
     this.#bytes = 0;
   }
 
-  /** Counts an element with so many bytes. Throws KvorumError for one that is too much. */
+  /** Counts one element of `bytes` bytes. Throws KvorumError if that exceeds a limit. */
   add(bytes: number): void {
     this.#elements++;
     this.#x.work += stepsPerDumpedElement;

@@ -6,7 +6,10 @@ import { GatheredMembers } from "../set/gathered-members.ts";
 import { storeHash, storeList, storeSet, storeSortedSet } from "../shared/stored-members.ts";
 import { ScoredMembers } from "../sorted-set/scored-members.ts";
 
-/** Gathers a large collection that RESTORE has checked, and then stores it in slices. Not for hashes with fields that expire. */
+/**
+ * Collects a large collection that RESTORE has validated, and then stores it in slices. Not for hashes with
+ * field TTLs.
+ */
 export class GatheredValue implements ValueSink {
   readonly #x: Execution;
   readonly #elements = new ScoredMembers();
@@ -44,7 +47,10 @@ export class GatheredValue implements ValueSink {
 
   unknown(): void {}
 
-  /** Puts the collection in the place of the first key. `deadline` is that of the key; 0: none. */
+  /**
+   * Replaces the value of the first key with the collection. `deadline` is the key's expiry time, or 0 for
+   * none.
+   */
   store(budget: Budget, deadline: number): Steps {
     const [x, elements] = [this.#x, this.#elements];
     if (this.#kind === "set") return storeSet(x, 1, elements, budget, deadline);

@@ -13,13 +13,16 @@ import { hasPassed } from "../shared/ttl.ts";
 import { putBytes } from "../shared/values.ts";
 import { DumpSize } from "./dumped-value.ts";
 
-/** Checks a value that a client wants restored: its size, and that no field or member comes twice. Throws KvorumError. */
+/**
+ * Validates a value for RESTORE: checks its size, and that no field or member is duplicated. Throws
+ * KvorumError.
+ */
 export class ValueCheck implements ValueSink {
   /** The number of elements of the value. */
   elements = 0;
-  /** Their bytes; 0 for a string. */
+  /** The total size of the elements, or 0 for a string. */
   bytes = 0;
-  /** Whether the value is a hash of which fields may expire. */
+  /** Whether the value is a hash with field TTLs. */
   hasDeadlines = false;
   readonly #size = new DumpSize();
   readonly #names = new MemberTable();
@@ -33,7 +36,7 @@ export class ValueCheck implements ValueSink {
     this.#size.begins(x);
   }
 
-  /** Gives back the memory that a large value took. */
+  /** Releases the memory that a large value needed. */
   forget(): void {
     this.#names.clear();
   }
@@ -70,7 +73,7 @@ export class ValueCheck implements ValueSink {
     throw new KvorumError("ERR", `kvorum cannot hold ${what}`);
   }
 
-  /** Counts an element; `more` bytes stand beside it. */
+  /** Counts an element of `bytes` bytes. `more` is the size of its field name, if it has one. */
   #count(bytes: number, more: number = 0): void {
     const most = this.#kind === "string" ? this.#x.state.valueBytesMax : limits.elementBytesMax;
     if (bytes > most)
@@ -89,7 +92,7 @@ export class ValueCheck implements ValueSink {
   }
 }
 
-/** Puts a value that was checked in the place of the first key. */
+/** Stores a validated value at the first key. */
 export class RestoredValue implements ValueSink {
   readonly #list = new List();
   readonly #set = new MemberSet();
@@ -99,10 +102,10 @@ export class RestoredValue implements ValueSink {
   readonly #value = new Span();
   #x!: Execution;
   #kind: ValueKind = "string";
-  /** The deadline of the key; 0: none. */
+  /** The deadline of the key, or 0 for none. */
   #deadline = 0;
 
-  /** The value that comes next is for the first key of this command. */
+  /** Prepares for a value for the first key of the command `x`. */
   begins(x: Execution, deadline: number): void {
     this.#x = x;
     this.#deadline = deadline;

@@ -14,8 +14,9 @@ import type { Execution, Slice } from "../../executor/execution.ts";
 import { inOrder } from "../shared/key-order.ts";
 
 /**
- * Carries out requests of etcd's API as its clients sent them, in Protocol Buffers. The reply is one bulk: the store's revision in
- * 6 bytes, then the response without its header, which the node adds that talks to the client.
+ * Executes etcd API requests as clients sent them, in Protocol Buffers. The reply is one bulk string: the
+ * store's revision in 6 bytes, then the response without its header. The node that serves the client adds the
+ * header.
  */
 export const etcdCommands: EngineCommands = {
   "etcd|range": {
@@ -44,12 +45,12 @@ export const etcdCommands: EngineCommands = {
   "etcd|leases": { run: answering(listLeases), since: 5, allocates: "none", event: "none" },
 };
 
-/** Reads a request, does what it asks for, and writes the fields of its response. */
+/** Decodes a request, executes it, and writes the fields of its response. */
 type Service = (x: Execution, request: ProtobufReader, response: ProtobufWriter) => void;
 
 const reader = new ProtobufReader();
 const writer = new ProtobufWriter();
-/** A buffer that one long answer has made is not kept for the next ones. */
+/** A response buffer that has grown beyond this size is not reused. */
 const writerBytesKept = 1 << 20;
 
 function answering(serve: Service): (x: Execution) => void {
@@ -79,12 +80,12 @@ function range(x: Execution, request: ProtobufReader, response: ProtobufWriter):
   x.work += response.length;
 }
 
-/** A range of an earlier revision: its keys are counted first, in slices. */
+/** Prepares a range request at a past revision by counting its keys, in slices. */
 function countedBefore({ state, args }: Execution): Slice {
   try {
     return countingOf(state, readRange(reader.open(args.bytes, args.start[2]!, args.end[2]!)));
   } catch (error) {
-    // The answer will say so.
+    // The handler will report the error.
     if (error instanceof EtcdFault || error instanceof ProtobufError) return () => true;
     throw error;
   }
@@ -120,7 +121,7 @@ function transaction(x: Execution, request: ProtobufReader, response: ProtobufWr
   finish(x, writes);
 }
 
-/** A transaction that a full store takes, since it cannot grow. */
+/** A transaction without puts, which is accepted even when the store is full. */
 function deletingTransaction(x: Execution, request: ProtobufReader, response: ProtobufWriter): void {
   const { bytes, start, end } = x.args;
   if (putsKeys(new ProtobufReader().open(bytes, start[2]!, end[2]!)))
@@ -133,7 +134,7 @@ function finish(x: Execution, { changed, meter }: EtcdWrites): void {
   x.work += meter.steps;
 }
 
-/** Forgets the history before a revision. */
+/** Discards the history before a revision. */
 function compact(x: Execution, request: ProtobufReader): void {
   const { history, revision } = x.state;
   const { db } = x;
@@ -147,13 +148,17 @@ function compact(x: Execution, request: ProtobufReader): void {
   history.forget(db, wanted);
 }
 
-/** Begins the history of the selected database. A node sends this before the first watch, and before the first client of etcd. */
+/**
+ * Starts recording the history of the selected database. A node sends this before the first watch and before
+ * the first etcd client.
+ */
 function keep(x: Execution): void {
   const { history } = x.state;
   if (history.isKept(x.db)) return;
   x.keyspace.orderKeys();
   history.keep(x.db);
-  // Clients watch from the revision that they have read, so the history's first one is there before they read.
+  // Clients watch from the revision that they have read, so the first revision of the history must exist
+  // before they read.
   x.changed = true;
 }
 
@@ -175,7 +180,7 @@ function grantLease(x: Execution, request: ProtobufReader, response: ProtobufWri
   response.number(3, granted);
 }
 
-/** Takes a lease over from another store, with the life that it has left there. One that is here already gets that life, too. */
+/** Imports a lease from another store with its remaining TTL. An existing lease gets that TTL too. */
 function copyLease(x: Execution, request: ProtobufReader): void {
   let seconds = 0;
   let left = 0;
@@ -199,7 +204,7 @@ function revokeLease(x: Execution, request: ProtobufReader): void {
   leases.revoke(id, keyspaces);
 }
 
-/** Gives a lease its whole life again. An unknown one is answered with no time left, and without an error. */
+/** Resets the TTL of a lease. For an unknown lease the response has a TTL of 0 and no error. */
 function keepAlive(x: Execution, request: ProtobufReader, response: ProtobufWriter): void {
   const id = readId(request);
   const { leases } = x.state;
@@ -259,6 +264,6 @@ function writeLease(response: ProtobufWriter, id: Buffer): void {
 /** Levels of nested transactions that engine versions without a work limit accept. */
 const oldDepthMax = 16;
 const leaseSecondsMin = 1;
-/** etcd's own bound. */
+/** The same limit as in etcd. */
 const leaseSecondsMax = 9_000_000_000;
 const leasedKeysShown = 1_000_000;

@@ -10,7 +10,7 @@ import {
   stepsMax,
 } from "./geohash.ts";
 
-/** A circle or a box around a place, with sizes in meters. */
+/** A circle or a box around a point, with sizes in meters. */
 export interface Area {
   readonly center: Place;
   /** Undefined for a box. */
@@ -23,8 +23,8 @@ const earthRadius = 6372797.560856;
 const radians: number = Math.PI / 180;
 
 /**
- * The distance of two places in meters, along a great circle (haversine formula). What is stored may depend on its last digit, so
- * it must be the same on all members: see trigonometry.ts.
+ * The great-circle distance between two points in meters (haversine formula). Stored values may depend on its
+ * last digit, so it must be identical on all members: see trigonometry.ts.
  */
 export function distanceOf(from: Place, to: Place): number {
   const byLongitude = sin((to.longitude * radians - from.longitude * radians) / 2);
@@ -39,7 +39,7 @@ function distanceOfLatitudes(from: number, to: number): number {
   return earthRadius * Math.abs(to * radians - from * radians);
 }
 
-/** The distance of a place from the center, or -1 if the place is outside. */
+/** The distance of a point from the center, or -1 if the point is outside the area. */
 export function distanceWithin({ center, radius, width, height }: Area, place: Place): number {
   if (radius === undefined) {
     if (distanceOfLatitudes(place.latitude, center.latitude) > height / 2) return -1;
@@ -50,21 +50,21 @@ export function distanceWithin({ center, radius, width, height }: Area, place: P
   return radius !== undefined && distance > radius ? -1 : distance;
 }
 
-/** Scores from `first` up to, and without, `end`. */
+/** The scores in [first, end). */
 export interface Scores {
   readonly first: number;
   readonly end: number;
 }
 
 /**
- * The scores that places in an area may have: those of the cell with the center, and of the eight around it as far as the area
- * reaches into them. Where a client wants no order, places come in the order of these cells.
+ * The score ranges that points in an area may have: that of the center's cell, and those of the eight
+ * neighbours that the area overlaps. Unsorted results are in the order of these cells.
  */
 export function scoresWithin(area: Area): Scores[] {
   const bounds = boundsOf(area);
   let steps = stepsFor(area);
   let center = cellAt(area.center, steps);
-  // Near an edge of its cell, the area may reach beyond the neighbours: then larger cells are taken.
+  // Near an edge of its cell, the area may extend beyond the neighbours. Larger cells are used then.
   if (steps > 1 && !areNeighboursEnough(center, bounds)) {
     steps--;
     center = cellAt(area.center, steps);
@@ -82,13 +82,13 @@ export function scoresWithin(area: Area): Scores[] {
     if (north !== 0 && !(north > 0 ? goes.north : goes.south)) continue;
     if (east !== 0 && !(east > 0 ? goes.east : goes.west)) continue;
     const scores = scoresOf(neighbour(center, east, north));
-    // With a few large cells, the neighbours on two sides are the same.
+    // With very large cells, opposite neighbours are the same cell.
     if (found.length === 1 || scores.first !== found.at(-1)!.first) found.push(scores);
   }
   return found;
 }
 
-/** Steps to the east and to the north, in the order in which Redis looks at the cells. */
+/** Offsets to the east and north, in the order in which Redis searches the cells. */
 const directions: readonly (readonly [east: number, north: number])[] = [
   [0, 1],
   [0, -1],
@@ -104,7 +104,7 @@ function scoresOf(cell: Cell): Scores {
   return { first: firstScore(cell), end: firstScore(cell, 1) };
 }
 
-/** The cell beside another one. The world is round in both directions. */
+/** A neighbouring cell. Both coordinates wrap around. */
 function neighbour({ west, south, steps }: Cell, east: number, north: number): Cell {
   const mask = 2 ** steps - 1;
   return {
@@ -121,7 +121,7 @@ interface Bounds {
   readonly north: number;
 }
 
-/** The degrees between which an area lies. Its sides towards the poles are the longer ones in degrees. */
+/** The bounding box of an area in degrees. The side nearer to a pole spans more longitude. */
 function boundsOf({ center: { longitude, latitude }, radius, width, height }: Area): Bounds {
   const byLatitude = (radius ?? height / 2) / earthRadius / radians;
   const widest = latitude < 0 ? latitude - byLatitude : latitude + byLatitude;
@@ -136,7 +136,7 @@ function boundsOf({ center: { longitude, latitude }, radius, width, height }: Ar
 
 const mapWidthHalf = 20037726.37;
 
-/** How often the world is to be halved, so that an area is not larger than a few cells. */
+/** The geohash precision, in steps, at which an area covers only a few cells. */
 function stepsFor({ center: { latitude }, radius, width, height }: Area): number {
   let size = radius ?? Math.sqrt((width / 2) * (width / 2) + (height / 2) * (height / 2));
   if (size === 0) return stepsMax;

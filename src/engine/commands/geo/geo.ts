@@ -10,7 +10,7 @@ import { distanceOf } from "./area.ts";
 import { cellAt, lowerBits, placeOf, scoreOf, stepsMax, upperBits } from "./geohash.ts";
 import { readPlace, readUnit, replyDistance, replyPlace } from "./text.ts";
 
-/** Commands on places that the request names. They are members of a sorted set, whose scores are their places. */
+/** Commands on named members of a geospatial index, which is a sorted set whose scores encode coordinates. */
 export const geoCommands: EngineCommands = {
   geoadd: { run: geoadd, since: 4, allocates: "elements", event: ["zset", "zadd"] },
   geodist: { run: geodist, since: 4, allocates: "none", event: "none" },
@@ -89,10 +89,13 @@ function geohash(x: Execution): void {
 
 const alphabet = "0123456789bcdefghjkmnpqrstuvwxyz";
 
-/** The text that other programs know places by. Its world reaches to the poles, so the cell there is another one. */
+/**
+ * Returns the standard geohash string. Its latitudes extend to the poles, so the cell differs from the one of
+ * the score.
+ */
 function standardHashOf(score: number): string {
   const { west, south } = cellAt(placeOf(score), stepsMax, 90);
-  // At the eastern edge there would be a bit too many.
+  // At the eastern edge there would be one bit too many.
   const bits = (upperBits(west, south) & 0xfffff) * 2 ** 32 + lowerBits(west, south);
   let text = "";
   for (let letter = 0; letter < 10; letter++)

@@ -1,29 +1,32 @@
 /**
- * Places as scores of a sorted set. The world is halved again and again, by longitude and by latitude in turn, and each half
- * gives a bit: after 26 turns a cell is less than a meter wide, and its 52 bits are a score. So cells that are near to each
- * other mostly have scores that are near, too.
+ * A point on the earth. Its geohash is a sorted set score: the map is halved repeatedly, alternating between
+ * longitude and latitude, and each halving gives one bit. After 26 steps a cell is less than a meter wide,
+ * and its 52 bits are the score. Nearby cells therefore mostly have nearby scores.
  *
- * Numbers of more than 32 bits are two halves here, or doubles.
+ * Numbers of more than 32 bits are represented as two halves, or as doubles.
  */
 export interface Place {
   readonly longitude: number;
   readonly latitude: number;
 }
 
-/** The map of the world ends here: it is that of web maps, which cannot show the poles. */
+/** The latitude limit of the Web Mercator projection, which cannot show the poles. */
 export const latitudeMax = 85.05112878;
 export const longitudeMax = 180;
-/** How often the world is halved in each direction for a score. */
+/** How often the map is halved in each direction for a score. */
 export const stepsMax = 26;
 
-/** A cell by the number of cells west and south of it, where the world was halved so often in each direction. */
+/**
+ * A cell, given by the number of cells west and south of it in a map that was halved `steps` times in each
+ * direction.
+ */
 export interface Cell {
   readonly west: number;
   readonly south: number;
   readonly steps: number;
 }
 
-/** The cell with a place, in a world whose latitudes end at `limit`. */
+/** The cell that contains a point, in a map whose latitudes end at `limit`. */
 export function cellAt({ longitude, latitude }: Place, steps: number, limit: number = latitudeMax): Cell {
   const cells = 2 ** steps;
   return {
@@ -33,17 +36,17 @@ export function cellAt({ longitude, latitude }: Place, steps: number, limit: num
   };
 }
 
-/** The score of a place. */
+/** The score of a point. */
 export function scoreOf(place: Place): number {
   return firstScore(cellAt(place, stepsMax));
 }
 
-/** The lowest score in a cell. That of the cell with `more` = 1 is the first one behind it. */
+/** The lowest score in a cell or, with `more` = 1, the first score after it. */
 export function firstScore({ west, south, steps }: Cell, more: 0 | 1 = 0): number {
   return (upperBits(west, south) * 2 ** 32 + lowerBits(west, south) + more) * 4 ** (stepsMax - steps);
 }
 
-/** Bits 32 and up of the two numbers, taken in turn. */
+/** Bits 32 and up of the two numbers interleaved. */
 export function upperBits(west: number, south: number): number {
   return lowerBits(west >>> 16, south >>> 16);
 }
@@ -70,7 +73,10 @@ function gather(number: number): number {
   return (bits | (bits >>> 8)) & 0xffff;
 }
 
-/** The place that a score stands for: the middle of its cell. Any score has one, as in Redis, which takes 64 bits of it. */
+/**
+ * The point that a score represents: the middle of its cell. Every score has one, as in Redis, which uses 64
+ * bits of it.
+ */
 export function placeOf(score: number): Place {
   const lower = score >>> 0;
   const upper = upperHalf(score);
@@ -82,7 +88,7 @@ export function placeOf(score: number): Place {
   };
 }
 
-/** Bits 32 to 63 of a whole number, as processors convert it; of one with more bits, what they make of it. */
+/** Bits 32 to 63 of a score converted to an integer, with the CPU's result for a value that does not fit. */
 function upperHalf(score: number): number {
   if (score >= 2 ** 64) return 0;
   return score < -(2 ** 63) ? 0x80000000 : Math.floor(Math.trunc(score) / 2 ** 32) >>> 0;

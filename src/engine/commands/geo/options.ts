@@ -10,12 +10,12 @@ import { type Place, placeOf } from "./geohash.ts";
 import { readPlace, readUnit } from "./text.ts";
 
 /**
- * How a command names its area: GEOSEARCH and GEOSEARCHSTORE by options, GEORADIUS by a place and GEORADIUSBYMEMBER by a member in
- * front of them.
+ * How a command specifies its area: GEOSEARCH and GEOSEARCHSTORE by options, GEORADIUS by leading
+ * coordinates, and GEORADIUSBYMEMBER by a leading member.
  */
 export type SearchForm = "search" | "place" | "member";
 
-/** Reads what a command that searches for places is asked for. */
+/** The parsed arguments of a geospatial search. */
 export class Search {
   center: Place | undefined;
   /** Sizes of a circle or of a box, in `unit`. */
@@ -27,24 +27,27 @@ export class Search {
   hasDistance = false;
   hasHash = false;
   hasPlace = false;
-  /** 1: the nearest places first; -1: the farthest ones; 0: in any order. */
+  /** The sort order: 1 for nearest first, -1 for farthest first, 0 for unsorted. */
   direction: 0 | 1 | -1 = 0;
   count: number = Number.POSITIVE_INFINITY;
-  /** Whether any `count` places will do, and not only the nearest ones. */
+  /** ANY: the first `count` matches suffice, even if they are not the nearest. */
   isAny = false;
-  /** Index of the key for the result; 0: the result is answered. */
+  /** Index of the destination key, or 0 if the result is the reply. */
   storeKey = 0;
-  /** Whether distances are stored as scores, and not places. */
+  /** STOREDIST: the stored scores are distances instead of geohashes. */
   storesDistance = false;
 
   readonly #x: Execution;
   readonly #zset: SortedSet;
   readonly #isSearch: boolean;
-  /** Whether options have named a center and a shape, also where they cannot be used since the key is absent. */
+  /**
+   * Which options specified the center and the shape. Set even if the key is absent and they cannot be
+   * resolved.
+   */
   #from: "" | "member" | "place" = "";
   #by: "" | "radius" | "box" = "";
 
-  /** `zset` has the places, and is open. */
+  /** `zset` is the open geospatial index. */
   constructor(x: Execution, form: SearchForm, zset: SortedSet) {
     this.#x = x;
     this.#zset = zset;
@@ -61,7 +64,7 @@ export class Search {
     };
   }
 
-  /** Reads the whole request. If something is wrong, answers the error and returns false. */
+  /** Reads the whole request. Replies with an error and returns false on invalid input. */
   read(form: SearchForm): boolean {
     const { args, command } = this.#x;
     if (this.#isSearch && command.isWrite) this.storeKey = 1;
@@ -74,13 +77,13 @@ export class Search {
   #readCircle(form: SearchForm): number {
     const isMember = form === "member";
     const radius = isMember ? 3 : 4;
-    // Redis does not look at the radius where there are no places.
+    // Redis does not validate the radius if the key is absent.
     if (isMember && this.#zset.count === 0) return radius + 2;
     const isRead = isMember ? this.#readMember(2) : this.#readPlace(2);
     return isRead && this.#readRadius(radius) ? radius + 2 : 0;
   }
 
-  /** Reads the option at an argument. Returns the argument behind it, or 0 after an error. */
+  /** Reads the option at an argument. Returns the argument after it, or 0 after an error. */
   #readOption(at: number): number {
     const { args } = this.#x;
     if (args.is(at, "withdist")) this.hasDistance = true;
@@ -183,7 +186,7 @@ export class Search {
     return unit !== undefined;
   }
 
-  /** Checks what the options say together. */
+  /** Validates the combination of options. */
   #isWhole(): boolean {
     const { storeKey, hasDistance, hasHash, hasPlace } = this;
     const name = this.#x.args.quoted(0);
@@ -200,7 +203,7 @@ export class Search {
     if (this.isAny && this.count === Number.POSITIVE_INFINITY) {
       return this.#refuse("ERR the ANY argument requires COUNT argument");
     }
-    // The first ones of several make sense only in an order.
+    // COUNT without ANY implies ASC.
     if (this.direction === 0 && !this.isAny && this.count < Number.POSITIVE_INFINITY) this.direction = 1;
     return true;
   }

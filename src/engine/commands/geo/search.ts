@@ -20,7 +20,7 @@ import { placeOf } from "./geohash.ts";
 import { Search, type SearchForm } from "./options.ts";
 import { replyDistance, replyPlace } from "./text.ts";
 
-/** Commands that find the places in an area. */
+/** Commands that find the members of a geospatial index within an area. */
 export const geoSearchCommands: EngineCommands = {
   geosearch: { run: (x) => search(x, "search"), since: 4, allocates: "none", event: "none" },
   geosearchstore: {
@@ -62,13 +62,13 @@ function search(x: Execution, form: SearchForm): void {
   runJob(x, new SearchTask(x, (again) => search(again, form), key, asked));
 }
 
-/** One search on its way through a sorted set. */
+/** The job of one geospatial search. */
 class SearchTask implements RetryJob {
   readonly isolation = "retry";
   readonly handler: Handler;
   readonly firstKey: number;
   readonly endKey: number;
-  /** Places that have to be compared with the area. */
+  /** The number of members that have to be tested against the area. */
   readonly lookups: number;
   readonly elements: number;
   isReading = true;
@@ -106,7 +106,7 @@ class SearchTask implements RetryJob {
     else yield* this.#answer(x, chosen, budget);
   }
 
-  /** Finds the places in the area, or as many as are wanted if any will do. */
+  /** Finds the members within the area. With ANY, stops at the requested count. */
   *#find(budget: Budget): Steps {
     const { isAny, count } = this.#asked;
     const { area } = this.#asked;
@@ -167,14 +167,14 @@ class SearchTask implements RetryJob {
   }
 }
 
-/** The parts of a sorted set in which the places of an area can be. */
+/** The rank ranges of a sorted set that may contain members within an area. */
 function partsWithin(zset: SortedSet, area: Area): Part[] {
   return scoresWithin(area).map(({ first, end }) => {
     return { from: zset.rankOfScore(first, false), to: zset.rankOfScore(end, false) };
   });
 }
 
-/** Places that were found, with the distance of each from the center in meters. */
+/** The matching members, with the distance of each from the center in meters. */
 class FoundPlaces extends ScoredMembers {
   distances = new Float64Array(64);
 
@@ -188,7 +188,7 @@ class FoundPlaces extends ScoredMembers {
     this.addScored(place, score);
   }
 
-  /** The indexes of all places in the order that the client wants. Places at the same distance stay as they were found. */
+  /** The indexes of all matches in the requested order. The sort is stable. */
   byDistance(direction: Search["direction"], budget: Budget): Steps<Uint32Array> {
     const halves = new Uint32Array(this.distances.buffer);
     const wordAt = (index: number, place: number): number =>
@@ -198,5 +198,5 @@ class FoundPlaces extends ScoredMembers {
   }
 }
 
-/** At least as many bytes as stand around a place in a reply, with all that can be asked for. */
+/** The most bytes around a member in a reply, with all WITH options. */
 const bytesPerPlace = 150;

@@ -3,7 +3,10 @@ import type { Execution } from "../../executor/execution.ts";
 import { readDouble } from "../sorted-set/sorted-sets.ts";
 import { latitudeMax, longitudeMax, type Place } from "./geohash.ts";
 
-/** Reads a longitude and a latitude from argument `first` on. If there is no such place, answers the error and returns undefined. */
+/**
+ * Reads a longitude and a latitude, starting at argument `first`. Replies with an error and returns undefined
+ * if they are invalid.
+ */
 export function readPlace(x: Execution, first: number): Place | undefined {
   const longitude = readDouble(x, first);
   if (longitude === undefined) return undefined;
@@ -19,7 +22,7 @@ export function readPlace(x: Execution, first: number): Place | undefined {
 function sixPlaces(value: number): string {
   if (!Number.isFinite(value)) return value > 0 ? "inf" : "-inf";
   if (Math.abs(value) >= 1e21) return `${BigInt(value)}.000000`;
-  // In the middle of two texts, C takes the even digit.
+  // C rounds ties to the even digit.
   return /^-?\d+\.\d{5}[02468](?=50*$)/.exec(value.toFixed(60))?.[0] ?? value.toFixed(6);
 }
 
@@ -30,14 +33,14 @@ const units: ReadonlyMap<string, number> = new Map([
   ["mi", 1609.34],
 ]);
 
-/** Reads a unit of length, in meters. If it is none, answers the error and returns undefined. */
+/** Reads a unit of length, in meters. Replies with an error and returns undefined on invalid input. */
 export function readUnit(x: Execution, index: number): number | undefined {
   const unit = units.get(x.args.text(index).toLowerCase());
   if (unit === undefined) x.out.error("ERR unsupported unit provided. please use M, KM, FT, MI");
   return unit;
 }
 
-/** Writes a distance with four places behind the point. */
+/** Writes a distance with four decimal places. */
 export function replyDistance(out: ReplyWriter, distance: number): void {
   const scaled = distance * 10_000;
   const below = Math.floor(scaled);
@@ -53,7 +56,7 @@ export function replyPlace(out: ReplyWriter, { longitude, latitude }: Place): vo
   out.double(degreesOf(latitude));
 }
 
-/** Prints degrees with up to 17 places behind the point. */
+/** Formats degrees with up to 17 decimal places. */
 function degreesOf(value: number): string {
   const text = value.toFixed(17).replace(/\.?0+$/, "");
   return text === "-0" ? "0" : text;

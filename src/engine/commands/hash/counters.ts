@@ -63,7 +63,7 @@ function findValue(x: Execution): boolean {
   return true;
 }
 
-/** Reads the increment of HINCRBYFLOAT. If it is no finite number, answers the error and returns undefined. */
+/** Reads the increment of HINCRBYFLOAT. Replies with an error and returns undefined on invalid input. */
 function readStep(x: Execution): LongDouble | undefined {
   const { args } = x;
   const step = readLongDouble(x, args.bytes, args.start[3]!, args.end[3]!);

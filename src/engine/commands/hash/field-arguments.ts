@@ -5,7 +5,7 @@ import { calendarDeadline } from "../../storage/keys/deadline.ts";
 import { readInteger } from "../shared/arguments.ts";
 import { refuseTime } from "../string/options.ts";
 
-/** How a time is given in a request: in seconds or ms, as a point of the calendar or as a span from now on. */
+/** How a request gives a time: in seconds or ms, and as a Unix time (`isPoint`) or relative to now. */
 export interface TimeUnit {
   readonly ms: number;
   readonly isPoint: boolean;
@@ -24,7 +24,9 @@ export function unitAt({ args }: Execution, index: number): TimeUnit | undefined
   return args.is(index, "pxat") ? atMillisecond : undefined;
 }
 
-/** Reads the deadline of a field, which may have passed. If it is not valid, answers the error and returns 0. */
+/**
+ * Reads the deadline of a field, which may have passed. Replies with an error and returns 0 on invalid input.
+ */
 export function readFieldDeadline(x: Execution, index: number, { ms, isPoint }: TimeUnit): number {
   const time = readInteger(x, index);
   if (time === undefined) return 0;
@@ -37,14 +39,14 @@ export function readFieldDeadline(x: Execution, index: number, { ms, isPoint }: 
     refuseTime(x);
     return 0;
   }
-  // The first millisecond of 1970 has passed as well, and 0 would mean that there is no deadline.
+  // Time 0 becomes 1, which is also in the past, because 0 means no deadline.
   const end = Math.max(1, endMs);
   return isPoint ? calendarDeadline(end, x.state.version) : end;
 }
 
 /**
- * Reads FIELDS, which must stand at `index`, and the number of fields behind it. Returns the index of the first field. If
- * something is wrong, answers the error and returns 0.
+ * Reads FIELDS, which must be at `index`, and the number of fields after it. Returns the index of the first
+ * field, or replies with an error and returns 0.
  */
 export function readFields(x: Execution, index: number): number {
   const { args, out } = x;

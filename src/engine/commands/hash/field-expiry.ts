@@ -20,7 +20,7 @@ import {
 } from "./field-arguments.ts";
 import { expireSyntax, readFieldOptions } from "./field-options.ts";
 
-/** Commands that set, read or remove the deadlines of fields in a hash. */
+/** Commands that set, read or remove the TTLs of hash fields. */
 export const fieldDeadlineCommands: EngineCommands = {
   hexpire: { run: (x) => expire(x, seconds), since: 4, allocates: "elements", event: ["hash", "hexpire"] },
   hpexpire: {
@@ -47,7 +47,7 @@ const hash = new Hash();
 const field = new Span();
 const value = new Span();
 
-/** What Redis answers for a field: it is absent, it never expires, a condition forbids the change, it is done, it is deleted. */
+/** The reply codes of Redis for a field: absent, no TTL, condition not met, changed, deleted. */
 const absent = -2;
 const endless = -1;
 const forbidden = 0;
@@ -70,7 +70,7 @@ function expire(x: Execution, unit: TimeUnit): void {
   hash.release();
 }
 
-/** A deadline that has passed deletes fields, and Redis reports that. */
+/** Reports the changes as "hdel", as Redis does when a deadline in the past deletes fields. */
 export function namesDeletion(x: Execution): void {
   setEvent(x, "hdel");
 }
@@ -89,14 +89,14 @@ function expireField(
   return isOver ? deleted : done;
 }
 
-/** Gives the field that was found a deadline. The value moves where it gets its first one, or loses it. */
+/** Sets the deadline of the current field. Its value is moved when it gains or loses a deadline. */
 function setDeadline(x: Execution, deadline: number): void {
   hash.readValue(value);
   x.work += value.length;
   hash.expire(field, deadline);
 }
 
-/** Answers the wall time from now, or from 1970, to the deadline of each field. Begun seconds count whole. */
+/** Replies with the TTL or the expiry time of each field, by wall time. Seconds are rounded up. */
 function replyTimes(x: Execution, { ms, isPoint }: TimeUnit): void {
   if (!openToRead(x, hash)) return;
   const first = readFields(x, 2);

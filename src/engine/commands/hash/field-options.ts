@@ -3,27 +3,32 @@ import type { Execution } from "../../executor/execution.ts";
 import { conditionAt } from "../keys/expiry.ts";
 import { readFieldDeadline, unitAt } from "./field-arguments.ts";
 
-/** The options of HEXPIRE, HGETEX, HSETEX and their like. They may stand before and behind the fields, as in Redis 8.6. */
+/**
+ * The options of HEXPIRE, HGETEX, HSETEX and similar commands. They may come before or after the fields, as
+ * in Redis 8.6.
+ */
 export interface FieldOptions {
-  /** Index of the first field, and the index behind the last field or value. */
+  /** Index of the first field, and the index after the last field or value. */
   first: number;
   end: number;
-  /** NX, XX, GT or LT, as `conditionAt` gives them; 0: none. */
+  /** NX, XX, GT or LT, as `conditionAt` gives them, or 0 for none. */
   condition: number;
   /** HSETEX sets the fields only if all of them exist, or none of them. */
   existence: "fxx" | "fnx" | undefined;
-  /** 0: none. */
+  /** 0 if there is no deadline. */
   deadline: number;
-  /** KEEPTTL or PERSIST stands in the place of a deadline. */
+  /** KEEPTTL or PERSIST was given instead of a deadline. */
   hasDeadlineWord: boolean;
 }
 
-/** What differs between the commands. */
+/** The parts of the syntax that differ between these commands. */
 export interface FieldSyntax {
   readonly firstOption: number;
   readonly wordsPerField: number;
   readonly wrongNumber: string;
-  /** Reads one option and returns the index behind it. If the option is wrong, answers the error and returns 0. */
+  /**
+   * Reads one option and returns the index after it. Replies with an error and returns 0 on invalid input.
+   */
   readOption(x: Execution, index: number, found: FieldOptions): number;
 }
 
@@ -60,7 +65,7 @@ export const setSyntax: FieldSyntax = {
   },
 };
 
-/** Reads options and fields. If something is wrong, answers the error and returns undefined. */
+/** Reads options and fields. Replies with an error and returns undefined on invalid input. */
 export function readFieldOptions(x: Execution, syntax: FieldSyntax): FieldOptions | undefined {
   const found: FieldOptions = {
     first: 0,

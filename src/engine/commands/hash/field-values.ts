@@ -47,7 +47,10 @@ function hgetex(x: Execution): void {
   });
 }
 
-/** Whether the values of fields are too long for one reply. If so, answers the error, before anything is changed. */
+/**
+ * Whether the values of fields are too long for one reply. If so, replies with an error, before anything is
+ * changed.
+ */
 function areTooLong(x: Execution, first: number, end: number): boolean {
   if (!hash.elements.isTree) return false;
   let bytes = 0;
@@ -61,7 +64,7 @@ function areTooLong(x: Execution, first: number, end: number): boolean {
   return true;
 }
 
-/** Answers the values of fields, and changes each field that is there when its value is written. */
+/** Replies with the values of fields, and calls `change` for each existing field after writing its value. */
 function replyAndChange(x: Execution, first: number, end: number, change: () => void): void {
   x.out.array(end - first);
   x.work += (end - first) * stepsPerDeadline;

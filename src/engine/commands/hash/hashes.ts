@@ -35,8 +35,8 @@ function hset(x: Execution): void {
 }
 
 /**
- * Gives the one field of a request a value of the length that it had, in a small hash. Returns false, and changes nothing, if there is
- * more to do.
+ * Fast path for HSET of one field in a small hash, where the new value is as long as the old one. Returns
+ * false, without a change, if it does not apply.
  */
 function overwrite(x: Execution, handle: number): boolean {
   const { args, keyspace } = x;
@@ -58,7 +58,10 @@ function hmset(x: Execution): void {
   if (setFields(x) >= 0) x.out.ok();
 }
 
-/** Sets all fields of a request, and returns how many are new. If the request is wrong, answers the error and returns -1. */
+/**
+ * Sets all fields of a request, and returns how many are new. Replies with an error and returns -1 on invalid
+ * input.
+ */
 function setFields(x: Execution): number {
   const { count } = x.args;
   if (count % 2 === 1) {
@@ -78,7 +81,10 @@ function setFields(x: Execution): number {
   return added;
 }
 
-/** Opens the hash of the first key, whose record was found already. If it is no hash, answers the error and returns false. */
+/**
+ * Opens the hash of the first key, whose record was found already. Replies with an error and returns false on
+ * invalid input.
+ */
 function openFound(x: Execution, handle: number): boolean {
   const isOpen = hash.openAt(x, 1, handle);
   if (!isOpen) wrongType(x);
@@ -121,7 +127,7 @@ function hmget(x: Execution): void {
   }
 }
 
-/** Answers the value of the field that an argument names, or null. */
+/** Replies with the value of the field that an argument names, or null. */
 function replyValueOf(x: Execution, index: number): void {
   if (!hash.find(readArgument(x, index, field))) {
     x.out.null();
@@ -142,7 +148,7 @@ function hdel(x: Execution): void {
   x.out.integer(removed);
 }
 
-/** Counts the work of changes: fields of a large hash lie far apart. */
+/** Counts the work of changing `fields` fields. Those of a large hash are far apart in memory. */
 function countChanges(x: Execution, fields: number): void {
   if (hash.elements.isTree) x.work += stepsOfChanges(fields);
 }

@@ -15,7 +15,7 @@ import { type Listing, listInSlices, writeKey, writeValue as writeValueOf } from
 import { openToRead } from "../shared/lookup.ts";
 import { readCursor, readScanOptions } from "../shared/scan-options.ts";
 
-/** Commands that answer fields of a hash which the request does not name. */
+/** Commands that list the fields or values of a hash. */
 export const hashListingCommands: EngineCommands = {
   hgetall: { run: hgetall, since: 4, allocates: "none", event: "none", isLong: all },
   hkeys: {
@@ -78,7 +78,10 @@ function hgetall(x: Execution): void {
   }
 }
 
-/** Writes all fields and values of a small hash where they stand as the reply needs them. Returns false, and writes nothing, if not. */
+/**
+ * Fast path that copies all fields and values of a small hash straight from its pack. Returns false, and
+ * writes nothing, if it does not apply.
+ */
 function writeAtOnce(out: ReplyWriter): boolean {
   const { isTree, count, encoding, pack } = hash.elements;
   if (isTree || (encoding & timedEncoding) !== 0) return false;
@@ -105,7 +108,7 @@ function list(x: Execution, write: Write, writeOf: Listing["write"]): void {
   writeAll(x, start, write);
 }
 
-/** Answers something of each field in slices. Fields that expire meanwhile are there to the end, as at the beginning. */
+/** Replies with `write` of each field, in slices. Fields that expire meanwhile are still included. */
 function listFields(x: Execution, begin: Listing["begin"], write: Listing["write"]): void {
   const { elements } = hash;
   const isOver = expiredAsOf(x.state.context);
@@ -120,7 +123,7 @@ function listFields(x: Execution, begin: Listing["begin"], write: Listing["write
   });
 }
 
-/** Writes something of each field, behind a header at `start`. */
+/** Calls `write` for each field. The reply begins at `start`. */
 function writeAll(x: Execution, start: number, write: Write): void {
   x.work += hash.count * stepsPerElement;
   for (let isThere = hash.first(); isThere; isThere = hash.next()) {
@@ -130,7 +133,10 @@ function writeAll(x: Execution, start: number, write: Write): void {
   }
 }
 
-/** Whether the reply that begins at `start` has become too long, or no work is left. If so, puts an error in its place. */
+/**
+ * Whether the reply that begins at `start` is too long, or the command is out of work. If so, replaces the
+ * reply with an error.
+ */
 export function isTooLong(x: Execution, start: number, advice: string = "use HSCAN"): boolean {
   if (x.out.bulkBytes <= limits.listingBytesMax) return givesUp(x, start);
   x.out.truncate(start);
@@ -146,7 +152,7 @@ export function refuseLength({ out, command }: Execution, advice: string): void 
 function hscan(x: Execution): void {
   const cursor = readCursor(x, 2);
   if (cursor === undefined || !openToRead(x, hash)) return;
-  // Redis looks at the options only where there is a hash.
+  // Redis validates the options only if the key exists.
   const options = hash.count === 0 ? noOptions : readScanOptions(x, 3, "novalues");
   if (options === undefined) return;
   const { hasValues } = options;

@@ -91,13 +91,13 @@ function* answerDrawn(x: Execution, budget: Budget, elements: Elements, draws: D
   }
 }
 
-/** Goes to the field with so many before it. Returns whether that field lives. */
+/** Moves to the field at `rank`. Returns false if that field has expired. */
 function goTo(elements: Elements, rank: number, isOver: IsOver): boolean {
   elements.seekRank(rank);
   return !isOver(elements.pack.deadlineAt(elements.pack.at));
 }
 
-/** Goes to a field that is drawn at random. */
+/** Moves to a random field that has not expired. */
 function goToAny(x: Execution, elements: Elements, isOver: IsOver): void {
   const { count, pack } = elements;
   for (let tries = 0; tries < triesMax; tries++) if (goTo(elements, drawBelow(x, count), isOver)) return;
@@ -110,7 +110,7 @@ function goToAny(x: Execution, elements: Elements, isOver: IsOver): void {
 
 const triesMax = 100;
 
-/** Draws different fields at random, and returns their ranks. */
+/** Picks distinct random fields and returns their ranks. */
 function* drawRanks(
   x: Execution,
   budget: Budget,

@@ -7,7 +7,7 @@ import { eachRun, runZerosMax } from "../../structures/hyperloglog/sparse.ts";
 import { findString } from "../shared/lookup.ts";
 import { asSketch, loadSketch, refuseCorrupted, storeSketch } from "./hyperloglog.ts";
 
-/** PFDEBUG, with which Redis' tests look into a HyperLogLog. */
+/** PFDEBUG, which the Redis test suite uses to inspect a HyperLogLog. */
 export const hyperloglogDebugCommands: EngineCommands = {
   pfdebug: { run: pfdebug, since: 4, allocates: "value", event: ["string", "pfadd"] },
 };
@@ -33,7 +33,10 @@ function pfdebug(x: Execution): void {
   } else x.out.error(`ERR Unknown PFDEBUG subcommand '${args.quoted(1)}'`);
 }
 
-/** Gives the value its dense form, for good. If it is corrupted, answers the error and returns false. */
+/**
+ * Converts the value to the dense encoding permanently. Replies with an error and returns false if it is
+ * corrupt.
+ */
 function convert(x: Execution, handle: number): boolean {
   if (sketch.isDense) return true;
   if (sketch.makeDense()) {
@@ -50,7 +53,10 @@ function replyRegisters(x: Execution): void {
   for (let i = 0; i < registerCount; i++) x.out.integer(registerOf(sketch.bytes, 0, i));
 }
 
-/** Answers the runs of a sparse HyperLogLog: Z:16000 and z:9 are zeros in a long and a short run, v:3,2 is twice rank 3. */
+/**
+ * Replies with the runs of a sparse HyperLogLog: Z:16000 and z:9 are zeros in a long and a short run, v:3,2
+ * is twice rank 3.
+ */
 function decode(x: Execution): void {
   if (sketch.isDense) {
     x.out.error("ERR HLL encoding is not sparse");

@@ -23,7 +23,7 @@ import { findString, readString } from "../shared/lookup.ts";
 import { replyInteger } from "../shared/reply.ts";
 import { growValue } from "../shared/values.ts";
 
-/** Commands that count different elements in a HyperLogLog. */
+/** Commands that estimate the number of distinct elements with a HyperLogLog. */
 export const hyperloglogCommands: EngineCommands = {
   pfadd: { run: pfadd, since: 4, allocates: "value", event: ["string", "pfadd"] },
   pfcount: { run: pfcount, since: 4, allocates: "none", event: "none" },
@@ -34,8 +34,8 @@ export const hyperloglogCommands: EngineCommands = {
 const sketch = new Sketch();
 
 /**
- * Checks what `findString` or `readString` has found: returns it if it is 0 or the record of a HyperLogLog. For another string,
- * answers the error and returns undefined.
+ * Checks what `findString` or `readString` has found: returns it if it is 0 or the record of a HyperLogLog.
+ * For another string, replies with an error and returns undefined.
  */
 export function asSketch(x: Execution, handle: number | undefined): number | undefined {
   if (handle === undefined || handle === 0) return handle;
@@ -57,7 +57,7 @@ function pfadd(x: Execution): void {
   }
 }
 
-/** Changes the record in its place. Its next version is made with the first register that rises. */
+/** Changes the record in place. Its new version is created when the first register increases. */
 function addToDense(x: Execution, handle: number): void {
   const { args } = x;
   const { arena } = x.keyspace;
@@ -84,7 +84,7 @@ function addToSparse(x: Execution, handle: number): void {
   const { args } = x;
   if (!loadSketch(x, handle, sketch)) return;
   const elements = viewOf(args.bytes);
-  // To find a register takes as long as to go over all runs before it. With many elements, look into `highest` first.
+  // Finding a register means scanning all runs before it. With many elements, check `highest` first.
   const isMany = args.count > manyElements;
   if (isMany && !raiseAll(highest.fill(0), sketch.bytes, 0, sketch.length)) {
     refuseCorrupted(x);
@@ -112,14 +112,17 @@ function addToSparse(x: Execution, handle: number): void {
   x.out.integer(isChanged ? 1 : 0);
 }
 
-/** Elements of one PFADD from which on it is quicker to read all registers first. */
+/** With more arguments than this, PFADD is faster if it reads all registers first. */
 const manyElements = 32;
 
 export function refuseCorrupted({ out }: Execution): void {
   out.error("INVALIDOBJ Corrupted HLL object detected");
 }
 
-/** Copies the value of a record, or begins a new HyperLogLog for handle 0. If it is corrupted, answers the error. */
+/**
+ * Copies the value of a record, or begins a new HyperLogLog for handle 0. If it is corrupted, replies with an
+ * error.
+ */
 export function loadSketch(x: Execution, handle: number, target: Sketch): boolean {
   if (handle === 0) {
     target.clear();
@@ -143,8 +146,8 @@ export function storeSketch(x: Execution, handle: number, source: Sketch): void 
 }
 
 /**
- * PFCOUNT is a read here: it uses the last estimate that a value holds, as Redis leaves it, but does not write one. So it may
- * run on any member, and computes the estimate again each time.
+ * PFCOUNT is a read here: it uses the estimate that Redis may have cached in the value, but never stores one.
+ * So it may run on any member, and recomputes the estimate each time.
  */
 function pfcount(x: Execution): void {
   const { count } = x.args;
@@ -155,7 +158,10 @@ function pfcount(x: Execution): void {
 /** The highest rank of each register in several HyperLogLogs. */
 const highest = new Uint8Array(registerCount);
 
-/** The estimate for one key. If its value is none or corrupted, answers the error and returns undefined. */
+/**
+ * The estimate for one key. Replies with an error and returns undefined if the value is not a valid
+ * HyperLogLog.
+ */
 function countOne(x: Execution): Int64 | undefined {
   const handle = asSketch(x, readString(x, 1));
   if (handle === undefined || handle === 0) return handle;
@@ -178,8 +184,8 @@ function countTogether(x: Execution): Int64 | undefined {
 }
 
 /**
- * Finds the highest rank of each register in the values of all keys. Returns how many of them are dense. If a value is none or
- * corrupted, answers the error and returns -1.
+ * Sets `highest` to the maximum of each register over all keys, and returns how many of the values are dense.
+ * Replies with an error and returns -1 if one is not a valid HyperLogLog.
  */
 function gather(x: Execution): number {
   const { arena } = x.keyspace;
@@ -202,7 +208,7 @@ function gather(x: Execution): number {
     }
     if (isDense(bytes, start)) denseOnes++;
   }
-  // Without any value, the caller still passes all registers.
+  // Even if no key exists, the caller scans all registers.
   if (x.work === 0) addWork(x, stepsPerSketch / 2);
   return denseOnes;
 }

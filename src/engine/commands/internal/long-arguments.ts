@@ -6,17 +6,17 @@ import { readCount } from "../shared/arguments.ts";
 import { syntaxError } from "../shared/errors.ts";
 
 /**
- * Commands that the members write to the log by themselves, for a command with a long argument:
+ * Internal commands by which a member writes a command with a long argument to the log:
  *
- *     KVORUM PART id room total offset bytes       a part of the argument
- *     KVORUM JOIN id index word word …             carries the command out, with the argument in the place of an empty word
+ *     KVORUM PART id room total offset bytes       one part of the argument
+ *     KVORUM JOIN id index word word …             executes the command, with the argument in place of an empty one
  */
 export const longArgumentCommands: EngineCommands = {
   "kvorum|part": { run: part, since: 6, allocates: "none", event: "none" },
   "kvorum|join": { run: join, since: 6, allocates: "value", event: "none" },
 };
 
-/** An id has its length in one byte of a snapshot. */
+/** A snapshot stores the length of an id in one byte. */
 const idBytesMax = 255;
 
 function part(x: Execution): void {

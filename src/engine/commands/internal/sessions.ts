@@ -14,7 +14,7 @@ import { takeOver } from "../../state/waiters/replies.ts";
 import { readInteger } from "../shared/arguments.ts";
 import { notAnInteger } from "../shared/errors.ts";
 
-/** Commands for writes that are applied exactly once, although a client repeats them: sessions/session.ts. */
+/** Commands for writes that are applied exactly once, even if a client retries them. */
 export const sessionCommands: EngineCommands = {
   "session|open": { run: open, since: 1, allocates: "none", event: "none" },
   "session|id": { run: numbered, since: 1, allocates: "value", event: "none" },
@@ -22,7 +22,7 @@ export const sessionCommands: EngineCommands = {
   "kvorum|session": { run: open, since: 7, allocates: "request", event: "none" },
 };
 
-/** SESSION OPEN milliseconds, and KVORUM SESSION milliseconds user for a user with limited rights. */
+/** SESSION OPEN milliseconds, and KVORUM SESSION milliseconds user for a user with restricted permissions. */
 function open(x: Execution): void {
   const ttlMs = readInteger(x, 2);
   if (ttlMs === undefined) return;
@@ -89,7 +89,7 @@ function answer(x: Execution, session: Session, sequence: number): void {
     return;
   }
   const { sessions, waiters } = x.state;
-  // The client has lost the connection on which the same command waits.
+  // The client has lost the connection on which the same command is still blocked.
   const waiter = waiters.findNumbered(session.id, sequence);
   if (waiter !== undefined) takeOver(x.state, waiter);
   const refusal = sessions.writeRefusal(session);
@@ -98,7 +98,8 @@ function answer(x: Execution, session: Session, sequence: number): void {
 }
 
 /**
- * Applies a numbered write for the first time and keeps its reply, also an error: another copy of the write may still be on its way.
+ * Applies a numbered write for the first time and stores its reply, even an error, because a duplicate may
+ * still be in flight.
  */
 function carryOut(x: Execution, session: Session, sequence: number): void {
   const { state, out } = x;
@@ -121,7 +122,10 @@ function carryOut(x: Execution, session: Session, sequence: number): void {
   };
 }
 
-/** Answers a write that went on in slices. A long reply of such a write has elements alone, whose kept form is plain RESP3. */
+/**
+ * Writes the reply of a write that ran in slices. A long one contains only elements, whose stored form is
+ * plain RESP3.
+ */
 function writeLong(out: ReplyWriter, bytes: Buffer, length: number): void {
   if (length > limits.sessionReplyBytesMax && (out.muted || out.protocol === 3))
     out.raw(bytes.subarray(0, length));
@@ -137,7 +141,7 @@ function repeat(x: Execution, reply: string | undefined): void {
     );
 }
 
-/** Reads an argument as a number of 48 bits. If it is none, answers the error and returns -1. */
+/** Reads an argument as a number of 48 bits. Replies with an error and returns -1 on invalid input. */
 function readCount(x: Execution, index: number): number {
   const value = readInteger(x, index);
   if (value === undefined) return -1;
@@ -147,8 +151,8 @@ function readCount(x: Execution, index: number): number {
 }
 
 /**
- * Arguments and reply of the numbered write that runs. One of each is enough: SESSION ID cannot be nested, and while a long write
- * goes on in slices, no other one begins.
+ * Arguments and reply of the running numbered write. One of each is enough: SESSION ID cannot be nested, and
+ * no other write starts while one runs in slices.
  */
 const inner = new Arguments();
 const kept = new KeptReplyWriter();

@@ -5,10 +5,10 @@ import { UserRules } from "../../state/users/user-rules.ts";
 import { defaultRules, defaultUser } from "../../state/users/users.ts";
 
 /**
- * Users, which a member writes to the log for ACL SETUSER and ACL DELUSER:
+ * Internal commands that a member writes to the log for ACL SETUSER and ACL DELUSER:
  *
- *     KVORUM USER name [rule …]      changes a user, or makes it
- *     KVORUM DROPUSER name …         removes users
+ *     KVORUM USER name [rule …]      creates or changes a user
+ *     KVORUM DROPUSER name …         deletes users
  */
 export const userCommands: EngineCommands = {
   "kvorum|user": { run: user, since: 7, allocates: "request", event: "none" },

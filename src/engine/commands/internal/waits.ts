@@ -10,11 +10,11 @@ import { syntaxError } from "../shared/errors.ts";
 import { readLongDouble } from "../string/counters.ts";
 
 /**
- * Commands that the members write to the log by themselves, for clients that wait:
+ * Internal commands that members write to the log for blocked clients:
  *
- *     KVORUM WAIT member deadline command …        carries out a command that may wait, for a client of this member
- *     KVORUM UNBLOCK TIMEOUT | ERROR | GONE id …   ends commands that wait
- *     KVORUM PRESENT member …                      ends those whose clients are connected to any other member
+ *     KVORUM WAIT member deadline command …        executes a blocking command for a client of this member
+ *     KVORUM UNBLOCK TIMEOUT | ERROR | GONE id …   ends blocked commands
+ *     KVORUM PRESENT member …                      ends those whose clients are connected to a member that is not listed
  */
 export const waitCommands: EngineCommands = {
   "kvorum|wait": { run: wait, since: 7, allocates: "value", event: "none" },
@@ -69,18 +69,21 @@ function present({ state, args, out }: Execution): void {
   out.integer(lost.length);
 }
 
-/** Lets a command wait that has found nothing. Where it must not wait, as in a transaction, answers null at once. */
+/**
+ * Blocks a command that has found no data. Where blocking is not allowed, as in a transaction, replies with
+ * null at once.
+ */
 export function waitFor(x: Execution, wanted: Wanted): void {
   if (!x.state.waiters.begin(x, wanted)) x.out.nullArray();
 }
 
 /**
- * Reads the timeout of a command that waits, in seconds. Returns it in ms, 0: for ever. If it is wrong, answers the error and returns
- * undefined.
+ * Reads the timeout of a blocking command in seconds, and returns it in ms; 0 means forever. Replies with an
+ * error and returns undefined if it is invalid.
  */
 export function readTimeout(x: Execution, index: number): number | undefined {
   const { args, out, now } = x;
-  // Most clients send whole seconds, which need no long arithmetic.
+  // Most clients send whole seconds, which need no long double arithmetic.
   const whole = parseInt64(args.bytes, args.start[index]!, args.end[index]!);
   if (typeof whole === "number" && whole >= 0 && whole < 2 ** 31) return whole * 1000;
   const seconds = readLongDouble(x, args.bytes, args.start[index]!, args.end[index]!);
@@ -88,7 +91,7 @@ export function readTimeout(x: Execution, index: number): number | undefined {
     out.error("ERR timeout is not a float or out of range");
     return undefined;
   }
-  // A double is a little off where Redis is exact: 0.07 s would be 71 ms.
+  // The factor corrects the rounding error of a double: 0.07 s would otherwise be 71 ms.
   const ms = Math.ceil(Number(seconds.mantissa) * 1000 * 2 ** seconds.exponent * (1 - 2 ** -50));
   if (ms > longMax) out.error("ERR timeout is out of range");
   else if (ms < 0) out.error("ERR timeout is negative");
@@ -98,7 +101,7 @@ export function readTimeout(x: Execution, index: number): number | undefined {
 }
 
 const longMax = 2 ** 63;
-/** The length of a member's name has one byte in the state. */
+/** The state stores the length of a member's name in one byte. */
 const memberBytesMax = 255;
-/** The command that waits. One is enough, since KVORUM WAIT carries no other one. */
+/** The arguments of the wrapped command. One object is enough, since KVORUM WAIT cannot be nested. */
 const inner = new Arguments();

@@ -30,7 +30,7 @@ export function copyRecord(
   if (mayExpireInPart(target.arena, copy)) target.expiring.enter(copy);
 }
 
-/** Gives the key that argument `key` names the value and the deadline of another key, which goes. */
+/** Moves the value and TTL of the record `handle` to the key in argument `key`. */
 export function renameRecord(x: Execution, handle: number, key: number): void {
   const { keyspace } = x;
   const copy = copyValue(x, handle, keyspace, key);
@@ -45,14 +45,14 @@ export function renameRecord(x: Execution, handle: number, key: number): void {
   if (owner !== undefined) x.state.leases.attach(x.db, readArgument(x, key, renamed), owner);
 }
 
-/** The lease of the first key, which RENAME and MOVE take along as they do with its deadline. */
+/** The lease of the first key, which RENAME and MOVE preserve like its TTL. */
 export function leaseOf({ args, db, keyspace }: Execution): LeaseId | undefined {
   return keyspace.leases.ownerOf(db, args.bytes, args.start[1]!, args.end[1]!);
 }
 
 const renamed: Span = new Span();
 
-/** Copies a record. The copy of a large collection then has the same nodes. */
+/** Copies a record. The copy of a large collection shares the tree nodes of the original. */
 function copyValue(x: Execution, handle: number, target: Keyspace, key: number): number {
   const { args } = x;
   const { arena } = x.keyspace;

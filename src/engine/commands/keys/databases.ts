@@ -90,7 +90,9 @@ function finishMove(x: Execution, source: number, target: Keyspace, trees: TreeC
   x.out.integer(1);
 }
 
-/** Copies the trees of the first key, large ones in slices. Then `finish` changes the keys and answers. */
+/**
+ * Copies the trees of the first key, large ones in slices. Then `finish` changes the keys and replies with.
+ */
 function copyTrees(x: Execution, source: number, target: Keyspace, finish: typeof finishCopy): void {
   const { keyspace } = x;
   const count = isTree(keyspace.arena, source) ? countOf(keyspace.arena, source) : 0;

@@ -3,7 +3,7 @@ import type { Execution } from "../../executor/execution.ts";
 import { peekKey } from "../shared/peek.ts";
 import { removeRecord } from "../shared/values.ts";
 
-/** Commands that members write to the log by themselves, to keep memory within its limits. */
+/** Internal commands that members write to the log to keep memory within its limits. */
 export const evictionCommands: EngineCommands = {
   "kvorum|evict": {
     run: evict,
@@ -17,8 +17,9 @@ export const evictionCommands: EngineCommands = {
 };
 
 /**
- * KVORUM EVICT [ALLKEYS | VOLATILE] key … The keys were chosen before the entries in front of this one were applied. A key stays
- * that has got a lease or an etcd put since, or with VOLATILE has lost its deadline.
+ * KVORUM EVICT [ALLKEYS | VOLATILE] key … The keys were chosen before the preceding entries were applied. A
+ * key is spared if it has since been attached to a lease or written by etcd or, with VOLATILE, has lost its
+ * TTL.
  */
 function evict(x: Execution): void {
   const { args, state, keyspace } = x;
@@ -36,16 +37,19 @@ function evict(x: Execution): void {
   x.out.integer(removed);
 }
 
-/** New keys of another size cannot take the gaps that evicted keys leave. Closing one gap in nearly full pages takes many moves. */
+/**
+ * Defragmentation steps per evicted key. New keys of another size cannot reuse its slot, and closing a gap in
+ * nearly full pages takes many moves.
+ */
 const tidyStepsPerKey = 12;
 
-/** Notes which keys were read at a member. */
+/** KVORUM USED: records which keys were read on a member, for the eviction policy. */
 function used({ args, state, out, now }: Execution): void {
   state.accesses.heard(state.keyspaces, args.bytes.subarray(args.start[2], args.end[2]), now);
   out.ok();
 }
 
-/** KVORUM FORGET revision: shortens the history of the selected database, and frees changes that are forgotten. */
+/** KVORUM FORGET revision: compacts the history of the selected database, and frees the discarded changes. */
 function forget({ args, state: { history, revision }, db, out }: Execution): void {
   const upTo = Math.min(Number(args.text(2)), revision);
   if (history.isKept(db) && upTo >= history.firstKnown(db)) history.forgetUpTo(db, upTo);
@@ -53,5 +57,5 @@ function forget({ args, state: { history, revision }, db, out }: Execution): voi
   out.ok();
 }
 
-/** About 3 ms. */
+/** Changes that one KVORUM FORGET frees: about 3 ms. */
 const changesFreedAtOnce = 1_500;

@@ -9,7 +9,7 @@ import { inspectKey } from "../shared/peek.ts";
 import { clearDeadline, setDeadline } from "../shared/ttl.ts";
 import { refuseTime } from "../string/options.ts";
 
-/** Commands that set, read or remove the deadline of a key. */
+/** Commands that set, read or remove the TTL of a key. */
 export const expiryCommands: EngineCommands = {
   expire: { run: (x) => expire(x, 1000, false), since: 1, allocates: "value", event: ["generic", "expire"] },
   pexpire: { run: (x) => expire(x, 1, false), since: 1, allocates: "value", event: ["generic", "expire"] },
@@ -48,7 +48,7 @@ function expire(x: Execution, unitMs: number, isPoint: boolean): void {
   x.out.integer(allowed ? 1 : 0);
 }
 
-/** The condition that an argument names; 0: it names none. */
+/** The condition that an argument names, or 0 if it names none. */
 export function conditionAt({ args }: Execution, index: number): number {
   if (args.is(index, "nx")) return NX;
   if (args.is(index, "xx")) return XX;
@@ -56,7 +56,10 @@ export function conditionAt({ args }: Execution, index: number): number {
   return args.is(index, "lt") ? LT : 0;
 }
 
-/** Whether NX, XX, GT and LT allow the deadline. `old` 0 means none, which GT and LT take for the latest of all. */
+/**
+ * Whether NX, XX, GT and LT allow the new deadline. `old` is 0 without a TTL, which GT and LT treat as
+ * infinite.
+ */
 export function isAllowed(x: Execution, conditions: number, old: number, deadline: number): boolean {
   if (conditions === 0) return true;
   const { wallAheadMs } = x.state;
@@ -66,7 +69,9 @@ export function isAllowed(x: Execution, conditions: number, old: number, deadlin
   return (conditions & LT) === 0 || old === 0 || isLater(old, deadline, wallAheadMs);
 }
 
-/** Reads NX, XX, GT and LT from the third argument on. If they are wrong, answers the error and returns -1. */
+/**
+ * Reads NX, XX, GT and LT from the third argument on. Replies with an error and returns -1 on invalid input.
+ */
 function parseConditions(x: Execution): number {
   const { args } = x;
   let found = 0;
@@ -90,8 +95,8 @@ function refuse(x: Execution, text: string): number {
 }
 
 /**
- * Reads the time of EXPIRE, PEXPIRE, EXPIREAT or PEXPIREAT as a deadline, which may be long past. If it is no valid time,
- * answers the error and returns undefined.
+ * Reads the time of EXPIRE, PEXPIRE, EXPIREAT or PEXPIREAT as a deadline, which may be long past. Replies
+ * with an error and returns undefined on invalid input.
  */
 function readEnd(x: Execution, unitMs: number, isPoint: boolean): number | undefined {
   const time = readInteger(x, 2);
@@ -101,7 +106,7 @@ function readEnd(x: Execution, unitMs: number, isPoint: boolean): number | undef
     refuseTime(x);
     return undefined;
   }
-  // A deadline in or before 1970's first millisecond has passed, and 1 says that as well: 0 would mean no deadline.
+  // A time at or before 0 becomes 1, which is also in the past, because 0 means no deadline.
   const pastOrLaterMs = Math.max(1, endMs);
   return isPoint ? calendarDeadline(pastOrLaterMs, x.state.version) : pastOrLaterMs;
 }
@@ -109,7 +114,7 @@ function readEnd(x: Execution, unitMs: number, isPoint: boolean): number | undef
 /** The lowest number of seconds that Redis accepts: as milliseconds, it still fits into 64 bits. */
 const secondsMin = -9_223_372_036_854_775n;
 
-/** Answers the wall time from `sinceMs` to the key's deadline. Seconds are rounded to the nearest. */
+/** Replies with the wall time from `sinceMs` to the key's deadline. Seconds are rounded to the nearest. */
 function replyTime(x: Execution, sinceMs: number, unitMs: number): void {
   const handle = inspectKey(x, 1);
   const deadline = handle === 0 ? 0 : deadlineOf(x.keyspace.arena, handle);

@@ -26,7 +26,7 @@ import { readInteger } from "../shared/arguments.ts";
 import { syntaxError } from "../shared/errors.ts";
 import { inspectKey, peekKey } from "../shared/peek.ts";
 
-/** Commands that tell how a value is stored, as Redis would store it. */
+/** Commands that report how a value is stored, in the terms of Redis. */
 export const introspectCommands: EngineCommands = {
   "object|encoding": { run: encoding, since: 1, allocates: "none", event: "none" },
   "object|freq": { run: freq, since: 1, allocates: "none", event: "none" },
@@ -35,11 +35,11 @@ export const introspectCommands: EngineCommands = {
   "memory|usage": { run: memoryUsage, since: 1, allocates: "none", event: "none" },
 };
 
-/** The longest value for which Redis answers the encoding "embstr". */
+/** The longest value for which Redis replies with the encoding "embstr". */
 const embeddedBytesMax = 44;
-/** Redis shares one object for each whole number below this. */
+/** Redis shares one object for each integer below this. */
 const sharedIntegers = 10_000;
-/** The reference count that Redis answers for a shared number. */
+/** The reference count that Redis replies with for a shared number. */
 const sharedCount = 2 ** 31 - 1;
 
 function encoding(x: Execution): void {
@@ -57,7 +57,7 @@ function encoding(x: Execution): void {
 /** The encoding of a list follows from its first 8 KiB as a listpack, which hold at most this many elements. */
 const measuredElementsMax = 4_096;
 
-/** Redis' name for the form of a value. */
+/** The name of the encoding that Redis would use for a value. */
 export function encodingOf(keyspace: Keyspace, handle: number, forms: Readonly<FormLimits>): string {
   const { arena } = keyspace;
   if (isCollection(arena, handle)) return formNameOf(keyspace, handle, forms);
@@ -68,7 +68,10 @@ export function encodingOf(keyspace: Keyspace, handle: number, forms: Readonly<F
   return size <= embeddedBytesMax ? "embstr" : "raw";
 }
 
-/** OBJECT FREQ. Only an LFU policy counts accesses. In a transaction no member may answer by what it alone knows. */
+/**
+ * OBJECT FREQ. Only an LFU policy counts accesses. The counts are local to a member, so a transaction must
+ * not see them.
+ */
 function freq(x: Execution): void {
   const { accesses } = x.state;
   const handle = inspectKey(x, 2);
@@ -81,7 +84,10 @@ const notTracked =
   "ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when " +
   "switching between policies at runtime LRU and LFU data will take some time to adjust.";
 
-/** OBJECT IDLETIME. Only an LRU policy notes reads; without one, the last write counts. In a transaction it is 0, as for FREQ. */
+/**
+ * OBJECT IDLETIME. Only an LRU policy records reads; otherwise the last write counts. In a transaction it is
+ * 0, since the times are local to a member.
+ */
 function idletime(x: Execution): void {
   const { accesses, writeTimes } = x.state;
   const handle = inspectKey(x, 2);
@@ -135,12 +141,14 @@ function memoryUsage(x: Execution): void {
 }
 
 /**
- * Bytes of a record, of its entry in the index, and of its entry in the heap of deadlines. Counts the place that a new
- * record of this size would get: a record that became shorter may have a larger place on some members and not on others.
+ * Bytes of a record, of its index entry, and of its entry in the deadline heap. Counts the slot that a new
+ * record of this size would get, because a record that has shrunk may have a larger slot on some members than
+ * on others.
  */
 function bytesTakenBy(x: Execution, handle: number): number {
   const { arena } = x.keyspace;
-  // Whether a history is brief differs between members, by their release and by the snapshot that they began with.
+  // The brief flag differs between members, depending on their release and on the snapshot that they started
+  // from.
   const shape = wordsOf(arena, handle)[firstWord(handle)]! & ~briefFlag;
   const place = placeBytes(recordBytes(shape, keyLength(arena, handle), valueLength(arena, handle)));
   const elements = treeBytesOf(x.keyspace, handle);

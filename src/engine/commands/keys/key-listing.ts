@@ -11,7 +11,7 @@ import { findKey } from "../shared/lookup.ts";
 import { draw, mix } from "../shared/random.ts";
 import { KeyWalk, patternTooCostly, readPattern } from "./key-walk.ts";
 
-/** Commands that answer keys which the request does not name. */
+/** KEYS and RANDOMKEY. */
 export const keyListingCommands: EngineCommands = {
   keys: { run: keys, since: 1, allocates: "none", event: "none", isLong: true },
   randomkey: { run: randomkey, since: 1, allocates: "none", event: "none" },
@@ -72,7 +72,8 @@ function randomkey(x: Execution): void {
 }
 
 /**
- * Draws one of the records that follow a random hash. Taking the first one would favour keys behind a wide gap.
+ * Picks one of the records that follow a random hash. Always taking the first would favour keys after a wide
+ * gap.
  */
 function randomRecord(x: Execution): number {
   const { keyspace } = x;
@@ -84,7 +85,7 @@ function randomRecord(x: Execution): number {
   };
   const next = keyspace.scan(chance >>> 1, sampleKeys, take);
   if (next === 0) keyspace.scan(0, sampleKeys, take);
-  // All keys of the sample may have expired: look at more.
+  // All sampled keys may have expired, so scan more.
   if (found.length === 0) {
     x.work += Math.min(keyspace.records, limits.keysPerSlice) * stepsPerWalkedKey;
     keyspace.scan(0, limits.keysPerSlice, (handle) => found.push(handle));

@@ -8,8 +8,8 @@ import { bytesOf, keyLength, keyStart } from "../../storage/memory/record.ts";
 import { kindOf } from "../../storage/trees/head.ts";
 
 /**
- * Walks over the keys of a database in bounded pieces, and collects matching keys, each as a bulk. Other commands may run
- * between two pieces.
+ * Iterates over the keys of a database in bounded batches, and collects the matching ones as bulk strings.
+ * Other commands may run between two batches.
  */
 export class KeyWalk {
   /** The cursor for the next piece; 0 when the walk is over. */
@@ -36,8 +36,8 @@ export class KeyWalk {
   }
 
   /**
-   * Looks at about `keys` keys. Stops earlier after limits.globStepsMax steps on the pattern, or once it has collected
-   * limits.outputHighWaterBytes. Returns true when the walk is over.
+   * Visits about `keys` keys. Stops earlier after limits.globStepsMax steps on the pattern, or once it has
+   * collected limits.outputHighWaterBytes. Returns true when the walk is complete.
    */
   go(keys: number): boolean {
     const stepsMax = this.#steps + limits.globStepsMax;
@@ -97,7 +97,10 @@ export class KeyWalk {
   }
 }
 
-/** Reads an argument as a pattern, with a copy of its bytes. If it is too long, answers the error and returns undefined. */
+/**
+ * Reads an argument as a pattern, with a copy of its bytes. If it is too long, replies with an error and
+ * returns undefined.
+ */
 export function readPattern(x: Execution, index: number): Glob | undefined {
   if (x.args.lengthOf(index) <= limits.patternBytesMax) return new Glob(x.args.copyOf(index));
   x.out.error(patternTooLong);

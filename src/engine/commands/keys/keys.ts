@@ -46,7 +46,7 @@ function exists(x: Execution): void {
   countKeys(x, inspectKey);
 }
 
-/** TOUCH counts as a use also after CLIENT NO-TOUCH. */
+/** TOUCH counts as an access even after CLIENT NO-TOUCH. */
 function touch(x: Execution): void {
   const { accesses } = x.state;
   const { isMuted } = accesses;
@@ -55,7 +55,7 @@ function touch(x: Execution): void {
   accesses.isMuted = isMuted;
 }
 
-/** Answers how many of the keys exist. A key that is named twice counts twice. */
+/** Replies with how many of the keys exist. A key that is named twice counts twice. */
 function countKeys(x: Execution, find: typeof readKey): void {
   const { count } = x.args;
   let found = 0;

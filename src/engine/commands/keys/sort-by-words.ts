@@ -2,21 +2,18 @@ import { stepsPerRadixBucket, stepsPerRadixMove, stepsPerRadixWord } from "../..
 import type { Budget, Steps } from "../../executor/long/budget.ts";
 
 /**
- * Things with numbers from 0 on that are ordered by words of 32 bits: by the first word, where that is the same by the second one,
- * and so on.
+ * Items, identified by index, whose sort keys are sequences of 32-bit words that compare lexicographically.
  */
 export interface Worded {
-  /** How many words each thing has at least. Behind them, a word of 0 says that there are no more. */
+  /** The minimum number of words in a sort key. After these, a word of 0 marks the end of the key. */
   readonly leastWords: number;
   wordAt(index: number, place: number): number;
 }
 
-/** Things that stay in the order of their numbers. */
+/** Items with equal keys, which stay in index order. */
 export const unordered: Worded = { leastWords: 0, wordAt: () => 0 };
 
-/**
- * Gives the numbers below `count` in the order of their things. Equal ones stay in the order of their numbers.
- */
+/** Returns the indexes below `count`, sorted by the keys of their items. It is a stable radix sort. */
 export function* sortByWords(
   count: number,
   things: Worded,
@@ -32,14 +29,15 @@ export function* sortByWords(
 function* sort(order: Uint32Array, things: Worded, budget: Budget): Steps {
   const words = new Uint32Array(order.length);
   const sorting: Sorting = { order, words, order2: new Uint32Array(0), words2: new Uint32Array(0) };
-  // Runs of things that are the same up to a place: where each begins and ends, and that place.
+  // A stack of runs whose keys are equal so far. Each has its start, its end, and the position of the next
+  // word.
   const runs = [0, order.length, 0];
   while (runs.length > 0) {
     const place = runs.pop()!;
     const to = runs.pop()!;
     const from = runs.pop()!;
     if (to - from <= few) {
-      // Each thing is put in its place among those before it.
+      // Insertion sort.
       for (let i = from + 1; i < to; i++) {
         const moving = order[i]!;
         let at = i;
@@ -76,14 +74,17 @@ function* sort(order: Uint32Array, things: Worded, budget: Budget): Steps {
 
 interface Sorting {
   readonly order: Uint32Array;
-  /** The word of each thing in `order`, in the same place. */
+  /** The current word of each item in `order`, at the same position. */
   readonly words: Uint32Array;
-  /** Room for what is being sorted. */
+  /** Scratch arrays for one pass. */
   order2: Uint32Array;
   words2: Uint32Array;
 }
 
-/** Sorts a run by its words: by some bits at a time, the lowest first. `differing` are the bits that are not the same in all. */
+/**
+ * Sorts a run by its current words, one digit at a time, lowest first. `differing` has the bits that are not
+ * equal in all of them.
+ */
 function* sortRun(sorting: Sorting, from: number, to: number, differing: number, budget: Budget): Steps {
   const { order, words } = sorting;
   const length = to - from;
@@ -118,7 +119,10 @@ function* sortRun(sorting: Sorting, from: number, to: number, differing: number,
   }
 }
 
-/** Returns how many words of two things it has compared: as a negative number unless the first thing comes after the other one. */
+/**
+ * Compares two items from word `from` on. Returns the number of words compared, negated unless `one` sorts
+ * after `other`.
+ */
 function compare(things: Worded, one: number, other: number, from: number): number {
   for (let place = from; ; place++) {
     const word = things.wordAt(one, place);
@@ -128,5 +132,5 @@ function compare(things: Worded, one: number, other: number, from: number): numb
   }
 }
 
-/** Up to so many things, each is put in its place one by one: sorting by words costs more to begin. */
+/** Runs of up to this many items use insertion sort, since the radix sort has a higher fixed cost. */
 const few = 16;

@@ -36,14 +36,14 @@ export const sortCommands: EngineCommands = {
 interface SortOptions {
   isDescending: boolean;
   isAlpha: boolean;
-  /** The first element to answer, and the number of elements; negative: all. */
+  /** LIMIT: the first element of the result, and the number of elements. A negative count means all. */
   offset: number;
   count: number;
   by: Pattern | undefined;
   /** The elements stay in their order, since BY names one key for all of them. */
   isUnsorted: boolean;
   readonly gets: Pattern[];
-  /** Index of the argument with the key to store the result in; 0: the result is answered. */
+  /** Index of the STORE key, or 0 if the result is the reply. */
   store: number;
 }
 
@@ -61,7 +61,7 @@ function sort(x: Execution): void {
     wrongType(x);
     return;
   }
-  // The order of a set differs from Redis', and a stored result or a script must not depend on it.
+  // The order of a set differs from that in Redis, and a stored result or a script must not depend on it.
   if (kind === kinds.set && options.isUnsorted && (options.store > 0 || x.out === client.out))
     Object.assign(options, { isUnsorted: false, isAlpha: true, by: undefined });
   runJob(x, new SortTask(x, kind, handle, options));
@@ -78,7 +78,7 @@ const sortAtOnceMax = {
   error: "TOO_LARGE SORT_RO would read too many other keys at once: use SORT, which works in slices",
 };
 
-/** One SORT on its way. */
+/** The job of one SORT. */
 class SortTask implements RetryJob {
   readonly isolation = "retry";
   readonly handler: Handler = sort;
@@ -93,7 +93,7 @@ class SortTask implements RetryJob {
   readonly #collection: Elements;
   readonly #options: SortOptions;
   readonly #found = new GatheredMembers();
-  /** What decides the order: a text for each element, or a number. */
+  /** The sort key of each element: a string with ALPHA, otherwise a number in `#scores`. */
   readonly #weights = new GatheredMembers();
   readonly #scores: Float64Array;
   /** Bytes of the values that BY has read. */
@@ -103,7 +103,8 @@ class SortTask implements RetryJob {
     this.#collection = new Elements(kind);
     this.#collection.openRecord(x.keyspace, handle);
     this.#count = this.#collection.count;
-    // A read in slices cannot tell whether the keys behind its patterns change, so it must read them all at once.
+    // A read in slices cannot tell whether the keys after its patterns change, so it must read them all at
+    // once.
     if (readsKeys(options) && !x.command.isWrite && x.maySlice) this.atOnceMax = sortAtOnceMax;
     else {
       // Each GET adds one result per element. The values of other keys may have any length.
@@ -141,7 +142,7 @@ class SortTask implements RetryJob {
     this.isReading = false;
     const { isUnsorted } = this.#options;
     const order = yield* sortByWords(found.count, this.#order(), budget, isDescending && !isUnsorted);
-    // A set has no order that could be turned round.
+    // A set has no order to reverse.
     if (isUnsorted && isDescending && this.#collection.kind !== kinds.set) order.reverse();
     const from = Math.min(Math.max(offset, 0), order.length);
     const chosen = order.subarray(from, count < 0 ? order.length : from + count);
@@ -169,7 +170,10 @@ class SortTask implements RetryJob {
     });
   }
 
-  /** Copies and weighs the next elements, up to the next pause. Returns false if a weight is no number. */
+  /**
+   * Copies the next elements and computes their weights, until the budget is spent. Returns false if a weight
+   * is not a number.
+   */
   #weigh(x: Execution, budget: Budget): boolean {
     const { isAlpha, isUnsorted, by, store: target } = this.#options;
     const elements = this.#collection;
@@ -184,7 +188,8 @@ class SortTask implements RetryJob {
       if (isThere) x.work += span.length;
       if (isThere && by !== undefined) this.#patternBytes += span.length;
       if (isAlpha) {
-        // Redis compares texts that it answers as those of C, which end at a zero byte, and texts that it stores as a whole.
+        // Without STORE, Redis compares C strings, which end at a zero byte. With STORE it compares all
+        // bytes.
         if (isThere && target === 0) cutAtZero(span);
         this.#weights.add(isThere ? span : span.set(none, 0, 0), isThere ? 1 : 0);
       } else if (isThere) {
@@ -280,9 +285,9 @@ function cutAtZero(text: Span): void {
   if (zero >= 0) text.to = text.from + zero;
 }
 
-/** A pattern of BY or GET: the element takes the place of the first "*". "#" is the element itself. */
+/** A pattern of BY or GET. The element replaces the first "*", and "#" is the element itself. */
 class Pattern {
-  /** No element stands in the pattern: BY then asks for no order. */
+  /** The pattern has no "*". For BY, that disables sorting. */
   readonly isConstant: boolean;
   /** The pattern names other keys. */
   readonly readsKeys: boolean;
@@ -307,7 +312,7 @@ class Pattern {
     this.#field = hasField ? pattern.subarray(arrow + 2) : undefined;
   }
 
-  /** Reads the value that the pattern names for an element, in the place of the element. Returns false if there is none. */
+  /** Sets `element` to the value that the pattern names for it. Returns false if there is none. */
   read(x: Execution, element: Span): boolean {
     if (this.#isElement) return true;
     if (this.isConstant) return false;

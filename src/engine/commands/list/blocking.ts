@@ -9,7 +9,7 @@ import { wrongType } from "../shared/errors.ts";
 import { replySpan } from "../shared/reply.ts";
 import { type End, move, popFirst, readEnd, readListPop } from "./push-pop.ts";
 
-/** Commands that take an element out of a list, and wait for one if there is none. */
+/** The blocking list commands. */
 export const listWaitCommands: EngineCommands = {
   blpop: { ...popping("left"), since: 7, allocates: "elements", event: ["list", "lpop"] },
   brpop: { ...popping("right"), since: 7, allocates: "elements", event: ["list", "rpop"] },
@@ -61,7 +61,10 @@ function popping(end: End): Blocking & { run: Handler } {
   };
 }
 
-/** Takes an element out of a list, and answers the key with it. Returns false, and answers nothing, if the list is empty. */
+/**
+ * Pops an element from a list, and replies with the key with it. Returns false, and writes no reply, if the
+ * list is empty.
+ */
 function popOne(x: Execution, key: number, end: End): boolean {
   if (!list.open(x, key)) {
     wrongType(x);

@@ -14,7 +14,7 @@ import { openToRead, openToWrite } from "../shared/lookup.ts";
 import { replySpan } from "../shared/reply.ts";
 import { removeElements } from "../sorted-set/range-removal.ts";
 
-/** Commands that read or change a list by indexes. See also list-ends.ts and list-searches.ts. */
+/** Commands that read or change a list by index. */
 export const listCommands: EngineCommands = {
   llen: { run: llen, since: 4, allocates: "none", event: "none" },
   lindex: { run: lindex, since: 4, allocates: "none", event: "none" },
@@ -34,7 +34,7 @@ function llen(x: Execution): void {
 
 function lindex(x: Execution): void {
   if (!openToRead(x, list)) return;
-  // Redis looks at the index only where there is a list.
+  // Redis validates the index only if the key exists.
   const index = list.count === 0 ? 0 : readInteger(x, 2);
   if (index === undefined) return;
   const rank = placeOf(index);
@@ -47,7 +47,7 @@ function lindex(x: Execution): void {
   replySpan(x, element);
 }
 
-/** The number of elements before an index, which counts from the end where it is negative. */
+/** Converts an index, which counts from the end if it is negative, to a rank. */
 function placeOf(index: Int64): number {
   return Number(index) + (index < 0 ? list.count : 0);
 }
@@ -88,7 +88,7 @@ function ltrim(x: Execution): void {
 /** Removes all elements but [from, to). */
 function* keep(x: Execution, opened: List, from: number, to: number): Steps {
   x.work += (opened.count - to + from) * stepsPerElement;
-  // Redis tells of a change, and WATCH sees one, even if all elements stay.
+  // Redis reports a change, and WATCH sees one, even if no element is removed.
   opened.elements.touch();
   if (to < opened.count) yield* removeElements(opened, to, opened.count - to);
   if (from > 0) yield* removeElements(opened, 0, from);
@@ -98,7 +98,7 @@ function* keep(x: Execution, opened: List, from: number, to: number): Steps {
 /** The elements [from, to) that LRANGE or LTRIM names. `first` and `last` are as the client gave them. */
 const range: { first: Int64; last: Int64; from: number; to: number } = { first: 0, last: 0, from: 0, to: 0 };
 
-/** Reads two indexes. If one is no whole number, answers the error and returns false. */
+/** Reads two indexes. Replies with an error and returns false on invalid input. */
 function readRange(x: Execution): boolean {
   const first = readInteger(x, 2);
   const last = first === undefined ? undefined : readInteger(x, 3);
@@ -108,7 +108,7 @@ function readRange(x: Execution): boolean {
   return true;
 }
 
-/** Cuts the range to the elements that the list has: none where `from` equals `to`. */
+/** Clamps the range to the list. It is empty if `from` equals `to`. */
 function cutRange(): void {
   range.from = Math.max(0, placeOf(range.first));
   range.to = Math.min(list.count, placeOf(range.last) + 1);

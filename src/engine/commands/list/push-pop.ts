@@ -12,7 +12,7 @@ import { openToWrite } from "../shared/lookup.ts";
 import { replySpan } from "../shared/reply.ts";
 import { removeElements } from "../sorted-set/range-removal.ts";
 
-/** Commands that add elements at an end of a list, take them out there, or both. */
+/** Commands that push to an end of a list, pop from one, or both. */
 export const listEndCommands: EngineCommands = {
   lpush: { run: (x) => push(x, "left", true), since: 4, allocates: "elements", event: ["list", "lpush"] },
   rpush: { run: (x) => push(x, "right", true), since: 4, allocates: "elements", event: ["list", "rpush"] },
@@ -37,7 +37,7 @@ const list = new List();
 const target = new List();
 const element = new Span();
 
-/** Adds the elements of a request one after the other, so that LPUSH turns their order round. */
+/** Adds the elements one after the other, so LPUSH reverses their order. */
 function push(x: Execution, end: End, creates: boolean): void {
   if (!openToWrite(x, list)) return;
   const { args } = x;
@@ -69,14 +69,15 @@ function pop(x: Execution, end: End): void {
   } else take(x, end, most, 0);
 }
 
-/** The number of elements before the one at an end of the open list. */
+/** The rank of the element at one end of the open list. */
 function rankAt(end: End): number {
   return end === "left" ? 0 : list.count - 1;
 }
 
 /**
- * Takes up to `most` elements out of the open list, and answers them as an array, beginning with the one at the end. Unless `key` is
- * 0, that argument stands in front of them. If the reply would be too long, an error takes its place, and the elements stay.
+ * Pops up to `most` elements from the open list and replies with them as an array, in the order in which they
+ * are popped. Unless `key` is 0, that argument precedes them. If the reply would be too long, replies with an
+ * error and removes nothing.
  */
 function take(x: Execution, end: End, most: number, key: number): void {
   const count = Math.min(most, list.count);
@@ -129,8 +130,8 @@ export interface ListPop {
 }
 
 /**
- * Reads the arguments of LMPOP, of which the number of keys stands at `at`. If something is wrong, answers the error and returns
- * undefined.
+ * Reads the arguments of LMPOP, with numkeys at index `at`. Replies with an error and returns undefined if
+ * they are invalid.
  */
 export function readListPop(x: Execution, at: number): ListPop | undefined {
   const keys = readCount(x, at, 1, "ERR numkeys should be greater than 0");
@@ -142,7 +143,9 @@ export function readListPop(x: Execution, at: number): ListPop | undefined {
   return most === undefined || end === undefined ? undefined : { firstKey, endKey, end, most };
 }
 
-/** Reads COUNT of LMPOP, which may be left out. If something is wrong, answers the error and returns undefined. */
+/**
+ * Reads COUNT of LMPOP, which may be left out. Replies with an error and returns undefined on invalid input.
+ */
 function readMost(x: Execution, at: number): number | undefined {
   const { args } = x;
   if (at === args.count) return 1;
@@ -152,8 +155,8 @@ function readMost(x: Execution, at: number): number | undefined {
 }
 
 /**
- * Takes elements out of the first of several lists that has any, and answers the key and the elements. Returns false, and
- * answers nothing, if no list has any.
+ * Pops elements from the first of several lists that has any, and replies with the key and the elements.
+ * Returns false, and writes no reply, if no list has any.
  */
 export function popFirst(x: Execution, { firstKey, endKey, end, most }: ListPop): boolean {
   for (let key = firstKey; key < endKey; key++) {
@@ -178,15 +181,15 @@ function moveOrNull(x: Execution, from: End, to: End): void {
   if (!move(x, from, to)) x.out.null();
 }
 
-/** Reads LEFT or RIGHT. If it is neither, answers the error and returns undefined. */
+/** Reads LEFT or RIGHT. If it is neither, replies with an error and returns undefined. */
 export function readEnd(x: Execution, index: number): End | undefined {
   if (x.args.is(index, "left")) return "left";
   return x.args.is(index, "right") ? "right" : refuse(x);
 }
 
 /**
- * Moves an element from an end of the list at the first key to an end of the list at the second key, and answers it. Returns false,
- * and answers nothing, if the first list is empty.
+ * Moves an element from an end of the list at the first key to an end of the list at the second key, and
+ * replies with it. Returns false, and writes no reply, if the first list is empty.
  */
 export function move(x: Execution, from: End, to: End): boolean {
   if (!openToWrite(x, list)) return true;
@@ -198,10 +201,11 @@ export function move(x: Execution, from: End, to: End): boolean {
   list.readAt(rankAt(from), element);
   x.work += element.length;
   const isSame = sameArguments(x, 1, 2);
-  // The new place may be where the element stands now.
+  // The insertion may overwrite the bytes of the element.
   if (isSame) element.set(element.copy(), 0, element.length);
   replySpan(x, element);
-  // The element is added first: a list of one that turns round keeps its key and its deadline. Redis tells of it in this order.
+  // Push before popping, so that rotating a list of one element keeps the key and its TTL. Redis reports the
+  // events in this order too.
   setEvent(x, to === "left" ? "lpush" : "rpush");
   target.insert(to === "left" ? 0 : target.count, element);
   setEvent(x, from === "left" ? "lpop" : "rpop");

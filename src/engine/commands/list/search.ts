@@ -11,7 +11,7 @@ import { tooLong } from "../shared/element-reply.ts";
 import { syntaxError } from "../shared/errors.ts";
 import { openToRead, openToWrite } from "../shared/lookup.ts";
 
-/** Commands that go through a list in search of an element. */
+/** Commands that search a list for an element. */
 export const listSearchCommands: EngineCommands = {
   lpos: { run: lpos, since: 4, allocates: "none", event: "none" },
   linsert: { run: linsert, since: 4, allocates: "elements", event: ["list", "linsert"] },
@@ -22,8 +22,8 @@ const list = new List();
 const element = new Span();
 
 /**
- * How many elements of the open list a search passes at most, until so many are equal to an argument. Queues mostly find theirs
- * near an end, and are spared the slices then.
+ * How many elements of the open list a search visits at most until it has found `matches` that equal argument
+ * `index`. Queues mostly find theirs near an end, and then need no slices.
  */
 function reachOf(x: Execution, index: number, matches: number, isFromEnd: boolean): number {
   const { count } = list;
@@ -36,7 +36,7 @@ function reachOf(x: Execution, index: number, matches: number, isFromEnd: boolea
   return count;
 }
 
-/** Goes to the next element of a search that has passed so many. */
+/** Moves to the next element of a search that has visited `passed` elements. */
 function step(opened: List, passed: number, isFromEnd: boolean): void {
   if (passed === 0) opened.elements.seekRank(isFromEnd ? opened.count - 1 : 0);
   else if (isFromEnd) opened.elements.back();
@@ -108,13 +108,16 @@ function* removeEqual(x: Execution, budget: Budget, opened: List, most: number, 
   x.out.integer(removed);
 }
 
-/** What LPOS is asked for. */
+/** The options of LPOS. */
 interface Search {
-  /** The first match that counts, from 1 on; negative: from the end. */
+  /** RANK: the first match to return, starting at 1. A negative rank searches from the end. */
   rank: number;
-  /** How many matches are answered as an array, 0 for all; undefined: one, without an array. */
+  /**
+   * COUNT: how many matches to return as an array, or 0 for all. Undefined for a single match without an
+   * array.
+   */
   count: number | undefined;
-  /** How many elements are compared; 0: all. */
+  /** MAXLEN: how many elements to compare, or 0 for all. */
   most: number;
 }
 
@@ -134,7 +137,7 @@ function lpos(x: Execution): void {
 function* answerMatches(x: Execution, budget: Budget, opened: List, search: Search): Steps {
   const { out } = x;
   const found = yield* findMatches(x, budget, opened, search);
-  // An index has a colon in front and a line end behind.
+  // Each index is framed by a colon and a line end.
   if (found.length * (String(opened.count).length + 3) > limits.listingBytesMax) {
     out.error(tooLong("lpos", "use COUNT"));
     return;
@@ -156,7 +159,7 @@ function* findMatches(
 ): Steps<number[]> {
   const isFromEnd = rank < 0;
   const compared = Math.min(most || opened.count, opened.count);
-  // More matches fit into no reply: an index takes 4 bytes there at least.
+  // More matches would not fit in a reply, where an index takes at least 4 bytes.
   const wanted = Math.min(count || opened.count, limits.listingBytesMax / 4 + 1);
   const sought = readArgument(x, 2, new Span());
   const found: number[] = [];
@@ -169,7 +172,7 @@ function* findMatches(
   return found;
 }
 
-/** Reads the options of LPOS. If one is wrong, answers the error and returns undefined. */
+/** Reads the options of LPOS. Replies with an error and returns undefined on invalid input. */
 function readSearch(x: Execution): Search | undefined {
   const { args } = x;
   const search: Search = { rank: 1, count: undefined, most: 0 };
@@ -191,7 +194,7 @@ function readSearch(x: Execution): Search | undefined {
   return search;
 }
 
-/** Reads which match LPOS wants. If that is wrong, answers the error and returns undefined. */
+/** Reads which match LPOS wants. Replies with an error and returns undefined on invalid input. */
 function readRank(x: Execution, index: number): number | undefined {
   const rank = readInteger(x, index);
   if (rank === undefined) return undefined;

@@ -24,7 +24,7 @@ import { readPattern } from "../keys/key-walk.ts";
 import { readKeyCount } from "../shared/key-count.ts";
 import { payToCompile } from "./scripts.ts";
 
-/** Functions that clients have loaded, and that they call by name: scripts/README.md. */
+/** FCALL and the FUNCTION commands. See scripts/README.md. */
 export const functionCommands: EngineCommands = {
   fcall: { run: (x) => call(x, true), since: 7, allocates: "script", event: "none", isTransaction: true },
   fcall_ro: { run: (x) => call(x, false), since: 7, allocates: "none", event: "none", isTransaction: true },
@@ -51,7 +51,8 @@ function call(x: Execution, mayWrite: boolean): void {
     x.out.error("ERR Can not execute a script with write flag using *_ro command.");
     return;
   }
-  // The call was taken as a read, and then an entry replaced the function. A write outside the log would change this member alone.
+  // The call was routed as a read, and then a log entry replaced the function. A write outside the log would
+  // change only this member.
   if (!isReadOnly && !state.isInTransaction) {
     x.out.error("TRYAGAIN the function was just replaced by one that writes, and was not run: call it again");
     return;
@@ -62,7 +63,7 @@ function call(x: Execution, mayWrite: boolean): void {
   const name = known.facts.name;
   const program = programOfLibrary(state.functions, known.library, rulesOf(state));
   payToCompile(x, `#${known.library.name}`, known.library.bytes);
-  // Also in a read, Lua needs the reply of each command at once.
+  // Even in a read, Lua needs the reply of each command at once.
   x.maySlice = false;
   const allowsFullMemory = known.facts.flags.includes("allow-oom");
   runScript(x, {
@@ -114,7 +115,7 @@ function load(x: Execution): void {
   out.bulkText(loaded.name);
 }
 
-/** Compiles a library and lets it register its functions. A text is the error for the client. */
+/** Compiles a library and lets it register its functions. Returns an error message if that fails. */
 function prepare(x: Execution, code: string): Loaded | string {
   if (code.length > limits.scriptBytesMax)
     return `TOO_LARGE a library may have ${limits.scriptBytesMax} bytes`;
@@ -238,7 +239,7 @@ function writeLibrary({ state, out }: Execution, library: Library, hasCode: bool
 function stats({ state, out }: Execution): void {
   out.map(2);
   out.bulkText("running_script");
-  // Scripts end before any other command is read.
+  // No script can be running, since scripts finish before any other command executes.
   out.null();
   out.bulkText("engines");
   out.map(1);

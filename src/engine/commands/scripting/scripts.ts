@@ -8,7 +8,7 @@ import { rulesOf } from "../../scripts/rules.ts";
 import { runScript } from "../../scripts/run-script.ts";
 import { readKeyCount } from "../shared/key-count.ts";
 
-/** Scripts that clients send, and those that the cluster keeps for them: scripts/README.md. */
+/** EVAL, EVALSHA and the SCRIPT commands. See scripts/README.md. */
 export const scriptCommands: EngineCommands = {
   eval: { run: (x) => evaluate(x, true), since: 7, allocates: "script", event: "none", isTransaction: true },
   eval_ro: {
@@ -46,7 +46,8 @@ function evaluate(x: Execution, mayWrite: boolean): void {
   const { scripts, isInTransaction } = x.state;
   const program = compile(x, name, text);
   if (program === undefined) return;
-  // A read cannot change the state. It runs scripts that are known already, but for a script that was just flushed.
+  // A read cannot change the state. The scripts that it runs are already stored, unless they were just
+  // flushed.
   if (isInTransaction) {
     if (!scripts.has(name)) x.work += stepsPerCompiledByte * text.length;
     scripts.add(name, text, false);
@@ -80,7 +81,7 @@ function run(x: Execution, name: string, program: Program, keyCount: number, may
   const argv: string[] = [];
   for (let i = 3; i < args.count; i++) (i < 3 + keyCount ? keys : argv).push(args.text(i));
   const isReadOnly = !mayWrite || program.flags.has("no-writes");
-  // Also in a read, Lua needs the reply of each command at once.
+  // Even in a read, Lua needs the reply of each command at once.
   x.maySlice = false;
   const allowsFullMemory = program.hasFlags ? program.flags.has("allow-oom") : undefined;
   runScript(x, { name, keys, argv, mayWrite: !isReadOnly, allowsFullMemory, body: program.run });
@@ -93,7 +94,9 @@ export function payToCompile(x: Execution, name: string, bytes: number): void {
     x.work += state.scriptTime.stepsToCompile(name, bytes);
 }
 
-/** Compiles a script, or finds it in the cache. Undefined: it is wrong, and the client has got the error. */
+/**
+ * Compiles a script, or finds it in the cache. Replies with an error and returns undefined if it is invalid.
+ */
 function compile(x: Execution, name: string, text: string): Program | undefined {
   if (text.length > limits.scriptBytesMax) {
     x.out.error(`TOO_LARGE a script may have ${limits.scriptBytesMax} bytes`);
@@ -106,7 +109,7 @@ function compile(x: Execution, name: string, text: string): Program | undefined 
     return program;
   } catch (error) {
     if (!(error instanceof LuaError)) throw error;
-    // A script with an error is not cached, so each attempt is work.
+    // An invalid script is not cached, so each attempt costs work.
     if (!rules.isLegacy) x.work += (stepsPerCompiledByte / 2) * text.length;
     const isShebang = !String(error.value).startsWith("user_script:");
     x.out.error(`ERR ${isShebang ? "" : "Error compiling script (new function): "}${error.value}`);

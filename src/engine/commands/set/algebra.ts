@@ -27,11 +27,11 @@ import {
   workOfMerge,
 } from "./merged-sets.ts";
 
-/** Makes one set of several: merged-sets.ts. */
+/** An operation that combines several sets into one. See merged-sets.ts. */
 interface Operation {
-  /** The work in sets of these sizes, counted in members that are looked for. */
+  /** The work for sets of these sizes, in lookups. */
   readonly elements: (counts: readonly number[]) => number;
-  /** Gathers the members of the result in `task.result`. The result is false after an error, which is answered then. */
+  /** Collects the members of the result in `task.result`. Returns false after replying with an error. */
   readonly gather: (task: SetTask, budget: Budget) => Gathering;
 }
 
@@ -41,7 +41,7 @@ const intersection: Operation = { elements: workOfIntersection, gather: intersec
 const union: Operation = { elements: workOfMerge, gather: unite };
 const difference: Operation = { elements: workOfDifference, gather: subtract };
 
-/** Commands that make one set of several. */
+/** Commands that combine several sets. */
 export const setAlgebraCommands: EngineCommands = {
   sinter: {
     run: answering(intersection),
@@ -58,7 +58,7 @@ export const setAlgebraCommands: EngineCommands = {
   sintercard: { run: sintercard, since: 4, allocates: "none", event: "none", isLong: workOfIntersection },
 };
 
-/** The task of the last command that is over, for the next one. */
+/** The task of the last finished command, which the next one reuses. */
 let spare: SetTask | undefined;
 const member = new Span();
 
@@ -74,10 +74,13 @@ function storing(operation: Operation): Handler {
   };
 }
 
-/** What a command does with the result in place of answering its members. */
+/** What a command does with the result instead of replying with its members. */
 type Ending = (task: SetTask, budget: Budget) => Steps | [];
 
-/** Opens the sets of several keys and carries out the command. If a key holds something else, answers the error. */
+/**
+ * Opens the sets of several keys and executes the command. If a key holds another type, replies with an
+ * error.
+ */
 function begin(
   x: Execution,
   run: Handler,
@@ -95,7 +98,7 @@ function begin(
   }
 }
 
-/** One command on its way through its sets. */
+/** The job of one set operation. */
 class SetTask implements RetryJob {
   readonly isolation = "retry";
   x!: Execution;
@@ -106,7 +109,7 @@ class SetTask implements RetryJob {
   bytes = 0;
   lookups = 0;
   isReading = true;
-  /** In the order of their keys, absent ones as empty sets. */
+  /** The sets in the order of their keys. An absent key is an empty set. */
   readonly sets: MemberSet[] = [];
   counts: readonly number[] = [];
   readonly result: MemberTable = new MemberTable();
@@ -115,7 +118,7 @@ class SetTask implements RetryJob {
   #operation!: Operation;
   #ending: Ending | undefined;
 
-  /** Opens the sets. If a key holds something else, answers the error and returns false. */
+  /** Opens the sets. If a key holds another type, replies with an error and returns false. */
   open(
     x: Execution,
     handler: Handler,
@@ -179,7 +182,9 @@ class SetTask implements RetryJob {
     });
   }
 
-  /** Adds `member` to the result. Returns false, and answers the error, if the result becomes too long. */
+  /**
+   * Adds `member` to the result. Returns false, and replies with an error, if the result becomes too long.
+   */
   gather(hash: number): boolean {
     this.result.add(member, hash);
     return !this.isTooLong();
@@ -193,7 +198,7 @@ class SetTask implements RetryJob {
   }
 }
 
-/** Gives the first key the members of the result, whatever it held. */
+/** Stores the result at the first key, replacing its value. */
 function* store({ x, result }: SetTask, budget: Budget): Steps {
   yield;
   yield* storeSet(x, 1, result, budget);
@@ -224,7 +229,7 @@ function sintercard(x: Execution): void {
   });
 }
 
-/** Reads LIMIT; 0 or absent: none. If something is wrong, answers the error and returns undefined. */
+/** Reads LIMIT; 0 or absent: none. Replies with an error and returns undefined on invalid input. */
 function readLimit(x: Execution, first: number): number | undefined {
   const { args } = x;
   let most = 0;
@@ -240,7 +245,10 @@ function readLimit(x: Execution, first: number): number | undefined {
   return most === 0 ? Number.POSITIVE_INFINITY : most;
 }
 
-/** Visits the members of a set until `visit` returns false; then the result is false. It looks for each in `lookups` other sets. */
+/**
+ * Visits the members of a set until `visit` returns false, and returns false in that case. `visit` looks up
+ * each member in `lookups` other sets.
+ */
 function* eachMember(set: MemberSet, lookups: number, budget: Budget, visit: () => boolean): Gathering {
   set.elements.seekRank(0);
   for (let rank = 1; set.elements.isAtElement; rank++) {
@@ -280,10 +288,13 @@ function intersect(task: SetTask, budget: Budget): Gathering {
   return eachCommon(task, budget, (hash) => task.gather(hash));
 }
 
-/** Calls `take` for each member that all sets have, with its hash, until it returns false; then the result is false. */
+/**
+ * Calls `take` for each member that all sets have, with its hash, until it returns false, and returns false
+ * in that case.
+ */
 function eachCommon(task: SetTask, budget: Budget, take: (hash: number) => boolean): Gathering {
   const { sets, counts } = task;
-  // The smallest set leads. A member is missed soonest in the next smallest ones.
+  // Iterate over the smallest set, and check the next smallest first, since they most likely lack a member.
   const [smallest, ...others] = sets.toSorted((a, b) => a.count - b.count);
   const lookups = Math.max(1, others.length);
   if (isQuicker(smallest!.count * lookups, counts)) {
@@ -320,5 +331,5 @@ function subtract(task: SetTask, budget: Budget): Gathering {
   });
 }
 
-/** Objects that are kept for later commands. */
+/** The most MemberSet objects that are kept for reuse. */
 const sparesMax = 16;

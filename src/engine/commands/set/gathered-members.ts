@@ -5,8 +5,8 @@ import type { Span } from "../../storage/trees/item.ts";
 import { sortByWords, type Worded } from "../keys/sort-by-words.ts";
 
 /**
- * Members on their way from collections into a reply or into a new collection. They stand side by side in a few buffers, so that
- * there is no object for a member.
+ * Members that are copied out of collections for a reply or a new collection. They are packed into a few
+ * buffers, so there is no object per member.
  */
 export class GatheredMembers {
   count = 0;
@@ -14,17 +14,19 @@ export class GatheredMembers {
   bytes = 0;
   /** The hash of each member, if its caller has given one. */
   hashes: Int32Array = new Int32Array(64);
-  /** Members do not cross from one chunk to the next, which thereby is never copied. A longer member has one of its own. */
+  /**
+   * A member never spans two chunks, so a chunk is never copied. A member longer than a chunk gets its own.
+   */
   readonly #chunks: Buffer[] = [];
   readonly #views: DataView[] = [];
-  /** Bytes of the last chunk that are taken. */
+  /** Bytes used in the last chunk. */
   #taken = 0;
-  /** The chunk of each member, its first byte there, and the byte behind it. */
+  /** The chunk of each member, and its start and end offsets there. */
   #chunkOf = new Uint16Array(64);
   #starts = new Uint32Array(64);
   #ends = new Uint32Array(64);
 
-  /** Forgets all members, and gives the memory of many back. */
+  /** Removes all members, and releases the memory if it is large. */
   clear(): void {
     this.count = 0;
     this.bytes = 0;
@@ -65,7 +67,7 @@ export class GatheredMembers {
     return into.set(this.#chunks[chunk]!, this.#starts[index]!, this.#ends[index]!, this.#views[chunk]!);
   }
 
-  /** Whether a member is this one. */
+  /** Whether the member at `index` equals the given bytes. */
   is(index: number, { bytes, from, to }: Span): boolean {
     const start = this.#starts[index]!;
     const end = this.#ends[index]!;
@@ -75,7 +77,10 @@ export class GatheredMembers {
     );
   }
 
-  /** The next three bytes of a member, and in the lowest byte how many there are. So the numbers have the order of the members. */
+  /**
+   * Word `place` of a member's sort key: three of its bytes, and their count in the lowest byte. The words
+   * sort like the members.
+   */
   wordAt(index: number, place: number): number {
     const at = this.#starts[index]! + place * 3;
     const left = this.#ends[index]! - at;

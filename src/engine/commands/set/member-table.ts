@@ -1,9 +1,9 @@
 import type { Span } from "../../storage/trees/item.ts";
 import { GatheredMembers } from "./gathered-members.ts";
 
-/** Gathered members, each of which is there once. A table finds them by their hashes. */
+/** Gathered members without duplicates, indexed by a hash table. */
 export class MemberTable extends GatheredMembers {
-  /** Numbers of members plus 1, from the slot on where their hash leads; 0: free. */
+  /** An open-addressing table of member indexes plus 1. A free slot is 0. */
   #slots = new Int32Array(0);
 
   override clear(): void {
@@ -12,7 +12,10 @@ export class MemberTable extends GatheredMembers {
     else this.#slots.fill(0);
   }
 
-  /** Adds a member if it is not here yet, and returns its index. All members must come in this way. */
+  /**
+   * Adds a member unless it is present, and returns its index. It only finds members that were added by this
+   * method.
+   */
   addNew(member: Span, hash: number): number {
     if (this.count * 2 >= this.#slots.length) this.#growTable();
     const slot = this.#slotOf(member, hash);
@@ -23,7 +26,7 @@ export class MemberTable extends GatheredMembers {
     return this.#slots[slot]! - 1;
   }
 
-  /** Whether a member is here, where all came by `addNew`. */
+  /** Whether a member was added by `addNew`. */
   has(member: Span, hash: number): boolean {
     return this.count > 0 && this.#slots[this.#slotOf(member, hash)] !== 0;
   }

@@ -7,22 +7,27 @@ import { HashMerge } from "../../structures/collections/hash-merge.ts";
 import { HashWalk } from "../../structures/collections/hash-walk.ts";
 
 /**
- * Commands that make one set of several have two ways. They look for the members of one set in the others, or they go through all
- * sets side by side (hash-merge.ts). Here is what each way costs, counted in members that are looked for.
+ * There are two ways to combine sets: look up the members of one set in the others, or merge all sets in hash
+ * order (hash-merge.ts). This file estimates the cost of each, in lookups.
  */
 
-/** The work to go through sets of these sizes side by side. */
+/** The cost of merging sets of these sizes. */
 export function workOfMerge(counts: readonly number[]): number {
   return Math.ceil(sumOf(counts) / mergedPerLookup);
 }
 
-/** The least work to find what all sets have: the members of the smallest one can be looked for in the others. */
+/**
+ * The cost of an intersection by the cheaper way. The members of the smallest set can be looked up in the
+ * others.
+ */
 export function workOfIntersection(counts: readonly number[]): number {
   const smallest = counts.reduce((least, count) => Math.min(least, count), Number.POSITIVE_INFINITY);
   return Math.min(smallest * Math.max(1, counts.length - 1), workOfMerge(counts));
 }
 
-/** The least work to find what only the first set has: its members can be looked for in the others. */
+/**
+ * The cost of a difference by the cheaper way. The members of the first set can be looked up in the others.
+ */
 export function workOfDifference(counts: readonly number[]): number {
   return Math.min(counts[0]! * Math.max(1, counts.length - 1), workOfMerge(counts));
 }
@@ -45,12 +50,12 @@ export function elementsOfLookups({ command }: Execution, lookups: number): numb
   return command.isWrite ? 4 * lookups : lookups;
 }
 
-/** Steps to read a member, and to look for it in so many sets. */
+/** Steps to read a member and look it up in `sets` sets. */
 export function stepsToLookUp({ length }: Span, sets: number): number {
   return sets * (stepsPerLookup + length * stepsPerHashedByte) + length;
 }
 
-/** Whether so many lookups are the better way. */
+/** Whether `lookups` lookups are cheaper than merging sets of these sizes. */
 export function isQuicker(lookups: number, counts: readonly number[]): boolean {
   return sumOf(counts) <= fewMembers || lookups <= workOfMerge(counts);
 }
@@ -60,8 +65,8 @@ export function sumOf(counts: readonly number[]): number {
 }
 
 /**
- * Visits the members of all sets or sorted sets, each once, until `visit` returns false; then the result is false. `handleOf` gives
- * the present record of a set by its number; 0: its key is absent.
+ * Visits each distinct member of all sets or sorted sets until `visit` returns false, and returns false in
+ * that case. `handleOf` returns the current record of a set by its index, or 0 if its key is absent.
  */
 export function* eachMerged(
   { keyspace }: Execution,
@@ -76,7 +81,7 @@ export function* eachMerged(
     if (handle === 0) continue;
     const walk = new HashWalk(keyspace, handle, i);
     merge.add(walk);
-    // The members of a small set have been brought into the order of their hashes.
+    // The members of a small set were just sorted by hash.
     const ordered = isTree(keyspace.arena, handle) ? 1 : walk.pack.count;
     if (budget.spend(ordered * stepsPerLookup)) yield;
   }
@@ -90,7 +95,7 @@ export function* eachMerged(
 
 const member: Span = new Span();
 
-/** How many members a merge goes through in the time in which one member is looked for in a large set. */
+/** How many members a merge visits in the time of one lookup in a large set. */
 export const mergedPerLookup = 8;
-/** Up to so many members, it does not pay to bring small sets into the order of hashes. */
+/** Up to this many members in total, sorting small sets by hash does not pay off. */
 export const fewMembers = 1_000;

@@ -60,7 +60,7 @@ function* answerAndRemove(x: Execution, budget: Budget, opened: MemberSet, drawn
     if (budget.isSpent()) yield;
     if (!reply.write(opened.readAt(ranks[i]!, member))) return;
   }
-  // From the last to the first, so that the others keep their ranks.
+  // Remove from last to first, so that the remaining ranks stay valid.
   for (let i = drawn - 1; i >= 0; i--) {
     if (i > 0 && budget.spend(stepsPerLookup)) yield;
     elements.seekRank(ranks[i]!);
@@ -144,7 +144,10 @@ function* replyAll(budget: Budget, opened: MemberSet, reply: ElementReply): Step
   return true;
 }
 
-/** Whether a command would draw so many members that others wait too long. If so, answers the error. */
+/**
+ * Counts the work of picking `drawn` members. Replies with an error and returns true if they exceed
+ * limits.drawsMax.
+ */
 function isTooMany(x: Execution, drawn: number): boolean {
   if (drawn > 1) x.work += Math.min(drawn, limits.drawsMax) * stepsPerSetDraw;
   if (drawn <= limits.drawsMax) return false;

@@ -96,7 +96,7 @@ function sscan(x: Execution): void {
   const cursor = readCursor(x, 2);
   if (cursor === undefined || !openToRead(x, set)) return;
   if (set.count === 0) {
-    // Redis looks at the options only where there is a set.
+    // Redis validates the options only if the key exists.
     x.out.array(2);
     x.out.bulkText("0");
     x.out.array(0);

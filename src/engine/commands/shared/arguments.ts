@@ -4,7 +4,7 @@ import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { databaseOutOfRange, notAnInteger } from "./errors.ts";
 
-/** Reads an argument as a whole number. If it is none, answers the error and returns undefined. */
+/** Reads an argument as an integer. Replies with an error and returns undefined on invalid input. */
 export function readInteger(x: Execution, index: number): Int64 | undefined {
   const { args } = x;
   const value = parseInt64(args.bytes, args.start[index]!, args.end[index]!);
@@ -13,8 +13,8 @@ export function readInteger(x: Execution, index: number): Int64 | undefined {
 }
 
 /**
- * Reads an argument as a whole number that is at least `least`. If it is none, answers `error` and returns undefined. Numbers
- * beyond 2^53 lose digits, since no collection has so many elements.
+ * Reads an argument as an integer of at least `least`. Otherwise replies with `error` and returns undefined.
+ * Numbers beyond 2^53 lose precision, which is harmless since no collection is that large.
  */
 export function readCount(x: Execution, index: number, least: number, error: string): number | undefined {
   const { args } = x;
@@ -24,7 +24,10 @@ export function readCount(x: Execution, index: number, least: number, error: str
   return undefined;
 }
 
-/** The keyspace of the database that an argument names. If there is none, answers the error and returns undefined. */
+/**
+ * The keyspace of the database that an argument names. If there is none, replies with an error and returns
+ * undefined.
+ */
 export function readDatabase(x: Execution, index: number): Keyspace | undefined {
   const number = readInteger(x, index);
   if (number === undefined) return undefined;

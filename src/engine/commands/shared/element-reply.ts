@@ -8,11 +8,12 @@ import type { Elements } from "../../structures/collections/elements.ts";
 import { replySpan } from "./reply.ts";
 
 /**
- * Writes the elements of a reply, and refuses a reply that becomes too long. Counts the bytes itself: on members that only
- * apply a write, the reply is dropped as it is written, and all members must come to the same result.
+ * Writes the elements of a reply, and rejects a reply that becomes too long. It counts the bytes itself,
+ * because members that only apply a write discard the reply as it is written, and all members must reach the
+ * same result.
  */
 export class ElementReply {
-  /** What a client can do instead, for the error. */
+  /** The advice that ends the error message. */
   readonly #advice: string;
   #x!: Execution;
   #start = 0;
@@ -29,7 +30,10 @@ export class ElementReply {
     this.#bytes = 0;
   }
 
-  /** Writes an element. If the reply would be too long, or no work is left, an error takes its place and the result is false. */
+  /**
+   * Writes an element. If the reply would be too long, or the command is out of work, an error replaces it
+   * and the result is false.
+   */
   write(element: Span): boolean {
     const x = this.#x;
     const bytes = element.to - element.from + bulkBytes;
@@ -41,7 +45,10 @@ export class ElementReply {
     return true;
   }
 
-  /** Writes `count` elements of a list or a set, from the present one on, or ends with an error as `write` does. */
+  /**
+   * Writes `count` elements of a list or a set, from the current one on, or ends with an error as `write`
+   * does.
+   */
   writeMany(elements: Elements, count: number): void {
     for (let left = count; left > 0 && elements.isAtElement; ) {
       const { pack } = elements;
@@ -56,8 +63,9 @@ export class ElementReply {
   }
 
   /**
-   * Writes elements of a pack as they stand, if they are short. Returns false, and writes nothing, if not, or if they would pass a bound:
-   * members have different leaves, and must all stop at the same element.
+   * Fast path that copies short elements straight from a pack. Returns false, and writes nothing, if they are
+   * not short or would exceed a limit: tree leaves differ between members, which must all stop at the same
+   * element.
    */
   #writeAtOnce(pack: Pack, count: number): boolean {
     const end = pack.prefixBytes === 0 ? pack.afterShortTexts(pack.at, count) : 0;
@@ -88,5 +96,5 @@ export function tooLong(name: string, advice: string): string {
   return `TOO_LARGE ${name.toUpperCase()} would answer more than ${limits.listingBytesMax} bytes, ${advice}`;
 }
 
-/** At least as many bytes as stand around an element in a reply. */
+/** The most bytes of framing around an element in a reply. */
 export const bulkBytes = 16;

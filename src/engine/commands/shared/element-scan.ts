@@ -7,18 +7,18 @@ import type { Elements } from "../../structures/collections/elements.ts";
 import { patternTooCostly } from "../keys/key-walk.ts";
 import type { ScanOptions } from "./scan-options.ts";
 
-/** What is asked of a collection here. `isTree` tells that its elements are in the order of hashes. */
+/** What `scanElements` needs of a collection. If `isTree` is true, the elements are in hash order. */
 export type Scanned = Pick<
   Elements,
   "isTree" | "seekHash" | "seekRank" | "isAtElement" | "hash" | "forward" | "pack"
 >;
 
 /**
- * Answers HSCAN, SSCAN or ZSCAN. A small collection is answered whole. A large one is in the order of hashes, and the cursor is the
- * hash of the element that comes next. Elements with the same hash are never parted, so that an element which stays is never
- * missed, whatever comes and goes meanwhile.
+ * Writes the reply of HSCAN, SSCAN or ZSCAN. A small collection is returned whole. A large one is in hash
+ * order, and the cursor is the hash of the next element. Elements with the same hash are never split across
+ * replies, so an element that exists throughout the scan is never missed.
  *
- * `write` writes the present element as bulks, and returns how many they are.
+ * `write` writes the current element as bulk strings, and returns their number.
  */
 export function scanElements(
   x: Execution,

@@ -5,7 +5,7 @@ export const notAnInteger = "ERR value is not an integer or out of range";
 export const sameObjects = "ERR source and destination objects are the same";
 export const databaseOutOfRange = "ERR DB index is out of range";
 
-/** Answers that a key holds another type than the command works with. */
+/** Replies with the error for a key of the wrong type. */
 export function wrongType({ out }: Execution): void {
   out.error("WRONGTYPE Operation against a key holding the wrong kind of value");
 }

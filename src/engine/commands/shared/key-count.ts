@@ -1,7 +1,9 @@
 import { parseInt64 } from "../../../base/int64.ts";
 import type { Execution } from "../../executor/execution.ts";
 
-/** Reads the number of keys of a script, the second argument behind the name. If it is wrong, answers the error and returns -1. */
+/**
+ * Reads numkeys of a script call, which is argument 2. Replies with an error and returns -1 if it is invalid.
+ */
 export function readKeyCount(
   { args, out }: Execution,
   notANumber = "ERR value is not an integer or out of range",

@@ -10,17 +10,17 @@ import type { Pack } from "../../storage/trees/pack.ts";
 import { Elements } from "../../structures/collections/elements.ts";
 import { tooLong } from "./element-reply.ts";
 
-/** What a command answers of a large collection. */
+/** The part of a large collection that a command returns, and how it is written. */
 export interface Listing {
-  /** The elements with these ranks: from the first one up to, and without, the last one. */
+  /** The elements with the ranks [from, to). */
   readonly from: number;
   readonly to: number;
   readonly isReversed?: boolean;
-  /** What a client can do instead if the reply would be too long. */
+  /** The advice that ends the error message if the reply would be too long. */
   readonly advice: string;
-  /** Writes what stands in front of the elements. */
+  /** Writes the header of the reply. */
   readonly begin: (out: ReplyWriter) => void;
-  /** Writes the present element of a pack. */
+  /** Writes the current element of a pack. */
   readonly write: (out: ReplyWriter, pack: Pack) => void;
 }
 
@@ -49,7 +49,10 @@ export function writeValue(out: ReplyWriter, pack: Pack): void {
 
 const part = new Span();
 
-/** How many elements a command names by two ranks, as LRANGE does, of a collection with `count`; 0 if they are no numbers. */
+/**
+ * How many elements of a collection are between the ranks in arguments 2 and 3, as for LRANGE. It is 0 if
+ * they are not numbers.
+ */
 export function countBetweenRanks([count = 0]: readonly number[], args: Arguments): number {
   const [from, to] = [2, 3].map((index) => {
     const rank = Number(args.text(index));

@@ -3,7 +3,7 @@ import { isCollection } from "../../storage/memory/record.ts";
 import type { Stream } from "../../structures/streams/stream.ts";
 import { wrongType } from "./errors.ts";
 
-/** The record of the key that an argument names, or 0 where the key is absent. */
+/** The record of the key that an argument names, or 0 if the key is absent. */
 export function findKey(x: Execution, index: number): number {
   const { args } = x;
   return x.keyspace.find(args.bytes, args.start[index]!, args.end[index]!);
@@ -18,8 +18,8 @@ export function readKey(x: Execution, index: number): number {
 }
 
 /**
- * Finds a key as `findKey` does, for a command of strings. If the key holds a list, a set, a hash or a sorted set, answers the
- * error and returns undefined.
+ * Like `findKey`, for a string command. Replies with an error and returns undefined if the key holds another
+ * type.
  */
 export function findString(x: Execution, index: number): number | undefined {
   return asString(x, findKey(x, index));
@@ -36,15 +36,15 @@ function asString(x: Execution, handle: number): number | undefined {
   return undefined;
 }
 
-/** A collection of any kind, which has no elements where the key is absent. */
+/** A collection of any kind, which has no elements if the key is absent. */
 interface Collection {
   readonly elements: { readonly count: number };
   open(x: Execution, key: number): boolean;
 }
 
 /**
- * Opens the collection of the first key for a command that reads, and counts a hit or a miss for INFO. If the key holds
- * something else, answers the error and returns false.
+ * Opens the collection of the first key for a command that reads, and counts a hit or a miss for INFO. If the
+ * key holds another type, replies with an error and returns false.
  */
 export function openToRead(x: Execution, collection: Collection): boolean {
   const isOpen = collection.open(x, 1);
@@ -54,7 +54,7 @@ export function openToRead(x: Execution, collection: Collection): boolean {
   return isOpen;
 }
 
-/** Opens a stream as `openToRead` opens a collection. One without entries is there as well. */
+/** Like `openToRead`, for a stream. An empty stream exists, so it counts as a hit. */
 export function openToReadStream(x: Execution, stream: Stream, key: number = 1): boolean {
   const isOpen = stream.open(x, key);
   if (isOpen && !stream.exists) x.out.misses++;
@@ -63,7 +63,10 @@ export function openToReadStream(x: Execution, stream: Stream, key: number = 1):
   return isOpen;
 }
 
-/** Opens the collection of the first key. If the key holds something else, answers the error and returns false. */
+/**
+ * Opens the collection of the first key. If the key holds another type, replies with an error and returns
+ * false.
+ */
 export function openToWrite(x: Execution, collection: Pick<Collection, "open">): boolean {
   const isOpen = collection.open(x, 1);
   if (!isOpen) wrongType(x);

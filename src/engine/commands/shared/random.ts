@@ -6,8 +6,8 @@ import { readInteger } from "./arguments.ts";
 import { syntaxError } from "./errors.ts";
 
 /**
- * Random choices of commands. A number comes from the time and the count of draws, so that a transaction draws the same on
- * every member.
+ * Returns a pseudo-random 32-bit number. It derives from the cluster time and the count of draws, so that a
+ * transaction gets the same numbers on every member.
  */
 export function draw(x: Execution): number {
   x.draws = (x.draws + 1) | 0;
@@ -15,22 +15,26 @@ export function draw(x: Execution): number {
 }
 
 /**
- * Makes the draws of a write the same on every member: outside a transaction, too, they then come from the revision. Call this
- * before the first draw.
+ * Seeds the draws of a write from the revision, so that they are the same on every member even outside a
+ * transaction. Call this before the first draw.
  */
 export function seedWrite(x: Execution): void {
   if (x.maySlice) x.draws = Math.imul(x.state.revision, 0x9e3779b1);
 }
 
-/** Draws a whole number from 0 up to, and without, `end`. */
+/** Returns a random integer in [0, end). */
 export function drawBelow(x: Execution, end: number): number {
   x.draws = (x.draws + 1) | 0;
   x.work += stepsPerDraw;
-  // The count is mixed first: else a draw would meet the number of an earlier one whenever both change together.
+  // Mix the count first, or a change of the count and of the time could cancel out and repeat an earlier
+  // number.
   return Math.floor((mix(mix(x.draws) + (x.now | 0)) / 2 ** 32) * end);
 }
 
-/** Draws `count` different numbers below `end`, each set of them equally likely (Floyd). Answers them in rising order. */
+/**
+ * Returns `count` distinct random integers below `end` in ascending order. Every subset is equally likely
+ * (Floyd's algorithm).
+ */
 export function* drawDifferent(
   x: Execution,
   budget: Budget,
@@ -46,7 +50,10 @@ export function* drawDifferent(
   return Float64Array.from(drawn).sort();
 }
 
-/** Draws the same numbers as `drawDifferent`, and notes them as bits: a large Set cannot grow or be sorted in slices. */
+/**
+ * Draws the same numbers as `drawDifferent`, but into a bitmap, because a large Set cannot grow or be sorted
+ * in slices.
+ */
 function* drawMany(x: Execution, budget: Budget, count: number, end: number): Steps<Float64Array> {
   const bits = new Int32Array(Math.ceil(end / 32));
   for (let last = end - count; last < end; last++) {
@@ -65,8 +72,8 @@ function* drawMany(x: Execution, budget: Budget, count: number, end: number): St
 }
 
 /**
- * Reads `count [option]` from argument 2 on as HRANDFIELD and ZRANDMEMBER do: how many elements to draw, negative if one may come
- * several times. If something is wrong, answers the error and returns undefined.
+ * Reads `count [option]` of HRANDFIELD and ZRANDMEMBER, from argument 2 on. Returns the count, which is
+ * negative if elements may repeat. Replies with an error and returns undefined if the arguments are invalid.
  */
 export function readDraws(x: Execution, option: "withvalues" | "withscores"): number | undefined {
   const { args } = x;

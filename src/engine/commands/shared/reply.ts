@@ -4,7 +4,7 @@ import type { Execution } from "../../executor/execution.ts";
 import { bytesOf, valueLength, valueStart, viewOfPage } from "../../storage/memory/record.ts";
 import { Span } from "../../storage/trees/item.ts";
 
-/** Writes a record's value as a bulk. */
+/** Writes a record's value as a bulk string. */
 export function replyValue(x: Execution, handle: number): void {
   const { arena } = x.keyspace;
   const start = valueStart(arena, handle);
@@ -16,7 +16,7 @@ export function replyValue(x: Execution, handle: number): void {
   else if (x.out.lend(bytes, start, start + length)) arena.lend(handle);
 }
 
-/** Writes the value of a record as a bulk, or null where there is none. */
+/** Writes the value of a record as a bulk string, or null if there is none. */
 export function replyValueOrNull(x: Execution, handle: number): void {
   if (handle === 0) x.out.null();
   else replyValue(x, handle);
@@ -27,7 +27,7 @@ export function replyInteger(x: Execution, value: Int64): void {
   else x.out.bigInteger(value);
 }
 
-/** Writes an element as a bulk. */
+/** Writes an element as a bulk string. */
 export function replySpan({ out }: Execution, { bytes, from, to, view }: Span): void {
   out.bulk(bytes, from, to, view);
 }

@@ -6,17 +6,20 @@ import { readPattern } from "../keys/key-walk.ts";
 import { readInteger } from "./arguments.ts";
 import { syntaxError } from "./errors.ts";
 
-/** What SCAN, HSCAN, SSCAN and ZSCAN are asked for. */
+/** The options of SCAN, HSCAN, SSCAN and ZSCAN. */
 export interface ScanOptions {
   glob: Glob | undefined;
   count: number;
   /** The kind of value that TYPE of SCAN asks for; undefined: any. */
   kind: number | undefined;
-  /** Whether HSCAN answers values, too. */
+  /** Whether HSCAN returns values too. */
   hasValues: boolean;
 }
 
-/** Reads a cursor as `strtoul` of C does: a sign is allowed, and an empty argument is 0. If it is none, answers the error. */
+/**
+ * Reads a cursor as `strtoul` of C does: a sign is allowed, and an empty argument is 0. Replies with an error
+ * on invalid input.
+ */
 export function readCursor(x: Execution, index: number): number | undefined {
   const cursor = parseCursor(x.args.text(index));
   if (cursor === undefined) x.out.error("ERR invalid cursor");
@@ -35,8 +38,8 @@ function parseCursor(text: string): number | undefined {
 }
 
 /**
- * Reads MATCH and COUNT from argument `first` on, and the option that only one command has. If an option is wrong, answers
- * the error and returns undefined.
+ * Reads MATCH and COUNT from argument `first` on, and the option that only one command has. Replies with an
+ * error and returns undefined on invalid input.
  */
 export function readScanOptions(
   x: Execution,

@@ -16,8 +16,9 @@ import { findKey } from "./lookup.ts";
 import { removeRecord } from "./values.ts";
 
 /**
- * Stores gathered elements as a new collection, in the place of whatever the key holds that an argument names. Without elements the
- * key goes. A few short ones are added one by one. Others are built up aside, with pauses, and take their place at the end.
+ * Stores gathered members as a new set, replacing the value of the key in argument `key`. Without members,
+ * the key is deleted. A few short members are added one by one. Otherwise the tree is built separately, with
+ * yields, and replaces the value at the end.
  */
 
 export function* storeSet(
@@ -79,7 +80,7 @@ export function* storeSortedSet(
   }
 }
 
-/** Stores a hash that is too large for the small form. */
+/** Like `storeSet`, for a hash that is too large for the compact encoding. */
 export function* storeHash(
   x: Execution,
   key: number,
@@ -101,7 +102,7 @@ export function* storeHash(
   made.put(x, key, encodings.hash, deadline);
 }
 
-/** `read` gives the element with so many before it. */
+/** Like `storeSet`, for a list. `read` reads the element at an index. */
 export function* storeList(
   x: Execution,
   key: number,
@@ -136,7 +137,7 @@ function add(tree: TreeBuilder, added: Item): number {
   return stepsPerBuiltElement + added.key.length * stepsPerBuiltByte;
 }
 
-/** Whether a result has too many elements for Redis' small forms, or one that is too long for them. */
+/** Whether a result has too many elements or bytes for the compact encodings of Redis. */
 function isLargeResult(count: number, bytes: number): boolean {
   return count > few || bytes > few * shortBytes;
 }
@@ -156,14 +157,14 @@ function begins(
   return count > 0;
 }
 
-/** Up to so many elements a result may have a small form, as Redis keeps sets of numbers. */
+/** The most elements in a compact encoding, which is the limit of Redis for an intset. */
 const few = 512;
-/** Redis keeps no longer element in a small form. */
+/** The longest element that Redis keeps in a compact encoding. */
 const shortBytes = 64;
-/** What OBJECT ENCODING answers for collections with more elements: head.ts. */
+/** The encodings (head.ts) that OBJECT ENCODING reports for large collections. */
 const encodings = { list: 0, set: 2, hash: 1, zset: 1 } as const;
 
-// Used within one step each.
+// These objects are never used across a yield.
 const set: MemberSet = new MemberSet();
 const sorted: SortedSet = new SortedSet();
 const list: List = new List();

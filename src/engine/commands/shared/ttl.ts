@@ -3,7 +3,7 @@ import type { Execution } from "../../executor/execution.ts";
 import { clusterTimeOf } from "../../storage/keys/deadline.ts";
 import { deadlineOf, valueLength } from "../../storage/memory/record.ts";
 
-/** Whether a deadline has passed. It is not 0. */
+/** Whether a deadline, which must not be 0, has passed. */
 export function hasPassed(x: Execution, deadline: number): boolean {
   return clusterTimeOf(deadline, x.state.wallAheadMs) <= x.now;
 }
@@ -21,7 +21,7 @@ function moveDeadline(x: Execution, handle: number, deadline: number): void {
   if (moved !== handle) x.work += valueLength(x.keyspace.arena, moved);
 }
 
-/** Takes the deadline from a record. Returns false if it had none. */
+/** Removes the deadline of a record. Returns false if it had none. */
 export function clearDeadline(x: Execution, handle: number): boolean {
   if (deadlineOf(x.keyspace.arena, handle) === 0) return false;
   // GETEX … PERSIST reports the same event as PERSIST.

@@ -38,8 +38,8 @@ export function putBytes(
 }
 
 /**
- * Makes the value of the first key at least `size` bytes long, filled up with zeros, for a command that then changes its bytes.
- * `handle` is the key's record, 0 where it is absent. Returns the record with the value.
+ * Makes the value of the first key at least `size` bytes long, padded with zeros, for a command that then
+ * changes its bytes. `handle` is the key's record, 0 if it is absent. Returns the record with the value.
  */
 export function growValue(x: Execution, handle: number, size: number): number {
   const { args, keyspace } = x;

@@ -26,9 +26,9 @@ import { ScoredMembers } from "./scored-members.ts";
 import { ScoredSet } from "./scored-set.ts";
 import { readDouble } from "./sorted-sets.ts";
 
-/** Makes one sorted set of several. */
+/** An operation that combines several sorted sets into one. */
 interface Operation {
-  /** How many members it looks at, in sets of these sizes. */
+  /** The work for sets of these sizes, in lookups. */
   readonly elements: (counts: readonly number[]) => number;
   /** Puts the members into the task's result. */
   readonly gather: (task: UnionTask, budget: Budget) => Gathering;
@@ -41,7 +41,9 @@ const union: Operation = { elements: workOfMerge, gather: unite, isWeighed: true
 const intersection: Operation = { elements: workOfIntersection, gather: intersect, isWeighed: true };
 const difference: Operation = { elements: workOfDifference, gather: subtract, isWeighed: false };
 
-/** Commands that put several sorted sets together, or compare them. Sets count as sorted sets whose scores are all 1. */
+/**
+ * Commands that combine or compare several sorted sets. A set counts as a sorted set whose scores are all 1.
+ */
 export const sortedSetUnionCommands: EngineCommands = {
   zunion: { run: combining(union), since: 4, allocates: "none", event: "none", isLong: workOfMerge },
   zinter: {
@@ -63,7 +65,7 @@ export const sortedSetUnionCommands: EngineCommands = {
   zintercard: { run: zintercard, since: 4, allocates: "none", event: "none", isLong: workOfIntersection },
 };
 
-/** A set that takes part: its key, its record (0: the key is absent), its size, and the factor for its scores. */
+/** An input set: its key, its record (0 if the key is absent), its size, and the weight of its scores. */
 interface Source {
   /** The argument that names the key. */
   readonly key: number;
@@ -72,10 +74,10 @@ interface Source {
   weight: number;
 }
 
-/** Makes one score of two, in the order in which Redis adds and compares them. */
+/** Combines two scores. The order of the operands matches Redis. */
 type Aggregate = (score: number, other: number) => number;
 
-/** A product of infinity and zero, which is no number, does not count for the least and the highest score. */
+/** The AGGREGATE functions. MIN and MAX ignore NaN, which results from infinity times zero. */
 const aggregates: ReadonlyMap<string, Aggregate> = new Map([
   ["sum", (score, other) => orZero(score + other)],
   ["min", (score, other) => (score <= other || Number.isNaN(other) ? score : other)],
@@ -85,7 +87,7 @@ const aggregates: ReadonlyMap<string, Aggregate> = new Map([
 const walked = new ScoredSet();
 const searched = new ScoredSet();
 const member = new Span();
-/** The result of the last command that is over, for the next one. */
+/** The result object of the last finished command, which the next one reuses. */
 let spare: ScoredMembers | undefined;
 
 function combining(operation: Operation): Handler {
@@ -107,7 +109,7 @@ function begin(x: Execution, task: UnionTask): void {
   spare = task.result;
 }
 
-/** One command on its way through its sets. */
+/** The job of one sorted set operation. */
 class UnionTask implements RetryJob {
   readonly isolation = "retry";
   readonly handler: Handler;
@@ -179,13 +181,13 @@ class UnionTask implements RetryJob {
 interface Options {
   readonly aggregate: Aggregate;
   readonly hasScores: boolean;
-  /** Writes the reply, where that is not the members. */
+  /** Writes the reply, if that is not the list of members. */
   readonly ending?: (x: Execution) => void;
 }
 
 /**
- * Reads `[WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>] [WITHSCORES]` from argument `first` on. If something is wrong,
- * answers the error and returns undefined.
+ * Reads `[WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>] [WITHSCORES]` from argument `first` on.
+ * Replies with an error and returns undefined on invalid input.
  */
 function readOptions(
   x: Execution,
@@ -216,7 +218,10 @@ function readOptions(
   return aggregate && { aggregate, hasScores };
 }
 
-/** Reads the number of keys at an argument, and finds the keys. If something is wrong, answers the error and returns undefined. */
+/**
+ * Reads the number of keys at an argument, and finds the keys. Replies with an error and returns undefined on
+ * invalid input.
+ */
 function readSources(x: Execution, at: number): Source[] | undefined {
   const { args, out, command } = x;
   const count = readInteger(x, at);
@@ -270,7 +275,7 @@ function unite({ x, sources, result, options }: UnionTask, budget: Budget): Gath
   });
 }
 
-/** Makes one score of those that a member has in several sets. `clean` is applied to each but the first. */
+/** Combines the scores that a member has in several sets. `clean` is applied to each but the first. */
 function aggregateOf(
   { having, found }: HashMerge,
   sources: readonly Source[],
@@ -337,7 +342,10 @@ function* merged(
   yield* eachMerged(x, sources.length, (i) => sources[i]!.handle, budget, visit);
 }
 
-/** Visits the members of some sets until `visit` returns false. It looks for each in `lookups` other sets. */
+/**
+ * Visits the members of `sources` until `visit` returns false. `visit` looks up each member in `lookups`
+ * other sets.
+ */
 function* eachMember(
   { keyspace }: Execution,
   sources: readonly Source[],
@@ -393,7 +401,7 @@ function zintercard(x: Execution): void {
   begin(x, new UnionTask(x, zintercard, sources, counting, options));
 }
 
-/** Reads `[LIMIT limit]`; 0: none. If something is wrong, answers the error and returns undefined. */
+/** Reads `[LIMIT limit]`, or 0 for none. Replies with an error and returns undefined on invalid input. */
 function readLimit(x: Execution, first: number): number | undefined {
   const { args } = x;
   let limit: number | undefined = 0;

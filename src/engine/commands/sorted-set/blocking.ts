@@ -11,7 +11,7 @@ import { wrongType } from "../shared/errors.ts";
 import { replySpan } from "../shared/reply.ts";
 import { popMembers, readMemberPop } from "./pops.ts";
 
-/** Commands that take members with the lowest or the highest score out of a sorted set, and wait for one if there is none. */
+/** The blocking sorted set commands. */
 export const sortedSetWaitCommands: EngineCommands = {
   bzpopmin: { ...popping(false), since: 7, allocates: "elements", event: ["zset", "zpopmin"] },
   bzpopmax: { ...popping(true), since: 7, allocates: "elements", event: ["zset", "zpopmax"] },
@@ -48,7 +48,10 @@ function popping(isMax: boolean): Blocking & { run: Handler } {
   };
 }
 
-/** Takes a member out of a sorted set, and answers key, member and score. Returns false, and answers nothing, if the set is empty. */
+/**
+ * Pops a member from a sorted set, and replies with key, member and score. Returns false, and writes no
+ * reply, if the set is empty.
+ */
 function popOne(x: Execution, key: number, isMax: boolean): boolean {
   if (!zset.open(x, key)) {
     wrongType(x);

@@ -5,18 +5,18 @@ import { Span } from "../../storage/trees/item.ts";
 import type { SortedSet } from "../../structures/collections/sorted-set.ts";
 import { readInteger } from "../shared/arguments.ts";
 
-/** Elements of a sorted set: those with `from` to `to` − 1 elements before them. */
+/** The elements of a sorted set with the ranks [from, to). */
 export interface Part {
   readonly from: number;
   readonly to: number;
 }
 
-/** Finds what two bounds of a request mean in a sorted set that is open. */
+/** Resolves the two bounds of a request to ranks in an open sorted set. */
 export type Bounds = (zset: SortedSet) => Part;
 
 /**
- * Reads two ranks. Negative ones count from the end. If one is no number, answers the error and returns undefined. With
- * `isReversed` the first element is the one with the highest score.
+ * Reads two ranks. Negative ones count from the end. Replies with an error and returns undefined on invalid
+ * input. With `isReversed` the first element is the one with the highest score.
  */
 export function readRanks(x: Execution, first: number, isReversed: boolean): Bounds | undefined {
   const start = readInteger(x, first);
@@ -38,7 +38,10 @@ function partOf(from: number, to: number): Part {
   return from < to ? { from, to } : { from: 0, to: 0 };
 }
 
-/** Reads the least and the highest score. "(" in front of one excludes it. If one is none, answers the error and returns undefined. */
+/**
+ * Reads the minimum and maximum score. A leading "(" makes a bound exclusive. Replies with an error and
+ * returns undefined if one is invalid.
+ */
 export function readScores(x: Execution, least: number, highest: number): Bounds | undefined {
   const [min, max] = [readScore(x, least), readScore(x, highest)];
   if (min === undefined || max === undefined) {
@@ -54,7 +57,10 @@ interface ScoreBound {
   readonly isExcluded: boolean;
 }
 
-/** Reads a bound by the rule of strtod in C, which passes spaces, ends at a zero byte and takes nothing for 0. */
+/**
+ * Parses a bound like strtod in C, which skips leading spaces, stops at a zero byte, and reads an empty
+ * string as 0.
+ */
 function readScore({ args }: Execution, index: number): ScoreBound | undefined {
   const text = args.quoted(index);
   const isExcluded = text.startsWith("(");
@@ -63,7 +69,10 @@ function readScore({ args }: Execution, index: number): ScoreBound | undefined {
   return score === undefined ? undefined : { score, isExcluded };
 }
 
-/** Reads the first and the last member: "[a", "(a", "-" or "+". If one is none, answers the error and returns undefined. */
+/**
+ * Reads the first and the last member: "[a", "(a", "-" or "+". Replies with an error and returns undefined on
+ * invalid input.
+ */
 export function readMembers(x: Execution, first: number, last: number): Bounds | undefined {
   if (!isMemberBound(x, first) || !isMemberBound(x, last)) {
     x.out.error("ERR min or max not valid string range item");
@@ -76,7 +85,7 @@ function isMemberBound({ args }: Execution, index: number): boolean {
   return /^[([]|^[+-](?:\0|$)/.test(args.text(index).slice(0, 2));
 }
 
-/** The number of elements before the part that begins with a bound, or with `isEnd` of those up to a bound. */
+/** The rank at which a range begins for this bound or, with `isEnd`, the rank after its end. */
 function rankOfBound({ args }: Execution, zset: SortedSet, index: number, isEnd: boolean): number {
   const start = args.start[index]!;
   const sign = String.fromCharCode(args.bytes[start]!);

@@ -14,7 +14,7 @@ import { replySpan } from "../shared/reply.ts";
 import { readCursor, readScanOptions, type ScanOptions } from "../shared/scan-options.ts";
 import { MemberReply } from "./member-reply.ts";
 
-/** Commands that answer members of a sorted set which the request does not name. */
+/** ZRANDMEMBER and ZSCAN. */
 export const sortedSetListingCommands: EngineCommands = {
   zrandmember: { run: zrandmember, since: 4, allocates: "none", event: "none" },
   zscan: { run: zscan, since: 4, allocates: "none", event: "none" },
@@ -78,11 +78,11 @@ function* answerDrawn(
 function zscan(x: Execution): void {
   const cursor = readCursor(x, 2);
   if (cursor === undefined || !openToRead(x, zset)) return;
-  // Redis looks at the options only where there is a sorted set.
+  // Redis validates the options only if the key exists.
   const options = zset.count === 0 ? noOptions : readScanOptions(x, 3, undefined);
   if (options === undefined) return;
   const { elements } = zset;
-  // Redis writes scores in another way where it keeps them as doubles.
+  // Redis formats scores differently in the skiplist encoding, which stores them as doubles.
   const format = elements.encoding > 0 ? formatDigits : formatDouble;
   const scanned = elements.isTree ? membersByHash : elements;
   scanElements(x, scanned, cursor, options, (out) => {

@@ -10,8 +10,8 @@ import { listInSlices, writeKey } from "../shared/listing.ts";
 import type { Part } from "./bounds.ts";
 
 /**
- * Answers members of a sorted set, with or without their scores, and refuses a reply that becomes too long. Counts the bytes
- * itself: on members that only apply a write, the reply is dropped as it is written, and all must come to the same result.
+ * Writes members of a sorted set, with or without their scores, and rejects a reply that becomes too long.
+ * Like ElementReply, it counts the bytes itself.
  */
 export class MemberReply {
   #x!: Execution;
@@ -21,7 +21,10 @@ export class MemberReply {
   #start = 0;
   #bytes = 0;
 
-  /** Begins a reply with so many members. It ends the command's whole reply, which begins at `start`. */
+  /**
+   * Begins an array of `count` members. The array is the last part of the command's reply, which begins at
+   * `start`.
+   */
   begin(
     x: Execution,
     count: number,
@@ -37,7 +40,10 @@ export class MemberReply {
     x.out.array(hasScores && !isNested ? count * 2 : count);
   }
 
-  /** Writes a member. If the reply would be too long, or no work is left, an error takes its place and the result is false. */
+  /**
+   * Writes a member. If the reply would be too long, or the command is out of work, an error replaces it and
+   * the result is false.
+   */
   write({ bytes, from, to, view }: Span, score: number): boolean {
     const x = this.#x;
     const { out } = x;
@@ -59,7 +65,7 @@ export class MemberReply {
   }
 }
 
-/** Answers many members of a large sorted set in slices, as `MemberReply` answers a few. */
+/** Replies with many members of a large sorted set in slices, as `MemberReply` replies with a few. */
 export function answerMembersInSlices(
   x: Execution,
   elements: Elements,
@@ -85,7 +91,10 @@ export function answerMembersInSlices(
   });
 }
 
-/** Whether a reply with all these members would be too long. If so, answers the error: for a reply that is written in slices. */
+/**
+ * Replies with an error, and returns true, if `count` members with `bytes` in total are too long for a reply.
+ * A reply that is written in slices must check this first.
+ */
 export function isTooLong({ out, command }: Execution, bytes: number, count: number): boolean {
   if (bytes + count * bytesBeside <= limits.listingBytesMax) return false;
   out.error(tooLong(command.name));
@@ -98,5 +107,5 @@ function tooLong(name: string): string {
 
 const advice = "ask for fewer members";
 
-/** At least as many bytes as stand around a member, with its score. */
+/** The most bytes of framing around a member, including its score. */
 const bytesBeside = 50;

@@ -11,7 +11,7 @@ import { replySpan } from "../shared/reply.ts";
 import { MemberReply } from "./member-reply.ts";
 import { removeMembers } from "./range-removal.ts";
 
-/** Commands that take members with the lowest or the highest scores out of a sorted set. */
+/** Commands that pop the members with the lowest or highest scores. */
 export const sortedSetPopCommands: EngineCommands = {
   zpopmin: { run: (x) => pop(x, false), since: 4, allocates: "result", event: ["zset", "zpopmin"] },
   zpopmax: { run: (x) => pop(x, true), since: 4, allocates: "result", event: ["zset", "zpopmax"] },
@@ -49,8 +49,8 @@ export interface MemberPop {
 }
 
 /**
- * Reads the arguments of ZMPOP, of which the number of keys stands at `at`. If something is wrong, answers the error and returns
- * undefined.
+ * Reads the arguments of ZMPOP, with numkeys at index `at`. Replies with an error and returns undefined if
+ * they are invalid.
  */
 export function readMemberPop(x: Execution, at: number): MemberPop | undefined {
   const { args } = x;
@@ -75,8 +75,8 @@ function refuse({ out }: Execution): undefined {
 }
 
 /**
- * Takes members out of the first of several sorted sets that has any, and answers the key with them. Returns false, and answers
- * nothing, if none has members.
+ * Pops members from the first of several sorted sets that has any, and replies with the key with them.
+ * Returns false, and writes no reply, if none has members.
  */
 export function popMembers(x: Execution, { firstKey, endKey, isMax, most }: MemberPop): boolean {
   for (let key = firstKey; key < endKey; key++) {
@@ -91,15 +91,15 @@ export function popMembers(x: Execution, { firstKey, endKey, isMax, most }: Memb
   return false;
 }
 
-/** What is taken out of one sorted set, and how it is answered. */
+/** What is popped from one sorted set, and the shape of the reply. */
 interface Taking extends Pick<MemberPop, "most" | "isMax"> {
   /** Each member is an array with its score. */
   readonly isNested: boolean;
-  /** The argument with the key, which stands in front of the members; 0: the members stand alone. */
+  /** Index of the key that precedes the members in the reply, or 0 for none. */
   readonly key: number;
 }
 
-/** Takes members out of the sorted set that is open, and answers them with their scores. */
+/** Pops members from the sorted set that is open, and replies with them with their scores. */
 function take(x: Execution, taking: Taking): void {
   const elements = Math.min(taking.most, zset.count);
   runJob(x, {

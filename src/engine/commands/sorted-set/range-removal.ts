@@ -5,7 +5,10 @@ import type { Steps } from "../../executor/long/budget.ts";
 import type { List } from "../../structures/collections/list.ts";
 import type { SortedSet } from "../../structures/collections/sorted-set.ts";
 
-/** Removes members of a sorted set from one rank on. All members go at once, with the key: no pause may follow then. */
+/**
+ * Removes `count` members of a sorted set from `rank` on. Removing all of them deletes the key at once, so
+ * the caller must not yield afterwards.
+ */
 export function* removeMembers(x: Execution, zset: SortedSet, rank: number, count: number): Steps {
   if (count > 0 && count === zset.count) {
     zset.elements.empty();
@@ -20,7 +23,7 @@ export function* removeMembers(x: Execution, zset: SortedSet, rank: number, coun
     );
     const { bytes } = elements;
     zset.removeRange(rank, some);
-    // Each member is looked for by its hash.
+    // Each member is looked up by its hash.
     x.work += stepsOfChanges(some) + (bytes - elements.bytes) * stepsPerHashedByte;
     left -= some;
   }

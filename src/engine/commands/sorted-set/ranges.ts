@@ -144,7 +144,7 @@ function* storeRange(x: Execution, budget: Budget, source: SortedSet, { from, to
 /** What the bounds of a range are. */
 type Order = "rank" | "score" | "member";
 
-/** What ZRANGE and its relatives are asked for. */
+/** The parsed arguments of ZRANGE and related commands. */
 interface Range {
   readonly bounds: Bounds;
   readonly isReversed: boolean;
@@ -155,8 +155,9 @@ interface Range {
 }
 
 /**
- * Reads `key start stop [BYSCORE | BYLEX] [REV] [LIMIT offset count] [WITHSCORES]` from argument `key` on. The old commands say
- * the order and the direction by their names. If something is wrong, answers the error and returns undefined.
+ * Reads `key start stop [BYSCORE | BYLEX] [REV] [LIMIT offset count] [WITHSCORES]` from argument `key` on.
+ * The names of the older commands imply the order and the direction. Replies with an error and returns
+ * undefined if the arguments are invalid.
  */
 function readRange(
   x: Execution,
@@ -186,7 +187,7 @@ function readRange(
   order ??= "rank";
   if (limit !== -1 && order === "rank") return refuse(x, limitOfRanks);
   if (hasScores && order === "member") return refuse(x, scoresByMember);
-  // LIMIT 0 -1 may stand beside ranks, and means nothing.
+  // LIMIT with a count of -1 is accepted for ranks, and ignored.
   if (order === "rank") offset = 0;
   const bounds = readBounds(x, key + 1, order, isReversed);
   return bounds && { bounds, isReversed, hasScores, offset: Number(offset), limit: Number(limit) };

@@ -3,7 +3,7 @@ import type { Span } from "../../storage/trees/item.ts";
 import { sortByWords, type Worded } from "../keys/sort-by-words.ts";
 import { MemberTable } from "../set/member-table.ts";
 
-/** Members with scores on their way into a reply or into a new sorted set. */
+/** Gathered members with their scores, for a reply or a new sorted set. */
 export class ScoredMembers extends MemberTable {
   scores: Float64Array = new Float64Array(64);
 
@@ -12,7 +12,9 @@ export class ScoredMembers extends MemberTable {
     if (this.scores.length > scoresKept) this.scores = new Float64Array(64);
   }
 
-  /** Adds a member that is not here yet. Returns true, for callers that go on while there is room. */
+  /**
+   * Adds a member that is not present yet. Returns true, so that a visitor can return its result to continue.
+   */
   addScored(member: Span, score: number, hash: number = 0): true {
     this.#makeRoom();
     this.scores[this.count] = score;
@@ -20,7 +22,9 @@ export class ScoredMembers extends MemberTable {
     return true;
   }
 
-  /** Adds a member with a score. If the member is here already, makes one score of its old and its new one. */
+  /**
+   * Adds a member with a score. If the member is present, combines its old and new scores with `aggregate`.
+   */
   merge(member: Span, hash: number, score: number, aggregate: (old: number, other: number) => number): void {
     this.#makeRoom();
     const before = this.count;
@@ -59,7 +63,9 @@ class ByScore implements Worded {
   }
 }
 
-/** A half of a double (place 0: the upper one), changed so that the halves of doubles have the order of the doubles. */
+/**
+ * One half of a double (`place` 0 is the upper one), transformed so that the halves sort like the doubles.
+ */
 export function orderedHalf(high: number, low: number, place: number): number {
   const isNegative = high >= signBit && !(high === signBit && low === 0);
   if (place === 1) return (isNegative ? ~low : low) >>> 0;

@@ -15,13 +15,13 @@ export class ScoredSet {
     return this.#isSorted ? this.#zset.count : this.#set.count;
   }
 
-  /** Opens the set of a record; 0: the key is absent. Returns false if the record holds something else. */
+  /** Opens the set of a record; 0: the key is absent. Returns false if the record holds another type. */
   open(keyspace: Keyspace, handle: number): boolean {
     this.#isSorted = handle === 0 || kindOf(keyspace.arena, handle) !== kinds.set;
     return (this.#isSorted ? this.#zset : this.#set).elements.openRecord(keyspace, handle);
   }
 
-  /** Visits the members between two ranks until `visit` returns false; then the result is false. */
+  /** Visits the members between two ranks until `visit` returns false, and returns false in that case. */
   forEach(from: number, to: number, visit: (member: Span, score: number) => boolean): boolean {
     if (this.#isSorted) return this.#zset.forEach(from, to, false, visit);
     const { elements } = this.#set;

@@ -31,9 +31,9 @@ export const addOptions = { nx: 1, xx: 2, gt: 4, lt: 8, ch: 16, incr: 32 } as co
 const { nx, xx, gt, lt, ch, incr } = addOptions;
 const optionNames = Object.entries(addOptions);
 
-/** The option of ZADD that an argument is; 0: none. */
+/** The option of ZADD that an argument is, or 0 for none. */
 export function addOptionAt(args: Arguments, index: number): number {
-  // Most often a score stands there, which begins with no letter.
+  // Usually the argument is a score, which does not begin with a letter.
   if (args.bytes[args.start[index]!]! < firstLetter) return 0;
   return optionNames.find(([name]) => args.is(index, name))?.[1] ?? 0;
 }
@@ -56,7 +56,7 @@ function zincrby(x: Execution): void {
   addPairs(x, 2, incr);
 }
 
-/** Adds the scores and members that stand in turn from argument `first` on. */
+/** Adds the score and member pairs from argument `first` on. */
 function addPairs(x: Execution, first: number, options: number): void {
   const { args, out } = x;
   const count = args.count - first;
@@ -82,13 +82,13 @@ function addPairs(x: Execution, first: number, options: number): void {
 /** Holds the scores of the running command. */
 let kept = new Float64Array(64);
 
-/** Gives an array for so many scores. It is good until the next command. */
+/** Returns an array for `count` scores, which is valid until the next command. */
 export function scoresFor(count: number): Float64Array {
   if (count > kept.length) kept = new Float64Array(count);
   return kept;
 }
 
-/** Reads an argument as a double. If it is none, answers the error and returns undefined. */
+/** Reads an argument as a double. Replies with an error and returns undefined on invalid input. */
 export function readDouble(x: Execution, index: number, error: string = notAFloat): number | undefined {
   const { args } = x;
   const value = parseDouble(args.bytes, args.start[index]!, args.end[index]!);
@@ -98,7 +98,10 @@ export function readDouble(x: Execution, index: number, error: string = notAFloa
 
 const notAFloat = "ERR value is not a valid float";
 
-/** Gives members their scores as the options tell, and answers. Every `step` arguments from `first` on there is a member. */
+/**
+ * Adds or updates members according to the ZADD options, and writes the reply. The members are at argument
+ * `first` and every `step` arguments after it.
+ */
 export function addMembers(
   x: Execution,
   options: number,
@@ -112,7 +115,7 @@ export function addMembers(
   if (args.count - first > step) zset.expect(x, first, step);
   let added = 0;
   let updated = 0;
-  /** What ZINCRBY answers. */
+  /** The reply of ZINCRBY. */
   let result: number | undefined;
   for (let i = 0, at = first; at < args.count; i++, at += step) {
     readArgument(x, at, member);

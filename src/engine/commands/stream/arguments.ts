@@ -6,8 +6,8 @@ import { readInteger } from "../shared/arguments.ts";
 const invalidId = "ERR Invalid stream ID specified as stream command argument";
 
 /**
- * Reads an argument as the id of an entry. Where only the time is given, the sequence gets the bits of `missing`. If it is no id, answers
- * the error and returns false.
+ * Reads an argument as an entry id. If only the time is given, the sequence is filled with the bits of
+ * `missing`. Replies with an error and returns false if the id is invalid.
  */
 export function readId(x: Execution, index: number, into: StreamId, missing: 0 | -1 = 0): boolean {
   const { bytes, start, end } = x.args;
@@ -16,7 +16,7 @@ export function readId(x: Execution, index: number, into: StreamId, missing: 0 |
   return false;
 }
 
-/** Reads several ids. If one is wrong, answers the error and returns undefined. */
+/** Reads several ids. Replies with an error and returns undefined on invalid input. */
 export function readIds(x: Execution, from: number, to: number = x.args.count): StreamId[] | undefined {
   const ids: StreamId[] = [];
   for (let i = from; i < to; i++) {
@@ -28,8 +28,8 @@ export function readIds(x: Execution, from: number, to: number = x.args.count): 
 }
 
 /**
- * Reads one end of a range: an id, `-` or `+` for the least and the greatest one, or `(` in front of an id that does not belong to the
- * range any more. If it is none of them, answers the error and returns false.
+ * Reads one end of a range: an id, `-` or `+` for the lowest or highest id, or `(` and an id for an exclusive
+ * end. Replies with an error and returns false if it is invalid.
  */
 export function readEnd(x: Execution, index: number, into: StreamId, end: "start" | "end"): boolean {
   const { bytes, start, end: ends } = x.args;
@@ -53,28 +53,31 @@ const minus = 45;
 const plus = 43;
 const bracket = 40;
 
-/** What XADD is asked for beside the entry itself. */
+/** The id and options of XADD. */
 export interface Addition {
   readonly id: StreamId;
-  /** Which part of the id the client leaves to the server: all of it, the sequence, or nothing. */
+  /** Which part of the id the server generates: all of it, the sequence, or nothing. */
   open: "id" | "sequence" | "nothing";
-  /** Whether an absent stream stays absent. */
+  /** NOMKSTREAM: an absent stream is not created. */
   mustExist: boolean;
 }
 
-/** Reads the options of XTRIM. If one is wrong, answers the error and returns false. */
+/** Reads the options of XTRIM. Replies with an error and returns false on invalid input. */
 export function readTrim(x: Execution, trim: Trim): boolean {
   return readOptions(x, trim, undefined) > 0;
 }
 
-/** Reads options and id of XADD. Returns the index behind the id, or 0 after answering an error. */
+/** Reads options and id of XADD. Returns the index after the id, or 0 after replying with an error. */
 export function readAddition(x: Execution, trim: Trim, addition: Addition): number {
   addition.open = "nothing";
   addition.mustExist = false;
   return readOptions(x, trim, addition);
 }
 
-/** Reads the options of XTRIM, or with `addition` those of XADD. Returns the index behind them, or 0 after answering an error. */
+/**
+ * Reads the options of XTRIM, or with `addition` those of XADD. Returns the index after them, or 0 after
+ * replying with an error.
+ */
 function readOptions(x: Execution, trim: Trim, addition: Addition | undefined): number {
   const { args } = x;
   trim.by = "nothing";
@@ -113,7 +116,10 @@ function readOptions(x: Execution, trim: Trim, addition: Addition | undefined): 
   return checkTrim(x, trim, hasLimit, addition !== undefined) ? i + 1 : 0;
 }
 
-/** Reads MAXLEN or MINID with what follows. Returns the index of its last argument, or 0 after answering an error. */
+/**
+ * Reads MAXLEN or MINID with what follows. Returns the index of its last argument, or 0 after replying with
+ * an error.
+ */
 function readBound(x: Execution, index: number, trim: Trim): number {
   const { args } = x;
   if (trim.by !== "nothing")
@@ -148,7 +154,7 @@ function readNewId(x: Execution, index: number, addition: Addition): boolean {
 
 const star = 42;
 
-/** Checks options that depend on each other. If something is wrong, answers the error and returns false. */
+/** Checks options that depend on each other. Replies with an error and returns false on invalid input. */
 function checkTrim(x: Execution, trim: Trim, hasLimit: boolean, isAddition: boolean): boolean {
   if (trim.by === "nothing") {
     if (trim.limit !== 0)
@@ -167,7 +173,7 @@ function checkTrim(x: Execution, trim: Trim, hasLimit: boolean, isAddition: bool
 }
 
 const withoutMark = "syntax error, LIMIT cannot be used without the special ~ option";
-/** Entries of a hundred full blocks. */
+/** The default LIMIT of approximate trimming: the entries of 100 full blocks. */
 const usualLimit = 10_000;
 
 function refuse({ out }: Execution, problem: string): 0 {

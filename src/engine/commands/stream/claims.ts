@@ -19,7 +19,7 @@ import { openToWrite } from "../shared/lookup.ts";
 import { readEnd, readId } from "./arguments.ts";
 import { replyEntry, replyId } from "./reply.ts";
 
-/** Commands by which a consumer takes over what others have pending. */
+/** Commands by which a consumer claims the pending entries of others. */
 export const streamClaimCommands: EngineCommands = {
   xclaim: { run: xclaim, since: 7, allocates: "result", event: ["silent", "xclaim"] },
   xautoclaim: { run: xautoclaim, since: 7, allocates: "result", event: ["silent", "xautoclaim"] },
@@ -35,17 +35,17 @@ const consumerName = new Span();
 const key = new Span();
 const idKey = new IdKey();
 
-/** What XCLAIM and XAUTOCLAIM do with an entry that they take over. */
+/** How XCLAIM and XAUTOCLAIM treat an entry that they claim. */
 interface Claim {
-  /** Entries that were delivered later than so many ms ago are left alone. */
+  /** Entries that have been idle for fewer ms than this are not claimed. */
   minIdle: number;
-  /** Cluster time that counts as that of the delivery. */
+  /** The cluster time that is recorded as the delivery time. */
   deliveredAt: number;
-  /** How often it was delivered; -1: once more than before. */
+  /** The new delivery count, or -1 to increment it. */
   deliveries: Int64;
-  /** Only ids are answered, which counts as no delivery. */
+  /** JUSTID: only ids are returned, and the delivery count is not incremented. */
   isIdOnly: boolean;
-  /** FORCE: takes entries that nobody has pending, too. */
+  /** FORCE: also claims entries that are not pending. */
   isForced: boolean;
 }
 
@@ -86,7 +86,9 @@ function xclaim(x: Execution): void {
 
 const lastId = new StreamId();
 
-/** Reads the options of XCLAIM, from an argument on. If one is wrong, answers the error and returns false. */
+/**
+ * Reads the options of XCLAIM, from an argument on. Replies with an error and returns false on invalid input.
+ */
 function readOptions(x: Execution, first: number): boolean {
   const { args, state, now } = x;
   lastId.fill(0);
@@ -114,7 +116,7 @@ function readOptions(x: Execution, first: number): boolean {
       return false;
     }
   }
-  // A time that makes no sense comes from a client whose clock is ahead.
+  // An impossible time comes from a client whose clock is ahead.
   if (claim.deliveredAt < 0 || claim.deliveredAt > now) claim.deliveredAt = now;
   return true;
 }
@@ -126,7 +128,7 @@ function readNumber(x: Execution, index: number, option: string): Int64 | undefi
   return value;
 }
 
-/** Reads how long an entry must have been left alone. If that is no number, answers the error and returns false. */
+/** Reads min-idle-time. Replies with an error and returns false if it is not an integer. */
 function readIdle(x: Execution): boolean {
   const { args, out, command } = x;
   const value = parseInt64(args.bytes, args.start[4]!, args.end[4]!);
@@ -136,7 +138,7 @@ function readIdle(x: Execution): boolean {
   return false;
 }
 
-/** Opens stream and group. If one is missing, answers the error and returns false. */
+/** Opens stream and group. If one is missing, replies with an error and returns false. */
 function openGroup(x: Execution): boolean {
   if (!openToWrite(x, stream)) return false;
   if (group.find(stream, readArgument(x, 2, groupName))) return true;
@@ -145,7 +147,7 @@ function openGroup(x: Execution): boolean {
   return false;
 }
 
-/** Finds the consumer that takes over, or makes it. */
+/** Finds or creates the claiming consumer. */
 function beginClaim(x: Execution): void {
   stream.touch();
   if (!consumer.find(stream, group.number, readArgument(x, 3, consumerName))) {
@@ -160,7 +162,10 @@ function endClaim(): void {
   stream.keep();
 }
 
-/** Gives the consumer an entry, and answers it. Returns the bytes of the reply; 0: the entry stays where it is. */
+/**
+ * Assigns an entry to the consumer and writes it to `out`. Returns the bytes written, or 0 if the entry is
+ * not claimed.
+ */
 function take(x: Execution, id: StreamId, out: ReplyWriter): number {
   const { now } = x;
   const isPending = pending.find(stream, group.number, id);
@@ -201,7 +206,7 @@ function xautoclaim(x: Execution): void {
   const lookedMax = Math.min(most * 10, limits.claimedMax);
   const countMax = Math.min(most, limits.deliveredMax);
   let [count, looked, bytes] = [0, 0, 0];
-  // The reply begins with what is known at the end: where to go on.
+  // The reply begins with the next cursor, which is only known at the end.
   scratch.truncate(0);
   let isThere = seekPending();
   for (; isThere && looked < lookedMax && count + deleted.length < countMax; looked++) {
@@ -228,10 +233,13 @@ function xautoclaim(x: Execution): void {
   endClaim();
 }
 
-/** The pending entry that XAUTOCLAIM looks at. */
+/** The id of the pending entry that XAUTOCLAIM examines. */
 const next = new StreamId();
 
-/** Goes to the first pending entry of the group with the id `next` or a later one. Returns false if there is none. */
+/**
+ * Moves to the first pending entry of the group with the id `next` or a later one. Returns false if there is
+ * none.
+ */
 function seekPending(): boolean {
   stream.seek(group.number, idKey.of(next));
   if (!stream.isAt(group.number)) return false;
@@ -241,7 +249,7 @@ function seekPending(): boolean {
   return true;
 }
 
-/** Reads COUNT and JUSTID of XAUTOCLAIM. If something is wrong, answers the error and returns undefined. */
+/** Reads COUNT and JUSTID of XAUTOCLAIM. Replies with an error and returns undefined on invalid input. */
 function readMost(x: Execution): number | undefined {
   const { args, out } = x;
   let most = 100;
@@ -263,5 +271,5 @@ function readMost(x: Execution): number | undefined {
   return most;
 }
 
-/** Redis' own bound. */
+/** The same limit as in Redis. */
 const countLargest: number = 2 ** 59 - 1;

@@ -28,18 +28,18 @@ const group = new Group();
 const pending = new Pending();
 const name = new Span();
 
-/** What becomes of an id, as the reply says it. */
+/** The reply codes for an id. */
 const outcomes = { absent: -1, deleted: 1, kept: 2 } as const;
 type Outcome = (typeof outcomes)[keyof typeof outcomes];
 
-/** What the options say. */
+/** The options of the running command. */
 const request = {
   references: "keepref" as References,
   firstId: 0,
   ids: 0,
 };
 
-/** What the command has reported so far. Subscribers are told "xdel" only where an entry is deleted. */
+/** The last event that the command has reported. Subscribers get "xdel" only if an entry is deleted. */
 let lastEvent: "xack" | "xdel" | undefined;
 
 function xdelex(x: Execution): void {
@@ -60,7 +60,10 @@ function xackdel(x: Execution): void {
   });
 }
 
-/** Reads `[KEEPREF | DELREF | ACKED] IDS numids id …`, in any order. If something is wrong, answers the error and returns false. */
+/**
+ * Reads `[KEEPREF | DELREF | ACKED] IDS numids id …`, in any order. Replies with an error and returns false
+ * on invalid input.
+ */
 function readOptions(x: Execution, first: number): boolean {
   const { args, out } = x;
   request.references = "keepref";
@@ -93,11 +96,11 @@ function readOptions(x: Execution, first: number): boolean {
   return false;
 }
 
-/** Answers what becomes of each id. */
+/** Calls `each` forevery id, and replies with the outcomes. */
 function answerEach(x: Execution, each: (id: StreamId, groups: readonly Reader[]) => Outcome): void {
   const { out } = x;
   const { firstId, ids: count } = request;
-  // Without the stream, or without the group of XACKDEL, Redis looks at no id.
+  // If the stream, or the group of XACKDEL, does not exist, Redis does not validate the ids.
   const isThere = stream.exists && (x.command.name === "xdelex" || group.find(stream, name));
   const ids = isThere ? readIds(x, firstId, firstId + count) : [];
   if (ids === undefined) return;
@@ -111,7 +114,7 @@ function answerEach(x: Execution, each: (id: StreamId, groups: readonly Reader[]
   if (x.changed) stream.keep();
 }
 
-/** Deletes an entry, and with DELREF what is pending of it. */
+/** Deletes an entry and, with DELREF, its pending entries in all groups. */
 function remove(x: Execution, id: StreamId, groups: readonly Reader[]): Outcome {
   if (request.references === "delref") for (const { number } of groups) acknowledge(x, number, id);
   if (!deleteEntry(stream, id)) return outcomes.absent;

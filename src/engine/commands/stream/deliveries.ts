@@ -27,7 +27,7 @@ import { readId, readIds } from "./arguments.ts";
 import { type ReadOptions, readReadOptions } from "./read-options.ts";
 import { replyEntry, replyId } from "./reply.ts";
 
-/** Commands by which consumers get entries of their group, and acknowledge them. */
+/** XREADGROUP and XACK. */
 export const streamDeliveryCommands: EngineCommands = {
   xreadgroup: {
     run: xreadgroup,
@@ -107,7 +107,10 @@ function withGroupFirst({ args }: Execution, group: number): Arguments {
   return encodeArguments([words[0]!, ...option, ...words.slice(1)]);
 }
 
-/** Answers an XREADGROUP that has waited with what one of its streams has got, or that there is no such stream or group any more. */
+/**
+ * Serves a blocked XREADGROUP with the new entries of one stream, or with an error if the stream or the group
+ * no longer exists.
+ */
 function serve(x: Execution, key: number): boolean {
   const { most, group: nameAt, isAcknowledged } = readReadOptions(x)!;
   const { out } = x;
@@ -135,8 +138,8 @@ function serve(x: Execution, key: number): boolean {
 }
 
 /**
- * Reads the ids behind which a consumer wants to have once more what it has pending; undefined stands for new entries. If one is wrong,
- * or a group is missing, answers the error and returns undefined.
+ * Reads for each stream the id after which the consumer wants its pending entries again, or undefined for new
+ * entries. Replies with an error and returns undefined if an id is invalid or a group is missing.
  */
 function readAfter(x: Execution, options: Readonly<ReadOptions>): (StreamId | undefined)[] | undefined {
   const { args, out } = x;
@@ -168,7 +171,7 @@ function readAfter(x: Execution, options: Readonly<ReadOptions>): (StreamId | un
   return after;
 }
 
-/** Opens a stream with its group, and notes that the consumer has asked for entries. Makes the consumer if there is none. */
+/** Opens a stream and its group, and finds or creates the consumer. */
 function openConsumer(x: Execution, key: number): void {
   stream.open(x, key);
   group.find(stream, groupName);
@@ -176,7 +179,7 @@ function openConsumer(x: Execution, key: number): void {
   findConsumer(x);
 }
 
-/** Finds the consumer of the open group, or makes it, and notes that it was seen. */
+/** Finds or creates the consumer of the open group, and updates its seen time. */
 function findConsumer(x: Execution): void {
   if (!consumer.find(stream, group.number, consumerName)) {
     consumer.add(stream, group.number, consumerName, x.now);
@@ -185,20 +188,20 @@ function findConsumer(x: Execution): void {
   consumer.seenAt = x.now;
 }
 
-/** Goes to the first entry that no consumer of the group has got. Returns false if there is none. */
+/** Moves to the first entry that has not been delivered to the group. Returns false if there is none. */
 function seekNew(): boolean {
   if (stream.facts.lastId.compare(group.lastId) <= 0) return false;
   readFirstId(stream, firstId);
   return hasNew();
 }
 
-/** Whether the stream has an entry that no consumer of the group has got. */
+/** Whether the stream has an entry that has not been delivered to the group. */
 function hasNew(): boolean {
   if (stream.facts.lastId.compare(group.lastId) <= 0) return false;
   return id.assign(group.lastId).forward() && walk.seek(stream, id);
 }
 
-/** Gives the consumer up to `most` new entries, from the present one on. */
+/** Delivers up to `most` new entries to the consumer, starting at the current one. */
 function deliver(x: Execution, most: number, isAcknowledged: boolean): void {
   const { out } = x;
   const start = out.length;
@@ -228,8 +231,8 @@ function deliver(x: Execution, most: number, isAcknowledged: boolean): void {
 }
 
 /**
- * Whether all pending entries that the consumer asks for fit into one reply. If not, answers the error: a consumer that got a part of
- * them would take it for the whole.
+ * Whether all pending entries that the consumer requests fit in one reply. If not, replies with an error,
+ * because the consumer would mistake a part for the whole.
  */
 function mayRepeat(
   x: Execution,
@@ -261,11 +264,14 @@ function mayRepeat(
   return true;
 }
 
-/** Takes entries that are only measured. */
+/** Discards the entries that are only measured. */
 const nowhere = new ReplyWriter();
 nowhere.muted = true;
 
-/** Gives the consumer up to `most` entries once more that it has pending, behind an id. `mayRepeat` has counted the work. */
+/**
+ * Delivers again up to `most` of the consumer's pending entries after the id `from`. `mayRepeat` has counted
+ * the work.
+ */
 function repeat(x: Execution, from: StreamId, most: number): void {
   const present: number[] = [];
   replyKept(x.out, keepPending(from, most), (place) => present.push(place));
@@ -277,7 +283,7 @@ function repeat(x: Execution, from: StreamId, most: number): void {
   }
 }
 
-/** Keeps up to `most` ids that the consumer has pending behind an id. Returns how many. */
+/** Collects in `ids` up to `most` pending ids of the consumer after `from`. Returns how many. */
 function keepPending(from: StreamId, most: number): number {
   let count = 0;
   id.assign(from).forward();
@@ -290,7 +296,10 @@ function keepPending(from: StreamId, most: number): number {
   return count;
 }
 
-/** Answers the entries whose ids are kept, and returns their bytes. Calls `found` with the place of each that is not deleted. */
+/**
+ * Writes the entries with the collected ids, and returns their bytes. Calls `found` with the index of each
+ * that is not deleted.
+ */
 function replyKept(out: ReplyWriter, count: number, found: (place: number) => void): number {
   let bytes = 0;
   let isThere = false;

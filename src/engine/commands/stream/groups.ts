@@ -12,7 +12,7 @@ import { readArgument, readInteger } from "../shared/arguments.ts";
 import { wrongType } from "../shared/errors.ts";
 import { readEnd, readId } from "./arguments.ts";
 
-/** Commands that make and remove groups and their consumers. */
+/** XGROUP, which manages consumer groups and their consumers. */
 export const streamGroupCommands: EngineCommands = {
   "xgroup|create": { run: create, since: 7, allocates: "elements", event: ["stream", "xgroup-create"] },
   "xgroup|setid": { run: setId, since: 7, allocates: "elements", event: ["stream", "xgroup-setid"] },
@@ -98,7 +98,7 @@ function deleteConsumer(x: Execution): void {
   x.out.integer(pending);
 }
 
-/** Reads what follows the id. If it is wrong, answers the error and returns false. */
+/** Reads what follows the id. Replies with an error and returns false on invalid input. */
 function readOptions(x: Execution, isCreation: boolean): boolean {
   const { args } = x;
   options.makesStream = false;
@@ -118,7 +118,10 @@ function readOptions(x: Execution, isCreation: boolean): boolean {
   return true;
 }
 
-/** Opens the stream of XGROUP and reads the name of the group. If there is none, answers the error and returns false. */
+/**
+ * Opens the stream of XGROUP and reads the name of the group. If there is none, replies with an error and
+ * returns false.
+ */
 function openStream(x: Execution, mayBeAbsent: boolean): boolean {
   readArgument(x, 3, name);
   if (!stream.open(x, 2)) {
@@ -145,7 +148,7 @@ export function noGroupOf({ args }: Execution, group: number, key: number): stri
   return `NOGROUP No such consumer group '${args.quoted(group)}' for key name '${args.quoted(key)}'`;
 }
 
-/** Reads the id behind which the group begins. If it is wrong, answers the error and returns false. */
+/** Reads the id after which the group begins. Replies with an error and returns false on invalid input. */
 function readStart(x: Execution, isCreation: boolean): boolean {
   const { args } = x;
   const countMax = isCreation ? 8 : 7;

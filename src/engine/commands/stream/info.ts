@@ -19,7 +19,7 @@ import { noGroupOf, refuseSyntax } from "./groups.ts";
 import { replyNameOf } from "./pending.ts";
 import { replyEntry, replyId } from "./reply.ts";
 
-/** XINFO, which tells all about a stream, its groups and their consumers. */
+/** XINFO, which describes a stream, its groups and their consumers. */
 export const streamInfoCommands: EngineCommands = {
   "xinfo|stream": { run: info, since: 7, allocates: "none", event: "none" },
   "xinfo|groups": { run: groups, since: 7, allocates: "none", event: "none" },
@@ -27,7 +27,7 @@ export const streamInfoCommands: EngineCommands = {
 };
 
 const stream = new Stream();
-/** A second view of the stream: it looks up single entries while `stream` goes through the rows. */
+/** A second cursor on the stream, for single lookups while `stream` iterates over rows. */
 const aside = new Stream();
 const group = new Group();
 const consumer = new Consumer();
@@ -40,7 +40,7 @@ const least = new StreamId();
 const idKey = new IdKey();
 const key = new Span();
 
-/** Opens the stream that XINFO asks about. If there is none, answers the error and returns false. */
+/** Opens the stream that XINFO asks about. If there is none, replies with an error and returns false. */
 function open(x: Execution): boolean {
   if (!openToReadStream(x, stream, 2)) return false;
   if (!stream.exists) {
@@ -70,7 +70,7 @@ function groups(x: Execution): void {
   });
 }
 
-/** Writes how many entries the group has read, and how many not. */
+/** Writes the group's entries-read and lag. */
 function replyProgress(x: Execution): void {
   const { out } = x;
   out.bulkText("entries-read");
@@ -105,12 +105,12 @@ function consumers(x: Execution): void {
   });
 }
 
-/** The number of rows with a number. */
+/** The number of rows in part `part` of the stream. */
 function rowsOf(part: number): number {
   return aside.rowsBefore(part + 1) - aside.rowsBefore(part);
 }
 
-/** Visits all groups in the order of their names. The visitor does not move `stream`, unless it comes back to the group. */
+/** Visits all groups in name order. If `visit` moves `stream`, it must move it back. */
 function forEachGroup(visit: () => void): void {
   stream.seek(groupsPart);
   for (; stream.isAt(groupsPart); stream.tree.leaf.forward()) {
@@ -169,7 +169,7 @@ function mayList(x: Execution): boolean {
   return ++listed <= limits.streamListingMax && x.out.bulkBytes <= limits.listingBytesMax && !isOutOfWork(x);
 }
 
-/** Reads `FULL [COUNT count]`. If it is something else, answers the error and returns undefined. */
+/** Reads `FULL [COUNT count]`. If it is something else, replies with an error and returns undefined. */
 function readMost(x: Execution): number | undefined {
   const { args } = x;
   const isRight = args.is(3, "full") && (args.count === 4 || (args.count === 6 && args.is(4, "count")));
@@ -197,7 +197,7 @@ function replyEnds(x: Execution): void {
   else out.null();
 }
 
-/** Writes up to `most` entries, and all groups with as many pending ones of each. */
+/** Writes the FULL form: up to `most` entries, and all groups with up to `most` pending entries each. */
 function replyAll(x: Execution, most: number): void {
   const { out } = x;
   out.bulkText("entries");

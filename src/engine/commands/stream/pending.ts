@@ -17,13 +17,13 @@ import { replyInteger, replySpan } from "../shared/reply.ts";
 import { readEnd } from "./arguments.ts";
 import { replyId } from "./reply.ts";
 
-/** XPENDING, which tells what the consumers of a group have not acknowledged. */
+/** XPENDING, which lists the entries that the consumers of a group have not acknowledged. */
 export const streamPendingCommands: EngineCommands = {
   xpending: { run: xpending, since: 7, allocates: "none", event: "none" },
 };
 
 const stream = new Stream();
-/** A second view of the stream: it looks up single entries while `stream` goes through the rows. */
+/** A second cursor on the stream, for single lookups while `stream` iterates over rows. */
 const aside = new Stream();
 const group = new Group();
 const consumer = new Consumer();
@@ -33,7 +33,7 @@ const key = new Span();
 const idKey = new IdKey();
 const id = new StreamId();
 
-/** The range that is asked for. */
+/** The requested range. */
 const range = { first: new StreamId(), last: new StreamId(), most: 0, minIdle: 0, consumer: 0 };
 
 function xpending(x: Execution): void {
@@ -49,7 +49,10 @@ function xpending(x: Execution): void {
   else replyRange(x);
 }
 
-/** Reads `[IDLE min-idle] start end count [consumer]`. If something is wrong, answers the error and returns false. */
+/**
+ * Reads `[IDLE min-idle] start end count [consumer]`. Replies with an error and returns false on invalid
+ * input.
+ */
 function readRange(x: Execution): boolean {
   const { args, out } = x;
   const hasIdle = args.is(3, "idle");
@@ -69,7 +72,9 @@ function readRange(x: Execution): boolean {
   return readEnd(x, first, range.first, "start") && readEnd(x, first + 1, range.last, "end");
 }
 
-/** Answers how many entries are pending, the first and the last of them, and how many each consumer has. */
+/**
+ * Replies with how many entries are pending, the first and the last of them, and how many each consumer has.
+ */
 function replySummary(x: Execution): void {
   const { out } = x;
   const count = pendingOf(stream, group.number);
@@ -102,7 +107,10 @@ function replySummary(x: Execution): void {
   out.enclose(start, consumers);
 }
 
-/** Answers pending entries of the group, or of one consumer, with their owners, idle times and numbers of deliveries. */
+/**
+ * Replies with pending entries of the group, or of one consumer, with their owners, idle times and numbers of
+ * deliveries.
+ */
 function replyRange(x: Execution): void {
   const { out, now } = x;
   const start = out.length;
@@ -133,14 +141,14 @@ function replyRange(x: Execution): void {
   out.enclose(start, count);
 }
 
-/** Reads the id in the key of the present row. */
+/** Reads the id in the key of the current row. */
 function readId(): StreamId {
   const { leaf } = stream.tree;
   leaf.readKey(leaf.at, key);
   return id.read(key.view, key.from);
 }
 
-/** Writes the name of a consumer with a number. */
+/** Writes the name of the consumer with the given number. */
 export function replyNameOf(x: Execution, stream: Stream, number: number): void {
   stream.seek(number);
   const { leaf } = stream.tree;

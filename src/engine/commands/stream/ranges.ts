@@ -15,7 +15,7 @@ import { openToReadStream } from "../shared/lookup.ts";
 import { readEnd } from "./arguments.ts";
 import { replyEntry } from "./reply.ts";
 
-/** Commands that answer the entries from one id to another. */
+/** XRANGE and XREVRANGE. */
 export const streamRangeCommands: EngineCommands = {
   xrange: { run: (x) => range(x, false), since: 7, allocates: "none", event: "none" },
   xrevrange: { run: (x) => range(x, true), since: 7, allocates: "none", event: "none" },
@@ -36,7 +36,7 @@ function range(x: Execution, isReversed: boolean): void {
   else replyRange(x, isReversed, most);
 }
 
-/** Reads COUNT, which may be left out. If something is wrong, answers the error and returns undefined. */
+/** Reads COUNT, which may be left out. Replies with an error and returns undefined on invalid input. */
 function readMost(x: Execution): number | undefined {
   const { args } = x;
   let most = Number.POSITIVE_INFINITY;
@@ -52,7 +52,7 @@ function readMost(x: Execution): number | undefined {
   return most;
 }
 
-/** Answers up to `most` entries from `first` to `last`, the last one first if `isReversed`. */
+/** Replies with up to `most` entries from `first` to `last`, the last one first if `isReversed`. */
 function replyRange(x: Execution, isReversed: boolean, most: number): void {
   const { out } = x;
   const start = out.length;
@@ -64,17 +64,20 @@ function replyRange(x: Execution, isReversed: boolean, most: number): void {
   else replyInSlices(x, rest, out.cut(start));
 }
 
-/** A range that is being answered. Its walk stands at the next entry. */
+/** The remainder of a range that is being written. `walk` is at the next entry. */
 interface Rest {
   readonly walk: EntryWalk;
   readonly isReversed: boolean;
   readonly end: StreamId;
-  /** Entries that the client wants at most, and entries that are written. */
+  /** The requested COUNT. `count` is the number of entries written so far. */
   readonly most: number;
   count: number;
 }
 
-/** Writes entries with about so many fields, or until the reply is too long. Returns true when the range is at its end. */
+/**
+ * Writes entries with about `fields` fields in total, or until the reply is too long. Returns true at the end
+ * of the range.
+ */
 function replySome(x: Execution, rest: Rest, fields: number): boolean {
   const { walk: entries, isReversed, end, most } = rest;
   for (let left = fields; left > 0 && x.out.bulkBytes <= limits.listingBytesMax; ) {

@@ -3,22 +3,22 @@ import type { Execution } from "../../executor/execution.ts";
 import { readInteger } from "../shared/arguments.ts";
 import { syntaxError } from "../shared/errors.ts";
 
-/** What XREAD or XREADGROUP is asked for. */
+/** The options of XREAD and XREADGROUP. */
 export interface ReadOptions {
-  /** The most entries of each stream; 0: all. */
+  /** The most entries per stream, or 0 for all. */
   most: number;
-  /** How long the client waits for entries where there are none, 0: for ever; -1: not at all. */
+  /** How long to block in ms if there are no entries: 0 is forever, -1 is not at all. */
   blockMs: number;
   /** The argument that names the first stream, and the number of streams. As many ids follow. */
   firstKey: number;
   keys: number;
-  /** The argument that names the group, in front of the consumer; 0: none. */
+  /** The argument that names the group, before the consumer, or 0 for none. */
   group: number;
-  /** Entries need no acknowledgement. */
+  /** NOACK: entries need no acknowledgement. */
   isAcknowledged: boolean;
 }
 
-/** Reads all that stands in front of the ids. If something is wrong, answers the error and returns undefined. */
+/** Reads the arguments before the ids. Replies with an error and returns undefined if they are invalid. */
 export function readReadOptions(x: Execution): Readonly<ReadOptions> | undefined {
   const { args } = x;
   const isOfGroup = x.command.name === "xreadgroup";
@@ -58,13 +58,13 @@ export function readReadOptions(x: Execution): Readonly<ReadOptions> | undefined
   return options;
 }
 
-/** Reads a time to wait in ms. If it is none, answers the error and returns undefined. */
+/** Reads a time to wait in ms. Replies with an error and returns undefined on invalid input. */
 function readTimeout(x: Execution, index: number): number | undefined {
   const { args } = x;
   const blockMs = parseInt64(args.bytes, args.start[index]!, args.end[index]!);
   if (blockMs === undefined) return refuse(x, "ERR timeout is not an integer or out of range");
   if (blockMs < 0) return refuse(x, "ERR timeout is negative");
-  // The time that it leads to must be a number of 64 bits, too.
+  // The resulting deadline must fit in 64 bits too.
   if (blockMs > 2 ** 63 - 2 ** 42) return refuse(x, "ERR timeout is out of range");
   return Number(blockMs);
 }

@@ -42,7 +42,7 @@ function xread(x: Execution): void {
   waitFor(x, { kind: kinds.stream, firstKey, endKey, timeoutMs: blockMs, args });
 }
 
-/** Answers an XREAD that has waited with what one of its streams has got. */
+/** Serves a blocked XREAD with the new entries of one stream. */
 function serve(x: Execution, key: number): boolean {
   const options = readReadOptions(x)!;
   const after = new StreamId();
@@ -50,15 +50,18 @@ function serve(x: Execution, key: number): boolean {
   return replyStreams(x, options, key, [after]);
 }
 
-/** The command with the ids behind which it reads in the place of `$`: what comes while it waits is new. */
+/**
+ * Returns the command with `$` replaced by the resolved ids, so that entries added while it is blocked count
+ * as new.
+ */
 function withIds({ args }: Execution, firstId: number, after: readonly StreamId[]): Arguments {
   const words = args.copiesOf(firstId);
   return encodeArguments([...words, ...after.map((id) => Buffer.from(String(id)))]);
 }
 
 /**
- * Answers entries of the streams from `firstKey` on that come behind these ids. Returns false, and answers nothing, if there are
- * none.
+ * Replies with the entries after the given ids, in the streams from `firstKey` on. Returns false, and writes
+ * nothing, if there are none.
  */
 function replyStreams(
   x: Execution,
@@ -84,7 +87,10 @@ function replyStreams(
   return served > 0;
 }
 
-/** Writes up to `most` entries from the present one on. If the reply gets too long, answers the error and returns false. */
+/**
+ * Writes up to `most` entries from the current one on. If the reply gets too long, replies with an error and
+ * returns false.
+ */
 function replyEntries(x: Execution, most: number, start: number): boolean {
   const { out } = x;
   const begin = out.length;
@@ -97,7 +103,10 @@ function replyEntries(x: Execution, most: number, start: number): boolean {
   return true;
 }
 
-/** Reads the ids behind which each stream is read. If one is wrong, answers the error and returns undefined. */
+/**
+ * Reads the id after which each stream is read. Replies with an error and returns undefined if one is
+ * invalid.
+ */
 function readAfter(x: Execution, { firstKey, keys }: Readonly<ReadOptions>): StreamId[] | undefined {
   const { args, out } = x;
   const after: StreamId[] = [];

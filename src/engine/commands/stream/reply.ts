@@ -5,7 +5,7 @@ import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { writeNumber, writeText } from "../../../protocol/text-bytes.ts";
 import { type Block, EntryText } from "../../structures/streams/block.ts";
 
-/** Writes an id as a bulk: `ms-sequence`. */
+/** Writes an id as a bulk string: `ms-sequence`. */
 export function replyId(out: ReplyWriter, id: StreamId): void {
   let end = writeHalf(0, id.msHigh, id.msLow);
   text[end++] = dash;
@@ -19,8 +19,8 @@ function writeHalf(at: number, high: number, low: number): number {
 }
 
 /**
- * Writes an entry with its fields and values. Returns about how many bytes it has in a reply, also where the reply is dropped: members
- * that apply a write go by that.
+ * Writes an entry with its fields and values. Returns its approximate size in a reply, even if the reply is
+ * discarded, so that all members that apply a write count the same.
  */
 export function replyEntry(out: ReplyWriter, block: Block): number {
   let bytes = bytesAround;
@@ -42,7 +42,7 @@ export function replyEntry(out: ReplyWriter, block: Block): number {
 const bytesAround = 16;
 
 const dash = 45;
-/** Room for two numbers of 20 digits. */
+/** A buffer for two numbers of 20 digits. */
 const text: Buffer = Buffer.alloc(48);
 const textView: DataView = viewOf(text);
 const part: EntryText = new EntryText();

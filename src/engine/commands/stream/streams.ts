@@ -13,7 +13,7 @@ import { openToReadStream, openToWrite } from "../shared/lookup.ts";
 import { type Addition, readAddition, readId, readIds, readTrim } from "./arguments.ts";
 import { replyId } from "./reply.ts";
 
-/** Commands that change a stream, and XLEN. Those of groups are in stream-groups.ts. */
+/** Commands that change a stream, and XLEN. Those for consumer groups are in groups.ts. */
 export const streamCommands: EngineCommands = {
   xadd: { run: xadd, since: 7, allocates: "elements", event: ["stream", "xadd"] },
   xlen: { run: xlen, since: 7, allocates: "none", event: "none" },
@@ -53,7 +53,10 @@ function xadd(x: Execution): void {
   replyId(out, id);
 }
 
-/** Completes the id of a new entry. If there is none that is greater than the last one, answers the error and returns false. */
+/**
+ * Completes the id of a new entry. If there is none that is greater than the last one, replies with an error
+ * and returns false.
+ */
 function chooseId({ out, now, state }: Execution): boolean {
   const { id, open } = addition;
   const { lastId } = stream.facts;
@@ -65,14 +68,14 @@ function chooseId({ out, now, state }: Execution): boolean {
   const isSameTime = id.msHigh === lastId.msHigh && id.msLow === lastId.msLow;
   if (open === "id" ? id.compare(lastId) <= 0 : open === "sequence" && isSameTime) {
     id.assign(lastId).forward();
-    // The sequence may have run over into the next ms, which the client did not ask for.
+    // The sequence may have overflowed into the next ms, which the client did not ask for.
     if (open === "id" || id.msLow === lastId.msLow) return true;
   } else if (id.compare(lastId) > 0) return true;
   out.error("ERR The ID specified in XADD is equal or smaller than the target stream top item");
   return false;
 }
 
-/** Removes what the options say, and counts the work. Returns the number of entries. */
+/** Trims the stream according to `trim`, and counts the work. Returns the number of removed entries. */
 function cut(x: Execution): number {
   const removed =
     trim.references === "keepref" ? trimStream(stream, trim) : trimByReferences(stream, trim, x);
@@ -101,7 +104,7 @@ function xtrim(x: Execution): void {
   if (readTrim(x, trim) && openToWrite(x, stream)) x.out.integer(cut(x));
 }
 
-/** What XSETID is asked to set. */
+/** The arguments of XSETID. */
 const wanted = { id: new StreamId(), added: -1 as Int64, deletedId: new StreamId() };
 
 function xsetid(x: Execution): void {
@@ -121,7 +124,7 @@ function xsetid(x: Execution): void {
   x.out.ok();
 }
 
-/** Stands for an error that was written already. */
+/** Marks an error that has already been written. */
 const answered = "answered";
 
 /** Reads the arguments of XSETID into `wanted`. Returns what is wrong, or "". */
@@ -146,7 +149,7 @@ function readSettings(x: Execution): string {
   return "";
 }
 
-/** Why the open stream cannot take what is wanted, or "". */
+/** Returns why XSETID cannot be applied to the open stream, or "". */
 function refusalOfSettings(): string {
   const { facts, exists } = stream;
   if (!exists) return "no such key";

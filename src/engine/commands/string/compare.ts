@@ -8,8 +8,8 @@ import { replyValue } from "../shared/reply.ts";
 import { removeRecord } from "../shared/values.ts";
 
 /**
- * Commands that compare a key's value or modified revision before they act. A revision belongs to one write for ever:
- * unlike a value, it shows that a key was changed and changed back, or deleted and created again.
+ * Commands that compare a key's value or modified revision before they act. Unlike a value, a revision
+ * identifies one write, so it reveals that a key was changed and changed back, or deleted and created again.
  */
 export const compareCommands: EngineCommands = {
   getrev: { run: getrev, since: 1, allocates: "none", event: "none" },
@@ -17,7 +17,7 @@ export const compareCommands: EngineCommands = {
   delifeq: { run: delifeq, since: 1, allocates: "none", event: ["generic", "del"] },
 };
 
-/** Answers a value with its revision, which SET … IFREV and DELEX … IFREV compare. */
+/** Replies with a value with its revision, which SET … IFREV and DELEX … IFREV compare. */
 function getrev(x: Execution): void {
   const handle = readString(x, 1);
   if (handle === undefined) return;
@@ -30,7 +30,10 @@ function getrev(x: Execution): void {
   x.out.integer(modifiedOf(x.keyspace.arena, handle));
 }
 
-/** DELEX of Redis 8.4, with the condition IFREV added, which holds for keys of any type. None holds for an absent key. */
+/**
+ * DELEX of Redis 8.4, plus the condition IFREV, which works for keys of any type. No condition holds for an
+ * absent key.
+ */
 function delex(x: Execution): void {
   const { args } = x;
   const handle = findKey(x, 1);
@@ -85,7 +88,10 @@ export function revisionIs(x: Execution, handle: number, revision: number): bool
   return revision === (handle === 0 ? 0 : modifiedOf(x.keyspace.arena, handle));
 }
 
-/** Reads a revision, 0 or more, from an argument. If it is none, answers the error and returns undefined. */
+/**
+ * Reads a revision, 0 or more, from an argument. Replies with an error and returns undefined on invalid
+ * input.
+ */
 export function readRevision(x: Execution, index: number): number | undefined {
   const revision = readInteger(x, index);
   if (revision === undefined) return undefined;

@@ -62,14 +62,14 @@ function add(x: Execution, step: Int64): void {
   replyInteger(x, sum);
 }
 
-/** Adds two whole numbers. If the sum has more than 64 bits, answers the error and returns undefined. */
+/** Adds two integers. If the sum has more than 64 bits, replies with an error and returns undefined. */
 export function sumOfIntegers(x: Execution, old: Int64, step: Int64): Int64 | undefined {
   const sum = addInt64(old, step);
   if (sum === undefined) x.out.error("ERR increment or decrement would overflow");
   return sum;
 }
 
-/** Writes a whole number to the beginning of `digits`, and returns its length. */
+/** Writes an integer to the beginning of `digits`, and returns its length. */
 export function writeInteger(value: Int64): number {
   if (typeof value === "number") return writeNumber(digits, 0, value);
   return writeText(digits, 0, value.toString());
@@ -102,7 +102,10 @@ function incrbyfloat(x: Execution): void {
 
 export const notAFloat = "ERR value is not a valid float";
 
-/** Adds two floating point numbers, and prints the sum. If it is infinite, answers the error and returns undefined. */
+/**
+ * Adds two floating point numbers, and prints the sum. If it is infinite, replies with an error and returns
+ * undefined.
+ */
 export function sumOfFloats(x: Execution, old: LongDouble, step: LongDouble): string | undefined {
   const sum = addLongDouble(old, step);
   if (sum === undefined) {
@@ -131,7 +134,7 @@ export function readLongDouble(
 }
 
 const placesMax = 16_384;
-/** Binary places of exponent and digits that the steps of the command itself cover. */
+/** Binary places of exponent and digits that are included in the base cost of the command. */
 const ordinarySize = 256;
 
 function longDoubleOf(x: Execution, handle: number): LongDouble | undefined {

@@ -19,7 +19,7 @@ interface LcsOptions {
   lengthMin: Int64;
 }
 
-/** Answers the longest common subsequence of two values. */
+/** Replies with the longest common subsequence of two values. */
 function lcs(x: Execution): void {
   const a = valueAt(x, 1);
   const b = valueAt(x, 2);
@@ -91,8 +91,8 @@ function fillTable(a: Buffer, b: Buffer): Uint16Array {
     let diagonal = 0;
     for (let j = 1, at = row + 1; j < width; j++, at++) {
       const above = lengths[at - width]!;
-      // `match` is 1 if the bytes are equal. Compute without branches, which the processor could not predict. The result is
-      // right since neighbouring cells differ by 1 at most.
+      // `match` is 1 if the bytes are equal. Compute without branches, which the CPU could not predict. The
+      // result is right since neighbouring cells differ by 1 at most.
       const match = ((byte ^ b[j - 1]!) - 1) >>> 31;
       left = diagonal + ((above - diagonal) | (left - diagonal) | match);
       diagonal = above;
@@ -102,7 +102,7 @@ function fillTable(a: Buffer, b: Buffer): Uint16Array {
   return lengths;
 }
 
-/** Bytes `start` to `end` (inclusive) of the first value that also stand in the second one, from `other` on. */
+/** Bytes `start` to `end` (inclusive) of the first value, which match the second value from `other` on. */
 interface Range {
   start: number;
   end: number;
@@ -116,8 +116,8 @@ interface Walk {
 }
 
 /**
- * Goes back through the table from its last cell. Where two ways are equally long, goes back in b, since Redis does so and
- * the answer depends on it.
+ * Backtracks through the table from its last cell. On a tie it moves back in b, as Redis does, since the
+ * reply depends on that.
  */
 function walkBack(a: Buffer, b: Buffer, lengths: Uint16Array, length: number): Walk {
   const common = Buffer.alloc(length);

@@ -20,13 +20,13 @@ export const IFREV = 1024;
 const times: number = EX | PX | EXAT | PXAT;
 const comparisons: number = IFEQ | IFREV;
 const conditions: number = NX | XX | comparisons;
-/** Options that name a point of the calendar, not a span. */
+/** Options that give a Unix time instead of a duration. */
 const absolute: number = EXAT | PXAT;
 
 export const optionsOfSet: number = NX | XX | IFEQ | IFREV | GET | KEEPTTL | times;
 export const optionsOfGetex: number = PERSIST | times;
 
-/** The parsed options of SET or GETEX. Every command reuses the object, so keep nothing of it. */
+/** The parsed options of SET or GETEX. The next command reuses the object. */
 export const options = {
   flags: 0,
   /** Index of the argument after EX, PX, EXAT or PXAT; 0 where none of them was given. */
@@ -35,7 +35,10 @@ export const options = {
   comparison: 0,
 };
 
-/** Reads options from argument `first` on into `options`. If one is wrong, answers the error and returns false. */
+/**
+ * Reads options from argument `first` on into `options`. Replies with an error and returns false on invalid
+ * input.
+ */
 export function parseOptions(x: Execution, first: number, allowed: number): boolean {
   const { args } = x;
   options.flags = 0;
@@ -61,14 +64,17 @@ export function parseOptions(x: Execution, first: number, allowed: number): bool
   return (options.flags & IFREV) === 0 || takesRevision(x);
 }
 
-/** Replaces the index of IFREV's argument by its revision. If it is none, answers the error and returns false. */
+/**
+ * Replaces the index of IFREV's argument by its revision. Replies with an error and returns false on invalid
+ * input.
+ */
 function takesRevision(x: Execution): boolean {
   const revision = readRevision(x, options.comparison);
   options.comparison = revision ?? 0;
   return revision !== undefined;
 }
 
-/** The deadline that EX, PX, EXAT or PXAT names. If it is not valid, answers the error and returns 0. */
+/** The deadline that EX, PX, EXAT or PXAT names. Replies with an error and returns 0 on invalid input. */
 export function deadlineFromOptions(x: Execution): number {
   const { flags, time } = options;
   const unitMs = (flags & (EX | EXAT)) !== 0 ? 1000 : 1;
@@ -76,8 +82,8 @@ export function deadlineFromOptions(x: Execution): number {
 }
 
 /**
- * Reads the deadline of a value that is written now from an argument above zero: a point of the calendar or a span from
- * now on, in units of `unitMs`. If it is not valid, answers the error and returns 0.
+ * Reads a positive expiry time in units of `unitMs`, as a Unix time if `isPoint` and otherwise relative to
+ * now, and returns the deadline. Replies with an error and returns 0 if it is invalid.
  */
 export function readDeadline(x: Execution, index: number, unitMs: number, isPoint: boolean): number {
   const time = readInteger(x, index);
@@ -94,7 +100,10 @@ export function refuseTime(x: Execution): void {
   x.out.error(`ERR invalid expire time in '${x.command.fullName}' command`);
 }
 
-/** Options that may not stand beside this one. EX, PX, EXAT or PXAT may be repeated; then the last one counts. */
+/**
+ * The options that conflict with `option`. EX, PX, EXAT or PXAT may be repeated, and then the last one
+ * counts.
+ */
 function rivalsOf(option: number): number {
   switch (option) {
     case NX:

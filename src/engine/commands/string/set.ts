@@ -56,19 +56,23 @@ function setIf(x: Execution, flags: number, comparison: number, deadline: number
   const old = findOld(x, flags);
   if (old === undefined) return;
   const allowed = isAllowed(x, flags, comparison, old);
-  // The old value is answered before it is replaced.
+  // Write the old value to the reply before it is replaced.
   if ((flags & GET) !== 0) replyValueOrNull(x, old);
   else if (!allowed) x.out.null();
   if (!allowed) return;
   const keeps = (flags & KEEPTTL) !== 0 && old !== 0;
   const written = keeps ? putArgument(x, 1, 2, deadlineOf(x.keyspace.arena, old)) : setUntil(x, 2, deadline);
   if ((flags & GET) !== 0) return;
-  // Answer the revision for the client's next IFREV; 0 if the deadline has passed already, which leaves no key.
+  // Reply with the revision for the client's next IFREV, or with 0 if the deadline has passed and left no
+  // key.
   if ((flags & IFREV) !== 0) x.out.integer(written === 0 ? 0 : modifiedOf(x.keyspace.arena, written));
   else x.out.ok();
 }
 
-/** The record that SET replaces. GET and IFEQ want a string: for another type, answers the error and returns undefined. */
+/**
+ * The record that SET replaces. GET and IFEQ want a string: for another type, replies with an error and
+ * returns undefined.
+ */
 function findOld(x: Execution, flags: number): number | undefined {
   if ((flags & GET) !== 0) return readString(x, 1);
   return (flags & IFEQ) !== 0 ? findString(x, 1) : findKey(x, 1);
@@ -144,7 +148,7 @@ function getex(x: Execution): void {
   else if ((options.flags & PERSIST) !== 0) clearDeadline(x, handle);
 }
 
-/** Whether MSET or MSETNX has a value for each key. If not, answers the error. */
+/** Whether MSET or MSETNX has a value for each key. If not, replies with an error. */
 function hasPairs(x: Execution): boolean {
   if (x.args.count % 2 === 1) return true;
   x.out.error(`ERR wrong number of arguments for '${x.command.fullName}' command`);

@@ -23,7 +23,7 @@ function get(x: Execution): void {
   if (handle !== undefined) replyValueOrNull(x, handle);
 }
 
-/** MGET answers null for a key that holds no string. */
+/** MGET replies with null for a key that holds no string. */
 function mget(x: Execution): void {
   const { count } = x.args;
   if (count > found.length) found = new Int32Array(count);
@@ -47,10 +47,10 @@ function mget(x: Execution): void {
   for (let i = 1; i < count; i++) replyValueOrNull(x, found[i]!);
 }
 
-/** At least as many bytes as stand around a value in a reply. */
+/** The most bytes of framing around a value in a reply. */
 const bulkHeaderBytes = 32;
 
-/** Records that the running MGET has found. It adds up their lengths before it answers any. */
+/** The records that the running MGET has found. It sums their lengths before it writes any. */
 let found = new Int32Array(64);
 
 function getdel(x: Execution): void {
@@ -80,7 +80,8 @@ function getrange(x: Execution): void {
   const size = handle === 0 ? 0 : valueLength(x.keyspace.arena, handle);
   const from = placeOf(first, size);
   const to = Math.min(placeOf(last, size), size - 1);
-  // Redis takes two ends before the value for its first byte, unless they are in the wrong order.
+  // If both offsets are before the start of the value, Redis returns its first byte, unless they are in the
+  // wrong order.
   if (from > to || (first < 0 && last < 0 && first > last)) {
     x.out.bulkText("");
     return;
@@ -91,7 +92,10 @@ function getrange(x: Execution): void {
   x.out.bulk(bytesOf(arena, handle), start + from, start + to + 1, viewOfPage(arena, handle));
 }
 
-/** Turns an offset of GETRANGE into a place in a value of `size` bytes. A negative offset counts from the end. */
+/**
+ * Converts an offset of GETRANGE to a position in a value of `size` bytes. A negative offset counts from the
+ * end.
+ */
 function placeOf(place: Int64, size: number): number {
   return Math.max(0, Number(place) + (place < 0 ? size : 0));
 }
