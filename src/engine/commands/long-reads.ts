@@ -1,7 +1,7 @@
-import { isLarge } from "../executor/long/runner.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import { firstKeyOf, keysAfter } from "../../protocol/commands/keys.ts";
 import type { Command } from "../../protocol/commands/row.ts";
+import { isLarge } from "../executor/long/runner.ts";
 import type { State } from "../state/state.ts";
 import { countOf, isTree } from "../storage/trees/head.ts";
 import { commandsById } from "./index.ts";

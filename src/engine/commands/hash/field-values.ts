@@ -6,13 +6,13 @@ import type { Execution } from "../../executor/execution.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { Hash } from "../../structures/collections/hash.ts";
 import { readArgument } from "../shared/arguments.ts";
+import { refuseLength } from "../shared/element-reply.ts";
 import { openToWrite } from "../shared/lookup.ts";
 import { replySpan } from "../shared/reply.ts";
 import { hasPassed } from "../shared/ttl.ts";
 import { readFields } from "./field-arguments.ts";
 import { namesDeletion } from "./field-expiry.ts";
 import { type FieldOptions, getSyntax, readFieldOptions, setSyntax } from "./field-options.ts";
-import { refuseLength } from "./listing.ts";
 
 /** Commands that read or write fields of a hash, and set or remove their deadlines or the fields themselves. */
 export const fieldValueCommands: EngineCommands = {

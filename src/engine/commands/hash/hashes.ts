@@ -7,10 +7,10 @@ import { Span } from "../../storage/trees/item.ts";
 import { Hash, listpackBytesMax } from "../../structures/collections/hash.ts";
 import { absent, elsewhere, findInPlace, lengthInPlace } from "../../structures/collections/hash-in-place.ts";
 import { readArgument } from "../shared/arguments.ts";
+import { isTooLong } from "../shared/element-reply.ts";
 import { wrongType } from "../shared/errors.ts";
 import { findKey, openToRead, openToWrite, readKey } from "../shared/lookup.ts";
 import { replySpan } from "../shared/reply.ts";
-import { isTooLong } from "./listing.ts";
 
 /** Commands on fields of a hash that the request names. */
 export const hashCommands: EngineCommands = {

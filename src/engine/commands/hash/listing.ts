@@ -1,15 +1,14 @@
-import { limits } from "../../../base/limits.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { stepsPerElement } from "../../costs.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { runsRangeInSlices } from "../../executor/long/runner.ts";
-import { givesUp } from "../../executor/work.ts";
 import { expiredAsOf } from "../../storage/keys/apply-context.ts";
 import { timedEncoding } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
 import type { Pack } from "../../storage/trees/pack.ts";
 import { Hash } from "../../structures/collections/hash.ts";
+import { isTooLong } from "../shared/element-reply.ts";
 import { scanElements } from "../shared/element-scan.ts";
 import { type Listing, listInSlices, writeKey, writeValue as writeValueOf } from "../shared/listing.ts";
 import { openToRead } from "../shared/lookup.ts";
@@ -38,6 +37,7 @@ export const hashListingCommands: EngineCommands = {
 const hash = new Hash();
 const part = new Span();
 const value = new Span();
+const advice = "use HSCAN";
 
 type Write = (out: ReplyWriter) => void;
 
@@ -73,7 +73,7 @@ function hgetall(x: Execution): void {
       out.bulk(part.bytes, part.from, part.to, part.view);
       out.bulk(value.bytes, value.from, value.to, value.view);
       x.work += stepsPerElement + part.length + value.length;
-      if (isTooLong(x, start)) return;
+      if (isTooLong(x, start, advice)) return;
     }
   }
 }
@@ -115,7 +115,7 @@ function listFields(x: Execution, begin: Listing["begin"], write: Listing["write
   listInSlices(x, elements, {
     from: 0,
     to: elements.count,
-    advice: "use HSCAN",
+    advice,
     begin,
     write: (out, pack) => {
       if (!isOver(pack.deadlineAt(pack.at))) write(out, pack);
@@ -129,24 +129,8 @@ function writeAll(x: Execution, start: number, write: Write): void {
   for (let isThere = hash.first(); isThere; isThere = hash.next()) {
     write(x.out);
     x.work += part.length;
-    if (isTooLong(x, start)) return;
+    if (isTooLong(x, start, advice)) return;
   }
-}
-
-/**
- * Whether the reply that begins at `start` is too long, or the command is out of work. If so, replaces the
- * reply with an error.
- */
-export function isTooLong(x: Execution, start: number, advice: string = "use HSCAN"): boolean {
-  if (x.out.bulkBytes <= limits.listingBytesMax) return givesUp(x, start);
-  x.out.truncate(start);
-  refuseLength(x, advice);
-  return true;
-}
-
-export function refuseLength({ out, command }: Execution, advice: string): void {
-  const name = command.name.toUpperCase();
-  out.error(`TOO_LARGE ${name} would answer more than ${limits.listingBytesMax} bytes, ${advice}`);
 }
 
 function hscan(x: Execution): void {

@@ -1,23 +1,16 @@
 import { limits } from "../../../base/limits.ts";
 import { parseTextDouble } from "../../../base/math/parse-double.ts";
-import {
-  stepsPerElement,
-  stepsPerHashedByte,
-  stepsPerPatternKey,
-  stepsPerSortedElement,
-} from "../../costs.ts";
+import { stepsPerElement, stepsPerSortedElement } from "../../costs.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution, Handler } from "../../executor/execution.ts";
 import { type Budget, forEachIndex, type Steps } from "../../executor/long/budget.ts";
 import type { RetryJob } from "../../executor/long/job.ts";
 import { runJob } from "../../executor/long/runner.ts";
 import { client } from "../../scripts/redis-library.ts";
-import { bytesOf, valueLength, valueStart } from "../../storage/memory/record.ts";
 import { kindOf, kinds } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { isContained } from "../../structures/added-work.ts";
 import { Elements } from "../../structures/collections/elements.ts";
-import { Hash } from "../../structures/collections/hash.ts";
 import { GatheredMembers } from "../set/gathered-members.ts";
 import { sumOf } from "../set/merged-sets.ts";
 import { readInteger } from "../shared/arguments.ts";
@@ -27,6 +20,7 @@ import { replySpan } from "../shared/reply.ts";
 import { storeList } from "../shared/stored-members.ts";
 import { orderedHalf } from "../sorted-set/scored-members.ts";
 import { sortByWords, unordered, type Worded } from "./sort-by-words.ts";
+import { Pattern } from "./sort-pattern.ts";
 
 export const sortCommands: EngineCommands = {
   sort: { run: sort, since: 4, allocates: "result", event: ["list", "sortstore"], isLong: sumOf },
@@ -285,57 +279,5 @@ function cutAtZero(text: Span): void {
   if (zero >= 0) text.to = text.from + zero;
 }
 
-/** A pattern of BY or GET. The element replaces the first "*", and "#" is the element itself. */
-class Pattern {
-  /** The pattern has no "*". For BY, that disables sorting. */
-  readonly isConstant: boolean;
-  /** The pattern names other keys. */
-  readonly readsKeys: boolean;
-  /** Length of the pattern in bytes. */
-  readonly length: number;
-  readonly #isElement: boolean;
-  readonly #before: Buffer;
-  readonly #after: Buffer;
-  /** The field of a hash, after "->"; undefined: the key holds a string. */
-  readonly #field: Buffer | undefined;
-
-  constructor(pattern: Buffer) {
-    const star = pattern.indexOf("*");
-    const arrow = star < 0 ? -1 : pattern.indexOf("->", star + 1);
-    const hasField = arrow >= 0 && arrow + 2 < pattern.length;
-    this.length = pattern.length;
-    this.isConstant = star < 0;
-    this.#isElement = pattern.equals(hash);
-    this.readsKeys = !this.#isElement && !this.isConstant;
-    this.#before = pattern.subarray(0, Math.max(star, 0));
-    this.#after = pattern.subarray(star + 1, hasField ? arrow : pattern.length);
-    this.#field = hasField ? pattern.subarray(arrow + 2) : undefined;
-  }
-
-  /** Sets `element` to the value that the pattern names for it. Returns false if there is none. */
-  read(x: Execution, element: Span): boolean {
-    if (this.#isElement) return true;
-    if (this.isConstant) return false;
-    const key = Buffer.concat([this.#before, element.bytes.subarray(element.from, element.to), this.#after]);
-    const { keyspace } = x;
-    x.work += stepsPerPatternKey + key.length * (1 + stepsPerHashedByte);
-    const handle = keyspace.find(key, 0, key.length);
-    if (handle === 0) return false;
-    const { arena } = keyspace;
-    if (this.#field !== undefined) {
-      if (!fields.elements.openRecord(keyspace, handle)) return false;
-      if (!fields.find(element.set(this.#field, 0, this.#field.length))) return false;
-      fields.readValue(element);
-      return true;
-    }
-    if (kindOf(arena, handle) !== 0) return false;
-    const start = valueStart(arena, handle);
-    element.set(bytesOf(arena, handle), start, start + valueLength(arena, handle));
-    return true;
-  }
-}
-
-const hash: Buffer = Buffer.from("#");
 const none: Buffer = Buffer.alloc(0);
 const span: Span = new Span();
-const fields: Hash = new Hash();

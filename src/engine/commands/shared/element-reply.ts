@@ -98,3 +98,18 @@ export function tooLong(name: string, advice: string): string {
 
 /** The most bytes of framing around an element in a reply. */
 export const bulkBytes = 16;
+
+/**
+ * Whether the reply that begins at `start` is too long, or the command is out of work. If so, replaces the
+ * reply with an error.
+ */
+export function isTooLong(x: Execution, start: number, advice: string): boolean {
+  if (x.out.bulkBytes <= limits.listingBytesMax) return givesUp(x, start);
+  x.out.truncate(start);
+  refuseLength(x, advice);
+  return true;
+}
+
+export function refuseLength({ out, command }: Execution, advice: string): void {
+  out.error(tooLong(command.name, advice));
+}

@@ -17,14 +17,20 @@ import {
   workOfIntersection,
   workOfMerge,
 } from "../set/merged-sets.ts";
-import { readCount, readInteger } from "../shared/arguments.ts";
-import { syntaxError, wrongType } from "../shared/errors.ts";
-import { findKey, readKey } from "../shared/lookup.ts";
+import { findKey } from "../shared/lookup.ts";
 import { storeSortedSet } from "../shared/stored-members.ts";
+import {
+  type Aggregate,
+  type Options,
+  orZero,
+  readLimit,
+  readOptions,
+  readSources,
+  type Source,
+} from "./algebra-arguments.ts";
 import { isTooLong, MemberReply } from "./member-reply.ts";
 import { ScoredMembers } from "./scored-members.ts";
 import { ScoredSet } from "./scored-set.ts";
-import { readDouble } from "./sorted-sets.ts";
 
 /** An operation that combines several sorted sets into one. */
 interface Operation {
@@ -64,25 +70,6 @@ export const sortedSetUnionCommands: EngineCommands = {
   zdiffstore: { run: combining(difference), since: 4, allocates: "result", event: ["zset", "zdiffstore"] },
   zintercard: { run: zintercard, since: 4, allocates: "none", event: "none", isLong: workOfIntersection },
 };
-
-/** An input set: its key, its record (0 if the key is absent), its size, and the weight of its scores. */
-interface Source {
-  /** The argument that names the key. */
-  readonly key: number;
-  handle: number;
-  readonly count: number;
-  weight: number;
-}
-
-/** Combines two scores. The order of the operands matches Redis. */
-type Aggregate = (score: number, other: number) => number;
-
-/** The AGGREGATE functions. MIN and MAX ignore NaN, which results from infinity times zero. */
-const aggregates: ReadonlyMap<string, Aggregate> = new Map([
-  ["sum", (score, other) => orZero(score + other)],
-  ["min", (score, other) => (score <= other || Number.isNaN(other) ? score : other)],
-  ["max", (score, other) => (score >= other || Number.isNaN(other) ? score : other)],
-]);
 
 const walked = new ScoredSet();
 const searched = new ScoredSet();
@@ -178,82 +165,9 @@ class UnionTask implements RetryJob {
   }
 }
 
-interface Options {
-  readonly aggregate: Aggregate;
-  readonly hasScores: boolean;
-  /** Writes the reply, if that is not the list of members. */
-  readonly ending?: (x: Execution) => void;
-}
-
-/**
- * Reads `[WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>] [WITHSCORES]` from argument `first` on.
- * Replies with an error and returns undefined on invalid input.
- */
-function readOptions(
-  x: Execution,
-  first: number,
-  sources: readonly Source[],
-  isWeighed: boolean,
-): Options | undefined {
-  const { args } = x;
-  let aggregate = aggregates.get("sum");
-  let hasScores = false;
-  for (let i = first; i < args.count; i++) {
-    const left = args.count - i;
-    if (isWeighed && left > sources.length && args.is(i, "weights")) {
-      for (const source of sources) {
-        const weight = readDouble(x, ++i, "ERR weight value is not a float");
-        if (weight === undefined) return undefined;
-        source.weight = weight;
-      }
-    } else if (isWeighed && left > 1 && args.is(i, "aggregate")) {
-      aggregate = aggregates.get(args.text(++i).toLowerCase());
-    } else if (!x.command.isWrite && args.is(i, "withscores")) hasScores = true;
-    else aggregate = undefined;
-    if (aggregate === undefined) {
-      x.out.error(syntaxError);
-      return undefined;
-    }
-  }
-  return aggregate && { aggregate, hasScores };
-}
-
-/**
- * Reads the number of keys at an argument, and finds the keys. Replies with an error and returns undefined on
- * invalid input.
- */
-function readSources(x: Execution, at: number): Source[] | undefined {
-  const { args, out, command } = x;
-  const count = readInteger(x, at);
-  if (count === undefined) return undefined;
-  if (count < 1) {
-    out.error(`ERR at least 1 input key is needed for '${command.fullName}' command`);
-    return undefined;
-  }
-  if (at + Number(count) >= args.count) {
-    out.error(syntaxError);
-    return undefined;
-  }
-  const sources: Source[] = [];
-  for (let i = at + 1; i <= at + Number(count); i++) {
-    const handle = readKey(x, i);
-    if (!walked.open(x.keyspace, handle)) {
-      wrongType(x);
-      return undefined;
-    }
-    sources.push({ key: i, handle, count: walked.count, weight: 1 });
-  }
-  return sources;
-}
-
 /** The sets from the smallest to the largest. Redis adds scores in this order, on which the last digits of a sum depend. */
 function bySize(sources: readonly Source[]): Source[] {
   return sources.toSorted((a, b) => a.count - b.count);
-}
-
-/** Opposite infinities add up to zero, and infinity times zero is zero. */
-function orZero(score: number): number {
-  return Number.isNaN(score) ? 0 : score;
 }
 
 function countsOf(sources: readonly Source[]): number[] {
@@ -399,19 +313,4 @@ function zintercard(x: Execution): void {
   };
   const options: Options = { aggregate: Math.max, hasScores: false, ending: ({ out }) => out.integer(count) };
   begin(x, new UnionTask(x, zintercard, sources, counting, options));
-}
-
-/** Reads `[LIMIT limit]`, or 0 for none. Replies with an error and returns undefined on invalid input. */
-function readLimit(x: Execution, first: number): number | undefined {
-  const { args } = x;
-  let limit: number | undefined = 0;
-  for (let i = first; i < args.count && limit !== undefined; i += 2) {
-    if (args.is(i, "limit") && i + 1 < args.count) {
-      limit = readCount(x, i + 1, 0, "ERR LIMIT can't be negative");
-    } else {
-      x.out.error(syntaxError);
-      return undefined;
-    }
-  }
-  return limit;
 }

@@ -11,8 +11,8 @@ import { Group, pendingOf, readFirstId, unknown } from "../../structures/streams
 import { Pending } from "../../structures/streams/pending.ts";
 import { blocksPart, groupsPart, IdKey } from "../../structures/streams/rows.ts";
 import { Stream } from "../../structures/streams/stream.ts";
-import { isTooLong } from "../hash/listing.ts";
 import { readArgument, readInteger } from "../shared/arguments.ts";
+import { isTooLong } from "../shared/element-reply.ts";
 import { openToReadStream } from "../shared/lookup.ts";
 import { replyInteger, replySpan } from "../shared/reply.ts";
 import { noGroupOf, refuseSyntax } from "./groups.ts";

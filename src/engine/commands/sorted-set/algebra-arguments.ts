@@ -1,0 +1,115 @@
+import type { Execution } from "../../executor/execution.ts";
+import { readCount, readInteger } from "../shared/arguments.ts";
+import { syntaxError, wrongType } from "../shared/errors.ts";
+import { readKey } from "../shared/lookup.ts";
+import { ScoredSet } from "./scored-set.ts";
+import { readDouble } from "./sorted-sets.ts";
+
+/** An input set: its key, its record (0 if the key is absent), its size, and the weight of its scores. */
+export interface Source {
+  /** The argument that names the key. */
+  readonly key: number;
+  handle: number;
+  readonly count: number;
+  weight: number;
+}
+
+/** Combines two scores. The order of the operands matches Redis. */
+export type Aggregate = (score: number, other: number) => number;
+
+/** The AGGREGATE functions. MIN and MAX ignore NaN, which results from infinity times zero. */
+const aggregates: ReadonlyMap<string, Aggregate> = new Map([
+  ["sum", (score, other) => orZero(score + other)],
+  ["min", (score, other) => (score <= other || Number.isNaN(other) ? score : other)],
+  ["max", (score, other) => (score >= other || Number.isNaN(other) ? score : other)],
+]);
+
+export interface Options {
+  readonly aggregate: Aggregate;
+  readonly hasScores: boolean;
+  /** Writes the reply, if that is not the list of members. */
+  readonly ending?: (x: Execution) => void;
+}
+
+/**
+ * Reads `[WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>] [WITHSCORES]` from argument `first` on.
+ * Replies with an error and returns undefined on invalid input.
+ */
+export function readOptions(
+  x: Execution,
+  first: number,
+  sources: readonly Source[],
+  isWeighed: boolean,
+): Options | undefined {
+  const { args } = x;
+  let aggregate = aggregates.get("sum");
+  let hasScores = false;
+  for (let i = first; i < args.count; i++) {
+    const left = args.count - i;
+    if (isWeighed && left > sources.length && args.is(i, "weights")) {
+      for (const source of sources) {
+        const weight = readDouble(x, ++i, "ERR weight value is not a float");
+        if (weight === undefined) return undefined;
+        source.weight = weight;
+      }
+    } else if (isWeighed && left > 1 && args.is(i, "aggregate")) {
+      aggregate = aggregates.get(args.text(++i).toLowerCase());
+    } else if (!x.command.isWrite && args.is(i, "withscores")) hasScores = true;
+    else aggregate = undefined;
+    if (aggregate === undefined) {
+      x.out.error(syntaxError);
+      return undefined;
+    }
+  }
+  return aggregate && { aggregate, hasScores };
+}
+
+/**
+ * Reads the number of keys at an argument, and finds the keys. Replies with an error and returns undefined on
+ * invalid input.
+ */
+export function readSources(x: Execution, at: number): Source[] | undefined {
+  const { args, out, command } = x;
+  const count = readInteger(x, at);
+  if (count === undefined) return undefined;
+  if (count < 1) {
+    out.error(`ERR at least 1 input key is needed for '${command.fullName}' command`);
+    return undefined;
+  }
+  if (at + Number(count) >= args.count) {
+    out.error(syntaxError);
+    return undefined;
+  }
+  const sources: Source[] = [];
+  for (let i = at + 1; i <= at + Number(count); i++) {
+    const handle = readKey(x, i);
+    if (!opened.open(x.keyspace, handle)) {
+      wrongType(x);
+      return undefined;
+    }
+    sources.push({ key: i, handle, count: opened.count, weight: 1 });
+  }
+  return sources;
+}
+
+/** Reads `[LIMIT limit]`, or 0 for none. Replies with an error and returns undefined on invalid input. */
+export function readLimit(x: Execution, first: number): number | undefined {
+  const { args } = x;
+  let limit: number | undefined = 0;
+  for (let i = first; i < args.count && limit !== undefined; i += 2) {
+    if (args.is(i, "limit") && i + 1 < args.count) {
+      limit = readCount(x, i + 1, 0, "ERR LIMIT can't be negative");
+    } else {
+      x.out.error(syntaxError);
+      return undefined;
+    }
+  }
+  return limit;
+}
+
+/** Opposite infinities add up to zero, and infinity times zero is zero. */
+export function orZero(score: number): number {
+  return Number.isNaN(score) ? 0 : score;
+}
+
+const opened = new ScoredSet();
