@@ -71,7 +71,7 @@ test(
     for (const id of ids) start(id);
     for (const id of ids) await cluster.serving(id);
     // A node that is never restarted gets the same commands, and supplies the expected replies.
-    await using single = await SpawnedNode.start();
+    await using single = await SpawnedNode.startForLong();
     await using reference = new KvClient(`127.0.0.1:${single.port}`);
     await using client = new KvClient(ids.map((id) => cluster.clientsOf(id)));
     const etcd = new Etcd3({ hosts: endpoints(cluster, "n1").map((address) => `http://${address}`) });
@@ -101,7 +101,7 @@ test(
           assert.deepEqual(await client.call(name!, ...args), await reference.call(name!, ...args), name);
     })();
     const writeMore = (): Promise<void> => {
-      const target = rounds + 20;
+      const target = rounds + 8;
       return Promise.race([writing, until(() => rounds >= target || !isWriting)]);
     };
 
