@@ -8,6 +8,16 @@ import { RaftStorm } from "../support/raft/storm.ts";
 /** A test that finds nothing proves nothing: each of these bugs, put into the core, is found by the random runs. */
 const seedsMax = Number(process.env.KVORUM_SEEDS ?? 1_200);
 
+/** Seeds that are known to find the rarer bugs. The hunt starts there, and tries all other seeds if a change has moved the bug. */
+const knownSeeds: Readonly<Record<string, number>> = {
+  "vote-forgotten-by-loser": 817,
+  "vote-for-longer-log": 83,
+  "lost-entries-forgotten": 25,
+  "append-commits-unconfirmed": 21,
+  "failed-snapshot-waited-for": 77,
+  "snapshot-over-committed": 261,
+};
+
 for (const mutant of mutantsFoundBy("storm")) {
   test(`the random runs find ${mutant.name}`, async (context) => {
     const { seed, error } = await hunt(mutant);
@@ -17,7 +27,8 @@ for (const mutant of mutantsFoundBy("storm")) {
 
 async function hunt(mutant: Mutant): Promise<{ seed: number; error: string }> {
   const core = await withMutant(mutant, coreAt);
-  for (let seed = 1; seed <= seedsMax; seed++) {
+  const seeds = Array.from({ length: seedsMax }, (_, i) => i + 1);
+  for (const seed of new Set([knownSeeds[mutant.name] ?? 1, ...seeds])) {
     try {
       new RaftStorm(core, seed).run(4_000);
     } catch (error) {
