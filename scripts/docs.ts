@@ -1,10 +1,12 @@
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Command, CommandGroup } from "../src/protocol/commands/row.ts";
 import { commands } from "../src/protocol/commands/table.ts";
+import { configOnlySettings, type Setting, sections } from "../src/settings/table.ts";
 
 /**
- * Writes docs/reference/commands.md from the rows of the commands:
+ * Writes docs/reference/commands.md from the command definitions, and the tables of docs/reference/configuration.md from the
+ * setting definitions:
  *
  *     npm run build && node dist/scripts/docs.js
  */
@@ -76,4 +78,35 @@ function cell(text: string): string {
   return text.replaceAll("|", "\\|");
 }
 
-if (process.argv[1] === import.meta.filename) writeFileSync(commandsPath, commandsPage());
+export const configurationPath: string = join(import.meta.dirname, "../../docs/reference/configuration.md");
+
+/** Returns docs/reference/configuration.md with current tables between its `generated` markers. */
+export function configurationPage(): string {
+  const tables = [...sections].map(([title, settings]) =>
+    table(title, ["setting", "flag", "variable", "default", "scope", "meaning"], settings.map(settingRow)),
+  );
+  const configOnly = configOnlySettings.map((setting) => settingRow(setting).toSpliced(1, 2));
+  tables.push(table("Parameters of CONFIG only", ["parameter", "default", "scope", "meaning"], configOnly));
+  return readFileSync(configurationPath, "utf8").replace(
+    /(?<=<!-- generated: .* -->\n)[\s\S]*(?=<!-- end of generated -->)/,
+    () => `\n${tables.join("\n")}\n`,
+  );
+}
+
+function settingRow(setting: Setting): string[] {
+  const { name, flag, variable, type, placeholder = type.placeholder, scope, help, aliases = [] } = setting;
+  const code = (text: string): string => (text === "" ? "none" : `\`${text}\``);
+  const usage = placeholder === undefined ? flag : `${flag} ${placeholder}`;
+  const meaning = [help, ...aliases.map((alias) => `CONFIG also accepts the name ${code(alias)}`)].join("; ");
+  return [code(name), code(usage), code(variable), code(setting.default), scope, meaning];
+}
+
+function table(title: string, head: readonly string[], rows: readonly (readonly string[])[]): string {
+  const lines = [head, head.map(() => "---"), ...rows].map((cells) => `| ${cells.map(cell).join(" | ")} |\n`);
+  return `### ${title}\n\n${lines.join("")}`;
+}
+
+if (process.argv[1] === import.meta.filename) {
+  writeFileSync(commandsPath, commandsPage());
+  writeFileSync(configurationPath, configurationPage());
+}

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { commandsPage, commandsPath } from "../scripts/docs.ts";
+import { commandsPage, commandsPath, configurationPage, configurationPath } from "../scripts/docs.ts";
 import { stormFaults } from "../sim/world/knobs.ts";
 import { strikes } from "./chaos/strikes.ts";
 
@@ -10,6 +10,10 @@ const root = join(import.meta.dirname, "../..");
 
 test("docs/reference/commands.md is what the rows say: if not, run node dist/scripts/docs.js", () => {
   assert.equal(readFileSync(commandsPath, "utf8"), commandsPage());
+});
+
+test("docs/reference/configuration.md matches the setting definitions: if not, run node dist/scripts/docs.js", () => {
+  assert.equal(readFileSync(configurationPath, "utf8"), configurationPage());
 });
 
 test("docs/internals/testing.md names each fault of the simulator and of real clusters", () => {

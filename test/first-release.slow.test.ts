@@ -39,12 +39,13 @@ test("every export, method and setting of the first release is still there", nee
     const lost = namesOf(await load(oldRoot(), path)).filter((name) => !now.has(name));
     assert.deepEqual(lost, [], entry);
   }
-  const settingsOf = async (folder: string): Promise<string[]> => {
-    const { settings } = await load(folder, "dist/src/node/config-schema.js");
+  const settingsOf = async (folder: string, table: string): Promise<string[]> => {
+    const { settings } = await load(folder, table);
     return (settings as { name: string }[]).map(({ name }) => name);
   };
-  const now = await settingsOf(root);
-  for (const name of await settingsOf(oldRoot())) assert.ok(now.includes(name), name);
+  const now = await settingsOf(root, "dist/src/settings/table.js");
+  for (const name of await settingsOf(oldRoot(), "dist/src/node/config-schema.js"))
+    assert.ok(now.includes(name), name);
 });
 
 test(

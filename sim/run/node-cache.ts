@@ -21,7 +21,7 @@ export class NodeCache {
   constructor(replica: Replica, engine: Engine, clock: Clock, { bytes, policy }: CacheOptions) {
     const settings = {
       ...{ maxmemoryBytes: bytes, maxmemoryPolicy: policy, maxmemorySamples: 5 },
-      ...{ lfuLogFactor: 10, lfuDecayMinutes: 1, onChange: () => {} },
+      ...{ lfuLogFactor: 10, lfuDecayMinutes: 1 },
     };
     // A page has room for all that a run writes, so what counts is what is in the pages.
     this.#evictor = new Evictor(replica, clock, settings, {

@@ -1,7 +1,7 @@
 import { silentLogger } from "../../src/platform/logger.ts";
 import type { HostProcess } from "../../src/platform/process.ts";
 import { Server } from "../../src/server/server.ts";
-import type { ServerSettings } from "../../src/server/settings.ts";
+import type { ServerSettings } from "../../src/settings/settings.ts";
 import type { SimSockets } from "../network/sockets.ts";
 import type { NodeLife } from "./node.ts";
 

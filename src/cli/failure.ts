@@ -1,7 +1,7 @@
 import { KvorumError } from "../base/errors.ts";
 import { ConnectionError, KvClientError } from "../client/errors.ts";
-import { ConfigError } from "../node/config-error.ts";
 import { DiskError } from "../platform/disk/disk.ts";
+import { ConfigError } from "../settings/config-error.ts";
 
 export const exitCodes = { done: 0, failed: 1, wrongUsage: 2 } as const;
 

@@ -1,6 +1,5 @@
 import pino from "pino";
-import type { LogLevel } from "../node/config-schema.ts";
-import type { Logger } from "../platform/logger.ts";
+import type { Logger, LogLevel } from "../platform/logger.ts";
 import { LossyOutput } from "../platform/lossy-output.ts";
 import { colorsFor } from "./print/output.ts";
 import { visible } from "./print/print-pretty.ts";
@@ -19,11 +18,18 @@ export function createLogger(level: LogLevel, nodeId: string): Logger {
   const log = pino(options, {
     write: (line) => output.write(stderr.isTTY ? `${textOfLine(line, stderr)}\n` : line),
   });
+  let isDebugging = level === "debug";
   return {
     error: (message) => log.error(message),
     info: (message) => log.info(message),
     debug: (message) => log.debug(message),
-    isDebugging: log.isLevelEnabled("debug"),
+    get isDebugging() {
+      return isDebugging;
+    },
+    setLevel(next) {
+      log.level = next;
+      isDebugging = next === "debug";
+    },
   };
 }
 

@@ -1,22 +1,21 @@
 import { type Command, Option } from "commander";
 import { limits } from "../base/limits.ts";
-import { type ConfigReading, configFileVariable, readConfig } from "../node/config.ts";
-import { settings } from "../node/config-schema.ts";
+import { type ConfigReading, readConfig } from "../node/config.ts";
 import { pathMeant, systemFiles } from "../platform/disk/files.ts";
+import { configFileVariable } from "../settings/read-settings.ts";
+import { settings } from "../settings/table.ts";
 
-/**
- * The options of `start` and `config`. Only these two commands load this file: zod and yaml take longer to load than the other
- * commands take to run.
- */
+// Only `start` and `config` load this file, because loading yaml takes longer than the other commands take to run.
 
-/** Gives a command a flag for each setting of a node, and --config. */
+/** Adds --config and a flag for each setting to a command. */
 export function addSettingOptions(command: Command): Command {
   command.addOption(
-    new Option("--config <FILE>", "YAML file with settings; flags and variables go over it").env(
+    new Option("--config <FILE>", "YAML file with settings; flags and variables take precedence").env(
       configFileVariable,
     ),
   );
-  for (const { flag, placeholder, help, initial, variable } of settings) {
+  for (const setting of settings) {
+    const { flag, type, placeholder = type.placeholder, help, default: initial, variable } = setting;
     const more = [
       placeholder === undefined || initial === "" ? [] : [`default: ${initial}`],
       variable,

@@ -1,5 +1,5 @@
-import { settingOfHabit } from "../node/setting-meant.ts";
 import { commandNamed } from "../protocol/commands/table.ts";
+import { settingOfHabit } from "../settings/suggestions.ts";
 
 /**
  * Rewrites a Commander error, such as "error: unknown option '--lisen'\n(Did you mean --listen?)", as one

@@ -114,7 +114,7 @@ export class EtcdServer implements CallHost {
       // Prefer HTTP/1.1 in ALPN. HTTP/2 here serves only gRPC, whose clients offer nothing else, while
       // browsers and curl offer both.
       protocols: ["http/1.1", "h2", "http/1.0"],
-      keepAliveMs: this.#server.settings.tcpKeepAliveMs,
+      ...this.#server.settings.keepAliveOptions(),
       accept: (stream) => this.#accept(stream),
     });
     const own = { host, port: this.#listener.port };

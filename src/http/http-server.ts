@@ -61,7 +61,7 @@ export class HttpServer {
       port,
       flag: "--http-listen",
       protocols: ["http/1.1", "http/1.0"],
-      keepAliveMs: this.#server.settings.tcpKeepAliveMs,
+      ...this.#server.settings.keepAliveOptions(),
       answerProbe: (first) => this.#answerProbe(first),
       accept: (stream) => this.#accept(stream),
     });

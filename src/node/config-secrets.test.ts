@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { ConfigError } from "../settings/config-error.ts";
 import { readConfig } from "./config.ts";
-import { ConfigError } from "./config-error.ts";
 
 /** The secrets that a file puts into effect, and all messages about it. */
 function read(

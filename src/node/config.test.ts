@@ -4,9 +4,10 @@ import { homedir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { TemporaryFolder } from "../../test/support/temporary-folder.ts";
-import { type ConfigInput, type ConfigReading, readConfig } from "./config.ts";
-import { ConfigError } from "./config-error.ts";
-import { settings } from "./config-schema.ts";
+import { ConfigError } from "../settings/config-error.ts";
+import type { ConfigInput } from "../settings/read-settings.ts";
+import { settings } from "../settings/table.ts";
+import { type ConfigReading, readConfig } from "./config.ts";
 
 test("by default all clients together may hold a tenth of the memory", () => {
   const held = (given?: string): number =>
@@ -386,7 +387,7 @@ test("the documentation names every setting with its flag, variable and default"
     join(import.meta.dirname, "../../../docs/reference/configuration.md"),
     "utf8",
   ).split("\n");
-  for (const { name, flag, variable, initial } of settings) {
+  for (const { name, flag, variable, default: initial } of settings) {
     const row = lines.find((line) => line.startsWith(`| \`${name}\` |`));
     assert.ok(row !== undefined, `docs/reference/configuration.md has no row for ${name}`);
     for (const word of [flag, variable, initial])

@@ -14,6 +14,8 @@ import { AtLeader } from "./at-leader.ts";
 import type { Who } from "./founding.ts";
 
 export interface MembershipParts {
+  /** Whether this node was started with `fsync interval`, and therefore announces it to other members. */
+  readonly syncsLate: boolean;
   readonly member: Member;
   readonly network: PeerNetwork;
   readonly directory: DataDirectory;
@@ -102,6 +104,12 @@ export class OwnMembership {
       throw new KvorumError(
         "ERR",
         "its only voter syncs now and then (fsync interval): take replicas, or no others",
+      );
+    // After a restart this node would no longer announce that it may have lost entries that the replica has.
+    if (this.#parts.member.persistence?.fsync === "interval" && !this.#parts.syncsLate)
+      throw new KvorumError(
+        "ERR",
+        "CONFIG SET has relaxed its fsync: set appendfsync always there, or restart it with --fsync interval",
       );
     if (known === undefined) {
       await this.#change({ type: "addLearner", id, about: text }, from);

@@ -16,15 +16,15 @@ import { DurableMember } from "../replica/durable-member.ts";
 import { MemoryReplica } from "../replica/memory.ts";
 import { SentinelServer } from "../sentinel/server.ts";
 import { Server } from "../server/server.ts";
-import type { NodeConfig } from "./config.ts";
 import { DefaultUser } from "./default-user.ts";
 import { HealthMonitor } from "./health-monitor.ts";
+import { type NodeConfig, serverSettingsOf } from "./node-config.ts";
 import { type OpenPorts, Place } from "./place.ts";
 import { type PublicReplica, publicReplica } from "./public-replica.ts";
 import { ScheduledBackups } from "./scheduled-backups.ts";
 import { logScripts } from "./script-log.ts";
 import { checkStack } from "./stack-check.ts";
-import { NodeTls } from "./tls.ts";
+import { checkTlsSettings, NodeTls } from "./tls.ts";
 import { WriteTraces } from "./write-traces.ts";
 
 export interface Node {
@@ -98,10 +98,12 @@ export async function startNode(
       scheduledBackups: backups,
       health,
       tls: tls?.facts,
+      checkTls: tls && checkTlsSettings,
       requestShutdown: ({ saves }) => void stop(saves),
     },
-    config.server,
+    serverSettingsOf(config),
   );
+  tls?.follow(server.settings);
   server.stats.emptyProcessBytes = emptyProcessBytes;
   server.budget.isCache = config.isCache;
   const etcd =
@@ -170,7 +172,7 @@ export async function startNode(
     async () => {
       const defaultUser = new DefaultUser(server, () => isStopping);
       if (config.resetsDefaultUser) await defaultUser.reset();
-      else void defaultUser.checkRequirepass(config.sources.requirepass);
+      else void defaultUser.checkRequirepass(config.sources.requirepass ?? "default");
       return !isStopping;
     },
     async (error: unknown) => {

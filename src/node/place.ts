@@ -153,7 +153,12 @@ export class Place {
 
   /** The node has loaded its data: from now on it answers nodes that want to join. */
   serve(member: Member): void {
-    this.#membership = new OwnMembership({ ...this.#parts, member, network: this.network });
+    this.#membership = new OwnMembership({
+      ...this.#parts,
+      member,
+      network: this.network,
+      syncsLate: this.#config.syncsLate,
+    });
   }
 
   /** Changes of members and leader; undefined while the node starts. */

@@ -10,7 +10,8 @@ import type { ConnectHandler, ConnectOptions, Dialer, DialledStream } from "../p
 import type { MemberTerms, TlsFacts, TlsTerms } from "../platform/net/tls-port.ts";
 import type { Platform } from "../platform/platform.ts";
 import { SummedLogger } from "../platform/summed-logger.ts";
-import type { ServerSettings } from "../server/settings.ts";
+import type { ServerSettings, Settings } from "../settings/settings.ts";
+import type { SettingValues } from "../settings/table.ts";
 
 /** The settings for TLS of a node that has a certificate. */
 export interface TlsConfig {
@@ -35,6 +36,24 @@ export function checkCertificates(config: TlsConfig): string[] {
   return warningsOf(config, certificates);
 }
 
+/** Validates the TLS settings that a CONFIG SET would result in. Returns the reason if the node could not use them. */
+export function checkTlsSettings(values: SettingValues): string | undefined {
+  const files = filesOf(values);
+  if (files.ca === "" && (values.tlsAuthClients !== "no" || values.tlsCluster !== "no"))
+    return "verifying the certificates of clients or members requires tls-ca-cert-file";
+  try {
+    const certificates = new Certificates(files);
+    if (values.tlsCluster !== "no" && values.tlsMemberNames === "") new MemberNames(certificates, []);
+    return undefined;
+  } catch (error) {
+    return (error as Error).message;
+  }
+}
+
+function filesOf({ tlsCertFile, tlsKeyFile, tlsCaCertFile }: SettingValues): CertificateFiles {
+  return { cert: tlsCertFile, key: tlsKeyFile, ca: tlsCaCertFile };
+}
+
 function warningsOf(
   { cluster, files }: Pick<TlsConfig, "cluster" | "files">,
   certificates: Certificates,
@@ -53,6 +72,9 @@ export class NodeTls {
   readonly members: Pick<Platform, "net" | "dialer">;
   readonly facts: TlsFacts;
   readonly #timer: Timer;
+  readonly #logger: Logger;
+  /** The settings that the client ports consult for each new connection. */
+  #settings: Pick<SettingValues, "tlsAuthClients" | "loginMsMax" | "maxclientsPerAddress">;
   /** Members reconnect every second, so repeated rejections are summarized. */
   readonly #rejections: SummedLogger;
 
@@ -68,12 +90,21 @@ export class NodeTls {
     this.#rejections = new SummedLogger(logger, clock);
     const handshakeMsMax = limits.tlsHandshakeMsMax;
     this.facts = { certificates, refusals: { handshake: 0, plain: 0, address: 0 } };
+    this.#logger = logger;
+    this.#settings = { tlsAuthClients: clients, loginMsMax, maxclientsPerAddress };
+    const current = () => this.#settings;
     this.net = withTls(net, {
       ...this.facts,
-      clients,
       plain,
-      handshakeMsMax: Math.min(handshakeMsMax, loginMsMax || handshakeMsMax),
-      openingPerHostMax: maxclientsPerAddress,
+      get clients() {
+        return current().tlsAuthClients;
+      },
+      get handshakeMsMax() {
+        return Math.min(handshakeMsMax, current().loginMsMax || handshakeMsMax);
+      },
+      get openingPerHostMax() {
+        return current().maxclientsPerAddress;
+      },
     });
     if (cluster === "no") this.members = { net, dialer };
     else {
@@ -91,15 +122,30 @@ export class NodeTls {
         dialer: new MemberDialer(dialer, certificates, terms, cluster === "optional"),
       };
     }
-    this.#timer = clock.every(refreshMs, () => {
-      try {
-        if (certificates.refresh()) logger.info("the certificates for TLS have changed and are in force");
-      } catch (error) {
-        logger.error(
-          `the certificates for TLS have changed, and the old ones stay in force: ${(error as Error).message}`,
-        );
-      }
+    this.#timer = clock.every(refreshMs, () => this.#reload(() => certificates.refresh()));
+  }
+
+  /** Makes new connections follow the settings that CONFIG SET changes. Existing connections are not affected. */
+  follow(settings: Settings): void {
+    this.#settings = settings;
+    settings.onChange(({ tlsCertFile, tlsKeyFile, tlsCaCertFile }) => {
+      if ((tlsCertFile ?? tlsKeyFile ?? tlsCaCertFile) === undefined) return;
+      this.#reload(() => {
+        this.facts.certificates.load(filesOf(settings));
+        return true;
+      });
     });
+  }
+
+  /** Calls `read`, which returns whether it has loaded certificates, and logs the outcome. */
+  #reload(read: () => boolean): void {
+    try {
+      if (read()) this.#logger.info("the certificates for TLS have changed and are in force");
+    } catch (error) {
+      this.#logger.error(
+        `the certificates for TLS have changed, and the old ones stay in force: ${(error as Error).message}`,
+      );
+    }
   }
 
   close(): void {
@@ -113,7 +159,11 @@ function withTls(net: Net, tls: TlsTerms): Net {
     listen: (options) =>
       net.listen({
         ...options,
-        tls: { ...tls, protocols: options.protocols, answerProbe: options.answerProbe },
+        // Inherit from the terms instead of copying them, so that their getters stay live.
+        tls: Object.assign(Object.create(tls) as TlsTerms, {
+          protocols: options.protocols,
+          answerProbe: options.answerProbe,
+        }),
       }),
   };
 }

@@ -8,7 +8,12 @@ export interface Logger {
   debug(message: string): void;
   /** Whether debug logging is enabled. Check this before building an expensive message. */
   readonly isDebugging?: boolean;
+  /** Changes the level, for CONFIG SET loglevel. A logger without this method keeps its level. */
+  setLevel?(level: LogLevel): void;
 }
+
+/** "silent" is meant for tests and benchmarks. */
+export type LogLevel = "error" | "info" | "debug" | "silent";
 
 export const silentLogger: Logger = { error() {}, info() {}, debug() {} };
 
@@ -16,17 +21,20 @@ export const silentLogger: Logger = { error() {}, info() {}, debug() {} };
  * Wraps a logger that an embedding program has provided. Errors that it throws are dropped, so that logging never stops a node.
  */
 export function unfailing(logger: Logger): Logger {
-  const tell = (level: "error" | "info" | "debug") => (message: string) => {
-    try {
-      logger[level](message);
-    } catch {}
-  };
+  const guarded =
+    <T>(method: (argument: T) => void) =>
+    (argument: T): void => {
+      try {
+        method(argument);
+      } catch {}
+    };
   return {
-    error: tell("error"),
-    info: tell("info"),
-    debug: tell("debug"),
+    error: guarded((message: string) => logger.error(message)),
+    info: guarded((message: string) => logger.info(message)),
+    debug: guarded((message: string) => logger.debug(message)),
     get isDebugging() {
       return logger.isDebugging === true;
     },
+    ...(logger.setLevel && { setLevel: guarded((level: LogLevel) => logger.setLevel?.(level)) }),
   };
 }

@@ -7,8 +7,8 @@ import type { Subscriber, TopicKind } from "./contract.ts";
 import { Notices } from "./notices.ts";
 import { OtherMembers } from "./other-members.ts";
 import { hearsNotices, Patterns } from "./patterns.ts";
-import { SharedSettings } from "./shared-settings.ts";
 import { type Topic, Topics } from "./topic.ts";
+import type { SettingRelay } from "./words.ts";
 
 export interface MessageHubParts {
   readonly clock: Clock;
@@ -36,7 +36,6 @@ export class MessageHub {
 
   /** Publishes keyspace notifications. */
   readonly notices: Notices;
-  readonly settings: SharedSettings = new SharedSettings();
 
   constructor({ clock, relay, events, isLoading }: MessageHubParts) {
     this.#clock = clock;
@@ -55,7 +54,6 @@ export class MessageHub {
         if (!isShared && receivers > 0) this.#others?.publish("channel", channel, message);
       },
     });
-    this.settings.follow(noticesSetting, (classes) => void this.notices.choose(classes));
     events.messages.deliver = ({ kind, channel, message }) => {
       if (!isOld()) this.#deliver(kind, channel, message);
     };
@@ -65,7 +63,6 @@ export class MessageHub {
         relay,
         clock,
         topics: this.topics,
-        settings: this.settings,
         deliver: (kind, channel, message, ageMs) =>
           void this.#deliver(kind, channel, message, ageMs === undefined ? pushTo : this.#toOlderThan(ageMs)),
       });
@@ -121,16 +118,9 @@ export class MessageHub {
     };
   }
 
-  /** Sets `notify-keyspace-events` on all members. Returns an error text, or "" on success. */
-  chooseNotices(classes: string): string {
-    const problem = this.notices.choose(classes);
-    if (problem === "") this.share(noticesSetting, this.notices.classes);
-    return problem;
-  }
-
-  /** Propagates a setting changed on this member to the other members, including those that start later. */
-  share(name: string, value: string): void {
-    this.#others?.share(this.settings.changed(name, value, this.#clock.wallMs()));
+  /** Carries settings to and from members of earlier releases. Undefined for a node that can have no other members. */
+  get settingRelay(): SettingRelay | undefined {
+    return this.#others;
   }
 
   /** Sends the messages published in this event loop iteration to the other members. */
@@ -172,8 +162,6 @@ export class MessageHub {
     return receivers;
   }
 }
-
-const noticesSetting = "notify-keyspace-events";
 
 /** A message published in a transaction, to be sent once the transaction has committed. */
 export interface Prepared {

@@ -1,5 +1,6 @@
 import type { Change, Changes, Miss } from "../engine/state/changes.ts";
-import { classOf, readClasses, showClasses, unknownClass } from "./notice-classes.ts";
+import { expandEventClasses } from "../settings/event-classes.ts";
+import { classOf } from "./notice-classes.ts";
 
 export interface NoticesParts {
   readonly events: Changes;
@@ -28,18 +29,10 @@ export class Notices {
     this.#parts = parts;
   }
 
-  /** The enabled event classes, in `notify-keyspace-events` syntax. */
-  get classes(): string {
-    return showClasses(this.#classes);
-  }
-
-  /** Sets the enabled event classes. Returns an error text, or "" on success. */
-  choose(text: string): string {
-    const classes = readClasses(text);
-    if (classes === undefined) return unknownClass;
-    this.#classes = classes;
+  /** Selects the event classes to publish. `value` is a valid value of `notify-keyspace-events`. */
+  choose(value: string): void {
+    this.#classes = expandEventClasses(value);
     this.#listen();
-    return "";
   }
 
   /** Called when a subscription that could match keyspace notifications is added (1) or removed (-1). */

@@ -4,15 +4,19 @@ import { FieldReader, FrameDamage } from "../peers/fields.ts";
 import type { Clock } from "../platform/clock.ts";
 import type { NodeId } from "../raft/types.ts";
 import type { TopicKind } from "./contract.ts";
-import type { SharedSetting, SharedSettings } from "./shared-settings.ts";
 import type { Topic, Topics } from "./topic.ts";
-import { type RelayedWords, readWords, WordWriter } from "./words.ts";
+import {
+  type RelayedWords,
+  readWords,
+  type SettingListener,
+  type SettingMessage,
+  WordWriter,
+} from "./words.ts";
 
 export interface OtherMembersParts {
   readonly relay: Relay;
   readonly clock: Clock;
   readonly topics: Readonly<Record<TopicKind, Topics>>;
-  readonly settings: SharedSettings;
   /**
    * Delivers a message from another member to local subscribers. `ageMs` is how long that member buffered it.
    */
@@ -26,6 +30,7 @@ export interface OtherMembersParts {
  * afterward.
  */
 export class OtherMembers implements RelayListener {
+  settingListener: SettingListener | undefined;
   readonly #parts: OtherMembersParts;
   readonly #unsent = new WordWriter();
   /** Topics whose local subscriber count changed in this event loop iteration. */
@@ -55,7 +60,7 @@ export class OtherMembers implements RelayListener {
   }
 
   /** Broadcasts a change to a cluster-wide setting. */
-  share(setting: SharedSetting): void {
+  relaySetting(setting: SettingMessage): void {
     this.#unsent.sets(setting);
     this.#flushSoon();
   }
@@ -74,7 +79,7 @@ export class OtherMembers implements RelayListener {
   opened(id: NodeId): void {
     const writer = new WordWriter();
     writer.begins();
-    for (const setting of this.#parts.settings.all) writer.sets(setting);
+    for (const setting of this.settingListener?.known() ?? []) writer.sets(setting);
     const { channel, pattern, shard } = this.#parts.topics;
     this.#tell(
       id,
@@ -121,7 +126,7 @@ export class OtherMembers implements RelayListener {
     return {
       begins: () => this.silent(from),
       counts: (kind, name, count) => this.#heard(from, kind, name, count),
-      sets: (setting) => this.#parts.settings.heard(setting),
+      sets: (setting) => this.settingListener?.received(setting),
       publishes: (kind, channel, message) => this.#parts.deliver(kind, channel, message, ageMs),
     };
   }

@@ -1,7 +1,25 @@
 import { limits } from "../base/limits.ts";
 import { type FieldReader, FieldWriter, FrameDamage } from "../peers/fields.ts";
 import type { TopicKind } from "./contract.ts";
-import type { SharedSetting } from "./shared-settings.ts";
+
+/** A changed cluster setting, as relayed before engine version 8: see server/settings/legacy-bridge.ts. */
+export interface SettingMessage {
+  readonly name: string;
+  readonly value: string;
+  /** When the setting was changed, in ms since 1970. */
+  readonly setAtMs: number;
+}
+
+export interface SettingRelay {
+  settingListener: SettingListener | undefined;
+  relaySetting(message: SettingMessage): void;
+}
+
+export interface SettingListener {
+  /** Returns the messages to send to a member that has just connected. */
+  known(): Iterable<SettingMessage>;
+  received(message: SettingMessage): void;
+}
 
 /** The Pub/Sub records that members exchange, with one method per record type. */
 export interface RelayedWords {
@@ -10,7 +28,7 @@ export interface RelayedWords {
   /** How many clients of the sender have subscribed to a topic. `name` is latin1 text. */
   counts(kind: TopicKind, name: string, count: number): void;
   /** A client of the sender has changed a cluster-wide setting. */
-  sets(setting: SharedSetting): void;
+  sets(setting: SettingMessage): void;
   /** A client of the sender has published a message. */
   publishes(kind: "channel" | "shard", channel: Buffer, message: Buffer): void;
 }
@@ -44,7 +62,7 @@ export class WordWriter implements RelayedWords {
     this.#fields.u32(subscribers);
   }
 
-  sets({ name, value, setAtMs }: SharedSetting): void {
+  sets({ name, value, setAtMs }: SettingMessage): void {
     this.#fields.u8(set);
     this.#fields.text(Buffer.from(name, "latin1"));
     this.#fields.text(Buffer.from(value, "latin1"));

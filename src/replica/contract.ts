@@ -2,6 +2,7 @@ import type { Histogram } from "../base/histogram.ts";
 import type { Changes } from "../engine/state/changes.ts";
 import type { Eviction } from "../engine/state/eviction/eviction.ts";
 import type { ChangeReader } from "../engine/state/history/change-reader.ts";
+import type { StoredSettings } from "../engine/state/stored-settings.ts";
 import type { Users } from "../engine/state/users/users.ts";
 import type { FormLimits } from "../engine/structures/collections/forms.ts";
 import type { Arguments } from "../protocol/arguments.ts";
@@ -200,6 +201,8 @@ export interface Persistence {
   save(hurries: boolean): Promise<void>;
   /** Resolves when every write that was acknowledged before this call is on the disk. */
   sync(): Promise<void>;
+  /** Changes `fsync`, after syncing all earlier writes. The caller ensures that the mode is safe. */
+  setFsync(fsync: Persistence["fsync"]): Promise<void>;
   /**
    * Takes a snapshot that contains every write applied here before this call. Its file is kept until it is
    * released.
@@ -290,6 +293,8 @@ export interface Store {
   hasSession(id: number): boolean;
   /** The numbers of scripts, functions and libraries in the cluster, and `busy-reply-threshold`. */
   readonly scripting: Readonly<Record<"scripts" | "functions" | "libraries" | "limitMs", number>>;
+  /** The cluster-wide settings that the log has stored. */
+  readonly settings: Omit<StoredSettings, "set">;
   /** Whether a command runs a script that cannot change a key. */
   isReadOnlyScript(command: Command, args: Arguments): boolean;
   /**

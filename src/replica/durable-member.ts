@@ -40,7 +40,7 @@ import { Supervisor, type SupervisorParts } from "./supervisor.ts";
 export class DurableMember implements Persistence, FailureHandler {
   /** What the server holds. It exists from the beginning. */
   readonly replica: DurableReplica;
-  readonly fsync: "always" | "interval";
+  fsync: "always" | "interval";
   readonly #parts: SupervisorParts;
   readonly #condition = new Condition();
   readonly #loader: Loader;
@@ -176,6 +176,18 @@ export class DurableMember implements Persistence, FailureHandler {
 
   sync(): Promise<void> {
     return this.#loader.log?.sync() ?? rejectWhileLoading();
+  }
+
+  async setFsync(fsync: Persistence["fsync"]): Promise<void> {
+    let result = this.fsync;
+    // During the change, report the weaker guarantee.
+    this.fsync = "interval";
+    try {
+      await this.#loader.log?.setFsync(fsync);
+      result = fsync;
+    } finally {
+      this.fsync = result;
+    }
   }
 
   takeBackup(): Promise<HeldSnapshot> {

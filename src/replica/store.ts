@@ -22,6 +22,7 @@ export class EngineStore implements Store {
   readonly events: Changes;
   readonly history: ChangeReader;
   readonly users: Users;
+  readonly settings: Store["settings"];
   isFull = false;
   readonly #engine: Engine;
   readonly #removeExpired: () => void;
@@ -32,6 +33,7 @@ export class EngineStore implements Store {
     this.events = engine.changes;
     this.history = new ChangeReader(engine);
     this.users = engine.users;
+    this.settings = engine.settings;
     this.#engine = engine;
     this.#removeExpired = removeExpired;
   }

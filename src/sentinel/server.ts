@@ -94,7 +94,7 @@ export class SentinelServer implements SentinelHost {
       host,
       port,
       flag: "--sentinel-listen",
-      keepAliveMs: settings.tcpKeepAliveMs,
+      ...settings.keepAliveOptions(),
       accept: (stream) => this.#accept(stream),
     });
     const own = { host, port: this.#listener.port };

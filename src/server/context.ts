@@ -12,6 +12,8 @@ import type { ReplyWriter } from "../protocol/reply-writer.ts";
 import type { MessageHub } from "../pubsub/hub.ts";
 import type { Tracking } from "../pubsub/tracking.ts";
 import type { Replica, Request } from "../replica/contract.ts";
+import type { Settings } from "../settings/settings.ts";
+import type { SettingValues } from "../settings/table.ts";
 import type { Watches } from "../watches/contract.ts";
 import type { AccessControl } from "./access/access-control.ts";
 import type { Admission } from "./admission.ts";
@@ -23,7 +25,7 @@ import type { MemoryBudget } from "./memory/budget.ts";
 import type { Evictor } from "./memory/evictor.ts";
 import type { Monitors } from "./monitors.ts";
 import type { Pause } from "./pause.ts";
-import type { Settings } from "./settings.ts";
+import type { ReplicatedSettings } from "./settings/replicated-settings.ts";
 import type { LatencyMonitor } from "./stats/latency.ts";
 import type { SlowLog } from "./stats/slowlog.ts";
 import type { Stats } from "./stats/stats.ts";
@@ -82,6 +84,7 @@ export interface ServerContext {
   readonly clock: Clock;
   readonly parts: ServerParts;
   readonly settings: Settings;
+  readonly replicatedSettings: ReplicatedSettings;
   readonly stats: Stats;
   readonly budget: MemoryBudget;
   readonly evictor: Evictor;
@@ -158,6 +161,8 @@ export interface ServerParts {
   readonly health?: HealthView | undefined;
   /** Undefined without a certificate. */
   readonly tls?: TlsFacts | undefined;
+  /** Returns why the node cannot use the TLS settings among `values`, if it cannot. Undefined without a certificate. */
+  readonly checkTls?: ((values: SettingValues) => string | undefined) | undefined;
   /** Called by SHUTDOWN. With `saves`, a node with a data directory takes a final snapshot. */
   readonly requestShutdown: (how: { readonly saves: boolean }) => void;
 }

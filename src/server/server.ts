@@ -12,6 +12,7 @@ import { OutputPool } from "../protocol/reply-writer.ts";
 import { MessageHub } from "../pubsub/hub.ts";
 import { Tracking } from "../pubsub/tracking.ts";
 import type { Replica } from "../replica/contract.ts";
+import { type ServerSettings, Settings } from "../settings/settings.ts";
 import { WatchHub } from "../watches/hub.ts";
 import { AccessControl } from "./access/access-control.ts";
 import { Newcomers } from "./access/newcomers.ts";
@@ -19,7 +20,6 @@ import { Admission } from "./admission.ts";
 import { Backups } from "./backups.ts";
 import { standingOf } from "./cluster/standing.ts";
 import { endTracking } from "./commands/client/tracking.ts";
-import { followCacheSettings, tellWhetherLeaderEvicts } from "./commands/config/cache.ts";
 import { localHandlers, promptHandlers } from "./commands/index.ts";
 import type { ClientState } from "./connection/client-state.ts";
 import { Connection, type Port } from "./connection/connection.ts";
@@ -32,7 +32,7 @@ import { Evictor } from "./memory/evictor.ts";
 import { MemoryLimit } from "./memory/limit.ts";
 import { Monitors } from "./monitors.ts";
 import { Pause } from "./pause.ts";
-import { type ServerSettings, Settings } from "./settings.ts";
+import { ReplicatedSettings } from "./settings/replicated-settings.ts";
 import { LatencyMonitor } from "./stats/latency.ts";
 import { SlowLog } from "./stats/slowlog.ts";
 import { Stats } from "./stats/stats.ts";
@@ -52,6 +52,7 @@ export class Server implements ServerContext {
   readonly logger: Logger;
   readonly parts: ServerParts;
   readonly settings: Settings;
+  readonly replicatedSettings: ReplicatedSettings;
   readonly stats: Stats;
   readonly slowlog: SlowLog;
   readonly latency: LatencyMonitor;
@@ -107,7 +108,7 @@ export class Server implements ServerContext {
     this.logger = parts.logger;
     const { memoryBytes, openFilesMax } = parts.process;
     this.settings = new Settings(settings, memoryBytes, openFilesMax);
-    this.replica.store.forms = this.settings.forms;
+    this.replica.store.forms = this.settings;
     if (this.settings.maxclients < settings.maxclients) {
       this.logger.info(
         `maxclients has been reduced from ${settings.maxclients} to ${this.settings.maxclients}: this process may have ${openFilesMax} open files; for more clients increase 'ulimit -n'`,
@@ -143,7 +144,20 @@ export class Server implements ServerContext {
       keysMax: () => this.settings.trackedKeysMax,
     });
     this.messages.notices.choose(settings.notifyClasses);
-    followCacheSettings(this);
+    this.settings.onChange(({ notifyClasses, loglevel }) => {
+      this.evictor.reconfigure();
+      if (notifyClasses !== undefined) this.messages.notices.choose(notifyClasses);
+      if (loglevel !== undefined) this.logger.setLevel?.(loglevel);
+    });
+    this.replicatedSettings = new ReplicatedSettings({
+      settings: this.settings,
+      replica: this.replica,
+      evictor: this.evictor,
+      relay: this.messages.settingRelay,
+      clock: this.clock,
+      logger: this.logger,
+      nodeId: parts.nodeId,
+    });
     this.pause = new Pause(parts.clock);
     this.admission = new Admission(this, this.#memoryLimit);
     this.#newcomers = new Newcomers(this.settings, this.stats);
@@ -164,7 +178,7 @@ export class Server implements ServerContext {
     this.#listener = await this.parts.net.listen({
       host,
       port,
-      keepAliveMs: this.settings.tcpKeepAliveMs,
+      ...this.settings.keepAliveOptions(),
       accept: (stream) => this.#acceptFromAnywhere(stream),
     });
     this.host = host;
@@ -356,12 +370,12 @@ export class Server implements ServerContext {
     this.stats.sample(this.coarseMs, this.usedBytes());
     this.clientMemory.enforce();
     for (const connection of this.slowClients) connection.checkOutput();
+    this.replicatedSettings.tick();
     this.evictor.tick();
     this.watches.tick();
     this.tracking.tick();
     this.access.enforce();
     this.#newcomers.enforce(this.coarseMs, ({ state }) => this.mustAuthenticate(state));
-    tellWhetherLeaderEvicts(this);
     if (this.replica.leads) this.#history.trim(this.budget.overdueChanges());
     const { idleMsMax } = this.settings;
     if (idleMsMax === 0) return;

@@ -6,6 +6,7 @@ import type { PushMessage } from "../../src/protocol/push-message.ts";
 import type { TopicKind } from "../../src/pubsub/contract.ts";
 import { MessageHub } from "../../src/pubsub/hub.ts";
 import { Subscriptions } from "../../src/pubsub/subscriptions.ts";
+import { LegacyBridge } from "../../src/server/settings/legacy-bridge.ts";
 import { Chance } from "../support/chance.ts";
 import { TurnClock } from "../support/server/turn-clock.ts";
 
@@ -187,12 +188,27 @@ test("words of a faulty member are dropped, with its counts", () => {
 
 test("members agree on a setting that is changed several times in one millisecond", () => {
   const setting = new Setting(1);
-  const classes = (): string[] => setting.hubs.map(({ notices }) => notices.classes);
-  setting.hubs[0]!.chooseNotices("g");
-  setting.hubs[1]!.chooseNotices("x");
+  const values = ["", "", ""];
+  const bridges = setting.hubs.map(
+    (hub, i) =>
+      new LegacyBridge({
+        relay: hub.settingRelay,
+        clock: setting.clock,
+        isActive: () => true,
+        onValues: (heard) => void values.splice(i, 1, heard["notify-keyspace-events"]!),
+        onLeaderEvicts() {},
+      }),
+  );
+  const classes = (): string[] => values;
+  const choose = (member: number, value: string): void => {
+    values[member] = value;
+    bridges[member]!.sendValues({ "notify-keyspace-events": value });
+  };
+  choose(0, "g");
+  choose(1, "x");
   setting.rest();
   assert.deepEqual(classes(), ["x", "x", "x"]);
-  setting.hubs[2]!.chooseNotices("e");
+  choose(2, "e");
   setting.rest();
   assert.deepEqual(classes(), ["e", "e", "e"]);
 });

@@ -5,7 +5,7 @@ import { HttpServer } from "../../src/http/http-server.ts";
 import type { Reply } from "../../src/protocol/reply.ts";
 import type { Replica } from "../../src/replica/contract.ts";
 import { SentinelServer } from "../../src/sentinel/server.ts";
-import type { ServerSettings } from "../../src/server/settings.ts";
+import type { ServerSettings } from "../../src/settings/settings.ts";
 import { Front } from "../support/etcd/front.ts";
 import { GrpcClient } from "../support/etcd/grpc.ts";
 import { RawClient } from "../support/server/raw-client.ts";

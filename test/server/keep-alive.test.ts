@@ -45,3 +45,16 @@ test("and never with --tcp-keepalive 0", async () => {
   // Another timer may run first: that of an acknowledgement that is on its way.
   while (timerOf(node.port).kind !== "00") assert.notEqual(timerOf(node.port).kind, keepAlive);
 });
+
+test("CONFIG SET tcp-keepalive applies to new connections", async () => {
+  await using node = await SpawnedNode.start("--tcp-keepalive", "0");
+  using admin = await RawClient.connect(node.port);
+  assert.equal(await admin.call("CONFIG", "SET", "tcp-keepalive", "100"), "OK");
+  await admin.call("QUIT");
+  await admin.rest();
+  using client = await RawClient.connect(node.port);
+  assert.equal(await client.call("PING"), "PONG");
+  while (timerOf(node.port).kind !== keepAlive) assert.notEqual(timerOf(node.port).kind, "00");
+  const { seconds } = timerOf(node.port);
+  assert.ok(seconds > 50 && seconds <= 100, `${seconds} s`);
+});

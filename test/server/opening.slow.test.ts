@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
-import type { ServerSettings } from "../../src/server/settings.ts";
+import type { ServerSettings } from "../../src/settings/settings.ts";
 import { Conversation, local } from "../support/server/conversation.ts";
 
 /** Which protocol a connection speaks that begins with lines: Redis' inline commands, or the text protocol. */

@@ -2,7 +2,7 @@ import type { Command } from "commander";
 import { formatAddress } from "../../base/address.ts";
 import { KvorumError } from "../../base/errors.ts";
 import type { ConfigReading } from "../../node/config.ts";
-import { ConfigError } from "../../node/config-error.ts";
+import { ConfigError } from "../../settings/config-error.ts";
 import { colorsFor, write } from "../print/output.ts";
 
 /**

@@ -1,11 +1,11 @@
 import { isatty } from "node:tty";
 import { type Command, Option } from "commander";
 import { KvorumError } from "../../base/errors.ts";
-import type { NodeConfig } from "../../node/config.ts";
-import { ConfigError } from "../../node/config-error.ts";
 import type { Node } from "../../node/node.ts";
+import type { NodeConfig } from "../../node/node-config.ts";
 import type { Logger } from "../../platform/logger.ts";
 import { LossyOutput } from "../../platform/lossy-output.ts";
+import { ConfigError } from "../../settings/config-error.ts";
 import { exitCodeOf, exitCodes } from "../failure.ts";
 import { banner, ownCommand } from "../print/banner.ts";
 import { colorsFor, outlivePrinting } from "../print/output.ts";

@@ -2,7 +2,7 @@ import { basename, relative } from "node:path";
 import type { Colors } from "picocolors/types.js";
 import { parseAddress } from "../../base/address.ts";
 import { version } from "../../base/version.ts";
-import type { NodeConfig } from "../../node/config.ts";
+import type { NodeConfig } from "../../node/node-config.ts";
 
 export interface BannerFacts {
   readonly config: NodeConfig;

@@ -26,6 +26,7 @@ import { hyperloglogDebugCommands } from "./hyperloglog/debug.ts";
 import { hyperloglogCommands } from "./hyperloglog/hyperloglog.ts";
 import { longArgumentCommands } from "./internal/long-arguments.ts";
 import { sessionCommands } from "./internal/sessions.ts";
+import { settingCommands } from "./internal/settings.ts";
 import { userCommands } from "./internal/users.ts";
 import { waitCommands } from "./internal/waits.ts";
 import { databaseCommands } from "./keys/databases.ts";
@@ -87,6 +88,7 @@ const engineCommands: EngineCommands = {
   ...sessionCommands,
   ...longArgumentCommands,
   ...userCommands,
+  ...settingCommands,
   ...etcdImportCommands,
   ...bitCommands,
   ...bitRangeCommands,

@@ -22,6 +22,7 @@ import { Functions } from "./scripts/functions.ts";
 import { ScriptTime } from "./scripts/script-time.ts";
 import { Scripts } from "./scripts/scripts.ts";
 import { Sessions } from "./sessions/session.ts";
+import { StoredSettings } from "./stored-settings.ts";
 import { Tables } from "./tables/tables.ts";
 import { Users } from "./users/users.ts";
 import { endWaiters } from "./waiters/replies.ts";
@@ -78,6 +79,7 @@ export class State {
   readonly scripts: Scripts;
   /** The time limit of scripts. */
   readonly scriptTime: ScriptTime;
+  readonly settings: StoredSettings;
   /** Function libraries, for FCALL. */
   readonly functions: Functions;
   readonly users: Users;
@@ -117,6 +119,7 @@ export class State {
     this.waiters = new Waiters(this.tables, context);
     this.scripts = new Scripts(this.tables);
     this.scriptTime = new ScriptTime(this.tables);
+    this.settings = new StoredSettings(this.tables, this);
     this.functions = new Functions(this.tables);
     this.users = new Users(this.tables);
     this.sessions = new Sessions(context, this.users.sessionOwners);
@@ -304,6 +307,7 @@ export class State {
     }
     if (this.version < broughtBy.containment && version >= broughtBy.containment) noteMarksBegin(this);
     this.version = Math.max(this.version, version);
+    this.settings.onChange();
   }
 
   /**
@@ -340,6 +344,7 @@ export class State {
     this.users.changes++;
     this.functions.reload();
     for (const keyspace of this.keyspaces) if (this.history.isKept(keyspace.db)) keyspace.orderKeys();
+    this.settings.onChange();
   }
 
   /** Empties the state, after a snapshot that was being loaded turned out to be damaged. */

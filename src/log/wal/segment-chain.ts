@@ -31,9 +31,11 @@ export class SegmentChain {
   readonly segments: Segment[];
   readonly #options: SegmentChainOptions;
   #file: DiskFile | undefined;
+  #isSynchronous: boolean;
 
   constructor(options: SegmentChainOptions, segments: readonly Segment[]) {
     this.#options = options;
+    this.#isSynchronous = options.isSynchronous;
     this.segments = [...segments];
   }
 
@@ -152,6 +154,15 @@ export class SegmentChain {
     await file?.close();
   }
 
+  /** Reopens the last segment with or without synchronous writes. No write or sync may be in flight. */
+  async setSynchronous(isSynchronous: boolean): Promise<void> {
+    const previous = this.file;
+    this.#file = await this.#options.disk.open(this.last.path, { mode: "write", isSynchronous });
+    this.#isSynchronous = isSynchronous;
+    // Everything that was written through the previous handle is durable, so an error in closing it loses nothing.
+    await previous.close().catch(() => {});
+  }
+
   #make(fileBytes: number, firstSequence: number, before: Segment | undefined): Segment {
     const { directory, clusterId, random } = this.#options;
     const previousSalt = before?.header.salt ?? this.segments.at(-1)?.header.previousSalt ?? 0;
@@ -160,7 +171,6 @@ export class SegmentChain {
   }
 
   #open({ path }: Segment): Promise<DiskFile> {
-    const { disk, isSynchronous } = this.#options;
-    return disk.open(path, { mode: "write", isSynchronous });
+    return this.#options.disk.open(path, { mode: "write", isSynchronous: this.#isSynchronous });
   }
 }

@@ -34,6 +34,27 @@ function segmentsOf(disk: SimDisk): string[] {
   return [...disk.snapshotFiles().keys()].filter((path) => path.endsWith(".log")).sort();
 }
 
+test("after a change to fsync always, earlier and later entries survive a crash of the machine", async () => {
+  const disk = new SimDisk();
+  const log = await TestLog.open(disk, { fsync: "interval" });
+  log.append(...row(1, 3));
+  const changed = log.wal.setFsync("always");
+  log.append(...row(4, 30));
+  await changed;
+  await log.settled();
+  assert.equal(log.wal.durableIndex, 30);
+  assert.deepEqual((await scanned(disk.crash("all-lost"))).entries, row(1, 30));
+});
+
+test("after a change to fsync interval, entries are stable before they are synced", async () => {
+  const log = await TestLog.open(new SimDisk());
+  await log.wal.setFsync("interval");
+  log.append(...row(1, 1));
+  await log.settled();
+  assert.deepEqual([log.wal.stableIndex, log.wal.durableIndex], [1, 0]);
+  await log.wal.close();
+});
+
 test("what was appended is read back, at once and by the next process", async () => {
   const disk = new SimDisk();
   const log = await TestLog.open(disk);

@@ -292,6 +292,11 @@ export class Wal {
     return this.#writer.flush();
   }
 
+  /** Changes the option `fsync`. Rejects with DiskError if it stays unchanged. */
+  setFsync(fsync: WalOptions["fsync"]): Promise<void> {
+    return this.#writer.setFsync(fsync);
+  }
+
   /** Writes and syncs all appended entries. Later appends are ignored. */
   async close(): Promise<void> {
     this.#isClosed = true;

@@ -54,7 +54,7 @@ export class Writer {
   durableSequence: number;
 
   readonly #options: WriterOptions;
-  readonly #isSynchronous: boolean;
+  #isSynchronous: boolean;
   readonly #chain: SegmentChain;
   readonly #spare: Spare;
   readonly #group = new RecordGroup();
@@ -66,6 +66,8 @@ export class Writer {
   #sinceMs = 0;
   #isRolling = false;
   #isSyncing = false;
+  /** `setFsync` is in progress, so no write starts. */
+  #isReopening = false;
   #isSyncTimed = false;
   #isClosing = false;
   #isClosed = false;
@@ -192,6 +194,24 @@ export class Writer {
     return this.#untilDurable(this.writtenSequence);
   }
 
+  /** Changes the sync mode between two writes. Rejects with DiskError if the mode stays unchanged. */
+  async setFsync(fsync: WriterOptions["fsync"]): Promise<void> {
+    while (this.#isReopening) await this.#until(() => !this.#isReopening);
+    this.#isReopening = true;
+    try {
+      await this.#until(() => !this.#isWriting && !this.#isRolling);
+      await this.syncWritten();
+      if (this.#error !== undefined) throw this.#error;
+      if (this.#isClosing) return;
+      await this.#chain.setSynchronous(fsync === "always");
+      this.#isSynchronous = fsync === "always";
+    } finally {
+      this.#isReopening = false;
+      this.#wake();
+      this.#next();
+    }
+  }
+
   /**
    * Removes the segments that end before `sequence`, except the one with the last durable record, which
    * recovery needs to know where the log continues. `onDrop` receives the sequence number of the first
@@ -212,7 +232,7 @@ export class Writer {
     this.#isClosed = true;
     this.#goOn?.();
     await this.#spare.close();
-    await this.#until(() => !this.#isWriting && !this.#isSyncing && !this.#isRolling);
+    await this.#until(() => !this.#isWriting && !this.#isSyncing && !this.#isRolling && !this.#isReopening);
     await this.#chain.close();
   }
 
@@ -221,7 +241,14 @@ export class Writer {
    * they finish.
    */
   #next(): void {
-    if (this.#isWriting || this.#isRolling || this.#error !== undefined || this.#isClosed) return;
+    if (
+      this.#isWriting ||
+      this.#isRolling ||
+      this.#isReopening ||
+      this.#error !== undefined ||
+      this.#isClosed
+    )
+      return;
     const first = this.#queue.peek();
     if (first === undefined) return;
     const segment = this.#chain.last;

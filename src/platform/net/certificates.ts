@@ -27,7 +27,7 @@ export class Certificates {
   /** Whether the CA file can verify this node's own certificate. */
   isTrustedByOwnCa = false;
   #chain: readonly X509Certificate[] = [];
-  readonly #files: CertificateFiles;
+  #files: CertificateFiles;
   readonly #listeners: Set<() => void> = new Set();
   #version: string;
 
@@ -62,6 +62,13 @@ export class Certificates {
     this.options = this.#read();
     for (const changed of this.#listeners) changed();
     return true;
+  }
+
+  /** Switches to other files, or reads the same ones again. Throws KvorumError if they are invalid; the old certificates then stay. */
+  load(files: CertificateFiles): void {
+    this.#files = files;
+    this.#version = "";
+    this.refresh();
   }
 
   #versionNow(): string {

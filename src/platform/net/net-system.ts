@@ -21,8 +21,6 @@ async function listen(options: ListenOptions): Promise<Listener> {
     {
       allowHalfOpen: true,
       noDelay: true,
-      keepAlive: options.keepAliveMs > 0,
-      keepAliveInitialDelay: Math.min(options.keepAliveMs, limits.keepAliveMsMax),
       pauseOnConnect: true,
     },
     (socket) => {
@@ -30,6 +28,8 @@ async function listen(options: ListenOptions): Promise<Listener> {
         socket.destroy();
         return;
       }
+      const keepAliveMs = options.currentKeepAliveMs?.() ?? options.keepAliveMs;
+      if (keepAliveMs > 0) socket.setKeepAlive(true, Math.min(keepAliveMs, limits.keepAliveMsMax));
       if (tlsPort === undefined) open(socket);
       else {
         accepted.add(socket);

@@ -52,6 +52,8 @@ export interface ListenOptions {
   readonly port: number;
   /** TCP keep-alive probes after this much silence. */
   readonly keepAliveMs: number;
+  /** If present, this is called for each new connection, and its result replaces `keepAliveMs`. */
+  readonly currentKeepAliveMs?: () => number;
   /** The command-line flag that sets the address, for error messages; --listen if absent. */
   readonly flag?: string;
   /** Takes connections with TLS as well; absent: only plain ones. */

@@ -62,7 +62,9 @@ const handshakeByte = 0x16;
  */
 export class TlsPort {
   readonly #terms: TlsTerms;
-  readonly #server: Server;
+  #server: Server;
+  /** The value of `terms.clients` with which `#server` was created. */
+  #clients: TlsTerms["clients"];
   /** Remote ports of the connections still waiting for their first byte or handshake, by remote host. */
   readonly #opening = new Map<string, Set<number>>();
   readonly #stop: () => void;
@@ -78,22 +80,37 @@ export class TlsPort {
     this.#terms = terms;
     this.#secured = secured;
     this.#plain = plain;
-    const { certificates, clients, protocols, members } = terms;
-    this.#server = createServer({
+    this.#clients = terms.clients;
+    this.#server = this.#createServer();
+    this.#stop = terms.certificates.onChange(() => this.#server.setSecureContext(terms.certificates.options));
+  }
+
+  /** Returns the TLS server, replacing it if `terms.clients` has changed. Sessions of the old server cannot be resumed. */
+  #currentServer(): Server {
+    if (this.#clients !== this.#terms.clients) {
+      this.#clients = this.#terms.clients;
+      this.#server = this.#createServer();
+    }
+    return this.#server;
+  }
+
+  #createServer(): Server {
+    const { certificates, clients, protocols, members, handshakeMsMax } = this.#terms;
+    const server = createServer({
       ...certificates.options,
       requestCert: clients !== "no",
       // Node.js would close the connection without a reason, so the port for members verifies in memberRefusal.
       rejectUnauthorized: clients === "yes" && members === undefined,
       ...(protocols && { ALPNProtocols: [...protocols] }),
-      handshakeTimeout: terms.handshakeMsMax,
+      handshakeTimeout: handshakeMsMax,
     });
-    this.#stop = certificates.onChange(() => this.#server.setSecureContext(certificates.options));
-    this.#server.on("secureConnection", (socket) => this.#handshakeDone(socket));
-    // Node.js leaves a connection open whose handshake has taken too long.
-    this.#server.on("tlsClientError", (error, socket) => {
+    server.on("secureConnection", (socket) => this.#handshakeDone(socket, clients));
+    // Node.js leaves a connection open after its handshake has timed out.
+    server.on("tlsClientError", (error, socket) => {
       members?.handshakeFailed(addressOf(socket), error);
       this.#refuse(socket, "handshake");
     });
+    return server;
   }
 
   /** Waits for the first byte of a new connection, which must be paused. */
@@ -111,7 +128,7 @@ export class TlsPort {
         socket.unshift(first);
         // A member that rejects our certificate just closes its side, which would go unnoticed until the handshake times out.
         if (this.#terms.members !== undefined) socket.allowHalfOpen = false;
-        this.#server.emit("connection", socket);
+        this.#currentServer().emit("connection", socket);
       } else {
         this.#forget(socket);
         this.#plain(socket, first);
@@ -171,7 +188,7 @@ export class TlsPort {
     return plain === "yes" || (plain === "local" && isLoopback(remoteAddress));
   }
 
-  #handshakeDone(socket: TLSSocket): void {
+  #handshakeDone(socket: TLSSocket, clients: TlsTerms["clients"]): void {
     const { members } = this.#terms;
     const reason = members && memberRefusal(socket, members);
     if (reason !== undefined) {
@@ -182,8 +199,7 @@ export class TlsPort {
       return;
     }
     socket.allowHalfOpen = true;
-    const hasShown =
-      this.#terms.clients === "optional" && Object.keys(socket.getPeerCertificate()).length > 0;
+    const hasShown = clients === "optional" && Object.keys(socket.getPeerCertificate()).length > 0;
     if (hasShown && !socket.authorized) {
       this.#refuse(socket, "handshake");
       return;

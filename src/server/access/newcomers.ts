@@ -1,5 +1,5 @@
 import { assert } from "../../base/assert.ts";
-import type { Settings } from "../settings.ts";
+import type { Settings } from "../../settings/settings.ts";
 import type { Stats } from "../stats/stats.ts";
 import { hostOf } from "./host.ts";
 

@@ -1,8 +1,8 @@
 import { isLoopback, parseAddress } from "../../base/address.ts";
 import { limits } from "../../base/limits.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
+import { bytes } from "../../settings/types.ts";
 import type { ClientContext, LocalHandler } from "../context.ts";
-import { readMemory } from "./config/values.ts";
 import { writeExample } from "./debug-protocol.ts";
 
 /**
@@ -108,7 +108,7 @@ function log({ out, server }: ClientContext, args: Arguments): void {
  * encoding here.
  */
 function takeThreshold({ out }: ClientContext, args: Arguments): void {
-  const reading = readMemory(args.text(2));
-  if ("value" in reading && reading.value <= 2 ** 32 - 2 ** 20) out.ok();
+  const threshold = bytes.parse(args.text(2), "config");
+  if (typeof threshold === "number" && threshold <= 2 ** 32 - 2 ** 20) out.ok();
   else out.error("ERR argument must be a memory value bigger than 1 and smaller than 4gb");
 }

@@ -1,4 +1,4 @@
-import type { OutputLimit } from "../settings.ts";
+import type { OutputLimit } from "../../settings/output-limits.ts";
 
 /**
  * Implements client-output-buffer-limit. A client is over the limit as soon as it exceeds the hard limit, or

@@ -1,7 +1,7 @@
 import { noEviction } from "../../engine/state/eviction/policy.ts";
 import type { Replica } from "../../replica/contract.ts";
+import type { Settings } from "../../settings/settings.ts";
 import { type Forgetting, overdueChanges } from "../../watches/history-limit.ts";
-import type { Settings } from "../settings.ts";
 import type { Stats } from "../stats/stats.ts";
 
 /**

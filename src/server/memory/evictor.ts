@@ -2,15 +2,15 @@ import { emptied } from "../../base/emptied.ts";
 import { limits } from "../../base/limits.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Replica } from "../../replica/contract.ts";
+import type { Settings } from "../../settings/settings.ts";
 import type { Waiter } from "../pause.ts";
-import type { Settings } from "../settings.ts";
 import type { MemoryBudget } from "./budget.ts";
 import { EvictionQueue } from "./eviction-queue.ts";
 
 /** The settings for the memory limit and the eviction policy. */
 type MemorySettings = Pick<
   Settings,
-  "maxmemoryBytes" | "maxmemoryPolicy" | "maxmemorySamples" | "lfuLogFactor" | "lfuDecayMinutes" | "onChange"
+  "maxmemoryBytes" | "maxmemoryPolicy" | "maxmemorySamples" | "lfuLogFactor" | "lfuDecayMinutes"
 >;
 
 /** What the evictor needs from the memory budget. */
@@ -60,13 +60,15 @@ export class Evictor {
     this.#budget = budget;
     this.#queue = new EvictionQueue(replica, () => this.#goOnSoon());
     this.#followSettings();
-    settings.onChange = () => {
-      this.#followSettings();
-      this.#creditBytes = 0;
-      this.#backlogBytes = this.isOn ? Math.max(0, this.#overBytes) : 0;
-      this.#tighten();
-      this.#release();
-    };
+  }
+
+  /** Must be called after the memory settings or `leaderEvicts` have changed. */
+  reconfigure(): void {
+    this.#followSettings();
+    this.#creditBytes = 0;
+    this.#backlogBytes = this.isOn ? Math.max(0, this.#overBytes) : 0;
+    this.#tighten();
+    this.#release();
   }
 
   /** Whether there is a limit, and a policy that evicts, here and at the leader. */

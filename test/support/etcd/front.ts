@@ -1,6 +1,6 @@
 import { EtcdServer } from "../../../src/etcd/server.ts";
 import { systemRandom } from "../../../src/platform/random.ts";
-import type { ServerSettings } from "../../../src/server/settings.ts";
+import type { ServerSettings } from "../../../src/settings/settings.ts";
 import { LiveServer } from "../server/live-server.ts";
 
 /** A node of this process, in memory, that serves etcd's API on a free port. Dispose of it to stop it. */

@@ -6,7 +6,7 @@ import type { Replica } from "../../../src/replica/contract.ts";
 import type { Member } from "../../../src/replica/member.ts";
 import { MemoryReplica } from "../../../src/replica/memory.ts";
 import type { Server } from "../../../src/server/server.ts";
-import type { ServerSettings } from "../../../src/server/settings.ts";
+import type { ServerSettings } from "../../../src/settings/settings.ts";
 import { Chance } from "../chance.ts";
 import { LateReplica } from "../late-replica.ts";
 import { DurableRun } from "../replica/durable-run.ts";

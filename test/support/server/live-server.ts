@@ -3,7 +3,7 @@ import { systemClock } from "../../../src/platform/clock.ts";
 import { systemNet } from "../../../src/platform/net/net-system.ts";
 import { MemoryReplica } from "../../../src/replica/memory.ts";
 import type { Server } from "../../../src/server/server.ts";
-import type { ServerSettings } from "../../../src/server/settings.ts";
+import type { ServerSettings } from "../../../src/settings/settings.ts";
 import { local, type MakeReplica } from "./conversation.ts";
 import { makeServer } from "./make-server.ts";
 

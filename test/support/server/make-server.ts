@@ -2,7 +2,7 @@ import { silentLogger } from "../../../src/platform/logger.ts";
 import { type HostProcess, systemProcess } from "../../../src/platform/process.ts";
 import type { ServerParts } from "../../../src/server/context.ts";
 import { Server } from "../../../src/server/server.ts";
-import type { ServerSettings } from "../../../src/server/settings.ts";
+import type { ServerSettings } from "../../../src/settings/settings.ts";
 
 const usualSettings: ServerSettings = {
   redirect: "forward",

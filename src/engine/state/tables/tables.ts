@@ -42,6 +42,8 @@ export const tables = {
   scriptTime: 16,
   /** The last revision before etcd puts began to mark their keys: ../eviction/unmarked-keys.ts. */
   etcdMarks: 20,
+  /** Cluster-wide settings: ../stored-settings.ts. */
+  settings: 21,
 } as const;
 export type Table = (typeof tables)[keyof typeof tables];
 

@@ -160,6 +160,15 @@ export const kvorumRows: readonly CommandRow[] = family("cluster", [
       },
       {
         ...ofMembers,
+        name: "settings",
+        arity: -6,
+        flags: ["write", ...flags],
+        summary: "Stores cluster-wide settings; a member sends this to itself for CONFIG SET",
+        complexity: "O(N) where N is the number of settings",
+        syntax: "<ALWAYS | IFNEWER> unix-time-milliseconds name value [name value ...]",
+      },
+      {
+        ...ofMembers,
         name: "scripttime",
         arity: 3,
         flags: ["write", ...flags],

@@ -7,7 +7,7 @@ import { SpawnedNode } from "../../../../test/support/server/spawned-node.ts";
 import { converse, testBesideRedis } from "../../../../test/support/server-harness.ts";
 import { TemporaryFolder } from "../../../../test/support/temporary-folder.ts";
 import { limits } from "../../../base/limits.ts";
-import { parameters } from "./parameters.ts";
+import { parameters, readParameter } from "./parameters.ts";
 
 testBesideRedis({
   "CONFIG GET": [
@@ -98,6 +98,10 @@ testBesideRedis({
     "config set latency-monitor-threshold 100",
     "config get latency-monitor-threshold",
     "config set latency-monitor-threshold 0",
+    "config set tcp-keepalive 60",
+    "config get tcp-keepalive",
+    "config set tcp-keepalive -1",
+    "config set tcp-keepalive 300",
     "config set maxclients 500",
     "config get maxclients",
     "config set maxclients x",
@@ -163,7 +167,9 @@ test("CONFIG GET * shows every parameter with its value", async () => {
     .split("\r\n")
     .filter((_, i) => i % 2 === 0)
     .slice(1, -1);
-  const shown = parameters.filter(({ isHidden }) => !isHidden);
+  const shown = parameters.filter(
+    (each) => !each.setting.isHidden && readParameter(each, node.server) !== undefined,
+  );
   const pairs = new Map(words.flatMap((name, i) => (i % 2 === 0 ? [[name, words[i + 1]!]] : [])));
   assert.equal(transcript.slice(0, transcript.indexOf("\r")), `*${shown.length * 2}`);
   assert.deepEqual(
@@ -210,7 +216,6 @@ test("values that are possible in Redis and not here are refused with the reason
   const cases: readonly (readonly [string, string, string])[] = [
     ["appendonly", "yes", "only no is possible here"],
     ["save", '"900 1 300 10"', "only an empty value is possible here: there is no disk"],
-    ["tcp-keepalive", "60", "can't set immutable config"],
     ["port", "7000", "can't set immutable config"],
     ["bind", "0.0.0.0", "can't set immutable config"],
     ["proto-max-bulk-len", "1mb", "can't set immutable config"],

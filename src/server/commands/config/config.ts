@@ -1,13 +1,22 @@
 import { Glob } from "../../../base/glob.ts";
 import { limits } from "../../../base/limits.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
+import { Invalid } from "../../../settings/definition.ts";
+import type { SettingChanges } from "../../../settings/settings.ts";
 import type { ClientContext, LocalHandler, ServerContext } from "../../context.ts";
 import { syntaxError } from "../reading.ts";
-import { shareCacheSettings } from "./cache.ts";
-import { type Parameter, parameterNamed, parameters } from "./parameters.ts";
-import { setThroughLog } from "./replicated.ts";
+import {
+  type Parameter,
+  parameterNamed,
+  parameters,
+  readParameter,
+  rejectionOf,
+  setFailure,
+  tlsRejectionOf,
+} from "./parameters.ts";
+import { type Step, stepsFor } from "./steps.ts";
 
-/** CONFIG: shows settings, and changes those that can change while the node runs. */
+/** CONFIG: reports settings, and changes those whose scope allows it. */
 export const configHandlers: Readonly<Record<string, LocalHandler>> = {
   "config|get": get,
   "config|set": set,
@@ -15,26 +24,27 @@ export const configHandlers: Readonly<Record<string, LocalHandler>> = {
   "config|rewrite": ({ out }) => out.error("ERR The server is running without a config file"),
 };
 
-/** CONFIG GET parameter-or-pattern …, in any case. */
+/** CONFIG GET parameter-or-pattern …, ignoring case. */
 function get({ out, server }: ClientContext, args: Arguments): void {
   if (args.count - 2 > limits.configPatternsMax) {
     out.error(`TOO_LARGE at most ${limits.configPatternsMax} parameters are asked for at once`);
     return;
   }
-  const found = new Map<Parameter, string>();
+  const found = new Map<Parameter, readonly [name: string, value: string]>();
   for (let i = 2; i < args.count; i++) {
-    for (const [parameter, shownName] of matches(args, i)) {
-      if (!found.has(parameter)) found.set(parameter, shownName);
+    for (const [parameter, name] of matches(args, i)) {
+      const value = found.has(parameter) ? undefined : readParameter(parameter, server);
+      if (value !== undefined) found.set(parameter, [name, value]);
     }
   }
   out.map(found.size);
-  for (const [parameter, shownName] of found) {
-    out.bulkText(shownName);
-    out.bulkText(parameter.read(server));
+  for (const [name, value] of found.values()) {
+    out.bulkText(name);
+    out.bulkText(value);
   }
 }
 
-/** Parameters that match the argument, each with the name to show: a plain name keeps the case in which the client wrote it. */
+/** Returns the parameters that match an argument, each with the name to report. An exact name keeps the client's spelling. */
 function matches(args: Arguments, index: number): [Parameter, string][] {
   if (args.lengthOf(index) > limits.configPatternBytesMax) return [];
   const text = args.text(index);
@@ -44,53 +54,65 @@ function matches(args: Arguments, index: number): [Parameter, string][] {
   }
   const glob = new Glob(Buffer.from(text.toLowerCase(), "latin1"));
   return parameters
-    .filter(({ name, isHidden }) => !isHidden && glob.matches(Buffer.from(name, "latin1"), 0, name.length))
+    .filter(
+      ({ name, setting }) => !setting.isHidden && glob.matches(Buffer.from(name, "latin1"), 0, name.length),
+    )
     .map((parameter) => [parameter, parameter.name]);
 }
 
-/** CONFIG SET parameter value …: changes all of them, or none if one is wrong. */
+/** CONFIG SET parameter value …: changes all parameters, or none if one is invalid. */
 function set(client: ClientContext, args: Arguments): void {
-  const { out, server } = client;
-  const changes = args.count % 2 === 0 ? readChanges(args, server) : syntaxError;
+  const { out, server, late, mayAnswerLater } = client;
+  const changes = args.count % 2 === 0 ? parseChanges(args, server) : syntaxError;
   if (typeof changes === "string") {
     out.error(changes);
     return;
   }
-  setThroughLog(client, args, (kept) => {
-    const { maxmemoryPolicy } = server.settings;
-    for (const change of changes) change();
-    server.settings.onChange();
-    shareCacheSettings(server, kept, maxmemoryPolicy);
-    out.ok();
-  });
+  const reply = (error?: Error): void => (error === undefined ? out.ok() : out.error(error.message));
+  const steps = stepsFor(client, changes);
+  if (steps.length === 0) {
+    const replicated = server.replicatedSettings.set(changes);
+    if (replicated !== undefined && mayAnswerLater) late.when(replicated, reply);
+    else reply();
+  } else if (mayAnswerLater) late.when(runStepsAndSet(steps, changes, server), reply);
+  else out.error(`ERR ${steps[0]!.name} cannot be set inside a transaction: send it alone`);
 }
 
-/** Checks all values of CONFIG SET. Returns functions that put them in force, or an error for the first wrong one. */
-function readChanges(args: Arguments, server: ServerContext): (() => void)[] | string {
-  const wanted: Parameter[] = [];
+async function runStepsAndSet(
+  steps: readonly Step[],
+  changes: SettingChanges,
+  server: ServerContext,
+): Promise<void> {
+  for (const step of steps) await step.run();
+  await server.replicatedSettings.set(changes);
+}
+
+/** Parses and validates the arguments of CONFIG SET. Returns the new values, or the error reply for the first invalid one. */
+function parseChanges(args: Arguments, server: ServerContext): SettingChanges | string {
+  const named: Parameter[] = [];
   for (let i = 2; i < args.count; i += 2) {
     const name = args.text(i).slice(0, 128);
     const parameter = parameterNamed(name);
-    if (parameter === undefined) {
+    if (parameter === undefined)
       return `ERR Unknown option or number of arguments for CONFIG SET - '${name}'`;
-    }
-    if (parameter.change === undefined) return failure(name, "can't set immutable config");
-    if (wanted.includes(parameter)) return failure(name, "duplicate parameter");
-    wanted.push(parameter);
+    if (parameter.setting.scope === "start") return setFailure(name, "can't set immutable config");
+    if (named.includes(parameter)) return setFailure(name, "duplicate parameter");
+    named.push(parameter);
   }
-  const changes: (() => void)[] = [];
-  for (const [i, parameter] of wanted.entries()) {
-    if (args.lengthOf(3 + 2 * i) > limits.configBytesMax)
-      return failure(parameter.name, `a value may have ${limits.configBytesMax} bytes`);
-    const change = parameter.change!(args.text(3 + 2 * i), server.settings, server);
-    if (typeof change === "string") return failure(parameter.name, change);
-    changes.push(change);
+  const changes: Record<string, unknown> = {};
+  for (const [i, { name, setting }] of named.entries()) {
+    const index = 3 + 2 * i;
+    if (args.lengthOf(index) > limits.configBytesMax)
+      return setFailure(name, `a value may have ${limits.configBytesMax} bytes`);
+    const value = setting.type.parse(args.text(index), "config", server.settings[setting.key]);
+    const reason = value instanceof Invalid ? value.reason : rejectionOf({ [setting.key]: value }, server);
+    if (reason !== undefined) return setFailure(name, reason);
+    changes[setting.key] = value;
   }
-  return changes;
-}
-
-function failure(name: string, reason: string): string {
-  return `ERR CONFIG SET failed (possibly related to argument '${name}') - ${reason}`;
+  // A certificate and its key are valid only together.
+  const tls = named.find(({ name }) => name.startsWith("tls-"));
+  const reason = tls && tlsRejectionOf(changes, server);
+  return reason === undefined ? changes : setFailure(tls!.name, reason);
 }
 
 function resetStat({ out, server }: ClientContext): void {

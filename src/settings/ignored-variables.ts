@@ -1,4 +1,4 @@
-import { settingMeant } from "./setting-meant.ts";
+import { settingMeant } from "./suggestions.ts";
 
 const prefix = "KVORUM_";
 /**

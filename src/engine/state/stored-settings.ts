@@ -1,0 +1,61 @@
+import { Span } from "../storage/trees/item.ts";
+import { broughtBy } from "../version.ts";
+import { RowKey } from "./tables/row-key.ts";
+import { Rows, type Tables, tables } from "./tables/tables.ts";
+
+export interface StoredSetting {
+  readonly value: string;
+  /** The wall time of the change, which orders it against changes that reach the log late. */
+  readonly changedAtMs: number;
+}
+
+/**
+ * The cluster-wide settings, by name. The engine stores them without interpreting them, and they never affect how an entry is
+ * applied. Names and values are latin1 text; a row holds "TIME VALUE".
+ */
+export class StoredSettings {
+  /** Called when rows or the engine version may have changed. It must not throw. Not part of the state. */
+  onChange: () => void = () => {};
+  readonly #state: { readonly version: number };
+  readonly #tables: Tables;
+  readonly #rows: Rows;
+
+  constructor(engineTables: Tables, state: { readonly version: number }) {
+    this.#state = state;
+    this.#tables = engineTables;
+    this.#rows = new Rows(engineTables);
+  }
+
+  /** Whether all members can store settings. */
+  get isSupported(): boolean {
+    return this.#state.version >= broughtBy.containment;
+  }
+
+  get(name: string): StoredSetting | undefined {
+    if (!this.#rows.seek(tables.settings, bytesOf(name, key))) return undefined;
+    const text = this.#rows.readValue(found).copy().toString("latin1");
+    const space = text.indexOf(" ");
+    return { value: text.slice(space + 1), changedAtMs: Number(text.slice(0, space)) };
+  }
+
+  /**
+   * Stores values with one change time. With `onlyIfNewer`, rows that were changed at that time or later keep their values.
+   * Otherwise all values are stored, and the time is raised above that of every row that they replace.
+   */
+  set(values: ReadonlyMap<string, string>, changedAtMs: number, onlyIfNewer: boolean): void {
+    const earliestMs = (name: string): number => (this.get(name)?.changedAtMs ?? -1) + 1;
+    const timeMs = onlyIfNewer ? changedAtMs : Math.max(changedAtMs, ...[...values.keys()].map(earliestMs));
+    for (const [name, text] of values)
+      if (timeMs >= earliestMs(name))
+        this.#tables.set(tables.settings, bytesOf(name, key), bytesOf(`${timeMs} ${text}`, value));
+    this.onChange();
+  }
+}
+
+function bytesOf(text: string, into: RowKey): RowKey {
+  return into.clear().rest(Buffer.from(text, "latin1"), 0, text.length);
+}
+
+const key: RowKey = new RowKey();
+const value: RowKey = new RowKey();
+const found: Span = new Span();

@@ -1,0 +1,116 @@
+import { isEverywhere, isLoopback } from "../base/address.ts";
+import { isS3, s3KeysMissing } from "../platform/s3/place.ts";
+import type { NodeConfig } from "./node-config.ts";
+
+/** Checks the rules that concern several settings. */
+export function refusalsOf(config: NodeConfig): string[] {
+  const { host, memory, insecure, server, sources } = config;
+  const refusals: string[] = [];
+  for (const name of ["data", "fsync", "backup-dir", "cluster", "join", "replica-of"] as const) {
+    if (!memory || sources[name] === "default") continue;
+    refusals.push(
+      `${name} (${sources[name]}): memory (${sources.memory}) keeps nothing on a disk; leave one of them out`,
+    );
+  }
+  for (const [name, at] of [
+    ["listen", host],
+    ["etcd-listen", config.etcdListen?.host],
+    ["http-listen", config.httpListen?.host],
+    ["sentinel-listen", config.sentinelListen?.host],
+  ] as const) {
+    if (at === undefined || isLoopback(at) || server.requirepass !== "" || insecure) continue;
+    if (config.tls?.clients === "yes" && config.tls.plain !== "yes") continue;
+    refusals.push(
+      `${name} (${sources[name]}): ${at} can be reached from other machines; set KVORUM_REQUIREPASS, or add --insecure`,
+    );
+  }
+  if (config.backups !== undefined && isS3(config.backups.directory) && config.backups.access === undefined)
+    refusals.push(`backup-dir (${sources["backup-dir"]}): ${s3KeysMissing}`);
+  if (!memory) refusals.push(...placeRefusalsOf(config));
+  refusals.push(...tlsRefusalsOf(config));
+  refusals.push(...quorumRefusalsOf(config));
+  return refusals;
+}
+
+/** Checks the settings for TLS, which need each other. */
+function tlsRefusalsOf({ tls, sources }: NodeConfig): string[] {
+  if (tls === undefined) {
+    const given = (
+      [
+        "tls-key-file",
+        "tls-ca-cert-file",
+        "tls-auth-clients",
+        "tls-plain",
+        "tls-cluster",
+        "tls-member-names",
+      ] as const
+    ).find((name) => sources[name] !== "default");
+    return given === undefined ? [] : [`${given} (${sources[given]}): there is no TLS without tls-cert-file`];
+  }
+  const refusals: string[] = [];
+  if (tls.files.key === "")
+    refusals.push(
+      `tls-cert-file (${sources["tls-cert-file"]}): its private key is missing; set tls-key-file`,
+    );
+  if (tls.files.ca === "" && (tls.clients !== "no" || tls.cluster !== "no")) {
+    const name = tls.clients === "no" ? "tls-cluster" : "tls-auth-clients";
+    refusals.push(
+      `${name} (${sources[name]}): certificates are checked by the authority that has signed them; set tls-ca-cert-file`,
+    );
+  }
+  return refusals;
+}
+
+/** Checks the settings that bring a node into a cluster. */
+function placeRefusalsOf({
+  id,
+  fsync,
+  insecure,
+  place,
+  host,
+  peerListen,
+  announce,
+  peerAnnounce,
+  tls,
+  sources,
+}: NodeConfig): string[] {
+  const refusals: string[] = [];
+  const { listed, join, secret } = place;
+  const given = (["cluster", "join", "replica-of"] as const).filter((name) => sources[name] !== "default");
+  if (given.length > 1)
+    refusals.push(
+      `${given.join(" and ")}: a node can be started in only one of these ways; leave the others out`,
+    );
+  if (listed.size > 0 && !listed.has(id))
+    refusals.push(`cluster (${sources.cluster}): ${id} is not among its members; check --id (${sources.id})`);
+  if ((listed.size > 1 || (join !== undefined && place.wantsVote)) && fsync !== "always")
+    refusals.push(
+      `fsync (${sources.fsync}): a cluster with several voters needs fsync always; interval is only for a single voter`,
+    );
+  if (!isLoopback(peerListen.host) && secret === "" && !insecure && tls?.cluster !== "yes")
+    refusals.push(
+      `peer-listen (${sources["peer-listen"]}): ${peerListen.host} can be reached from other machines; set KVORUM_CLUSTER_SECRET, or add --insecure`,
+    );
+  const isFound = peerAnnounce === undefined ? !isEverywhere(peerListen.host) : !isEverywhere(host);
+  if ((listed.size > 1 || join !== undefined) && announce === undefined && !isFound)
+    refusals.push(
+      `announce (${sources.announce}): others cannot connect to ${peerListen.host}; give the address of this node`,
+    );
+  return refusals;
+}
+
+/** Checks W and R if --cluster lists the members: they must lie between a majority and all voters. */
+function quorumRefusalsOf({ place, writeQuorum, server, sources }: NodeConfig): string[] {
+  const voters = place.listed.size;
+  const majority = Math.floor(voters / 2) + 1;
+  const quorums = [
+    ["write-quorum", writeQuorum],
+    ["read-quorum", server.readQuorum],
+  ] as const;
+  return quorums.flatMap(([name, quorum]) => {
+    if (voters === 0 || quorum === 0 || (quorum >= majority && quorum <= voters)) return [];
+    const range = majority === voters ? `${majority}` : `${majority} to ${voters}`;
+    const why = quorum < majority ? "it must be at least a majority" : "there are no more voters";
+    return [`${name} (${sources[name]}): expected ${range} of ${voters} voters (--cluster): ${why}`];
+  });
+}

@@ -1,0 +1,80 @@
+import type { Clock } from "../../platform/clock.ts";
+import type { SettingMessage, SettingRelay } from "../../pubsub/words.ts";
+
+/** Values of cluster settings as text, by setting name. */
+export type SettingTexts = Readonly<Record<string, string>>;
+
+export interface LegacyBridgeParts {
+  readonly relay: SettingRelay | undefined;
+  readonly clock: Clock;
+  /** Whether the cluster's engine version is still too low to store settings in the log. */
+  isActive(): boolean;
+  /** Called with values that another member has set, and the wall time of that change. */
+  onValues(values: SettingTexts, changedAtMs: number): void;
+  /** Called when another member reports whether the leader's policy evicts. */
+  onLeaderEvicts(evicts: boolean): void;
+}
+
+/** The "cache" message holds these values, separated by spaces. `maxmemory` is empty if the sender does not specify it. */
+const cacheNames = ["maxmemory", "maxmemory-policy", "maxmemory-samples", "lfu-log-factor", "lfu-decay-time"];
+const eventsName = "notify-keyspace-events";
+
+/**
+ * Exchanges cluster settings with members of releases before engine version 8, which relay them as Pub/Sub messages and keep them
+ * in memory only. Of two messages with the same name, the later one wins. The bridge is silent once all members are upgraded.
+ */
+export class LegacyBridge {
+  readonly #parts: LegacyBridgeParts;
+  readonly #latest = new Map<string, SettingMessage>();
+
+  constructor(parts: LegacyBridgeParts) {
+    this.#parts = parts;
+    if (parts.relay === undefined) return;
+    parts.relay.settingListener = {
+      known: () => (parts.isActive() ? this.#latest.values() : []),
+      received: (message) => this.#received(message),
+    };
+  }
+
+  /** Sends values to all members, including those that connect later. The cache settings must be given together. */
+  sendValues(values: SettingTexts): void {
+    if (values[eventsName] !== undefined) this.#send(eventsName, values[eventsName]);
+    if ("maxmemory-policy" in values)
+      this.#send("cache", cacheNames.map((name) => values[name] ?? "").join(" "));
+  }
+
+  sendLeaderEvicts(evicts: boolean): void {
+    this.#send("leader-evicts", evicts ? "yes" : "no");
+  }
+
+  #send(name: string, value: string): void {
+    // The message must win against all known ones, even if this member's clock is behind.
+    const setAtMs = Math.max(
+      Math.floor(this.#parts.clock.wallMs()),
+      (this.#latest.get(name)?.setAtMs ?? 0) + 1,
+    );
+    const message = { name, value, setAtMs };
+    this.#latest.set(name, message);
+    this.#parts.relay?.relaySetting(message);
+  }
+
+  #received(message: SettingMessage): void {
+    const { name, value, setAtMs } = message;
+    const known = this.#latest.get(name);
+    if (!this.#parts.isActive() || (known !== undefined && !isLater(message, known))) return;
+    if (name !== eventsName && name !== "cache" && name !== "leader-evicts") return;
+    this.#latest.set(name, message);
+    if (name === "leader-evicts") this.#parts.onLeaderEvicts(value === "yes");
+    else this.#parts.onValues(name === "cache" ? cacheValues(value) : { [name]: value }, setAtMs);
+  }
+}
+
+function cacheValues(text: string): SettingTexts {
+  const values = text.split(" ");
+  return Object.fromEntries(cacheNames.flatMap((name, i) => (values[i] ? [[name, values[i]]] : [])));
+}
+
+/** Orders two messages. Ties are broken by value, so that all members choose the same one. */
+function isLater(a: SettingMessage, b: SettingMessage): boolean {
+  return a.setAtMs === b.setAtMs ? a.value > b.value : a.setAtMs > b.setAtMs;
+}

@@ -1,0 +1,266 @@
+import { noEviction } from "../../engine/state/eviction/policy.ts";
+import type { StoredSetting } from "../../engine/state/stored-settings.ts";
+import type { Clock } from "../../platform/clock.ts";
+import type { Logger } from "../../platform/logger.ts";
+import type { Replica } from "../../replica/contract.ts";
+import { Invalid } from "../../settings/definition.ts";
+import type { SettingChanges, Settings } from "../../settings/settings.ts";
+import {
+  defaults,
+  formatValue,
+  type Setting,
+  sections,
+  settings,
+  settingWithKey,
+} from "../../settings/table.ts";
+import type { Evictor } from "../memory/evictor.ts";
+import { LegacyBridge, type LegacyBridgeParts, type SettingTexts } from "./legacy-bridge.ts";
+import { SettingsWriter } from "./settings-writer.ts";
+
+export interface ReplicatedSettingsParts extends Pick<LegacyBridgeParts, "relay"> {
+  readonly settings: Settings;
+  readonly replica: Replica;
+  readonly evictor: Pick<Evictor, "leaderEvicts" | "reconfigure">;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly nodeId: string;
+}
+
+const clusterSettings = settings.filter(({ scope }) => scope === "cluster");
+/** These are replicated together, because a policy is useless without its limit. */
+const cacheSettings = sections.get("Memory")!.filter(({ scope }) => scope === "cluster");
+const limit = settingWithKey("maxmemoryBytes");
+const policy = settingWithKey("maxmemoryPolicy");
+/** The row in which the leader records whether its policy evicts, if the stored policy does not already say so. */
+const leaderEvictsRow = "leader-evicts";
+/** CONFIG SET waits this long for its write. After that it replies, and the write continues in the background. */
+const commitWaitMs = 1_000;
+/** After an upgrade, the leader has this long to record that it evicts before members assume that it does not. */
+const upgradeGraceMs = 5_000;
+
+/**
+ * Keeps the settings of scope `cluster` equal on all members by storing them in the log. See README.md in this folder for the
+ * stored rows and for the precedence between them and a member's own configuration.
+ */
+export class ReplicatedSettings {
+  readonly #parts: ReplicatedSettingsParts;
+  readonly #writer: SettingsWriter;
+  readonly #bridge: LegacyBridge;
+  /** For settings that were changed on this node only: the time of the cluster's value that they replaced. */
+  readonly #replacedAtMs = new Map<Setting, number>();
+  /** The last line that was logged about each setting. */
+  readonly #logged = new Map<Setting, string>();
+  #upgradeGraceEndMs = Number.NEGATIVE_INFINITY;
+
+  constructor(parts: ReplicatedSettingsParts) {
+    const { replica, clock, relay } = parts;
+    this.#parts = parts;
+    this.#writer = new SettingsWriter(replica, clock);
+    this.#bridge = new LegacyBridge({
+      relay,
+      clock,
+      isActive: () => !replica.store.settings.isSupported,
+      onValues: (values, changedAtMs) => this.#adopt(values, changedAtMs),
+      onLeaderEvicts: (evicts) => this.#setLeaderEvicts(evicts),
+    });
+    replica.store.settings.onChange = () => this.#applyStored();
+  }
+
+  /**
+   * Applies the values of a CONFIG SET to this node, and replicates those of scope `cluster`. If a write to the log has started,
+   * returns a promise that resolves when the client should get its reply.
+   */
+  set(changes: SettingChanges): Promise<void> | undefined {
+    const { settings: current, replica, clock } = this.#parts;
+    const wasEvicting = this.#evicts;
+    current.update(changes);
+    if (replica.persistence === undefined) return undefined;
+    const named = clusterSettings.filter(({ key }) => key in changes);
+    const namedCache = named.filter((setting) => cacheSettings.includes(setting));
+    const shared = named.filter((setting) => !cacheSettings.includes(setting));
+    if (namedCache.length > 0 && (wasEvicting || this.#evicts)) {
+      // A member without a limit must not remove one that was set on another member.
+      const hasLimit = named.includes(limit) || current.maxmemoryBytes > 0;
+      shared.push(...cacheSettings.filter((setting) => setting !== limit || hasLimit));
+    } else {
+      // Without eviction, maxmemory only rejects the writes of this node's clients, so each node has its own.
+      for (const setting of namedCache)
+        this.#replacedAtMs.set(setting, this.#writer.changedAtMs(setting.name));
+    }
+    const write = shared.length === 0 ? undefined : this.#replicate(shared);
+    if (write === undefined) return undefined;
+    return new Promise((resolve) => {
+      const timer = clock.after(commitWaitMs, resolve);
+      void write.then(() => {
+        timer.cancel();
+        resolve();
+      });
+    });
+  }
+
+  /** Writes what is pending or missing in the log. The server calls this periodically. */
+  tick(): void {
+    const { replica, clock } = this.#parts;
+    if (replica.persistence === undefined || replica.trouble?.everything !== undefined) return;
+    if (!replica.store.settings.isSupported) {
+      if (replica.store.revision > 0) this.#upgradeGraceEndMs = clock.monotonicMs() + upgradeGraceMs;
+      if (replica.leads) this.#sendLeaderEvicts();
+      return;
+    }
+    this.#applyStored();
+    for (const setting of clusterSettings) this.#recordPrecedence(setting);
+    this.#offerLimit();
+    if (replica.leads) this.#recordLeaderEvicts();
+    this.#writer.flush();
+  }
+
+  get #evicts(): boolean {
+    return this.#parts.settings.maxmemoryPolicy !== noEviction;
+  }
+
+  /** Replicates this node's current values. Returns the write to the log, or undefined if it has to be deferred. */
+  #replicate(shared: readonly Setting[]): Promise<void> | undefined {
+    const { settings: current, replica } = this.#parts;
+    const changedAtMs = this.#timeAfter(shared.map(({ name }) => name));
+    const rows: Record<string, string> = {};
+    for (const setting of shared) {
+      rows[setting.name] = textOf(setting, current[setting.key]);
+      rows[this.#ownRow("configured", setting)] = this.#configuredText(setting);
+    }
+    if (this.#writer.canWrite) return this.#writer.write(rows, changedAtMs);
+    this.#writer.defer(rows, changedAtMs);
+    if (!replica.store.settings.isSupported) {
+      this.#bridge.sendValues(rows);
+      if (shared.includes(policy)) this.#sendLeaderEvicts();
+    }
+    return undefined;
+  }
+
+  /** Applies values from the legacy bridge. They stay pending, so that they reach the log when the upgrade is complete. */
+  #adopt(values: SettingTexts, changedAtMs: number): void {
+    const current = this.#parts.settings;
+    const changes = clusterSettings
+      .filter(({ name }) => name in values)
+      .map(({ name, key, type }) => [key, type.parse(values[name]!, "config")] as const);
+    if (changes.some(([, value]) => value instanceof Invalid)) return;
+    current.update(Object.fromEntries(changes));
+    this.#writer.defer(values, changedAtMs);
+    const lacksLimit = policy.name in values && !(limit.name in values);
+    if (lacksLimit && this.#evicts && current.maxmemoryBytes > 0) void this.#replicate(cacheSettings);
+  }
+
+  /** Makes the current settings match the stored rows. This runs while an entry is applied, so it writes nothing. */
+  #applyStored(): void {
+    const { settings: current, replica, clock } = this.#parts;
+    if (!replica.store.settings.isSupported) return;
+    const changes: Record<string, unknown> = {};
+    for (const setting of clusterSettings) {
+      const stored = this.#settledRow(setting);
+      if (stored === undefined || this.#isReplaced(setting, stored)) continue;
+      const text = this.#isOverridden(setting, stored) ? this.#configuredText(setting) : stored.value;
+      const value = setting.type.parse(text, "config");
+      if (!(value instanceof Invalid) && value !== current[setting.key]) changes[setting.key] = value;
+    }
+    if (Object.keys(changes).length > 0) current.update(changes);
+    const evicts = this.#storedLeaderEvicts;
+    if (evicts !== undefined || clock.monotonicMs() > this.#upgradeGraceEndMs)
+      this.#setLeaderEvicts(evicts ?? false);
+  }
+
+  /** Returns the stored row of a setting, unless this node has a change of it pending. */
+  #settledRow({ name }: Setting): StoredSetting | undefined {
+    return this.#writer.isPending(name) ? undefined : this.#parts.replica.store.settings.get(name);
+  }
+
+  /** Whether a CONFIG SET that concerns only this node has replaced the stored value. */
+  #isReplaced(setting: Setting, { changedAtMs }: StoredSetting): boolean {
+    return changedAtMs <= (this.#replacedAtMs.get(setting) ?? -1);
+  }
+
+  /** Whether this node's own configuration has changed since the value was stored, and therefore takes precedence. */
+  #isOverridden(setting: Setting, { changedAtMs }: StoredSetting): boolean {
+    const rows = this.#parts.replica.store.settings;
+    if (rows.get(this.#ownRow("overridden", setting))?.changedAtMs === changedAtMs) return true;
+    const configured = rows.get(this.#ownRow("configured", setting));
+    return configured?.changedAtMs === changedAtMs && configured.value !== this.#configuredText(setting);
+  }
+
+  /** Stores what `#isOverridden` needs after a restart, and logs which value is in effect if the two differ. */
+  #recordPrecedence(setting: Setting): void {
+    const stored = this.#settledRow(setting);
+    if (stored === undefined) return;
+    const configured = this.#configuredText(setting);
+    const isReplaced = this.#isReplaced(setting, stored);
+    const isOverridden = this.#isOverridden(setting, stored);
+    const row = this.#ownRow(isReplaced || isOverridden ? "overridden" : "configured", setting);
+    if (this.#writer.changedAtMs(row) < stored.changedAtMs)
+      this.#writer.defer({ [row]: configured }, stored.changedAtMs);
+    const line = isOverridden
+      ? `${setting.name} is "${configured}" on this node, whose configuration has changed since CONFIG SET stored "${stored.value}"`
+      : `${setting.name} is "${stored.value}", which CONFIG SET stored for the cluster; it overrides the configured "${configured}"`;
+    if (isReplaced || stored.value === configured || this.#logged.get(setting) === line) return;
+    this.#logged.set(setting, line);
+    this.#parts.logger.info(line);
+  }
+
+  /** Supplies this node's limit if eviction was enabled on a member that had none. The first offer wins. */
+  #offerLimit(): void {
+    const { maxmemoryBytes } = this.#parts.settings;
+    const stored = this.#settledRow(policy);
+    if (stored === undefined || stored.value === noEviction || maxmemoryBytes === 0) return;
+    if (this.#writer.changedAtMs(limit.name) < stored.changedAtMs)
+      this.#writer.defer({ [limit.name]: textOf(limit, maxmemoryBytes) }, stored.changedAtMs);
+  }
+
+  /** Whether the leader evicts, according to the later of the stored policy and the leader's own row. */
+  get #storedLeaderEvicts(): boolean | undefined {
+    const rows = this.#parts.replica.store.settings;
+    const [stored, reported] = [rows.get(policy.name), rows.get(leaderEvictsRow)];
+    if (reported !== undefined && reported.changedAtMs > (stored?.changedAtMs ?? -1))
+      return reported.value === "yes";
+    return stored && stored.value !== noEviction;
+  }
+
+  #recordLeaderEvicts(): void {
+    const names = [policy.name, leaderEvictsRow];
+    if (
+      names.some((name) => this.#writer.isPending(name)) ||
+      this.#evicts === (this.#storedLeaderEvicts ?? false)
+    )
+      return;
+    this.#writer.defer({ [leaderEvictsRow]: this.#evicts ? "yes" : "no" }, this.#timeAfter(names));
+  }
+
+  #sendLeaderEvicts(): void {
+    if (this.#evicts === this.#parts.evictor.leaderEvicts) return;
+    this.#setLeaderEvicts(this.#evicts);
+    this.#bridge.sendLeaderEvicts(this.#evicts);
+  }
+
+  #setLeaderEvicts(evicts: boolean): void {
+    const { evictor } = this.#parts;
+    if (evictor.leaderEvicts === evicts) return;
+    evictor.leaderEvicts = evicts;
+    evictor.reconfigure();
+  }
+
+  /** Returns the wall time, or a later time if this node's clock is behind a known change of the given rows. */
+  #timeAfter(names: readonly string[]): number {
+    return Math.max(
+      Math.floor(this.#parts.clock.wallMs()),
+      ...names.map((name) => this.#writer.changedAtMs(name) + 1),
+    );
+  }
+
+  #configuredText(setting: Setting): string {
+    return textOf(setting, this.#parts.settings.initial[setting.key] ?? defaults[setting.key]);
+  }
+
+  #ownRow(kind: "configured" | "overridden", { name }: Setting): string {
+    return `${name} ${kind} ${this.#parts.nodeId}`;
+  }
+}
+
+function textOf(setting: Setting, value: unknown): string {
+  return String(formatValue(setting, value, "start"));
+}

@@ -1,0 +1,89 @@
+import type { Address } from "../../base/address.ts";
+import type { Definition } from "../definition.ts";
+import * as types from "../types.ts";
+
+/** Membership, consistency and consensus. */
+export class ClusterSettings {
+  readonly cluster: Definition<string> = {
+    name: "cluster",
+    type: types.nodeList,
+    default: "",
+    scope: "start",
+    help: "on the first start, all members of a new cluster, including this node; later, their current addresses if these have changed",
+  };
+  readonly join: Definition<Address | ""> = {
+    name: "join",
+    type: types.optionalAddressOrPort,
+    default: "",
+    scope: "start",
+    help: "on the first start, join the cluster of the node at this address as a voter",
+  };
+  readonly replicaOf: Definition<Address | ""> = {
+    name: "replica-of",
+    type: types.optionalAddressOrPort,
+    default: "",
+    scope: "start",
+    help: "on the first start, join the cluster of the node at this address as a learner (an asynchronous read replica)",
+  };
+  readonly clusterSecret: Definition<string> = {
+    name: "cluster-secret",
+    type: types.secret,
+    default: "",
+    scope: "start",
+    isSecret: true,
+    help: "shared secret with which members authenticate each other; prefer the environment variable",
+  };
+  readonly redirect: Definition<"forward" | "moved"> = {
+    name: "redirect",
+    type: types.oneOf(["forward", "moved"]),
+    default: "forward",
+    scope: "start",
+    help: "how a follower handles commands that need the leader; forward: send them to the leader; moved: reply with the leader's address",
+  };
+  readonly readMode: Definition<"linearizable" | "quorum" | "stale"> = {
+    name: "read-mode",
+    type: types.oneOf(["linearizable", "quorum", "stale"]),
+    default: "linearizable",
+    scope: "start",
+    help: "default read mode; linearizable: sees every acknowledged write; quorum: the same, without the leader; stale: reads this node's data",
+  };
+  readonly readQuorum: Definition<number> = {
+    name: "read-quorum",
+    type: types.integer(0, 99),
+    default: "0",
+    scope: "start",
+    placeholder: "R",
+    help: "number of voters that a read in quorum mode asks, at least a majority; 0: a majority",
+  };
+  readonly writeQuorum: Definition<number> = {
+    name: "write-quorum",
+    type: types.integer(0, 99),
+    default: "0",
+    scope: "start",
+    placeholder: "W",
+    help: "number of voters that must store a write before the reply, at least a majority; 0: a majority",
+  };
+  readonly writeTimeoutMs: Definition<number> = {
+    name: "write-timeout",
+    type: types.integer(100, 600_000),
+    default: "5000",
+    scope: "start",
+    placeholder: "MILLISECONDS",
+    help: "reply UNKNOWN_OUTCOME to a write that is not known to be committed after this time",
+  };
+  readonly electionTimeoutMs: Definition<number> = {
+    name: "election-timeout",
+    type: types.integer(100, 60_000),
+    default: "500",
+    scope: "start",
+    placeholder: "MILLISECONDS",
+    help: "start an election after one to two times this period without a leader; use the same value on all members",
+  };
+  readonly stateCheckIntervalMs: Definition<number> = {
+    name: "state-check-interval",
+    type: types.seconds(0, 31_536_000),
+    default: "15",
+    scope: "start",
+    help: "minimum time between two comparisons of the members' data; large stores are checked less often; 0: never",
+  };
+}

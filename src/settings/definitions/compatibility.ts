@@ -1,0 +1,119 @@
+import { limits } from "../../base/limits.ts";
+import { type FormLimits, usualForms } from "../../engine/structures/collections/forms.ts";
+import { nodeBytesMax, nodeEntriesMax } from "../../rdb/packed/stream-node.ts";
+import { type Definition, Invalid, type SettingType } from "../definition.ts";
+import * as types from "../types.ts";
+
+const yesOrNo = types.oneOf(["yes", "no"]);
+const int32 = types.integer(-(2 ** 31), types.int32Max);
+const count = types.integer(0);
+
+/** Redis parameters that exist only in CONFIG: they have no flag, variable or file key. */
+export class CompatibilitySettings {
+  readonly scriptMsMax: Definition<number> = {
+    name: "busy-reply-threshold",
+    aliases: ["lua-time-limit"],
+    type: count,
+    default: String(limits.scriptMs),
+    scope: "cluster",
+    help: `time limit in milliseconds for the scripts of one transaction, at most ${limits.scriptMsMax}; 0: that maximum`,
+  };
+  readonly appendonly: Definition<string> = {
+    name: "appendonly",
+    type: yesOrNo,
+    default: "yes",
+    scope: "node",
+    help: "reports whether the node has a data directory; setting it has no effect",
+  };
+  readonly port: Definition<number> = readOnly("port", count, "6379", "the port of listen");
+  readonly bind: Definition<string> = readOnly(
+    "bind",
+    types.text(/^/, "a host"),
+    "127.0.0.1",
+    "the host of listen",
+  );
+  readonly databases: Definition<number> = readOnly(
+    "databases",
+    count,
+    `${limits.databases}`,
+    "number of databases",
+  );
+  readonly bulkBytesMax: Definition<number> = readOnly(
+    "proto-max-bulk-len",
+    count,
+    `${limits.bulkBytesMax}`,
+    "maximum length of an argument in the protocol",
+  );
+  readonly hashEntries: Definition<number> = encoding("hashEntries", "hash-max-listpack-entries", count);
+  readonly hashBytes: Definition<number> = encoding("hashBytes", "hash-max-listpack-value", types.bytes);
+  readonly intsetEntries: Definition<number> = encoding("intsetEntries", "set-max-intset-entries", count);
+  readonly setEntries: Definition<number> = encoding("setEntries", "set-max-listpack-entries", count);
+  readonly setBytes: Definition<number> = encoding("setBytes", "set-max-listpack-value", types.bytes);
+  readonly zsetEntries: Definition<number> = encoding("zsetEntries", "zset-max-listpack-entries", count);
+  readonly zsetBytes: Definition<number> = encoding("zsetBytes", "zset-max-listpack-value", types.bytes);
+  readonly listSize: Definition<number> = encoding("listSize", "list-max-listpack-size", int32);
+}
+
+/** Redis' snapshot schedule, which can only be empty. */
+const saveSchedule: SettingType<string> = {
+  expected: "nothing",
+  parse(text) {
+    if (text === "") return text;
+    const isValid = /^\s*[1-9]\d*\s+\d+(?:\s+[1-9]\d*\s+\d+)*\s*$/.test(text);
+    return new Invalid(
+      isValid ? "only an empty value is possible here: there is no disk" : "Invalid save parameters",
+    );
+  },
+};
+
+/** Redis parameters that tools and test suites set. CONFIG validates and reports them, and nothing else reads them. */
+export const ignoredParameters: readonly Definition<unknown>[] = [
+  ignored("save", saveSchedule, ""),
+  constant("hll-sparse-max-bytes", limits.sparseSketchBytesMax),
+  constant("stream-node-max-bytes", nodeBytesMax),
+  constant("stream-node-max-entries", nodeEntriesMax),
+  ignored("list-compress-depth", types.integer(0, types.int32Max), "0"),
+  ignored("active-expire-effort", types.integer(1, 10), "1"),
+  ignored("maxmemory-eviction-tenacity", types.integer(0, 100), "10"),
+  ignored("hz", types.integer(1, 500), "10"),
+  { ...ignored("rdb-key-save-delay", int32, "0"), isHidden: true },
+  { ...ignored("key-load-delay", int32, "0"), isHidden: true },
+  ignored("sanitize-dump-payload", types.oneOf(["no", "yes", "clients"]), "no"),
+  ...["dynamic-hz", "activerehashing", "rdbcompression", "aof-use-rdb-preamble", "jemalloc-bg-thread"].map(
+    (name) => ignored(name, yesOrNo, "yes"),
+  ),
+  ...["eviction", "expire", "server-del", "user-del", "user-flush"].map((event) =>
+    ignored(`lazyfree-lazy-${event}`, yesOrNo, "no"),
+  ),
+  ignored("replica-lazy-flush", yesOrNo, "no"),
+  ignored("activedefrag", yesOrNo, "no"),
+];
+
+function readOnly<T>(name: string, type: SettingType<T>, value: string, help: string): Definition<T> {
+  return { name, type, default: value, scope: "start", help };
+}
+
+/** A size limit of one of Redis' compact encodings. Those of hashes, sorted sets and lists also have Redis 6's ziplist names. */
+function encoding(limit: keyof FormLimits, name: string, type: SettingType<number>): Definition<number> {
+  const aliases = name.startsWith("set-") ? [] : [name.replace("listpack", "ziplist")];
+  const help = "affects only what OBJECT ENCODING reports";
+  return { name, aliases, type, default: String(usualForms[limit]), scope: "node", help };
+}
+
+function ignored<T>(name: string, type: SettingType<T>, value: string): Definition<T> {
+  return { name, type, default: value, scope: "node", help: "has no effect" };
+}
+
+/** A size that CONFIG SET accepts only with the value that kvorum uses. */
+function constant(name: string, value: number): Definition<number> {
+  const parse: SettingType<number>["parse"] = (text, syntax) => {
+    const parsed = types.bytes.parse(text, syntax);
+    return parsed instanceof Invalid || parsed === value
+      ? parsed
+      : new Invalid(`only ${value} is possible here`);
+  };
+  return {
+    ...ignored(name, { expected: String(value), parse }, String(value)),
+    help: "cannot have another value",
+  };
+}

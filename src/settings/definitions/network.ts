@@ -1,0 +1,94 @@
+import type { Address } from "../../base/address.ts";
+import { nodeIdExpected, nodeIdPattern } from "../../base/node-id.ts";
+import type { Definition } from "../definition.ts";
+import * as types from "../types.ts";
+
+/** The name of the node and the addresses of its ports. */
+export class NetworkSettings {
+  readonly id: Definition<string> = {
+    name: "id",
+    type: types.text(nodeIdPattern, nodeIdExpected),
+    default: "n1",
+    scope: "start",
+    placeholder: "ID",
+    help: "name of this node",
+  };
+  readonly listen: Definition<Address> = {
+    name: "listen",
+    type: types.address,
+    default: "127.0.0.1:6379",
+    scope: "start",
+    help: "address for clients; port 0 selects any free port",
+  };
+  readonly peerListen: Definition<Address | ""> = {
+    name: "peer-listen",
+    type: types.optionalAddress,
+    default: "",
+    scope: "start",
+    help: "address for other members; empty: the client port + 10000, lowered in steps of 19000 until it is under 32768",
+  };
+  readonly announce: Definition<Address | ""> = {
+    name: "announce",
+    type: types.optionalAddress,
+    default: "",
+    scope: "start",
+    help: "address to advertise for --listen, if others reach it at a different one; its host is also advertised to members",
+  };
+  readonly peerAnnounce: Definition<Address | ""> = {
+    name: "peer-announce",
+    type: types.optionalAddress,
+    default: "",
+    scope: "start",
+    help: "address to advertise for --peer-listen, if members reach it at a different one, such as a published container port",
+  };
+  readonly etcdListen: Definition<Address | ""> = {
+    name: "etcd-listen",
+    type: types.optionalAddressOrPort,
+    default: "",
+    scope: "start",
+    help: "address for etcd clients, such as 127.0.0.1:2379; empty: disabled",
+  };
+  readonly etcdAnnounce: Definition<Address | ""> = {
+    name: "etcd-announce",
+    type: types.optionalAddress,
+    default: "",
+    scope: "start",
+    help: "address to advertise for --etcd-listen; some etcd clients connect to the advertised address",
+  };
+  readonly httpListen: Definition<Address | ""> = {
+    name: "http-listen",
+    type: types.optionalAddressOrPort,
+    default: "",
+    scope: "start",
+    help: "address for the dashboard, /metrics, /healthz and /readyz, such as 127.0.0.1:8379; empty: disabled",
+  };
+  readonly httpAnnounce: Definition<Address | ""> = {
+    name: "http-announce",
+    type: types.optionalAddress,
+    default: "",
+    scope: "start",
+    help: "address to advertise for --http-listen; the dashboard fails over to it when another member is down",
+  };
+  readonly sentinelListen: Definition<Address | ""> = {
+    name: "sentinel-listen",
+    type: types.optionalAddressOrPort,
+    default: "",
+    scope: "start",
+    help: "address for Redis Sentinel clients, such as 127.0.0.1:26379; empty: disabled",
+  };
+  readonly sentinelAnnounce: Definition<Address | ""> = {
+    name: "sentinel-announce",
+    type: types.optionalAddress,
+    default: "",
+    scope: "start",
+    help: "address to advertise for --sentinel-listen",
+  };
+  readonly sentinelName: Definition<string> = {
+    name: "sentinel-name",
+    type: types.text(/^[\w.-]{1,64}$/, "up to 64 letters, digits, dots, dashes and underscores"),
+    default: "mymaster",
+    scope: "start",
+    placeholder: "NAME",
+    help: "master name by which Sentinel clients ask for the leader",
+  };
+}

@@ -1,0 +1,56 @@
+import type { Definition } from "../definition.ts";
+import * as types from "../types.ts";
+
+/** The data directory, durability and backups. */
+export class StorageSettings {
+  readonly data: Definition<string> = {
+    name: "data",
+    type: types.directory,
+    default: "",
+    scope: "start",
+    help: "directory for the log and snapshots; empty: ./kvorum-data/ID",
+  };
+  readonly memory: Definition<boolean> = {
+    name: "memory",
+    type: types.boolean,
+    default: "false",
+    scope: "start",
+    help: "keep all data in memory only; it is lost when the node stops",
+  };
+  readonly fsync: Definition<"always" | "interval"> = {
+    name: "fsync",
+    type: types.oneOf(["always", "interval"], { everysec: "interval", no: "interval" }),
+    default: "always",
+    scope: "node",
+    aliases: ["appendfsync"],
+    help: "when a write is synced to disk; always: before the reply; interval: within a second (single voter only)",
+  };
+  readonly snapshotLogBytes: Definition<number> = {
+    name: "snapshot-log-size",
+    type: types.bytes,
+    default: "64mb",
+    scope: "start",
+    help: "take a snapshot when the log is larger than both this and the data; 0: only on request",
+  };
+  readonly backupDirectory: Definition<string> = {
+    name: "backup-dir",
+    type: types.directoryOrBucket,
+    default: "",
+    scope: "start",
+    help: "write scheduled backups to this directory, preferably on another disk, or to s3://BUCKET/FOLDER; empty: disabled",
+  };
+  readonly backupIntervalMs: Definition<number> = {
+    name: "backup-interval",
+    type: types.seconds(1, 31_536_000),
+    default: "86400",
+    scope: "start",
+    help: "time between scheduled backups",
+  };
+  readonly backupsKept: Definition<number> = {
+    name: "backup-keep",
+    type: types.integer(1, 10_000),
+    default: "7",
+    scope: "start",
+    help: "number of this node's backups to keep; older ones are deleted",
+  };
+}

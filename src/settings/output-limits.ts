@@ -1,0 +1,44 @@
+import { Invalid, type SettingType } from "./definition.ts";
+import { bytes, int32Max, seconds } from "./types.ts";
+
+/** A client is disconnected when its unsent output exceeds `hardBytes`, or `softBytes` for longer than `softMs`. 0: no limit. */
+export interface OutputLimit {
+  readonly hardBytes: number;
+  readonly softBytes: number;
+  readonly softMs: number;
+}
+
+export type OutputLimits = Readonly<Record<"normal" | "slave" | "pubsub", OutputLimit>>;
+
+const clientClasses: readonly (keyof OutputLimits)[] = ["normal", "slave", "pubsub"];
+const softTime = seconds(0, int32Max);
+
+/** The type of `client-output-buffer-limit`. Client classes that a text does not mention keep their limits. */
+export const outputLimits: SettingType<OutputLimits> = {
+  expected: 'groups of CLASS HARD SOFT SECONDS, such as "pubsub 32mb 8mb 60"',
+  placeholder: "LIMITS",
+  parse(text, syntax, current) {
+    const words = text.split(/\s+/).filter((word) => word !== "");
+    if (words.length % 4 !== 0)
+      return new Invalid("Wrong number of arguments in buffer limit configuration.");
+    const result = { ...current };
+    for (let i = 0; i < words.length; i += 4) {
+      const word = words[i]!.toLowerCase();
+      const name = clientClasses.find((known) => known === (word === "replica" ? "slave" : word));
+      if (name === undefined)
+        return new Invalid("Invalid client class specified in buffer limit configuration.");
+      const hardBytes = bytes.parse(words[i + 1]!, syntax);
+      const softBytes = bytes.parse(words[i + 2]!, syntax);
+      const softMs = softTime.parse(words[i + 3]!, syntax);
+      if (hardBytes instanceof Invalid || softBytes instanceof Invalid || softMs instanceof Invalid)
+        return new Invalid("Error in hard, soft or soft_seconds setting in buffer limit configuration.");
+      result[name] = { hardBytes, softBytes, softMs };
+    }
+    // Only the default is parsed without `current`, and it lists every class.
+    return result as OutputLimits;
+  },
+  format: (value) =>
+    clientClasses
+      .map((name) => `${name} ${value[name].hardBytes} ${value[name].softBytes} ${value[name].softMs / 1000}`)
+      .join(" "),
+};

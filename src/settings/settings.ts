@@ -1,0 +1,106 @@
+import { limits } from "../base/limits.ts";
+import { acceptedMax } from "../platform/net/accepted.ts";
+import type { ListenOptions } from "../platform/net/net.ts";
+import { defaults, type SettingValues } from "./table.ts";
+
+/**
+ * The initial settings of a server; omitted ones have their defaults. This type is public through `startNode`, so the list of
+ * required settings never grows.
+ */
+export type ServerSettings = Partial<SettingValues> &
+  Pick<
+    SettingValues,
+    | "redirect"
+    | "readMode"
+    | "readQuorum"
+    | "requirepass"
+    | "maxclients"
+    | "maxclientsPerAddress"
+    | "loginMsMax"
+    | "idleMsMax"
+    | "tcpKeepAliveMs"
+    | "maxmemoryBytes"
+    | "maxmemoryPolicy"
+    | "historyBytesMax"
+    | "historyMsMax"
+    | "maxmemoryClients"
+    | "slowlogMicros"
+    | "slowlogEntries"
+    | "latencyThresholdMs"
+    | "notifyClasses"
+    | "debugCommand"
+  >;
+
+/** New values for some settings. */
+export type SettingChanges = Readonly<Partial<SettingValues>>;
+
+/**
+ * A fast command with a small request takes less than this, so it is timed only if the slow log threshold is lower. The
+ * exceptions are replies with a large value and pauses of the machine.
+ */
+const quickMicros = 1000;
+
+/** A base class with a plain property for each setting, so that reading one on a hot path is a single load. */
+const Values: new (initial: ServerSettings) => SettingValues = class {
+  constructor(initial: ServerSettings) {
+    // Unlike assignments with computed keys, defineProperty keeps an object with this many properties in V8's fast mode.
+    for (const [key, fallback] of Object.entries(defaults)) {
+      const value = initial[key as keyof SettingValues] ?? fallback;
+      Object.defineProperty(this, key, { value, writable: true, enumerable: true, configurable: true });
+    }
+  }
+} as never;
+
+/** The current settings of a running node. Read them as properties, and change them with `update`. */
+export class Settings extends Values {
+  /** The values with which the node was started. */
+  readonly initial: Readonly<ServerSettings>;
+  /** The highest `maxclients` that the process' open file limit allows. */
+  readonly maxclientsMax: number;
+  readonly #memoryBytes: number;
+  readonly #listeners: ((changes: SettingChanges) => void)[] = [];
+
+  /** `memoryBytes` is the memory of the machine, and `openFilesMax` is the process' open file limit. */
+  constructor(initial: ServerSettings, memoryBytes: number, openFilesMax: number = Number.POSITIVE_INFINITY) {
+    super(initial);
+    this.initial = initial;
+    this.#memoryBytes = memoryBytes;
+    this.maxclientsMax = clientsMax(openFilesMax);
+    this.maxclients = Math.min(this.maxclients, this.maxclientsMax);
+  }
+
+  /** Applies validated values, then notifies the listeners. */
+  update(changes: SettingChanges): void {
+    Object.assign(this, changes);
+    for (const listener of this.#listeners) listener(changes);
+  }
+
+  /** Registers a listener for components that copy a setting or must react to a change. It must not throw. */
+  onChange(listener: (changes: SettingChanges) => void): void {
+    this.#listeners.push(listener);
+  }
+
+  /** `maxmemory-clients` in bytes, or Infinity if there is no limit. */
+  get clientBytesMax(): number {
+    const value = this.maxmemoryClients;
+    if (value === 0) return Number.POSITIVE_INFINITY;
+    return Math.max(value < 0 ? (this.#memoryBytes * -value) / 100 : value, limits.clientsBytesMin);
+  }
+
+  /** Whether the slow log or LATENCY requires timing even small, fast commands. */
+  get timesFastCommands(): boolean {
+    const wantsQuick = this.slowlogMicros >= 0 && this.slowlogMicros < quickMicros;
+    return wantsQuick || this.latencyThresholdMs > 0;
+  }
+
+  /** The listen options that make a client port follow `tcp-keepalive`. */
+  keepAliveOptions(): Pick<ListenOptions, "keepAliveMs" | "currentKeepAliveMs"> {
+    return { keepAliveMs: this.tcpKeepAliveMs, currentKeepAliveMs: () => this.tcpKeepAliveMs };
+  }
+}
+
+/** Returns how many clients fit into the open file limit, less a reserve for other members and for rejected clients. */
+function clientsMax(openFilesMax: number): number {
+  const accepted = acceptedMax(openFilesMax);
+  return Math.max(1, accepted - Math.min(limits.connectionsKept, Math.ceil(accepted / 4)));
+}
