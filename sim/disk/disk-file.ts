@@ -30,18 +30,18 @@ export class SimFile implements DiskFile {
   }
 
   size(): Promise<number> {
-    assert(this.#isOpen, "size of an open file");
+    assert(this.#isOpen, "the file must be open to get its size");
     return this.#promise("size", () => this.#state.current.size);
   }
 
   read(into: Buffer, at: number, length: number, position: number): Promise<number> {
-    assert(this.#isOpen, "read of an open file");
+    assert(this.#isOpen, "the file must be open for reading");
     assert(at + length <= into.length, "what is read must fit");
     return this.#promise("read", () => this.#state.current.read(into, at, length, position));
   }
 
   write(parts: readonly Buffer[], position: number, done: DiskDone): void {
-    assert(this.#isWritable, "write of a file that is open for it");
+    assert(this.#isWritable, "the file must be open for writing");
     assert(!this.#isWriting, "one write at a time");
     const bytes = Buffer.concat(parts);
     const change: Change = { position, bytes, isDurable: this.#options.isSynchronous ?? false };
@@ -79,7 +79,7 @@ export class SimFile implements DiskFile {
   }
 
   sync(done: DiskDone): void {
-    assert(this.#isWritable, "sync of a file that is open for writing");
+    assert(this.#isWritable, "the file must be open for writing to sync");
     assert(!this.#isSyncing, "one sync at a time");
     const changes = this.#state.unsynced();
     this.#isSyncing = true;
@@ -97,7 +97,7 @@ export class SimFile implements DiskFile {
   }
 
   truncate(size: number): Promise<void> {
-    assert(this.#isWritable, "truncate of a file that is open for writing");
+    assert(this.#isWritable, "the file must be open for writing to truncate");
     assert(!this.#isWriting, "no truncate during a write");
     const change: Change = { position: size, bytes: undefined };
     const land = () => {

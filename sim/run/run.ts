@@ -371,7 +371,7 @@ export class SimRun {
       this.world.faults.count("foreign directory refused");
       return;
     }
-    if (life.node.hasOldVote && String(error).includes("hard-state is not right")) {
+    if (life.node.hasOldVote && String(error).includes("hard-state is inconsistent")) {
       this.world.faults.count("old vote refused");
       return;
     }

@@ -6,7 +6,7 @@ import { toInt64 } from "./int64.ts";
 
 const size = 24;
 
-/** All bytes as one number. */
+/** Interprets all bytes as one big-endian integer. */
 function whole(bytes: Uint8Array): bigint {
   return BigInt(`0x${Buffer.from(bytes).toString("hex")}`);
 }

@@ -14,7 +14,7 @@ const value = fc
   )
   .map((runs) => runs.flatMap(([byte, count]) => Array<number>(count).fill(byte)));
 
-/** A value at any place in a page, with a range of its bits. */
+/** A value at an arbitrary offset in a page, with a range of its bits. */
 const place = value.chain((bytes) =>
   fc.record({
     bytes: fc.constant(bytes),

@@ -25,7 +25,7 @@ test("items leave in the order in which they came, whatever the mix of both", ()
 test("a queue that never gets empty does not grow", () => {
   const fifo = new Fifo<number>();
   fifo.push(0);
-  // Kept slots would make this quadratic, or fill the memory.
+  // If shifted slots were retained, this would take quadratic time or exhaust memory.
   for (let i = 1; i < 1_000_000; i++) {
     fifo.push(i);
     assert.equal(fifo.shift(), i - 1);

@@ -9,7 +9,7 @@ function matches(pattern: string, text: string): boolean {
   return new Glob(Buffer.from(pattern, "latin1")).matches(bytes, 1, 1 + text.length);
 }
 
-/** Pattern, texts that match, texts that do not. Asked of Redis 7.0.15. */
+/** Each case is a pattern, matching strings and non-matching strings, as verified against Redis 7.0.15. */
 const cases: readonly (readonly [string, readonly string[], readonly string[]])[] = [
   ["h?llo", ["hello", "h*llo", "h\0llo"], ["hllo", "heello", "hello!"]],
   ["h*llo", ["hllo", "heeeello"], ["hell", "xhllo"]],
@@ -43,7 +43,7 @@ test("patterns match as in Redis", () => {
   }
 });
 
-/** What a pattern of letters, `?` and `*` means, said in the plainest way, without any thought of cost. */
+/** Naive reference matcher for patterns of letters, `?` and `*`. */
 function means(pattern: string, text: string): boolean {
   if (pattern === "") return text === "";
   const rest = pattern.slice(1);

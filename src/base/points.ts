@@ -6,79 +6,91 @@
  */
 export const points = {
   "raft/raft.ts": {
-    "pre-candidate-gives-way": { of: [4], is: "another one asks at the same time, and may go first" },
-    "pre-vote-refused": { of: [3], is: "refuses a pre-vote: leads, or has just heard the leader" },
+    "pre-candidate-gives-way": {
+      of: [4],
+      is: "withdraws its pre-vote campaign in favor of a simultaneous one",
+    },
+    "pre-vote-refused": { of: [3], is: "rejects a pre-vote, for example because it has a healthy leader" },
     "vote-refused-without-entering-term": {
       of: [3],
-      is: "asked for a vote of a later term, and stays in its own",
+      is: "rejects a vote request of a later term without adopting that term",
     },
     "pre-candidate-told-of-term": {
       of: [4],
-      is: "the refusal of a pre-vote brings it to the term of the others",
+      is: "learns of a later term from a pre-vote reply",
     },
-    "vote-for-successor": { of: [13], is: "votes although its leader is well, since that one wants it" },
-    "one-vote-a-term": { of: [6], is: "asked for a vote by one, and has given it to another" },
-    "vote-told-again": { of: [6], is: "asked twice for the same vote, and says the same" },
-    "vote-refused-to-shorter-log": { of: [1], is: "asked for a vote by one that may lack what is committed" },
+    "vote-for-successor": {
+      of: [13],
+      is: "votes despite a healthy leader, because of a leadership transfer",
+    },
+    "one-vote-a-term": { of: [6], is: "rejects a vote request because it has already voted in this term" },
+    "vote-told-again": { of: [6], is: "receives a duplicate vote request and repeats its vote" },
+    "vote-refused-to-shorter-log": {
+      of: [1],
+      is: "rejects a candidate whose log may lack committed entries",
+    },
     "vote-over-uncommitted-members": {
       of: [22],
-      is: "votes while its own log ends in members that may be undone",
+      is: "votes while its latest configuration is uncommitted",
     },
     "campaign-of-removed-voter": {
       of: [22],
-      is: "campaigns with its own removal in its log, which only it may have",
+      is: "campaigns with its own uncommitted removal in its log",
     },
-    "silent-since-disk-hangs": { of: ["slow disk"], is: "does not campaign, since it could not write" },
+    "silent-since-disk-hangs": { of: ["slow disk"], is: "does not campaign because its disk is stalled" },
     "leader-gone": { of: ["crash"], is: "a connection to the leader was refused: its process is gone" },
-    "leader-deposed": { of: [3, "partition"], is: "a leader hears of a later term" },
+    "leader-deposed": { of: [3, "partition"], is: "a leader learns of a later term" },
     "read-without-leader": { of: [11], is: "a read arrives while no leader is known" },
   },
   "raft/outbox.ts": {
-    "promise-outdated": { of: [6], is: "what a promise rested on is durable when its term is over" },
+    "promise-outdated": { of: [6], is: "a vote or acknowledgment becomes durable after its term has ended" },
   },
   "raft/election-timer.ts": {
     "slept-through-timeout": {
       of: [23, "pause", "block"],
-      is: "more time has passed at once than an election timeout",
+      is: "a single tick call covers more than an election timeout",
     },
   },
   "raft/candidate.ts": {
-    "election-lost": { of: [6], is: "a majority refuses its vote: the own one stays given" },
-    "pre-vote-lost": { of: [4], is: "a majority would refuse its vote: no term begins" },
-    "election-split": { of: [23], is: "no candidate has won in time: another attempt, with another timeout" },
+    "election-lost": { of: [6], is: "a majority rejects its vote request; its own vote remains cast" },
+    "pre-vote-lost": { of: [4], is: "a majority rejects its pre-vote, so no new term starts" },
+    "election-split": { of: [23], is: "the election times out and is retried with a new timeout" },
     "candidate-finds-leader": { of: [5], is: "campaigns in a term that has a leader" },
   },
   "raft/follower.ts": {
     "leader-unconfirmed": {
       of: [5, "partition"],
-      is: "hears a leader that has not heard a majority of late",
+      is: "receives a heartbeat from a leader without a recent quorum",
     },
-    "append-refused": { of: [9], is: "does not have the entry in front of the new ones" },
+    "append-refused": { of: [9], is: "rejects an append because it lacks the preceding entry" },
     "snapshot-of-known-entries": {
       of: [10],
-      is: "has all of a snapshot in its log, not known to be committed",
+      is: "receives a snapshot of entries that it has but has not committed",
     },
-    "snapshot-outdated": { of: [10], is: "has committed all of the snapshot that arrives" },
+    "snapshot-outdated": { of: [10], is: "receives a snapshot of entries that it has already committed" },
     "read-answer-for-earlier-life": {
       of: [11],
-      is: "an answer to what this node asked before it was restarted",
+      is: "receives a ReadIndex reply to a request from before its restart",
     },
-    "timeout-now-obeyed": { of: [13, "transfer"], is: "campaigns at once, since the leader wants it" },
+    "timeout-now-obeyed": { of: [13, "transfer"], is: "campaigns immediately at the leader's request" },
     "only-voter-left": { of: [21], is: "is the only voter left: campaigns without waiting" },
   },
   "raft/log.ts": {
-    "append-repeated": { of: [9], is: "an old message has nothing new, and takes nothing back" },
-    "append-behind-snapshot": { of: [9], is: "a message begins before what the snapshot covers" },
-    "entries-replaced": { of: [9], is: "what was never committed gives way to the leader's entries" },
-    "durable-entries-replaced": { of: [9], is: "uncommitted entries on the disk give way to the leader's" },
+    "append-repeated": { of: [9], is: "a stale append has no new entries and truncates nothing" },
+    "append-behind-snapshot": { of: [9], is: "an append starts within the compacted part of the log" },
+    "entries-replaced": { of: [9], is: "uncommitted entries are overwritten by the leader's" },
+    "durable-entries-replaced": {
+      of: [9],
+      is: "uncommitted entries on disk are overwritten by the leader's",
+    },
     "entry-replaced-while-written": {
       of: [6],
-      is: "what a write under way carries is no longer part of the log",
+      is: "entries of a write in flight are truncated",
     },
-    "committed-before-durable": { of: [7], is: "is told of a commit that its own disk does not have yet" },
+    "committed-before-durable": { of: [7], is: "learns of a commit before its own disk has the entry" },
     "snapshot-installed-over-tail": {
       of: [10],
-      is: "a snapshot takes the place of entries that were not committed",
+      is: "a snapshot replaces uncommitted entries",
     },
     "snapshot-installed-over-conflict": {
       of: [10],
@@ -90,104 +102,116 @@ export const points = {
     },
   },
   "raft/membership.ts": {
-    "members-undone": { of: [2], is: "a configuration is truncated, and the one before is in force again" },
-    "members-of-snapshot": { of: [25], is: "the members are those of a snapshot: the log has none" },
+    "members-undone": { of: [2], is: "a configuration is truncated and the previous one takes effect again" },
+    "members-of-snapshot": { of: [25], is: "the membership is restored from a snapshot" },
   },
   "raft/leader.ts": {
     "leader-without-majority": {
       of: [5, 12, "partition"],
-      is: "has heard no majority for too long, and steps down",
+      is: "steps down after not hearing from a majority",
     },
-    "leader-held-up-by-disk": { of: [20, "slow disk"], is: "cannot write, and steps down" },
+    "leader-held-up-by-disk": { of: [20, "slow disk"], is: "steps down because its disk is stalled" },
     "older-term-held-by-majority": {
       of: [1],
       is: "a majority holds an entry of an earlier term, which commits nothing",
     },
-    "committed-before-own-disk": { of: [8], is: "others hold it, and the leader's own write is under way" },
-    "read-waits-for-own-term": { of: [11], is: "nothing of its term is committed yet: no round begins" },
-    "reads-given-up": { of: [11, 12], is: "reads wait for a round when leadership is over" },
-    "change-before-own-term": { of: [2], is: "no change of members, since nothing of its term is committed" },
+    "committed-before-own-disk": { of: [8], is: "commits while the leader's own write is still in flight" },
+    "read-waits-for-own-term": { of: [11], is: "delays reads until an entry of its term is committed" },
+    "reads-given-up": { of: [11, 12], is: "steps down with reads still pending" },
+    "change-before-own-term": {
+      of: [2],
+      is: "rejects a membership change until an entry of its term is committed",
+    },
     "change-while-pending": {
       of: [2, "members"],
-      is: "no change of members before the last one is committed",
+      is: "rejects a membership change while another is uncommitted",
     },
     "learner-not-caught-up": { of: [21], is: "refuses to promote a learner that lags" },
-    "fewer-voters-hold-more": { of: [21], is: "a change of the voters commits something at once" },
-    "leader-removed": { of: [25], is: "its own removal, or demotion, is committed: it hands over" },
-    "reply-of-stranger": { of: [25], is: "an answer from a removed member" },
-    "proposal-while-transferring": { of: [13], is: "takes nothing new while it hands over" },
-    "transfer-abandoned": { of: [13, "transfer"], is: "the successor does not lead in time: goes on itself" },
-    "too-much-uncommitted": { of: [20], is: "takes no more before some of it is committed" },
+    "fewer-voters-hold-more": { of: [21], is: "a change of voters immediately advances the commit index" },
+    "leader-removed": { of: [25], is: "transfers leadership after its own removal or demotion commits" },
+    "reply-of-stranger": { of: [25], is: "receives a reply from a removed member" },
+    "proposal-while-transferring": { of: [13], is: "rejects a proposal during a leadership transfer" },
+    "transfer-abandoned": {
+      of: [13, "transfer"],
+      is: "a leadership transfer times out and it remains leader",
+    },
+    "too-much-uncommitted": { of: [20], is: "rejects a proposal because too many bytes are uncommitted" },
   },
   "raft/peers.ts": {
     "heartbeat-without-majority": {
       of: [5, "partition"],
-      is: "says that it leads, and not that a majority follows",
+      is: "sends heartbeats without a recent quorum",
     },
-    "connection-lost": { of: ["half-open"], is: "what was sent may be lost: finds out where the logs agree" },
-    "window-full": { of: [20, "slow link"], is: "asks with an empty message whether the entries arrived" },
-    "entries-loaded": { of: [10], is: "entries for a member that lags come from the disk" },
+    "connection-lost": { of: ["half-open"], is: "sent entries may be lost, so it probes the follower's log" },
+    "window-full": {
+      of: [20, "slow link"],
+      is: "sends an empty append because the in-flight window is full",
+    },
+    "entries-loaded": { of: [10], is: "loads entries from disk for a lagging member" },
     "snapshot-for-lagging": { of: [10], is: "a member needs entries that are compacted: sends a snapshot" },
     "learner-begins-anew": {
       of: [17, "amnesia"],
-      is: "a voter became a learner: nothing is known of its log",
+      is: "resets its progress for a voter that was demoted to learner",
     },
   },
   "raft/progress.ts": {
-    "snapshot-given-up": { of: [10], is: "the snapshot did not arrive: tries again" },
+    "snapshot-given-up": { of: [10], is: "a snapshot transfer failed and will be retried" },
     "caught-up-without-snapshot": {
       of: [10],
-      is: "acknowledges the log's entries while a snapshot is on its way",
+      is: "a follower catches up from the log during a snapshot transfer",
     },
-    "old-refusal": { of: [9], is: "a refusal of something that is settled by now" },
-    "refused-behind-acknowledged": { of: [9], is: "a gap in what was sent ahead" },
+    "old-refusal": { of: [9], is: "receives a stale append rejection" },
+    "refused-behind-acknowledged": { of: [9], is: "a pipelined append is rejected because of a gap" },
   },
   "raft/read-index.ts": {
-    "late-read-answer": { of: [11], is: "an answer to a question that was answered" },
-    "read-asked-again": { of: [11], is: "a question that the leader is asking the others about already" },
+    "late-read-answer": { of: [11], is: "receives a reply to a ReadIndex request that was already answered" },
+    "read-asked-again": { of: [11], is: "receives a duplicate of a ReadIndex request in the open round" },
   },
   "engine/sessions/session.ts": {
     "forwarded-again-and-applied-once": {
       of: [24],
       is: "a node's batch is in the log twice, and applied once",
     },
-    "forwarded-out-of-order": { of: [24], is: "a node's batch stands before its turn, and is not applied" },
+    "forwarded-out-of-order": { of: [24], is: "a forwarded batch is out of sequence and is not applied" },
   },
   "engine/commands/sessions.ts": {
-    "retry-answered-from-memory": { of: [19], is: "a client's write was applied before: the same reply" },
+    "retry-answered-from-memory": { of: [19], is: "a retried write gets its stored reply" },
     "write-given-up-not-applied": {
       of: [19],
-      is: "a write comes after its client has given it up",
+      is: "a write arrives after its client has abandoned it",
     },
     "session-unknown": { of: [19], is: "a write of a session that has expired" },
   },
   "log/wal/recover.ts": {
-    "torn-tail-cut": { of: [16, "machine off"], is: "an unfinished write at the log's end is cut" },
+    "torn-tail-cut": { of: [16, "machine off"], is: "a torn write at the end of the log is discarded" },
     "damaged-log-refused": {
       of: [16, "bit flip"],
-      is: "the log is damaged where it was on the disk: no start",
+      is: "startup fails because synced log data is corrupt",
     },
   },
   "log/directory/hard-state.ts": {
     "vote-older-than-log-refused": {
       of: [14, "old directory"],
-      is: "the vote is older than the log: no start",
+      is: "startup fails because the hard state is older than the log",
     },
   },
   "log/directory/identity.ts": {
-    "foreign-directory-refused": { of: [17, "foreign directory"], is: "another node's directory: no start" },
+    "foreign-directory-refused": {
+      of: [17, "foreign directory"],
+      is: "startup fails because the directory belongs to another node",
+    },
   },
   "log/directory/small-file.ts": {
     "small-file-damaged": { of: [14, "bit flip"], is: "the checksum of a small file is wrong" },
     "small-file-written-over": {
       of: ["full disk"],
-      is: "a small file is written over, since there is no room for a new one",
+      is: "a metadata file is overwritten in place for lack of disk space",
     },
   },
   "log/directory/data-directory.ts": {
     "room-freed-at-start": {
       of: ["full disk"],
-      is: "a start finds no room, and removes what it can do without",
+      is: "startup runs out of disk space and frees nonessential files",
     },
   },
   "log/wal/ballast.ts": {
@@ -196,13 +220,13 @@ export const points = {
   "log/snapshots/snapshots.ts": {
     "own-snapshot-overtaken": {
       of: [10],
-      is: "the leader's snapshot was adopted before the own one was complete",
+      is: "the leader's snapshot is installed before its own is complete",
     },
   },
   "log/wal/wal.ts": {
     "snapshot-ahead-of-log": {
       of: [10, "crash"],
-      is: "the log begins anew behind a snapshot that reaches further",
+      is: "the log restarts after a snapshot that is ahead of it",
     },
   },
   "log/wal/writer.ts": {
@@ -212,87 +236,99 @@ export const points = {
     },
     "log-write-without-room": {
       of: ["full disk"],
-      is: "a write into the log finds no room, and is tried again when there is some",
+      is: "a log write runs out of disk space and is retried",
     },
   },
   "peers/decoder.ts": {
     "damaged-frame": {
       of: ["bit flip"],
-      is: "a message does not have its checksum: the connection is closed",
+      is: "a corrupt frame closes the connection",
     },
   },
   "replica/consensus/persister.ts": {
     "hard-state-failed": {
       of: [15, "sync error"],
-      is: "term, vote or a snapshot are not known to be on the disk",
+      is: "saving the term, vote or a snapshot failed",
     },
   },
   "replica/write/numbering.ts": {
     "forwarded-to-next-leader": {
       of: [24],
-      is: "another term: what was sent may be lost, and goes to its leader",
+      is: "resends forwarded writes to the leader of a new term",
     },
   },
   "replica/apply/apply-loop.ts": {
-    "applied-when-given-up": { of: [24], is: "what was answered as unknown is applied after all" },
-    "node-session-lost": { of: [19], is: "the node's own session has expired: what it sent has no outcome" },
-    "committed-read-from-disk": { of: [7], is: "what is to be applied is no longer in memory" },
+    "applied-when-given-up": { of: [24], is: "a write reported as having an unknown outcome is applied" },
+    "node-session-lost": {
+      of: [19],
+      is: "the node's own session expired, so its writes have no known outcome",
+    },
+    "committed-read-from-disk": { of: [7], is: "entries to apply are read from disk" },
     "read-waits-for-entries": { of: [11], is: "the entry that a read must see is not applied here yet" },
   },
   "replica/write/write-queue.ts": {
-    "under-replicated": { of: ["partition"], is: "applied, and too few voters are known to hold it" },
+    "under-replicated": {
+      of: ["partition"],
+      is: "a write is applied, but too few voters are known to have it",
+    },
     "outcome-unknown-in-time": { of: ["partition"], is: "proposed, and not known to be committed" },
-    "no-leader-in-time": { of: ["partition"], is: "never proposed: there is no leader" },
+    "no-leader-in-time": { of: ["partition"], is: "a write times out without a leader to propose it to" },
   },
   "replica/write/proposer.ts": {
-    "number-used-again": { of: [24], is: "a batch was refused where it was proposed: its number is free" },
+    "number-used-again": { of: [24], is: "a batch is rejected locally, so its sequence number is reused" },
     "refused-by-number": {
       of: [24, "partition"],
-      is: "a batch of a follower wants more voters than can be reached: its number is used up without it",
+      is: "a forwarded batch needs unreachable voters, so it is logged without its commands",
     },
-    "deadline-passed": { of: [18], is: "keys expire by an entry, since the leader says that it is time" },
+    "deadline-passed": { of: [18], is: "the leader proposes an entry that expires keys" },
   },
   "replica/write/writes.ts": {
-    "too-few-voters": { of: ["partition"], is: "a write wants more voters than can be reached" },
+    "too-few-voters": { of: ["partition"], is: "a write needs more voters than are reachable" },
   },
   "replica/read/quorum-rounds.ts": {
-    "late-round-answer": { of: [11], is: "an answer to an earlier round, or of no voter" },
-    "round-spoiled-by-newer-members": { of: [21], is: "an asked member knows a newer configuration" },
+    "late-round-answer": { of: [11], is: "receives a reply to an earlier round or from a non-voter" },
+    "round-spoiled-by-newer-members": { of: [21], is: "a queried member has a newer configuration" },
     "round-waits-for-members": { of: [21], is: "the asking member has a newer configuration in its own log" },
   },
   "replica/apply/cluster-time.ts": {
     "wall-clock-far-off": {
       of: [18, "clock jump", "clock freeze"],
-      is: "the leader's wall clock was set: time goes on without it",
+      is: "the leader's wall clock jumped and cluster time does not follow",
     },
     "clock-ahead-of-leader": {
       of: [18, "clock rate"],
-      is: "its own clock was too fast: goes by what the leader says",
+      is: "its own clock ran fast, so it adopts the leader's time",
     },
-    "clock-behind-entries": { of: [18, "suspend", "sleep"], is: "entries carry a later time than it had" },
+    "clock-behind-entries": {
+      of: [18, "suspend", "sleep"],
+      is: "entries have a later time than its own estimate",
+    },
   },
   "replica/apply/own-entries.ts": {
     "engine-version-raised": { of: ["upgrade"], is: "all members know a newer engine version" },
     "wall-time-set-forward": {
       of: [18, "clock jump"],
-      is: "the leader's wall clock was set forward for good: deadlines of the calendar follow",
+      is: "the leader's wall clock was set forward and absolute expiry times follow",
     },
     "wall-time-set-back": {
       of: [18, "clock jump"],
-      is: "the leader's wall clock was set back for good: deadlines of the calendar follow",
+      is: "the leader's wall clock was set back and absolute expiry times follow",
     },
   },
   "replica/snapshots/snapshot-receiver.ts": {
     "snapshot-piece-left-out": {
       of: [10],
-      is: "a piece of an earlier transfer, or one during an installation",
+      is: "ignores a chunk of an earlier transfer or during an installation",
     },
-    "snapshot-piece-out-of-order": { of: [10], is: "a piece that is there already, or has a gap before it" },
-    "snapshot-of-another-transfer": { of: [10], is: "what had arrived of another transfer is thrown away" },
-    "snapshot-not-taken": { of: [10, "read-only disk"], is: "what arrives is damaged, or cannot be written" },
+    "snapshot-piece-out-of-order": { of: [10], is: "receives a duplicate or out-of-order snapshot chunk" },
+    "snapshot-of-another-transfer": { of: [10], is: "discards the partial data of another transfer" },
+    "snapshot-not-taken": {
+      of: [10, "read-only disk"],
+      is: "a received snapshot is corrupt or cannot be written",
+    },
   },
   "replica/snapshots/outgoing-transfer.ts": {
-    "snapshot-piece-sent-again": { of: [10], is: "a piece was not acknowledged in time" },
+    "snapshot-piece-sent-again": { of: [10], is: "a snapshot chunk was not acknowledged in time" },
   },
   "replica/snapshots/snapshot-sender.ts": {
     "snapshot-unreadable": {
@@ -303,22 +339,22 @@ export const points = {
   "platform/disk/patient-disk.ts": {
     "disk-call-tried-again": {
       of: ["passing error"],
-      is: "the system has no descriptor or no memory for a call of the disk just now",
+      is: "retries a disk call after a transient error",
     },
   },
   "replica/snapshots/snapshotter.ts": {
-    "own-snapshot-given-up": { of: [10], is: "the leader's snapshot comes while this node takes its own" },
+    "own-snapshot-given-up": { of: [10], is: "the leader's snapshot arrives while it is writing its own" },
   },
   "replica/snapshots/recovery.ts": {
     "snapshot-damaged": {
       of: [16, "bit flip"],
-      is: "the start falls back to an older snapshot, and more of the log",
+      is: "startup falls back to an older snapshot and replays more of the log",
     },
   },
   "replica/consensus/consensus.ts": {
     "vote-waits-for-room": {
       of: ["full disk"],
-      is: "term and vote cannot be saved on a full disk: no vote until there is room",
+      is: "cannot vote until there is disk space to save term and vote",
     },
   },
   "replica/state-check/state-check.ts": {
@@ -333,17 +369,17 @@ export const points = {
   "replica/durable-member.ts": {
     "disk-failed": {
       of: [15, "sync error", "read-only disk"],
-      is: "this node writes nothing any more, and takes part in nothing",
+      is: "stops writing and participating after a disk failure",
     },
-    "saved-at-end": { of: ["clean restart"], is: "a last snapshot makes the next start quicker" },
+    "saved-at-end": { of: ["clean restart"], is: "writes a snapshot at shutdown to speed up the next start" },
   },
   "replica/snapshots/disk-upkeep.ts": {
-    "full-leader-hands-over": { of: ["full disk"], is: "a leader without room lets another voter lead" },
+    "full-leader-hands-over": { of: ["full disk"], is: "a leader with a full disk transfers leadership" },
     "disk-almost-full": {
       of: ["full disk"],
-      is: "no room for the log's next segment: what grows is refused",
+      is: "has no space for the next segment, and rejects writes that grow the data",
     },
-    "disk-has-room-again": { of: ["full disk"], is: "there is room again, and nothing was lost" },
+    "disk-has-room-again": { of: ["full disk"], is: "disk space is available again, and nothing was lost" },
   },
 } as const;
 

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { copyRange, viewOf } from "./words.ts";
 
 test("a range is copied byte for byte, of any length, from any place to any place, and nothing beside it", () => {
-  // Among them words that mean no number as a float.
+  // Includes words whose bits are NaN when read as floats.
   const from = Buffer.from(Array.from({ length: 600 }, (_, i) => (i % 11 === 0 ? 0xff : (i * 7) % 256)));
   for (let size = 0; size <= 300; size++) {
     for (const [start, at] of [

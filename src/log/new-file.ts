@@ -43,7 +43,7 @@ async function create(disk: Disk, partial: string): Promise<DiskFile> {
     return await disk.open(partial, { mode: "create" });
   } catch (error) {
     if (!isCode(error, "EEXIST")) throw error;
-    const reason = "another command writes it, or one was killed";
+    const reason = "another command is writing it, or was interrupted";
     throw new KvorumError("ERR", `${partial} exists: ${reason}; remove it, or replace it with --force`);
   }
 }

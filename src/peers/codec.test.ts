@@ -12,7 +12,10 @@ import type { PeerMessage } from "./message.ts";
 
 const headBytes = headBytesOf(frameFormatMax);
 
-/** What a decoder makes of bytes that come in pieces that end at these places; each piece is overwritten behind it. */
+/**
+ * Decodes bytes that arrive in chunks ending at the offsets `cuts`. Each chunk is overwritten after it is
+ * decoded.
+ */
 function decoded(bytes: Buffer, cuts: readonly number[] = []): { messages: PeerMessage[]; damage?: string } {
   const messages: PeerMessage[] = [];
   const decoder = new PeerDecoder(ends, (message) => messages.push(message));
@@ -26,7 +29,7 @@ function decoded(bytes: Buffer, cuts: readonly number[] = []): { messages: PeerM
   return decoder.damage === undefined ? { messages } : { messages, damage: decoder.damage };
 }
 
-/** A frame whose checksums are right, whatever it says. */
+/** Builds a frame with valid checksums and arbitrary contents. */
 function forged(kind: number, body: Buffer, length = body.length): Buffer {
   const head = Buffer.alloc(headBytes);
   writeU32(head, 4, length);
@@ -150,7 +153,7 @@ test("what is not meant for this connection is not encoded", () => {
 /** Frames with right checksums, and what is wrong with each. */
 const wrong: readonly (readonly [kind: number, body: Buffer, damage: RegExp])[] = [
   [99, Buffer.alloc(5), /^frames of kind 99 are unknown$/],
-  [7, Buffer.alloc(24), /^heartbeat: a length of 24 cannot be$/],
+  [7, Buffer.alloc(24), /^heartbeat: invalid length 24$/],
   [7, Buffer.alloc(25, 2), /^heartbeat: a flag is 2$/],
   [6, Buffer.alloc(20), /^appendReply: 1 bytes too many$/],
   [6, Buffer.alloc(19, 1), /^appendReply: it ends in the middle of a field$/],
@@ -214,7 +217,7 @@ test("hostile streams end with one reason", () => {
     (bytes, cuts) => {
       const { messages, damage } = decoded(Buffer.from(bytes), cuts);
       assert.deepEqual(messages, []);
-      assert.equal(damage, "the head of a frame has a wrong checksum");
+      assert.equal(damage, "the frame header has a wrong checksum");
     },
   );
   fc.assert(property, { numRuns: 1_000 });

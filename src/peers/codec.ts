@@ -40,7 +40,7 @@ export function encodeFrame(message: PeerMessage, format: number = frameFormatMa
   const kind = writeBody(message, format);
   const length = writer.length - headBytes;
   const { name, bytesMin, bytesMax } = frameKinds[kind]!;
-  assert(length >= bytesMin && length <= bytesMax, `a ${name} of ${length} bytes is within its bounds`);
+  assert(length >= bytesMin && length <= bytesMax, `a ${name} of ${length} bytes must be within its bounds`);
   const parts = writer.parts();
   writeHead(parts, kind, length, headBytes);
   return parts;

@@ -76,7 +76,7 @@ export class PeerDecoder {
   #readHead(bytes: Buffer, at: number): void {
     const end = at + this.#head.length;
     if (crc32(bytes, at + 4, end) !== readU32(bytes, at))
-      throw new FrameDamage("the head of a frame has a wrong checksum");
+      throw new FrameDamage("the frame header has a wrong checksum");
     for (let i = at + 13; i < end; i++)
       if (bytes[i] !== 0) throw new FrameDamage("there is only shard 0, and the frame is about another one");
     const number = bytes[at + 12]!;

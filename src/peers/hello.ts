@@ -37,21 +37,21 @@ export interface Hello {
    */
   readonly run: string;
   readonly purpose: Purpose;
-  /** HOST:PORT for members. */
+  /** HOST:PORT on which the node accepts peer connections. */
   readonly peer: string;
   /** HOST:PORT for clients. */
   readonly client: string;
-  /** HOST:PORT for clients of etcd's API, if the node serves it. */
+  /** HOST:PORT of the etcd API, if enabled. */
   readonly etcd?: string;
   /** HOST:PORT of the Redis Sentinel API, if enabled. */
   readonly sentinel?: string;
-  /** HOST:PORT for browsers and monitoring, if the node serves them. */
+  /** HOST:PORT of the HTTP server (dashboard and monitoring), if enabled. */
   readonly http?: string;
   /** Set if the node runs with `fsync: interval`. */
   readonly syncsLate?: true;
-  /** The highest engine version that the node knows. Releases that know only version 1 leave this out. */
+  /** The highest engine version that the node supports. Omitted by releases that only support version 1. */
   readonly engineVersion?: number;
-  /** The newest format of frames that the node knows. Releases that know only format 1 leave this out. */
+  /** The newest frame format that the node supports. Omitted by releases that only support format 1. */
   readonly frameFormat?: number;
   /**
    * The newest format of relayed Pub/Sub messages that the node supports. Omitted by releases that do not
@@ -62,12 +62,12 @@ export interface Hello {
   readonly nonce: string;
 }
 
-/** The highest engine version that the node knows. */
+/** The highest engine version that the sender of this greeting supports. */
 export function versionKnownBy({ engineVersion = 1 }: Hello): number {
   return engineVersion;
 }
 
-/** The format of frames for a connection with this node: the newest that both know. */
+/** The frame format to use with the sender of this greeting: the newest that both sides support. */
 export function frameFormatWith({ frameFormat = 1 }: Hello): number {
   return Math.min(frameFormat, frameFormatMax);
 }

@@ -330,7 +330,7 @@ function writeAppend(out: FieldWriter, { previous, commitIndex, entries }: Appen
   out.u32(entries.length);
   let index = previous.index;
   for (const entry of entries) {
-    assert(entry.index === ++index, "entries follow each other without a gap");
+    assert(entry.index === ++index, "entry indexes must be consecutive");
     out.u48(entry.term);
     out.u8(entry.kind);
     out.u32(entry.payload.length);

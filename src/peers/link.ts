@@ -83,7 +83,7 @@ export class Link {
     for (const lane of this.#all) lane.tick();
   }
 
-  /** The address where the member answers; undefined while it cannot be reached. */
+  /** The address of the current connection to the member; undefined while it is unreachable. */
   get place(): string | undefined {
     return this.isUp ? this.#place : undefined;
   }

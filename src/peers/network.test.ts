@@ -24,7 +24,7 @@ test("messages go both ways, also the largest, and those that must not wait do n
   one.knows(two);
   two.knows(one);
   const payload = Buffer.alloc(limits.logPayloadBytesMax, 7);
-  // Each channel is open in its own time; what is said before is lost.
+  // Channels open independently, and messages sent before then are lost.
   await until(() => {
     one.network.send(forward("n1", "n2", 1, Buffer.alloc(1)));
     return two.received.length > 0 && two.network.isUp("n1");
@@ -53,7 +53,7 @@ test("small messages that wait for the network arrive as they were sent", async 
     return two.received.length > 0;
   });
   one.unreachable.length = 0;
-  // All in one turn, in which nobody reads: more than the system's buffers take.
+  // Send everything synchronously, so that nothing is read and the socket buffers overflow.
   for (const [i, payload] of payloads.entries()) one.network.send(forward("n1", "n2", i, payload));
   await until(() => two.received.some((message) => "sequence" in message && message.sequence === 1_499));
   const seen = two.received.filter((message) => "sequence" in message && message.sequence > 0) as Forward[];
@@ -104,7 +104,7 @@ test("relayed messages arrive in order, and begin anew where the member takes to
     Array.from({ length: 100 }, (_, i) => `n2 n1 ${(i + 1) * 1_000}`),
   );
   heard.length = 0;
-  // All in one turn, in which nobody reads.
+  // Send everything synchronously, so that nothing is read in between.
   const payload = Buffer.alloc(limits.relayedBytesMax);
   for (let i = 0; i < 6; i++) one.network.relay(payload);
   await until(() => heard.includes("n1 opened n2") && heard.includes("n2 silent n1"));
@@ -147,7 +147,7 @@ for (const [what, options, reason] of [
   ["another secret", { secret: "other" }, /it has another cluster secret|another cluster secret/],
   ["another cluster", { cluster: "f".repeat(32) }, /n2 belongs to another cluster than n1/],
   ["no cluster", { cluster: "" }, /n2 belongs to another cluster than n1|belongs to no cluster yet/],
-  ["the same id", { id: "n1" }, /n1 lives there, not n2|two nodes have the id n1/],
+  ["the same id", { id: "n1" }, /n1 is at that address, not n2|two nodes have the id n1/],
   ["another data directory", { incarnation: "f".repeat(16) }, /has another data directory than the n2/],
   ["an older start", { boot: 0 }, /too old/],
 ] as const) {
@@ -156,7 +156,9 @@ for (const [what, options, reason] of [
     await using two = await Peer.start("n2", options);
     one.knows(two, { id: "n2", incarnation: incarnation });
     two.knows(one);
-    await until(() => one.says(reason) && two.says(/it refuses|it has another|belongs|lives there|too old/));
+    await until(
+      () => one.says(reason) && two.says(/it refuses|it has another|belongs|is at that address|too old/),
+    );
     assert.equal(one.network.isUp("n2"), false, [...one.log, "--", ...two.log].join("\n"));
     one.network.send(progress("n1", "n2", 1));
     assert.deepEqual(two.received, []);
@@ -165,7 +167,7 @@ for (const [what, options, reason] of [
 }
 
 test("a member that tells an address where it cannot be reached is dialed at the one in --cluster", async () => {
-  // As behind a published port: what it says is where it listens inside, which refuses from here.
+  // Simulate port mapping: the node advertises its internal address, which refuses connections from here.
   const inside = "127.0.0.1:1";
   const two = await Peer.start("n2", { told: inside });
   const given = { host: "127.0.0.1", port: two.port };
@@ -243,7 +245,7 @@ test("a connection that sends no valid greeting is closed, and delays no other o
 test("a repeated greeting proves nothing", async () => {
   await using one = await Peer.start("n1");
   await using two = await Peer.start("n2");
-  // Somebody in the middle writes down what is said on a connection …
+  // A man in the middle records the traffic of a connection …
   const said: Buffer[] = [];
   let connections = 0;
   const middle = net.createServer((socket) => {
@@ -259,7 +261,7 @@ test("a repeated greeting proves nothing", async () => {
   await until(() => two.network.isUp("n1"));
   await two.network.close();
   middle.close();
-  // … and says it again.
+  // … and replays it.
   const socket = net.connect(one.port, "127.0.0.1");
   socket.on("error", () => {});
   socket.resume();
@@ -277,7 +279,7 @@ interface PeerOptions {
   readonly incarnation?: string;
   readonly boot?: number;
   readonly port?: number;
-  /** What it says of its port for members; where it listens if absent. */
+  /** The peer address that the node advertises. Defaults to its listening address. */
   readonly told?: string;
   readonly hints?: ReadonlyMap<string, Address>;
 }

@@ -230,7 +230,7 @@ export class PeerNetwork implements Peers, Relay {
       hello: (channel) => this.#hello(channel),
       addresses: () => this.#placesOf(id),
       judge: (theirs) =>
-        theirs.id === id ? this.#judge(theirs, false) : `${theirs.id} lives there, not ${id}`,
+        theirs.id === id ? this.#judge(theirs, false) : `${theirs.id} is at that address, not ${id}`,
       unreachable: () => this.#listener?.unreachable(id),
       refused: () => {
         // The member's process has exited and its subscribers are gone, so discard the messages buffered for

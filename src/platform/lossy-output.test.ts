@@ -7,7 +7,7 @@ import { TemporaryFolder } from "../../test/support/temporary-folder.ts";
 import { limits } from "../base/limits.ts";
 import { LossyOutput } from "./lossy-output.ts";
 
-/** A pipe with a name, of which a test has both ends. */
+/** A named pipe with both ends held by the test. */
 class Pipe {
   readonly #folder = new TemporaryFolder();
   readonly #path = join(this.#folder.path, "pipe");
@@ -17,7 +17,7 @@ class Pipe {
   constructor() {
     assert.equal(spawnSync("mkfifo", [this.#path]).status, 0);
     this.#reader = this.#open(constants.O_RDONLY | constants.O_NONBLOCK);
-    // As a shell opens it: a write would wait for room.
+    // Open it in blocking mode, as a shell does.
     this.writer = { fd: this.#open(constants.O_WRONLY) };
   }
 
@@ -35,7 +35,7 @@ class Pipe {
     }
   }
 
-  /** Reads until the text has this in it. */
+  /** Reads until the output matches `pattern`. */
   async readUntil(pattern: RegExp): Promise<string> {
     let text = "";
     for (const endMs = Date.now() + 20_000; !pattern.test(text); text += this.read()) {

@@ -8,7 +8,7 @@ class Machine {
   wall = 1_000_000_000;
   running = 5_000;
   up = 100_000;
-  /** How often the slow clock was asked. */
+  /** How many times the uptime was queried. */
   looks = 0;
   readonly time: SteadyTime = new SteadyTime({
     wallMs: () => this.wall,

@@ -4,7 +4,7 @@ import fc from "fast-check";
 import { KeptReplyWriter, writeKept } from "./kept-reply.ts";
 import { ReplyWriter } from "./reply-writer.ts";
 
-/** Something that a handler writes; `toString` tells what. */
+/** A function that writes a reply, as a command handler does. Its `toString` describes it. */
 type Writing = (out: ReplyWriter) => void;
 
 const text = fc.string({ unit: fc.constantFrom("a", "b", "$", "*", " ", "-", "1"), maxLength: 40 });

@@ -5,7 +5,7 @@ import { RawClient } from "../../test/support/server/raw-client.ts";
 import { TemporaryFolder } from "../../test/support/temporary-folder.ts";
 import { keySlot } from "./key-slot.ts";
 
-/** From the Redis cluster specification, and around its braces. */
+/** Examples from the Redis Cluster specification, and hash tag edge cases. */
 const keys = [
   "123456789",
   "",

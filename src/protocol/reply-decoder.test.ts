@@ -103,7 +103,7 @@ test("what is no RESP is refused with its reason, and stays refused", () => {
     ["$2\r\nabcd", /does not end in CRLF/],
     ["=3\r\nabc\r\n", /no reply begins/],
     ["*-2\r\n", /announces no number/],
-    ["*1\r\n>1\r\n+a\r\n", /push stands inside/],
+    ["*1\r\n>1\r\n+a\r\n", /push message is nested/],
   ];
   for (const [wire, reason] of cases) {
     const decoder = new ReplyDecoder("text");
@@ -197,7 +197,7 @@ function decodeAll(chunks: readonly Buffer[], form: BulkForm): Reply[] {
   return values;
 }
 
-/** All that is found in the chunks, and the error they end with. */
+/** Returns all replies decoded from the chunks, and the final error if any. */
 function outcomeOf(chunks: readonly Buffer[]): unknown[] {
   const decoder = new ReplyDecoder("bytes");
   const outcome: unknown[] = [];

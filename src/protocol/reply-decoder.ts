@@ -207,7 +207,7 @@ export class ReplyDecoder {
   #begin(kind: string, count: number): Step {
     // The shortest element has three bytes, "_\r\n": more than this can never arrive within the limit.
     if (count * 3 > limits.replyBytesMax) return this.#noCount(kind + count);
-    if (kind === ">" && this.#frames.length > 0) return this.#broken("a push stands inside a reply");
+    if (kind === ">" && this.#frames.length > 0) return this.#broken("a push message is nested in a reply");
     if (this.#frames.length === limits.replyDepthMax) {
       return this.#broken(`more than ${limits.replyDepthMax} levels of nesting`);
     }

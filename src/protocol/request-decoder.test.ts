@@ -17,7 +17,7 @@ function decode(pieces: readonly Buffer[]): (string[] | string)[] {
   const found: (string[] | string)[] = [];
   let kept: Buffer = Buffer.alloc(0);
   for (const piece of pieces) {
-    // Some bytes in front, so that a mistake between offsets and positions shows.
+    // Prepend some bytes, to expose any confusion of relative and absolute offsets.
     const gap = Buffer.alloc(found.length % 5, "#");
     const bytes = Buffer.concat([gap, kept, piece]);
     let at = gap.length;

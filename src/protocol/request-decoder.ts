@@ -120,7 +120,7 @@ export class RequestDecoder {
         return this.#pause(at, p, i);
       }
       if (bytes[stop] !== CR || bytes[stop + 1] !== LF) return this.#broken("expected CRLF after bulk");
-      // Take memory for arguments that have arrived, not for announced ones.
+      // Allocate only for arguments that have arrived, not for the declared count.
       if (i >= args.start.length) args.reserve(i + 1);
       args.start[i] = start;
       args.end[i] = stop;

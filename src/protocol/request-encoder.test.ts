@@ -56,7 +56,7 @@ function toBytes(argument: Buffer | string | number): Buffer {
   return Buffer.isBuffer(argument) ? argument : Buffer.from(String(argument));
 }
 
-/** Decodes what is there before the cut, then all. */
+/** Decodes the bytes before offset `cut` first, and then all of them. */
 function decodeWithCut(bytes: Buffer, cut: number): Buffer[][] {
   const decoder = new RequestDecoder();
   const commands: Buffer[][] = [];

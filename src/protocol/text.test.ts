@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { BROKEN, COMMAND, PARTIAL, TOO_LARGE } from "./request-decoder.ts";
 import { TextDecoder, textReply } from "./text.ts";
 
-/** The first line's meaning in words. */
+/** Decodes the first line and describes the result as text. */
 function decode(text: string, decoder: TextDecoder = new TextDecoder()): string {
   const bytes = Buffer.from(text, "latin1");
   const found = decoder.next(bytes, 0, bytes.length);

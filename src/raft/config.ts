@@ -61,18 +61,21 @@ export const defaultConfig: Omit<Config, "id" | "boot" | "random"> = {
  */
 export function checkedConfig(config: Config): Config {
   assert(config.id !== "", "id must not be empty");
-  assert(config.heartbeatTicks >= 1, "time is counted in whole ticks");
+  assert(config.heartbeatTicks >= 1, "heartbeatTicks must be at least 1");
   assert(config.refusedTicksMax >= 1, "refusedTicksMax must be at least 1");
   assert(
     2 * config.heartbeatTicks <= config.checkQuorumTicks,
-    "one lost heartbeat does not depose a leader, and a confirmation is not older than what deposes it",
+    "checkQuorumTicks must be at least twice heartbeatTicks, so that one lost heartbeat is tolerated",
   );
   assert(
     config.checkQuorumTicks < config.electionTicksMin,
     "a leader without a majority steps down before its followers' stickiness ends",
   );
-  assert(config.electionTicksMin < config.electionTicksMax, "election timeouts must be able to differ");
-  assert(config.appendBytesMax > 0 && config.inflightMessagesMax > 0, "something must be allowed under way");
-  assert(config.inflightBytesMax > 0 && config.uncommittedBytesMax > 0, "something must be allowed to wait");
+  assert(
+    config.electionTicksMin < config.electionTicksMax,
+    "electionTicksMin must be less than electionTicksMax",
+  );
+  assert(config.appendBytesMax > 0 && config.inflightMessagesMax > 0, "message limits must be positive");
+  assert(config.inflightBytesMax > 0 && config.uncommittedBytesMax > 0, "byte limits must be positive");
   return config;
 }

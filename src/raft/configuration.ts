@@ -86,7 +86,7 @@ export function decodeConfiguration(payload: Buffer): Configuration {
   for (const { id, isVoter, about } of members) {
     assert(typeof id === "string" && typeof about === "string", "a member has a name and a description");
     assert(typeof isVoter === "boolean", "a member is a voter or a learner");
-    assert(id > before, "members stand in the order of their ids, each once");
+    assert(id > before, "members must be sorted by id and unique");
     before = id;
   }
   return { members };

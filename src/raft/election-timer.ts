@@ -32,7 +32,7 @@ export class ElectionTimer {
     return this.#elapsed >= this.#timeout;
   }
 
-  /** Restarts the timeout after the leader was heard or a vote was granted. */
+  /** Restarts the timer after hearing from the leader or granting a vote. */
   restart(): void {
     this.#hurry = 0;
     this.#begin(this.#usual());

@@ -43,7 +43,7 @@ export class Inflights {
   }
 
   add(index: LogIndex, bytes: number): void {
-    assert(this.#count < this.#countMax, "nothing is sent into a full window");
+    assert(this.#count < this.#countMax, "the in-flight window must not be full");
     if (this.#count === this.#indexes.length) this.#grow();
     const at = (this.#head + this.#count) & (this.#indexes.length - 1);
     this.#indexes[at] = index;

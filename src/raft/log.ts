@@ -91,7 +91,7 @@ export class Log {
 
   get lastTerm(): Term {
     const term = this.termOf(this.lastIndex);
-    assert(term !== undefined, "the end of the log is known");
+    assert(term !== undefined, "the term of the last entry must be known");
     return term;
   }
 
@@ -127,7 +127,7 @@ export class Log {
     if (from >= this.#tailStart) return upTo(bytesMax, this.#tail, from - this.#tailStart);
     const kept = this.#view.entries(from, bytesMax);
     if (kept === undefined) return undefined;
-    assert(kept[0]?.index === from, "the view shows what was asked for");
+    assert(kept[0]?.index === from, "LogView.entries must start at the requested index");
     // Where the view overlaps the tail, its entries were truncated, or are not reported as durable yet.
     return kept.at(-1)!.index < this.#tailStart ? kept : kept.slice(0, this.#tailStart - from);
   }
@@ -145,7 +145,7 @@ export class Log {
 
   /** Appends one entry: a new one of this leader, or one that the leader sent. */
   append(entry: Entry): void {
-    assert(entry.index === this.lastIndex + 1, "entries follow each other");
+    assert(entry.index === this.lastIndex + 1, "entry indexes must be consecutive");
     assert(entry.term >= this.lastTerm, "terms must not decrease along the log");
     this.#push(entry);
   }

@@ -247,7 +247,9 @@ export class Raft {
     this.outbox.send(message);
   }
 
-  /** Sends a message once the present state is durable: a vote or an acknowledgement must survive a crash. */
+  /**
+   * Sends a message once the current state is durable, because a vote or acknowledgment must survive a crash.
+   */
   promise(message: Message): void {
     if (!this.outbox.hold(message, this.#isDirty)) this.#dispatch(message);
   }
@@ -261,7 +263,10 @@ export class Raft {
     return this.outbox.isWriting && this.now - this.#diskSeenAt >= this.config.electionTicksMin;
   }
 
-  /** Begins the next write: its number, and whether it must contain term and vote. Undefined if there is nothing to write. */
+  /**
+   * Starts the next write. Returns its number and whether it must include term and vote, or undefined if
+   * there is nothing to write.
+   */
   giveWrite(): { number: number; isHardStateNew: boolean } | undefined {
     if (!this.#isDirty) return undefined;
     const isHardStateNew = !this.#isHardStateGiven;
@@ -277,7 +282,7 @@ export class Raft {
   // Changes of role
 
   becomeFollower(term: Term): void {
-    assert(term >= this.#term, "terms never fall");
+    assert(term >= this.#term, "the term must not decrease");
     const hasLed = this.leader !== undefined;
     if (hasLed && term > this.#term) reached("leader-deposed");
     if (term > this.#term) this.#enterTerm(term, undefined);
@@ -324,7 +329,7 @@ export class Raft {
   }
 
   #enterTerm(term: Term, vote: NodeId | undefined): void {
-    assert(term > this.#term, "terms never fall");
+    assert(term > this.#term, "the term must not decrease");
     this.#term = term;
     this.#vote = vote;
     this.#isHardStateGiven = false;
@@ -332,7 +337,7 @@ export class Raft {
 
   // Leaders and votes
 
-  /** Called when the leader of this term was heard. */
+  /** Called on a message from the leader of the current term. */
   heardLeader(id: NodeId): void {
     this.#setLeader(id);
     this.timer.restart();

@@ -58,7 +58,7 @@ export class RawNode {
 
   /** Advances the clock by the number of ticks elapsed since the last call. */
   tick(elapsed = 1): void {
-    assert(Number.isInteger(elapsed) && elapsed > 0, "time only goes on, in whole ticks");
+    assert(Number.isInteger(elapsed) && elapsed > 0, "elapsed must be a positive integer");
     this.#raft.tick(elapsed);
   }
 

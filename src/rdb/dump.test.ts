@@ -31,7 +31,7 @@ test("every value comes back from the forms of every version", () => {
       for (const isCounted of [true, false]) {
         const found = read(encodeDump(version, (writer) => give(value, writer, isCounted)));
         assert.equal(found.kind, value.kind);
-        // Redis keeps a small set of numbers in their order.
+        // Redis stores a small set of integers in sorted order.
         if (value.kind !== "set") assert.deepEqual(found, value);
         else assert.deepEqual(found.elements.toSorted(), value.elements.toSorted());
       }
@@ -150,7 +150,7 @@ test("a value that is cut off anywhere is refused, also with a right checksum", 
   ];
   for (const dump of dumps) {
     const value = dump.subarray(1, dump.length - 10);
-    // A long text is cut at some places only.
+    // Truncate a long value at only some offsets.
     for (let end = 0; end < value.length; end += 1 + (value.length >> 8)) {
       const message = /^Bad data format: the value is cut off, at byte \d+$/;
       assert.throws(() => read(payload(dump[0]!, value.subarray(0, end))), { message });
@@ -168,7 +168,7 @@ test("a text over the caller's bound is refused before it is unpacked", () => {
 test("whatever the bytes are, they are read or refused at once", () => {
   const body = fc.oneof(
     fc.uint8Array({ maxLength: 60 }),
-    // Values with a few changed bytes get further.
+    // Valid values with a few mutated bytes reach deeper into the parser than random bytes.
     fc
       .tuple(
         fc.nat(examples.length + otherForms.length - 1),

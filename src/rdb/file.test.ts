@@ -22,7 +22,7 @@ function write(): Buffer {
     [0, 0],
     [3, 1_700_000_000_000],
   ] as const) {
-    // Without a count, the beginning of a list waits for its end.
+    // Without a declared count, a list is held back until it ends.
     give(value, file.key(db, deadline, Buffer.from("<key>"), 1, 4), db === 0);
     pieces.push(file.take());
   }

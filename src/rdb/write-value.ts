@@ -62,7 +62,7 @@ export class ValueWriter implements ValueSink {
   }
 
   value(bytes: Buffer, from: number, to: number, deadline: number): void {
-    assert(deadline === 0 || this.#hasDeadlines, "fields that expire were announced");
+    assert(deadline === 0 || this.#hasDeadlines, "field TTLs must be declared in begin()");
     this.#count++;
     // Expiry times are stored relative to the earliest one, which is unknown here. Use 1 ms as the base,
     // since no expiry time is earlier.

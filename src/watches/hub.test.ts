@@ -12,12 +12,12 @@ import type { ChangeBatch, KeyRange, Watch, WatchEnd, Watcher } from "./contract
 import { WatchHub } from "./hub.ts";
 import { isWithin } from "./range-index.ts";
 
-/** A client that keeps a copy of the keys of its range by what it is told, and sometimes reads slowly. */
+/** A client that mirrors the keys of its range from watch events, and sometimes reads slowly. */
 class Follower implements Watcher {
   readonly range: KeyRange;
   readonly keys: Map<string, string>;
   watch!: Watch;
-  /** Takes so many batches until it is behind. */
+  /** Number of batches that it accepts before applying backpressure. */
   patience = Number.POSITIVE_INFINITY;
   lastRevision = 0;
   end: WatchEnd | undefined;

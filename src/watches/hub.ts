@@ -130,7 +130,7 @@ class Feed {
   readonly #parts: HubParts;
   /** Up-to-date groups, which have received all changes before `#next`. */
   readonly #live = new RangeIndex<WatchGroup>();
-  /** Groups that are behind, by their range and revision. */
+  /** Lagging groups, keyed by next revision and range. */
   readonly #behind = new Map<string, WatchGroup>();
   #next: number;
 

@@ -106,7 +106,7 @@ test("what a killed backup has left is named, and --force takes its place", asyn
   assert.equal(refused.code, 1);
   assert.match(
     refused.stderr,
-    /file\.partial exists: another command writes it, or one was killed; remove it/,
+    /file\.partial exists: another command is writing it, or was interrupted; remove it/,
   );
   const forced = await runKvorum(["backup", file, "--force", "--json", "-c", `127.0.0.1:${node.port}`]);
   const { index, keys } = JSON.parse(forced.stdout) as { index: number; keys: number[] };

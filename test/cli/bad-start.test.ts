@@ -63,7 +63,7 @@ test("a port below 1024 without the right to it is named", async (t) => {
   const [command, ...args] = [...wrapper, process.execPath, program, ...start, address];
   const { code, stderr } = await ending(new Running(command!, args, {}));
   assert.equal(code, 1, stderr);
-  const reason = `no right to listen on ${address}: ports below 1024 need one, choose a higher port`;
+  const reason = `no permission to listen on ${address}: ports below 1024 are privileged, choose a higher port`;
   assert.equal(stderr, `kvorum: ${reason}\n`);
 });
 

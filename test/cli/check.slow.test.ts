@@ -133,7 +133,7 @@ test("corruption is exit code 1, and --repair leaves it alone", async () => {
   );
 });
 
-test("what is no data directory is refused in one line", async () => {
+test("what is not a data directory is refused in one line", async () => {
   using folder = new TemporaryFolder();
   const file = join(folder.path, "file");
   writeFileSync(file, "");
@@ -141,7 +141,7 @@ test("what is no data directory is refused in one line", async () => {
   const cases: readonly (readonly [string, string])[] = [
     ["none", "there is no directory DIR"],
     ["file", "there is no directory DIR"],
-    ["empty", "DIR is no data directory: no node was ever started with it"],
+    ["empty", "DIR is not a data directory: no node was ever started with it"],
   ];
   for (const [name, reason] of cases) {
     const directory = join(folder.path, name);

@@ -54,7 +54,7 @@ async function live(disk: SimDisk): Promise<Told> {
 function refusedByDisk(error: unknown): undefined {
   if (error instanceof DiskError) return undefined;
   assert.ok(error instanceof KvorumError, String(error));
-  assert.doesNotMatch(error.message, /corrupt|damaged|missing|not right|restore a backup/);
+  assert.doesNotMatch(error.message, /corrupt|damaged|missing|inconsistent|restore a backup/);
   return undefined;
 }
 

@@ -10,7 +10,7 @@ function times(a: bigint): bigint {
   return BigInt.asUintN(64, a * factor);
 }
 
-/** The algorithm as its author gives it, with whole 64-bit numbers. */
+/** Reference implementation with 64-bit BigInt arithmetic. */
 function expected(bytes: Uint8Array): bigint {
   let hash = BigInt(seed) ^ times(BigInt(bytes.length));
   for (let at = 0; at < bytes.length; at += 8) {

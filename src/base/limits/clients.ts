@@ -83,8 +83,10 @@ export const clientLimits = {
   clientCopiesPerTurn: 1_000,
   /** Prefixes of one client with CLIENT TRACKING BCAST: each is compared with all others. */
   trackedPrefixesMax: 1_000,
-  /** Memory that all clients may take together, in percent of the machine's. Beyond that, clients that take the most are
-   * disconnected. Ordinary use needs far less, and the rest stays for the data. */
+  /**
+   * Memory limit for all clients together, as a percentage of the machine's memory. Beyond it, the clients
+   * that use the most are disconnected. Normal use needs far less, and the rest is left for data.
+   */
   clientsPercent: 10,
   /**
    * Minimum for the limit on total client memory, as in Redis. With less, no client could send the command to

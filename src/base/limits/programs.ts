@@ -1,7 +1,9 @@
 /** Limits for `KvClient`, HTTP/2, the etcd API, configuration, log output and the command line. */
 export const programLimits = {
-  /** Calls of one client connection that wait for their replies, and their bytes that are not sent yet.
-   * Beyond that a call is refused: the caller sends faster than the server answers. */
+  /**
+   * Pending calls on one client connection, and their unsent bytes. Further calls are rejected, because the
+   * caller is sending faster than the server replies.
+   */
   callsWaitingMax: 65_536,
   callBytesUnsentMax: 268_435_456, // 256 MiB
 

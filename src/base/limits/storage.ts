@@ -78,7 +78,10 @@ export const storageLimits = {
   logReadBytes: 1_048_576, // 1 MiB
   /** New segments are zero-filled and synced in chunks of this size, so that log writes can interleave. */
   logZeroBytes: 1_048_576, // 1 MiB
-  /** Distance between known record positions in a segment: a read skips no more than this. Each position takes 16 bytes. */
+  /**
+   * Interval of the sparse record index in a WAL segment, and so the most that a read has to skip. Each index
+   * entry takes 16 bytes.
+   */
   logMarkBytes: 65_536, // 64 KiB
   /**
    * Disk space that the log reserves for when the volume is full. It covers one minimum-size segment, which

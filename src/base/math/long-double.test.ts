@@ -16,7 +16,7 @@ function sum(a: string, b: string): string {
   return total === undefined ? "infinite" : formatLongDouble(total);
 }
 
-/** Two numbers and what INCRBYFLOAT of Redis 7.0.15 on x86-64 made of them. */
+/** Two operands and the result of INCRBYFLOAT in Redis 7.0.15 on x86-64. */
 const sums: readonly (readonly [string, string, string])[] = [
   ["10.50", "0.1", "10.6"],
   ["5.0e3", "2.0e2", "5200"],

@@ -4,7 +4,7 @@ import fc from "fast-check";
 import { parseDouble, parseTextDouble, readDouble } from "./parse-double.ts";
 
 function parse(text: string): number | undefined {
-  // Something stands around an argument.
+  // Surround the text with other digits, since real arguments are ranges of a larger buffer.
   return parseDouble(Buffer.from(`7${text}7`, "latin1"), 1, 1 + text.length);
 }
 

@@ -19,7 +19,7 @@ import { checkDirectory, type DirectoryReport, type FileReport } from "./check.t
 
 type Files = Map<string, Buffer>;
 
-/** A data directory with three segments, as files that a test may spoil. */
+/** The files of a valid data directory with three segments, for tests to corrupt. */
 async function healthy(): Promise<Files> {
   const disk = new SimDisk();
   await disk.makeDirectory("/data");
@@ -39,7 +39,7 @@ function check(files: Files): Promise<DirectoryReport> {
   return checkDirectory({ disk: SimDisk.fromFiles(files), directory: "/data" });
 }
 
-/** "wal/….log corrupt offset 1024 index 1: reason" */
+/** Formats a report as one line, such as "wal/….log corrupt offset 1024 index 1: reason". */
 function line({ file, state, offset, index, text }: FileReport): string {
   const place = [
     offset === undefined ? "" : ` offset ${offset}`,
@@ -70,7 +70,7 @@ const [one, two, three] = [
   "wal/0000000000000004.log whole: entries 4 to 6, 2304 bytes",
   "wal/0000000000000007.log whole: entries 7 to 9, 2304 bytes",
 ];
-const spare = "wal/spare unused: room for the next segment";
+const spare = "wal/spare unused: preallocated next segment";
 
 test("of a whole directory each file is said to be whole, and nothing is changed", async () => {
   const disk = SimDisk.fromFiles(await healthy());
@@ -122,7 +122,7 @@ test("a missing segment is damage, in the middle, at the end and altogether", as
   withoutSecond.delete(second);
   assert.deepEqual((await linesFor(withoutSecond)).slice(2, 4), [
     one,
-    `wal/0000000000000007.log corrupt offset 0 index 4: it was not written behind ${first}: a segment is missing, or of another log`,
+    `wal/0000000000000007.log corrupt offset 0 index 4: it does not follow ${first}: a segment is missing or belongs to another log`,
   ]);
   const withoutThird = new Map(files);
   withoutThird.delete(third);
@@ -163,7 +163,7 @@ test("a segment of another cluster is foreign, and other people's files are unus
     lines[4]!,
     /^wal\/0000000000000007.log foreign offset 0 index 7: it belongs to another cluster/,
   );
-  assert.ok(lines.includes("notes.txt unused: none of kvorum's"));
+  assert.ok(lines.includes("notes.txt unused: not a kvorum file"));
 });
 
 test("term and vote must be as new as the log", async () => {
@@ -176,7 +176,7 @@ test("term and vote must be as new as the log", async () => {
   files.delete("/data/identity.json");
   assert.equal(
     (await linesFor(files))[0],
-    "identity.json corrupt: it is missing: whose files these are is not known",
+    "identity.json corrupt: it is missing: the owner of these files is unknown",
   );
 });
 
@@ -184,10 +184,10 @@ test("a missing directory, or one without a node's files, is refused", async () 
   const message = /there is no directory \/data/;
   await assert.rejects(check(new Map()), { name: "KvorumError", message });
   const foreign = new Map([["/data/photo.jpg", Buffer.from("x")]]);
-  await assert.rejects(check(foreign), { message: /\/data is no data directory/ });
+  await assert.rejects(check(foreign), { message: /\/data is not a data directory/ });
 });
 
-/** The same with two empty snapshots. */
+/** Like `healthy`, plus empty snapshots at the given indexes. */
 async function withSnapshots(...indexes: readonly number[]): Promise<Files> {
   const disk = SimDisk.fromFiles(await healthy());
   const store = await SnapshotStore.open(disk, "/data/snapshots", systemClock, silentLogger);
@@ -231,7 +231,7 @@ test("a snapshot that is damaged, gone or another cluster's is told, and what it
   const files = await withSnapshots(3, 6);
   files.delete("/data/snapshots/0000000000000003.snapshot");
   files.get(sixth)![files.get(sixth)!.length - 30]! ^= 8;
-  // The log begins with entry 4: without a snapshot, three entries are nowhere.
+  // The log now starts at entry 4, so without a snapshot the first three entries are missing.
   files.delete(first);
   assert.deepEqual((await linesFor(files)).slice(4, 8), [
     "wal corrupt: entries 1 to 3 are missing: no snapshot covers them",
@@ -297,7 +297,7 @@ test("whatever bit is flipped, the check refuses where a start does, and nowhere
   for (let run = 0; run < 400; run++) {
     const path = random.pick(["/data/identity.json", "/data/hard-state", first, second, third]);
     const bytes = Buffer.from(files.get(path)!);
-    // Where the bytes are that mean something.
+    // Pick an offset within the meaningful bytes of the file.
     const at = random.below(path.endsWith(".log") ? recordAt(3) + 64 : bytes.length);
     bytes[at]! ^= 1 << random.below(8);
     const spoiled = new Map(files).set(path, bytes);

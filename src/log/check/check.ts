@@ -59,7 +59,7 @@ export async function checkDirectory(options: CheckOptions): Promise<DirectoryRe
   const { disk, directory } = options;
   const names = await namesOfAll(disk, directory);
   if (!partNames.some((name) => names.includes(name)))
-    throw new KvorumError("ERR", `${directory} is no data directory: no node was ever started with it`);
+    throw new KvorumError("ERR", `${directory} is not a data directory: no node was ever started with it`);
   const identity = await reading("identity.json", readIdentity(disk, directory));
   const hardState = await reading("hard-state", readHardState(disk, directory));
   const peerBoots = await reading("peers.json", readPeerBoots(disk, directory));
@@ -130,7 +130,7 @@ async function reading<T>(file: string, value: Promise<T | undefined>): Promise<
 function identityReports(identity: Identity | undefined): FileReport[] {
   const file = "identity.json";
   if (identity === undefined)
-    return [{ file, state: "corrupt", text: "it is missing: whose files these are is not known" }];
+    return [{ file, state: "corrupt", text: "it is missing: the owner of these files is unknown" }];
   const unfinished = unfinishedWork(identity);
   if (unfinished !== undefined) return [{ file, state: "corrupt", text: unfinished }];
   const { nodeId, clusterId, boot } = identity;
@@ -195,13 +195,13 @@ function wholeLogReports(
 function unusedReport(file: string): FileReport {
   const text = file.endsWith(".snapshot")
     ? "the manifest does not name it"
-    : (uses[file] ?? "none of kvorum's");
+    : (uses[file] ?? "not a kvorum file");
   return { file, state: "unused", text };
 }
 
 const uses: Readonly<Record<string, string>> = {
-  "wal/spare": "room for the next segment",
-  "wal/ballast": "room for the time when the disk is full",
+  "wal/spare": "preallocated next segment",
+  "wal/ballast": "space reserved for a full disk",
   "snapshots/new.partial": "a snapshot that was not finished",
   "identity.json.new": "left by an interrupted write",
   "peers.json.new": "left by an interrupted write",

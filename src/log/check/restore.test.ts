@@ -109,7 +109,7 @@ test("wherever the machine stops, no node starts from a half, and the restore ca
       refused++;
       return undefined;
     });
-    // Without a snapshot it is an empty directory, in which no restore had begun.
+    // No snapshot means that the directory is empty because the restore had not started.
     const { index } = directory?.snapshots.newest() ?? {};
     assert.ok(index === 42 || index === undefined, moment.what);
     if (directory === undefined) assert.equal((await restore(again, file)).index, 42, moment.what);

@@ -69,7 +69,7 @@ export async function refill(
   await saveIdentity(disk, directory, { ...identity, ...mark });
   await clear(disk, directory);
   const revision = backup.revision + revisionBump(backup, clock.wallMs());
-  // The new cluster begins with this node alone, so the members of the old one are left out.
+  // The new cluster starts with only this node, so drop the old cluster's membership.
   const { configuration: _, configurationIndex: __, ...state } = backup;
   const meta: SnapshotMeta = { ...state, clusterId: identity.clusterId, revision };
   await copySnapshot(options, backup, meta, onProgress);

@@ -18,7 +18,7 @@ function open(disk: SimDisk): Promise<DataDirectory> {
   return DataDirectory.open({ ...parts, disk, random: fixedRandom() });
 }
 
-/** As a node starts, as far as the next term. */
+/** Performs a node's startup, up to saving the next term. */
 async function start(disk: SimDisk): Promise<DataDirectory> {
   const directory = await open(disk);
   const log = await directory.openLog({ fsync: "always", base: noEntry, onStable() {}, onFailed() {} });
@@ -52,7 +52,10 @@ async function filesOfNode(hasSnapshot: boolean): Promise<Files> {
   return disk.snapshotFiles();
 }
 
-/** A start is refused in these words, changes nothing of log and snapshots, and the check is of the same opinion. */
+/**
+ * Asserts that startup fails with this message without modifying the log or snapshots, and that
+ * `checkDirectory` agrees.
+ */
 async function refused(files: Files, message: RegExp): Promise<void> {
   const disk = SimDisk.fromFiles(files);
   await assert.rejects(start(disk), { name: "KvorumError", message });
@@ -62,7 +65,7 @@ async function refused(files: Files, message: RegExp): Promise<void> {
   assert.equal(state, "corrupt");
 }
 
-const help = String.raw`\. Nothing was changed\. "kvorum check /data" shows more; restore a backup, or join .* anew`;
+const help = String.raw`\. Nothing was changed\. "kvorum check /data" shows more; restore a backup, or rejoin the cluster`;
 
 for (const [holder, hasSnapshot] of [
   ["the log", false],
@@ -75,14 +78,14 @@ for (const [holder, hasSnapshot] of [
     await refused(
       old.snapshotFiles(),
       new RegExp(
-        `^/data/hard-state is not right: it is of term 1, though ${holder} has an entry of term 2${help}`,
+        `^/data/hard-state is inconsistent: it is of term 1, though ${holder} has an entry of term 2${help}`,
       ),
     );
     files.delete("/data/hard-state");
     await refused(
       files,
       new RegExp(
-        `^/data/hard-state is not right: it is missing, though ${holder} has an entry of term 2${help}`,
+        `^/data/hard-state is inconsistent: it is missing, though ${holder} has an entry of term 2${help}`,
       ),
     );
   });
@@ -100,7 +103,7 @@ test("an identity that is missing beside anything else of a node is refused", as
   files.delete("/data/identity.json");
   const message = (other: string): RegExp =>
     new RegExp(
-      `^/data/identity.json is missing, though there is ${other}: whose files these are is not known${help}`,
+      `^/data/identity.json is missing, though there is ${other}: the owner of these files is unknown${help}`,
     );
   await refused(files, message("hard-state"));
   files.delete("/data/hard-state");

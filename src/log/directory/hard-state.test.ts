@@ -35,7 +35,7 @@ test("what is no hard state is refused", async () => {
     await replaceSmallFile(disk, "/data", "hard-state", { format: 1, ...value });
     await assert.rejects(
       readHardState(disk, "/data"),
-      /^KvorumError: \/data\/hard-state is not what kvorum writes/,
+      /^KvorumError: \/data\/hard-state has invalid contents/,
     );
   }
 });

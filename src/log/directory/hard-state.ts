@@ -29,7 +29,7 @@ export async function readHardState(disk: Disk, directory: string): Promise<Stor
   const { term, vote, commit, commitTerm, lostEntries } = value;
   const isCommitValid = isNumber(commit) && (commitTerm === undefined || isNumber(commitTerm));
   if (!isNumber(term) || typeof vote !== "string" || !isCommitValid || !isLoss(lostEntries))
-    throw new KvorumError("ERR", `${directory}/${fileName} is not what kvorum writes; restore a backup`);
+    throw new KvorumError("ERR", `${directory}/${fileName} has invalid contents; restore a backup`);
   return {
     term,
     vote,
@@ -63,13 +63,13 @@ export function refuseStaleHardState(
   reached("vote-older-than-log-refused");
   throw new KvorumError(
     "ERR",
-    `${directory}/${fileName} is not right: ${problem}. ${corruptionHelp(directory)}`,
+    `${directory}/${fileName} is inconsistent: ${problem}. ${corruptionHelp(directory)}`,
   );
 }
 
 /** Saves term and vote; durable when this resolves. A vote may be sent only after that. */
 export function saveHardState(disk: Disk, directory: string, state: StoredHardState): Promise<void> {
-  assert(isNumber(state.term) && isNumber(state.commit), "whole numbers");
+  assert(isNumber(state.term) && isNumber(state.commit), "term and commit must be non-negative integers");
   return replaceSmallFile(disk, directory, fileName, { format, ...state });
 }
 

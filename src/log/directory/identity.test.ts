@@ -58,7 +58,7 @@ test("what is no identity is refused", async () => {
   ]) {
     const disk = await emptyDisk();
     await replaceSmallFile(disk, "/data", "identity.json", { ...good, ...wrong });
-    await assert.rejects(openIdentity(disk, "/data", "n1", fixedRandom()), /is not what kvorum writes/);
+    await assert.rejects(openIdentity(disk, "/data", "n1", fixedRandom()), /has invalid contents/);
   }
 });
 

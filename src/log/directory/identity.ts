@@ -6,7 +6,7 @@ import type { Random } from "../../platform/random.ts";
 import { corruptionHelp } from "../fault.ts";
 import { readSmallFile, replaceSmallFile, type SmallFile } from "./small-file.ts";
 
-/** Names the node and the cluster to which a data directory belongs. */
+/** Identifies the node and the cluster to which a data directory belongs. */
 export interface Identity {
   /** 32 hexadecimal digits. */
   readonly clusterId: string;
@@ -79,7 +79,7 @@ export async function readIdentity(disk: Disk, directory: string): Promise<Ident
   const value = await readSmallFile(disk, directory, fileName, format);
   if (value === undefined) return undefined;
   if (!isIdentity(value))
-    throw new KvorumError("ERR", `${directory}/${fileName} is not what kvorum writes; restore a backup`);
+    throw new KvorumError("ERR", `${directory}/${fileName} has invalid contents; restore a backup`);
   const { clusterId, nodeId, incarnation, boot, hashKey } = value;
   const { isRestoring, isRecovering, isUnbound, founders, joinedAt, isVoid, isOutdatedCopy } = value;
   return {
@@ -149,7 +149,7 @@ async function firstIdentity(
   const missing = `${join(directory, fileName)} is missing, though there is ${others[0]}`;
   throw new KvorumError(
     "ERR",
-    `${missing}: whose files these are is not known. ${corruptionHelp(directory)}`,
+    `${missing}: the owner of these files is unknown. ${corruptionHelp(directory)}`,
   );
 }
 

@@ -108,7 +108,7 @@ export async function readPeerBoots(
   if (file === undefined) return undefined;
   const { members } = file;
   if (!Array.isArray(members) || !members.every(isStart))
-    throw new KvorumError("ERR", `${directory}/${fileName} is not what kvorum writes: remove it`);
+    throw new KvorumError("ERR", `${directory}/${fileName} has invalid contents: remove it`);
   return new Map(members.map((member) => [member.id, member]));
 }
 

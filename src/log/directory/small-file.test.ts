@@ -80,7 +80,7 @@ test("after a crash at any call the old file is there or the new one, and what w
     const value = await read(crashed);
     assert.ok([before.number, after.number].includes(value?.number));
     seen.add(value?.number);
-    // The next process may not forget again what this one has read.
+    // Once read, the content must survive another crash.
     assert.deepEqual(await read(crashed.afterCrash("all-lost")), value);
     await replaceSmallFile(crashed, "/data", "some.json", after);
     assert.deepEqual(await read(crashed.crash("all-lost")), after);

@@ -58,7 +58,7 @@ export async function replaceSmallFile(
 ): Promise<void> {
   const path = join(directory, name);
   const bytes = encode(value);
-  assert(bytes.length <= limits.smallFileBytesMax, "a small file");
+  assert(bytes.length <= limits.smallFileBytesMax, "the file must not exceed smallFileBytesMax");
   try {
     await removeIfThere(disk, temporary(path));
     await withFile(disk, temporary(path), { mode: "create" }, async (file) => {

@@ -25,7 +25,7 @@ export class HeldSnapshot {
    * must hold at least `length` bytes; the result is then a view of it and nothing is allocated.
    */
   read(offset: number, length: number, into?: Buffer): Promise<Buffer> {
-    assert(this.#isHeld, "a snapshot is read while it is held");
+    assert(this.#isHeld, "a snapshot must not be read after release");
     const wanted = Math.max(0, Math.min(length, this.bytes - offset));
     const buffer = into ?? Buffer.allocUnsafe(wanted);
     const reading = this.#file.read(buffer, 0, wanted, offset);

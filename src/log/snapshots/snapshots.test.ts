@@ -168,7 +168,7 @@ test("a snapshot that a client of etcd has saved ends with a digest, and is read
   await add(store, 3, chunksOf("the state"));
   const path = store.pathOf(metaAt(3));
   const whole = disk.snapshotFiles().get(path)!;
-  // The digest stands at a multiple of 512 bytes.
+  // The digest starts at a multiple of 512 bytes.
   const saved = Buffer.alloc(Math.ceil(whole.length / 512) * 512 + 32);
   whole.copy(saved);
   assert.equal(saved.length, bytesWithDigest(whole.length));
@@ -237,7 +237,7 @@ test("a clean-up that is held up leaves the file of a snapshot that begins meanw
   const adding = add(store, 7, chunksOf("one"));
   await isHeldUp;
   const receiving = store.receive();
-  // As long as the file takes that is created without waiting for the clean-up.
+  // Wait long enough for the file to be created if its creation did not wait for the cleanup.
   for (let i = 0; i < 20; i++) await new Promise((resolve) => setImmediate(resolve));
   goOn();
   await adding;

@@ -98,7 +98,7 @@ export class SnapshotStore {
     return this.#kept.length < keptMax ? 0 : this.#kept.at(-1)!.meta.index;
   }
 
-  /** Begins a snapshot. Rejects with DiskError, or with KvorumError if the disk has failed before. */
+  /** Starts writing a snapshot. Rejects with DiskError, or with KvorumError if the disk has failed before. */
   async create(meta: SnapshotMeta): Promise<SnapshotWriter> {
     if (this.#hasFailed) {
       const advice = "repair the disk and restart the node";
@@ -167,7 +167,7 @@ export class SnapshotStore {
     return join(this.directory, fileOf(meta));
   }
 
-  /** Drops snapshots that end after this entry, since they are damaged. */
+  /** Removes the snapshots newer than this entry, which the caller has found to be corrupt. */
   async fallBackTo({ index }: EntryId): Promise<void> {
     await this.#inTurn(async () => {
       if (this.#kept.every(({ meta }) => meta.index <= index)) return;

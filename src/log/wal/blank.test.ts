@@ -3,10 +3,10 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { hasBlankSector, isBlank, masked, maskFor, sectorBytes } from "./blank.ts";
 
-/** Where payloads begin: behind a header of 64 bytes at a multiple of 64. */
+/** Possible payload offsets: after a 64-byte header that starts at a multiple of 64. */
 const positions = [0, 1, 2, 3, 4, 5, 6, 7].map((i) => 1024 + 64 + i * 64);
 
-/** The bytes of the file in sectors, of which `payload` fills some from `position` on. */
+/** Returns the sectors that consist entirely of `payload` when it is stored at file offset `position`. */
 function innerSectors(payload: Buffer, position: number): Buffer[] {
   const recordStart = position - 64;
   const lastByte = position + payload.length;
@@ -57,7 +57,8 @@ test("no inner sector of a stored payload looks as if it had been left out, even
 test("a payload is masked only where it must be", () => {
   for (const position of positions) {
     assert.equal(maskFor(Buffer.alloc(5000, "text"), position), 0);
-    // Zeros without a whole inner sector: the last byte of the record stands for the last sector.
+    // The longest run of zeros without a complete inner sector. The record's marker byte covers the last
+    // sector.
     const largest = sectorBytes - (position % sectorBytes || sectorBytes) + sectorBytes - 1;
     assert.equal(maskFor(Buffer.alloc(largest), position), 0, `${largest} zeros at ${position}`);
     assert.notEqual(maskFor(Buffer.alloc(largest + 1), position), 0, `${largest + 1} zeros at ${position}`);

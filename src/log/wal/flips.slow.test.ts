@@ -5,7 +5,7 @@ import { allEntries, assertEntries, entry, scanned, TestLog } from "../../../tes
 import { entriesOf, sparse } from "../../../test/support/log/shapes.ts";
 import type { Entry } from "../../raft/types.ts";
 
-/** A payload that is only the mark of a record's end. */
+/** A payload that consists only of the record's end marker. */
 const mark = Buffer.from([0xa7]);
 
 /** A log that was closed: its disk, and what it must hold. */
@@ -21,7 +21,7 @@ async function closed(log: TestLog, disk: SimDisk): Promise<Closed> {
   return { disk, entries };
 }
 
-/** Every entry by a write of its own, so that each calls the one before it durable. */
+/** Appends each entry in its own write, so that each record marks the previous one as durable. */
 async function appendEach(log: TestLog, entries: readonly Entry[]): Promise<void> {
   for (const each of entries) {
     log.append(each);
@@ -29,7 +29,7 @@ async function appendEach(log: TestLog, entries: readonly Entry[]): Promise<void
   }
 }
 
-/** Calls `look` for every bit of a file, flipped. */
+/** Flips each bit of a file in turn and calls the callback. */
 async function forEachFlip(
   disk: SimDisk,
   path: string,
@@ -63,7 +63,9 @@ async function checkFlips({ disk, entries }: Closed): Promise<number> {
   return refused;
 }
 
-/** The bytes that a flip must spoil: headers, payloads and last bytes. Padding and free space may change. */
+/**
+ * The bits whose flip must be detected: headers, payloads and end markers. Padding and free space may change.
+ */
 function sensitiveBits(entries: readonly Entry[]): number {
   return entries.reduce((bits, { payload }) => bits + (64 + payload.length + 1) * 8, 512 * 8);
 }
@@ -115,7 +117,7 @@ test("a flip beside a torn tail is refused, or all that was acknowledged is ther
   });
 });
 
-/** What is found after a write that broke off behind so many bytes. */
+/** Returns what recovery finds after a write that was torn after the given number of bytes. */
 async function tornOff(
   disk: SimDisk,
   log: TestLog,

@@ -45,9 +45,9 @@ export class RecordWalk {
     const judgement = view.readHeader(window.bytes, this.at, this.#header.salt);
     this.index = judgement === WHOLE ? view.index : undefined;
     if (judgement !== WHOLE) return judgement;
-    if (view.sequence !== this.sequence) return this.#corrupt(`record ${view.sequence} stands in its place`);
+    if (view.sequence !== this.sequence) return this.#corrupt(`record ${view.sequence} was found instead`);
     const end = this.position + view.bytes;
-    if (end > this.#header.fileBytes) return this.#corrupt("it ends behind the end of its file");
+    if (end > this.#header.fileBytes) return this.#corrupt("it extends past the end of the file");
     if (!isPayloadJudged) return WHOLE;
     this.#sum();
     if (!window.has(this.position, view.bytes)) return this.#more(view.bytes);

@@ -30,7 +30,7 @@ function segmentsOf(files: Files): string[] {
   return [...files.keys()].filter((path) => path.endsWith(".log")).sort();
 }
 
-/** A start on these files is refused with one line, and changes nothing. */
+/** Asserts that recovery rejects these files with a one-line error and does not modify them. */
 async function refused(files: Files, line: RegExp, options: Partial<WalOptions> = {}): Promise<void> {
   const disk = SimDisk.fromFiles(files);
   await assert.rejects(TestLog.open(disk, options), (error) => {
@@ -95,11 +95,11 @@ test("a segment that is missing is refused: the first, one between, and the last
   );
   await refused(
     without(second),
-    /0{14}11\.log, offset 0, record 17, index 9: it was not written behind \/data\/wal\/0{15}1\.log: a segment is missing/,
+    /0{14}11\.log, offset 0, record 17, index 9: it does not follow \/data\/wal\/0{15}1\.log: a segment is missing/,
   );
   await refused(
     without(third),
-    /0{14}11\.log, offset 0, record 17, index 17: the segment is missing, which was begun behind \/data\/wal\/0{15}9\.log/,
+    /0{14}11\.log, offset 0, record 17, index 17: the segment is missing; it should follow \/data\/wal\/0{15}9\.log/,
   );
 });
 
@@ -144,7 +144,7 @@ test("a segment of another log of the same cluster is refused", async () => {
   assert.deepEqual(segmentsOf(others), segmentsOf(files));
   for (const path of [first, second]) {
     const mixed = new Map(files).set(path, others.get(path)!);
-    await refused(mixed, /was not written behind .*: a segment is missing, or of another log/);
+    await refused(mixed, /does not follow .*: a segment is missing or belongs to another log/);
   }
 });
 
@@ -197,7 +197,7 @@ test("a file that became shorter or longer is refused", async () => {
   );
 });
 
-/** A whole record, as another writer could have written it. */
+/** Encodes a valid record, as another writer could have written it. */
 function record(each: Entry, sequence: number, files: Files, path: string, durable = 0): Buffer {
   const bytes = Buffer.alloc(recordBytes(each.payload.length));
   const { salt } = decodeSegmentHeader(files.get(path)!.subarray(0, 512));
@@ -214,7 +214,7 @@ test("a record out of sequence, of an unknown kind, or that leaves a gap is refu
     spoiled(files, first, end, record(each, sequence, files, first));
   const log = await TestLog.open(SimDisk.fromFiles(add(entry(3), 3)));
   assert.equal(log.wal.lastIndex, 3, "a good one is taken");
-  await refused(add(entry(3), 4), /offset 1536, record 3, index 3: record 4 stands in its place/);
+  await refused(add(entry(3), 4), /offset 1536, record 3, index 3: record 4 was found instead/);
   await refused(add(entry(4), 3), /record 3, index 4: entry 4 follows entry 2/);
   await refused(add(entry(3, 0), 3), /record 3, index 3: term 0 follows term 1/);
   const unknown = Math.max(...Object.values(entryKinds)) + 1;
@@ -235,13 +235,13 @@ test("a record that says it is longer than its file is refused", async () => {
   const bytes = record(entry(3, 1, sparse(5000)), 3, files, first).subarray(0, 1000);
   await refused(
     spoiled(files, first, segmentHeaderBytes + 512, bytes),
-    /record 3, index 3: it ends behind the end of its file/,
+    /record 3, index 3: it extends past the end of the file/,
   );
 });
 
 test("payloads that look like records prove nothing about an unfinished write", async () => {
   const files = await filesOf(2);
-  // Somebody stores a copy of a segment, with records that claim what they like.
+  // A client stores a copy of a segment as a payload, with forged record headers.
   const others = await filesOf(2, { random: fixedRandom(5) });
   const fake = record(entry(9), 9, others, first, 8);
   const payload = Buffer.concat(Array.from({ length: 8 }, () => fake));
@@ -289,7 +289,7 @@ test("a segment that was begun by a process that died is missed when it is taken
   for (let index = 1; index <= 8; index++) log.append(entry(index, 1, Buffer.alloc(150, "x")));
   await log.settled();
   let left: SimDisk | undefined;
-  // The new segment is in place, and the one before does not know of it yet.
+  // Crash after the new segment exists but before the previous one links to it.
   disk.onCall = (_, call, path) => {
     if (call === "write" && path === first) left ??= disk.afterCrash("all-lost");
   };

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { Runs } from "./runs.ts";
 
-/** The same as a plain list of what was written, with its sequence. */
+/** Reference model: a plain list of the written entries with their sequence numbers. */
 class Twin {
   readonly runs = new Runs();
   live: { term: number; index: number; sequence: number }[] = [];
@@ -96,7 +96,7 @@ test("a log of which nothing is known takes any first entry", () => {
   assert.equal(runs.objection({ term: 3, index: 70 }), undefined);
   runs.add(3, 70, 900);
   assert.deepEqual([runs.firstIndex, runs.lastIndex, runs.termOf(69)], [70, 70, undefined]);
-  // It may have been cut behind an entry that this one took the place of.
+  // The log may have been compacted after an entry that this one replaced.
   assert.equal(runs.objection({ term: 4, index: 65 }), undefined);
   runs.add(4, 65, 901);
   assert.deepEqual([runs.firstIndex, runs.lastIndex, runs.sequenceOf(65)], [65, 65, 901]);

@@ -49,7 +49,7 @@ export class Runs {
   }
 
   sequenceOf(index: number): number {
-    assert(index >= this.firstIndex && index <= this.lastIndex, "an entry of the log");
+    assert(index >= this.firstIndex && index <= this.lastIndex, "the index must be within the log");
     const run = this.#runOf(index);
     return this.#sequences[run]! + index - this.#indexes[run]!;
   }
@@ -118,7 +118,7 @@ export class Runs {
 
   /** Records the term and index of the entry that precedes `firstIndex`. */
   learnBefore(id: EntryId): void {
-    assert(id.index === this.firstIndex - 1, "the entry before the first");
+    assert(id.index === this.firstIndex - 1, "the entry must directly precede the first index");
     this.#before = { term: id.term, index: id.index };
   }
 

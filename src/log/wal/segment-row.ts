@@ -104,7 +104,7 @@ export class SegmentRow {
     }
     const before = this.segments.at(-1);
     if (before !== undefined && previousSalt !== before.header.salt) {
-      const reason = `it was not written behind ${before.path}: a segment is missing, or of another log`;
+      const reason = `it does not follow ${before.path}: a segment is missing or belongs to another log`;
       throw damage(path, 0, sequence, reason);
     }
   }
@@ -113,7 +113,7 @@ export class SegmentRow {
     const sequence = this.#successor;
     if (sequence === 0) return;
     const path = join(this.#directory, segmentName(sequence));
-    const reason = `the segment is missing, which was begun behind ${this.segments.at(-1)!.path}`;
+    const reason = `the segment is missing; it should follow ${this.segments.at(-1)!.path}`;
     throw damage(path, 0, sequence, reason);
   }
 }

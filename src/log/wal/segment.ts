@@ -71,7 +71,7 @@ export class Segment {
   }
 }
 
-/** Where a record begins. */
+/** An entry of a segment's sparse index: a record's sequence number and file offset. */
 export interface Mark {
   readonly sequence: number;
   readonly offset: number;

@@ -19,8 +19,8 @@ interface History {
 }
 
 /**
- * Writes entries, those of each row at once: the first of a row with a write of its own, the rest with another one.
- * Nothing is synced later than the write itself.
+ * Appends each row of entries at once, so that the first entry of a row gets its own write and the rest share
+ * another. Nothing is synced later than the write itself.
  */
 async function written(fsync: "always" | "interval", rows: readonly (readonly Buffer[])[]): Promise<History> {
   const disk = new SimDisk();
@@ -47,13 +47,13 @@ function diskWith(image: Buffer): SimDisk {
   return SimDisk.fromFiles(new Map([[path, image]]));
 }
 
-/** Where two images differ: from the first such byte to behind the last. */
+/** The range in which two disk images differ, from the first differing byte to just past the last. */
 function difference(before: Buffer, after: Buffer): [from: number, to: number] {
   const differing = [...before.keys()].filter((at) => before[at] !== after[at]);
   return [differing[0]!, differing.at(-1)! + 1];
 }
 
-/** An image of which each sector, from one on, is as it was in another image. */
+/** Builds a disk image in which each sector, from a given one on, is taken from the chosen version. */
 function mixed(images: readonly Buffer[], versions: readonly number[], firstSector: number): Buffer {
   const mix = Buffer.from(images[0]!);
   for (const [i, version] of versions.entries()) {
@@ -63,13 +63,15 @@ function mixed(images: readonly Buffer[], versions: readonly number[], firstSect
   return mix;
 }
 
-/** All rows of `length` numbers below `base`. */
+/** Yields all sequences of `length` numbers below `base`. */
 function* countings(base: number, length: number): Generator<number[]> {
   for (let n = 0; n < base ** length; n++)
     yield Array.from({ length }, (_, i) => Math.floor(n / base ** i) % base);
 }
 
-/** Nothing is refused, what was acknowledged is there, and behind it the begin of what was on its way. */
+/**
+ * Asserts that recovery succeeds and finds all acknowledged entries, followed by a prefix of those in flight.
+ */
 async function judge(
   image: Buffer,
   acknowledged: number,
@@ -84,7 +86,7 @@ async function judge(
   return disk;
 }
 
-/** The log is cut and goes on behind what is left. */
+/** Asserts that the log discards the torn write and accepts new entries after the remaining ones. */
 async function goOn(disk: SimDisk): Promise<void> {
   const log = await TestLog.open(disk, { segmentBytes });
   const kept = await allEntries(log.wal);
@@ -97,7 +99,7 @@ async function goOn(disk: SimDisk): Promise<void> {
   assertEntries(found.entries, [...kept, added], "what was kept, and what was added");
 }
 
-/** The last writes of some histories that break off in as many ways as there can be. */
+/** Final writes to tear, chosen to cover all ways in which a write can be torn. */
 const lastRows: readonly (readonly Buffer[])[] = [
   [sparse(3), ...hardPayloads.slice(0, 6)],
   [sparse(63), sparse(600, [300, 1]), sparse(1100)],
@@ -157,7 +159,7 @@ test("so it is with long rows of writes, sectors and tears at random", async () 
       const length = Math.ceil(to / sector) - first;
       const versions = Array.from({ length }, () => random.below(images.length - 1));
       const image = mixed(images, versions, first);
-      // Of the last write only first bytes are there.
+      // Only a prefix of the last write reached the disk.
       const [lastFrom, lastTo] = difference(images.at(-2)!, images.at(-1)!);
       const end = lastFrom + random.below(lastTo - lastFrom);
       if (random.chance(0.5))

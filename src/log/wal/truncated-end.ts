@@ -47,7 +47,10 @@ export async function findTruncatedEnd(disk: Disk, directory: string): Promise<T
   return { description, repair: () => makeLast(disk, path, Math.max(size, fileBytes)) };
 }
 
-/** Pads a segment with zeros, so that a partial record is cut as an unfinished write, and clears its link to the next one. */
+/**
+ * Pads a segment with zeros, so that recovery discards a partial record as a torn write, and clears its link
+ * to the next segment.
+ */
 function makeLast(disk: Disk, path: string, fileBytes: number): Promise<void> {
   return withFile(disk, path, { mode: "write" }, async (file) => {
     await file.truncate(fileBytes);

@@ -8,7 +8,10 @@ import { hardPayloads, sparse } from "../../../test/support/log/shapes.ts";
 import type { DiskCall } from "../../platform/disk/disk.ts";
 import { DiskError } from "../../platform/disk/disk.ts";
 
-/** A short life with everything in it: groups, rolls, large records, truncation, snapshots, compaction, resets. */
+/**
+ * A short workload that covers group commit, rollover, large records, truncation, snapshots, compaction and
+ * resets.
+ */
 async function shortLife(life: Life): Promise<void> {
   await life.open();
   life.append(sparse(10));
@@ -37,7 +40,7 @@ async function shortLife(life: Life): Promise<void> {
   await life.log.settled();
 }
 
-/** What a crash left, and what had been promised by then. */
+/** The disk after a crash, and what had been acknowledged by then. */
 interface Crash {
   readonly what: string;
   readonly kind: CrashKind;
@@ -45,7 +48,7 @@ interface Crash {
   readonly promised: Promised;
 }
 
-/** Every kind of crash at each call of a life. */
+/** Simulates every kind of crash at each disk call of a workload. */
 async function crashesOf(fsync: "always" | "interval", seeds: number): Promise<Crash[]> {
   const disk = new SimDisk();
   const life = new Life(disk, fsync);
@@ -89,7 +92,7 @@ type Step =
   | { do: "fail"; call: DiskCall; calls: number }
   | { do: "pass"; call: DiskCall; calls: number; code: string; afterBytes: number };
 
-/** Named by numbers: a failure must be readable. */
+/** Refer to payloads by index, so that a failure is readable. */
 const shapes = [...hardPayloads, Buffer.alloc(3000, "large")];
 const payload = fc.nat(shapes.length - 1);
 const payloads = fc.array(payload, { minLength: 1, maxLength: 5 });
@@ -127,12 +130,12 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   },
 ) as fc.Arbitrary<Step>;
 
-/** Lives one after the other: each ends with a crash, and the next one goes on with what that left. */
+/** A series of process runs. Each ends in a crash, and the next continues from the resulting disk. */
 class Lives {
   readonly life: Life;
   /** Resolves when the process dies. */
   #death: Promise<void> = new Promise(() => {});
-  /** What the dead process had promised. */
+  /** What the crashed process had acknowledged. */
   #will: { after: SimDisk; kind: CrashKind; promised: Promised } | undefined;
 
   constructor(seed: number, fsync: "always" | "interval") {
@@ -147,14 +150,14 @@ class Lives {
     await this.life.compare(1000);
   }
 
-  /** Does something, and goes on with the next process if this one dies at it. */
+  /** Runs a task, and continues with the next process if this one crashes during it. */
   async #survive(task: () => Promise<void> | void): Promise<void> {
     await Promise.race([this.#attempt(task), this.#death]);
     if (this.#will === undefined && this.life.isFailed) this.#die("process");
     if (this.#will !== undefined) await this.#begin();
   }
 
-  /** A failed disk ends the process, if it fails at the start. */
+  /** Runs a task. A disk failure during startup ends the process. */
   async #attempt(task: () => Promise<void> | void): Promise<void> {
     try {
       await task();

@@ -272,7 +272,7 @@ test("want of descriptors for the next segment is no full disk, and fails only a
     for (const index of [1, 2, 3]) {
       log.append(entry(index));
       await log.settled();
-      // Turns enough for a try.
+      // Yield often enough for one attempt.
       for (let turn = 0; turn < 50; turn++) await disk.list(directory);
       assert.equal(tries, index, "each write tries again");
     }
@@ -294,7 +294,7 @@ test("after a failed write no next segment is made ready", async () => {
   };
   log.append(entry(1));
   await log.settled();
-  // Turns enough for many writes.
+  // Yield often enough for many writes.
   for (let turn = 0; turn < 50; turn++) await disk.list(directory);
   assert.equal(writes, 0);
 });
@@ -357,7 +357,7 @@ test("a full disk is told before anything is lost, and passes when there is room
   await log.settled(8);
   assert.equal(log.wal.stableIndex, 8, "the segment is filled to its end");
   log.wal.retrySpare();
-  // Turns enough for a try in vain.
+  // Yield often enough for one failed attempt.
   for (let turn = 0; turn < 50; turn++) await disk.list(directory);
   assert.deepEqual([log.space, log.wal.stableIndex], [[false], 8], "a shortage is told once");
   disk.capacityBytes = 100_000;
@@ -425,12 +425,12 @@ test("compaction drops whole segments, from memory and from the disk", async () 
   assert.equal(again.wal.bytes, 6 * 256);
 });
 
-/** Appends entries until they wait for room on a full disk. Resolves with the last one that is written. */
+/** Appends entries until they block on a full disk. Resolves with the last one written. */
 async function fillUp(disk: SimDisk, log: TestLog): Promise<number> {
   disk.capacityBytes = disk.usedBytes;
   log.append(...row(log.wal.lastIndex + 1, log.wal.lastIndex + 30));
   await log.until(() => log.space.length > 0);
-  // Turns enough for all writes that have room.
+  // Yield often enough for all writes that fit.
   for (let turn = 0; turn < 50; turn++) await disk.list(directory);
   assert.ok(log.wal.stableIndex < log.wal.lastIndex);
   return log.wal.stableIndex;

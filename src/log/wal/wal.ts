@@ -191,9 +191,9 @@ export class Wal {
     if (!this.#isWritable) return;
     assert(entry.kind !== entryKinds.base, "a base record must be written with reset()");
     assert(entry.payload.length <= limits.logPayloadBytesMax, "the payload must fit into a record");
-    assert(entry.index >= this.firstIndex, "an entry that no snapshot covers");
+    assert(entry.index >= this.firstIndex, "the entry must not be one that a snapshot covers");
     const objection = this.#runs.objection(entry);
-    assert(objection === undefined, `the log goes on without a gap: ${objection}`);
+    assert(objection === undefined, `the log must continue without a gap: ${objection}`);
     this.#runs.add(entry.term, entry.index, this.#writer.lastSequence + 1);
     this.#stableIndex = Math.min(this.#stableIndex, entry.index - 1);
     this.appendedBytes += entry.payload.length;

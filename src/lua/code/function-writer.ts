@@ -42,7 +42,10 @@ export interface ScriptWriter {
   writeFunction(tree: FunctionTree): string;
 }
 
-/** Variables and temporaries of a function that become JavaScript variables. Further ones go into arrays, which bounds a native frame. */
+/**
+ * Maximum number of a function's variables, and of its temporaries, that become JavaScript variables. The
+ * rest are stored in arrays, which limits the native frame size.
+ */
 const registersMax = 64;
 /** Words of a native frame besides its variables and expressions. */
 const frameWords = 24;
@@ -88,7 +91,8 @@ export class FunctionWriter {
 
   /** An upper bound of the words of the function's native frame. Call it after the body is written. */
   get stackWords(): number {
-    // A variable that a closure keeps is on the heap. Only its block takes a register, and at most 400 blocks are nested.
+    // A variable captured by a closure lives on the heap. Only its block's context takes a register, and at
+    // most 400 blocks are nested.
     const variables = this.#inRegisters + Math.min(this.#captured, 400) + this.tree.parameters.length;
     return frameWords + variables + Math.min(this.temporaries, registersMax) + this.expressionWords;
   }

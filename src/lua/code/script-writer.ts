@@ -49,7 +49,9 @@ abstract class BaseWriter implements ScriptWriter {
 /** Writes the native versions, nested as in the script. */
 export class NativeWriter extends BaseWriter {
   readonly isOnHeap: boolean = false;
-  /** Words of `budget.depth` for a call of each function, by `FunctionTree.index`. */
+  /**
+   * The frame size that each function charges to `budget.depth` per call, indexed by `FunctionTree.index`.
+   */
   readonly depthWords: number[] = [];
 
   writeFunction(tree: FunctionTree): string {
@@ -100,7 +102,7 @@ export class HeapWriter extends BaseWriter {
   }
 }
 
-/** Words of `budget.depth` for a call, without the values of `...`. */
+/** The frame size to charge to `budget.depth` per call, in machine words, excluding the values of `...`. */
 function depthWordsOf(writer: FunctionWriter): number {
   const { rules, hasCoroutines } = writer.script;
   const slots = writer.variables + writer.temporaries;

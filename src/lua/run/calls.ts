@@ -5,9 +5,9 @@ import { Table } from "../table.ts";
 import type { LuaFunction, Value, Values } from "../value.ts";
 import { stringMeta } from "./strings.ts";
 
-/** Words of `budget.depth` for a library function that calls a Lua function. */
+/** Call depth charged, in machine words, when a library function calls a Lua function. */
 const depthWordsBetween = 120;
-/** Words of the native stack between two Lua functions where a library function or an operator calls the second one. */
+/** Native stack charged, in machine words, when a library function or an operator calls a Lua function. */
 const stackWordsBetween = 80;
 /**
  * Native stack words that functions called from a library function may use even when the stack is already
@@ -35,7 +35,10 @@ export function callWith(value: Value, args: Value[]): Values {
   return result;
 }
 
-/** Lists up to this length are covered by the steps and the stack words of the function that passes them on. */
+/**
+ * Argument lists up to this length cost nothing extra, since the calling function's own step and stack
+ * charges cover them.
+ */
 const shortListMax = 8;
 
 /** Returns all results of a call as an array, and charges for copying them into a list. */

@@ -4,7 +4,7 @@ import { many } from "../kinds.ts";
 import type { Coroutine, LuaFunction, Value } from "../value.ts";
 import { Frame, type FrameBody, invoke, pending, runFrames, Suspension } from "./heap-frames.ts";
 
-/** Words of `budget.depth` that it takes to resume a coroutine. */
+/** Call depth charged to `budget.depth` for resuming a coroutine, in machine words. */
 const wordsToResume = 300;
 /** Words of the native stack for coroutine.resume and `resume`, and for the frame that starts a coroutine. */
 const stackWordsToResume = 50;

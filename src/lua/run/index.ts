@@ -1,4 +1,4 @@
-/** What compiled scripts use: all of these names are in their scope. */
+/** The runtime of compiled scripts. All names exported here are in scope in the generated code. */
 export { allocate, budget, spendExtra } from "../budget.ts";
 export { exhausted, passed } from "../error.ts";
 export { none, one } from "../kinds.ts";

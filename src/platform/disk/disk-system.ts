@@ -69,7 +69,7 @@ async function makeDirectory(path: string): Promise<void> {
 async function isDirectory(path: string): Promise<boolean> {
   const stat = await promises.stat(path).catch(unless("ENOENT"));
   if (stat === undefined) return false;
-  if (!stat.isDirectory()) throw Object.assign(new Error(`${path} is no directory`), { code: "ENOTDIR" });
+  if (!stat.isDirectory()) throw Object.assign(new Error(`${path} is not a directory`), { code: "ENOTDIR" });
   return true;
 }
 
@@ -142,17 +142,17 @@ class SystemFile implements DiskFile {
   }
 
   async size(): Promise<number> {
-    assert(this.#isOpen, "size of an open file");
+    assert(this.#isOpen, "the file must be open to get its size");
     return (await attempt("size", this.path, statDescriptor(this.#descriptor))).size;
   }
 
   read(into: Buffer, at: number, length: number, position: number): Promise<number> {
-    assert(this.#isOpen, "read of an open file");
+    assert(this.#isOpen, "the file must be open for reading");
     return attempt("read", this.path, readWhole(this.#descriptor, into, at, length, position));
   }
 
   write(parts: readonly Buffer[], position: number, done: DiskDone): void {
-    assert(this.#isOpen && this.#isWritable, "write of a file that is open for it");
+    assert(this.#isOpen && this.#isWritable, "the file must be open for writing");
     assert(this.#writeDone === undefined, "one write at a time");
     this.#writeDone = done;
     this.#parts = parts;
@@ -206,7 +206,7 @@ class SystemFile implements DiskFile {
   }
 
   sync(done: DiskDone): void {
-    assert(this.#isOpen && this.#isWritable, "sync of a file that is open for writing");
+    assert(this.#isOpen && this.#isWritable, "the file must be open for writing to sync");
     assert(this.#syncDone === undefined, "one sync at a time");
     this.#syncDone = done;
     fs.fdatasync(this.#descriptor, this.#synced);
@@ -219,7 +219,7 @@ class SystemFile implements DiskFile {
   };
 
   truncate(size: number): Promise<void> {
-    assert(this.#isOpen && this.#isWritable, "truncate of a file that is open for writing");
+    assert(this.#isOpen && this.#isWritable, "the file must be open for writing to truncate");
     assert(this.#writeDone === undefined, "no truncate during a write");
     return attempt("truncate", this.path, truncateDescriptor(this.#descriptor, size));
   }

@@ -28,7 +28,7 @@ export interface Disk {
   rename(from: string, to: string): Promise<void>;
   /** Removes a file. Rejects with ENOENT if there is no such file. */
   remove(path: string): Promise<void>;
-  /** Makes new, changed and removed names in this directory durable. */
+  /** Makes the creation, renaming and removal of files in this directory durable. */
   syncDirectory(path: string): Promise<void>;
   /**
    * Free bytes of the file system, an upper limit: some may be reserved for root, and a quota may allow fewer. Infinity: not

@@ -100,8 +100,8 @@ function inWords(what: string, error: unknown): KvorumError {
 
 const reasons: Readonly<Record<string, string>> = {
   ENOENT: "there is no such file",
-  EACCES: "no right to",
-  EPERM: "no right to",
+  EACCES: "permission denied",
+  EPERM: "permission denied",
   EISDIR: "it is a directory",
   ENOTDIR: "there is no such file",
   EROFS: "the file system is read-only",

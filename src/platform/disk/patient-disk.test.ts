@@ -20,7 +20,7 @@ diskSuite("a patient disk", async () => {
   return { disk: new PatientDisk(disk, systemClock, silentLogger), root: "/root" };
 });
 
-/** Lets time pass until this is settled. Resolves with how long that took. */
+/** Advances the clock until `work` settles. Resolves with the elapsed time. */
 async function waited(clock: HandClock, work: Promise<unknown>): Promise<number> {
   let isOver = false;
   const startMs = clock.monotonicMs();
@@ -78,7 +78,7 @@ test("a call that was carried out and reported as interrupted succeeds", async (
   interrupt("rename");
   await patient.rename("/new", "/old");
   assert.equal(String(disk.snapshotFiles().get("/old")), "text");
-  // What was not carried out is, and what was there before is never taken for new.
+  // A call that had no effect is retried, and an existing file is never mistaken for a newly created one.
   disk.inject({ call: "open", code: "EINTR" });
   await assert.rejects(patient.open("/old", { mode: "create" }), coded("EEXIST"));
   interrupt("remove");

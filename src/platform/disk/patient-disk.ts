@@ -13,7 +13,7 @@ import {
 } from "./disk.ts";
 
 /**
- * A Disk wrapper that retries calls after transient errors (see `DiskError.isTransient`). Each call is
+ * A Disk wrapper that retries calls after transient errors (see `DiskError.isPassing`). Each call is
  * retried for up to `msMax` ms, which may be Infinity.
  *
  * A network file system may execute a call and still report it as interrupted. A retried create then finds

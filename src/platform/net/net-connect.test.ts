@@ -61,7 +61,7 @@ test("a refused connection is reported by `closed` with its error", async () => 
   assert.deepEqual(seen.events, ["closed"]);
 });
 
-// In a network of its own, in which this is the only port for outgoing connections.
+// Run in a separate network namespace, in which this is the only ephemeral port.
 const unshare = requireProgram("unshare");
 const prepare = "ip link set lo up && echo 40001 40001 > /proc/sys/net/ipv4/ip_local_port_range";
 const enter = ["-rn", "sh", "-c", `${prepare} && echo ready && exec "$@"`, "sh"];
@@ -102,7 +102,7 @@ test("destroy before the connection stands is an orderly close", async () => {
 test("small writes are sent at once, and silence is probed, with TLS and without", async (t) => {
   await using plain = await serveSockets(() => {});
   await using secure = await serveSockets(() => {}, tls.createServer({ key: privateKey, cert: certificate }));
-  // What reaches the system: Node.js has no way to ask a socket for its options.
+  // Observe the calls to the socket handle, because Node.js cannot read back socket options.
   const probe = net.connect(plain.port, "127.0.0.1") as unknown as { _handle: object; destroy(): void };
   const handles = Object.getPrototypeOf(probe._handle);
   probe.destroy();

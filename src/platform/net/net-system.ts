@@ -70,7 +70,7 @@ function listenError(error: NodeJS.ErrnoException, options: ListenOptions): Kvor
     EADDRINUSE: isOutgoing
       ? `${where} is in use, most likely by an outgoing connection, which systems give ports from ${outgoingPortsFrom} on: choose a lower port for ${flag}`
       : `${where} is in use: stop the other program or choose another ${flag} address`,
-    EACCES: `no right to listen on ${where}: ports below 1024 need one, choose a higher port`,
+    EACCES: `no permission to listen on ${where}: ports below 1024 are privileged, choose a higher port`,
     EADDRNOTAVAIL: `${where} is not an address of this machine: check ${flag}`,
     ENOTFOUND: `the host ${host} is not known: check ${flag}`,
   };

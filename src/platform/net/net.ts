@@ -56,7 +56,7 @@ export interface ListenOptions {
   readonly currentKeepAliveMs?: () => number;
   /** The command-line flag that sets the address, for error messages; --listen if absent. */
   readonly flag?: string;
-  /** Takes connections with TLS as well; absent: only plain ones. */
+  /** TLS settings. If absent, the port only accepts plaintext connections. */
   readonly tls?: TlsTerms | undefined;
   /** ALPN protocol names in order of preference. If absent, no protocol is negotiated. */
   readonly protocols?: readonly string[];

@@ -170,7 +170,9 @@ export function diskSuite(name: string, make: () => Promise<{ disk: Disk; root: 
     assert.throws(() => file.sync(() => {}), { name: "AssertionError" });
     await file.close();
     assert.throws(() => file.close(), { message: "a file is closed once" });
-    assert.throws(() => file.read(Buffer.alloc(1), 0, 1, 0), { message: "read of an open file" });
+    assert.throws(() => file.read(Buffer.alloc(1), 0, 1, 0), {
+      message: "the file must be open for reading",
+    });
   });
 
   check("truncate cuts, and lets grow with zeros", async (disk, root) => {
