@@ -2,17 +2,17 @@ import { KvorumError } from "../base/errors.ts";
 import { readU32, writeU32 } from "../base/numbers.ts";
 
 /**
- * The engine version that brings each change. A change needs one if members of two releases would otherwise reach
- * different states or replies from the same log, or could not read each other's snapshots.
+ * The engine version that introduces each change. A change needs one if members of two releases would
+ * otherwise reach different states or replies from the same log, or could not read each other's snapshots.
  *
- * A cluster keeps its version until all members know a higher one; then an entry of the leader raises it for good. Code
- * therefore asks `engine.version >= broughtBy.something`, and keeps the old way for clusters that are upgraded member by
- * member.
+ * A cluster keeps its version until all members know a higher one; then the leader raises it permanently with
+ * a log entry. Code therefore checks `state.version >= broughtBy.something`, and keeps the old behaviour for
+ * rolling upgrades.
  */
 export const broughtBy = {
   /** Keys with EXAT or EXPIREAT follow corrections of wall time: deadline.ts. Snapshots have format 3. */
   calendarDeadlines: 2,
-  /** A transaction that takes too much work is undone and answered with an error: Engine.transaction. */
+  /** A transaction that takes too much work is undone and fails with an error. See `Executor.transaction`. */
   boundedTransactions: 3,
   /** Hashes, lists, sets and sorted sets, with their commands. */
   collections: 4,

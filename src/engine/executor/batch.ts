@@ -11,15 +11,15 @@ import { encodeArguments } from "./transaction.ts";
  *
  *     0  f64   cluster time of the entry, ms since 1970
  *     8  u8    database   ┐
- *     9  …     command    ┘ as raw RESP, again and again up to the end
+ *     9  …     command    ┘ as raw RESP, repeated up to the end
  *
  * A transaction is one such command (transaction.ts). Where a node numbers its batches, to have each applied once, the
- * number stands in the place of the first command:
+ * number comes first, in the form of a command:
  *
  *     SESSION BATCH  session  sequence
  *
  * A numbered batch is applied only as the next one of its session (Sessions.admit); otherwise the entry only moves the
- * time. SESSION BATCH has no row among the commands, so no client can send it.
+ * time. SESSION BATCH has no command definition, so no client can send it.
  */
 export const batchHeaderBytes = 8;
 
@@ -46,7 +46,10 @@ export function encodeBatchNumber(session: number, sequence: number): Arguments 
 export const batchNumberBytesMax: number =
   1 + encodeBatchNumber(Number.MAX_SAFE_INTEGER, Number.MAX_SAFE_INTEGER).to;
 
-/** Cuts the commands off a numbered batch. An entry with the rest uses up the number and changes nothing else. */
+/**
+ * Removes the commands from a numbered batch. The resulting entry uses up the sequence number and changes
+ * nothing else.
+ */
 export function withoutCommands(payload: Buffer): Buffer {
   const end = readWholeCommand(payload, batchHeaderBytes + 1, new Arguments());
   return payload.subarray(0, end);
@@ -78,7 +81,7 @@ export class BatchReader {
   /** Reads the next command. Returns false after the last one. */
   next(): boolean {
     if (this.#at >= this.#payload.length) {
-      // Let the garbage collector have a large entry.
+      // Release the payload, which may be large, to the garbage collector.
       this.#payload = none;
       return false;
     }

@@ -1,33 +1,33 @@
 /**
- * Which commands of the running transaction are carried out: all in front of IF, then those behind IF if its conditions hold, else
- * those behind ELSE. The others are passed over, and answered with null.
+ * Tracks which commands of the running transaction are executed: all before IF, then those after IF if its
+ * conditions hold, or else those after ELSE. The others are skipped, with a null reply.
  */
 export class Branch {
   #taken: Side = "if";
   #now: Side = "if";
 
-  /** Whether the commands that come now are passed over. */
+  /** Whether commands at the current position are skipped. */
   get isPassedOver(): boolean {
     return this.#taken !== this.#now;
   }
 
-  /** A transaction begins. */
+  /** Resets the state for a new transaction. */
   begin(): void {
     this.#taken = "if";
     this.#now = "if";
   }
 
-  /** The conditions of IF hold, or do not. */
+  /** Records whether the conditions of IF hold. */
   decide(holds: boolean): void {
     this.#taken = holds ? "if" : "else";
   }
 
-  /** The conditions cannot be read: neither of the two lists is carried out. */
+  /** Skips both branches, because the conditions are invalid. */
   takeNone(): void {
     this.#taken = "none";
   }
 
-  /** ELSE has come. */
+  /** Records that ELSE was reached. */
   turn(): void {
     this.#now = "else";
   }

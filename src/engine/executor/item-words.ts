@@ -2,12 +2,12 @@ import type { Arguments } from "../../protocol/arguments.ts";
 import { numberArguments } from "../../protocol/commands/families/session.ts";
 
 /**
- * The words by which items of the log are known that hold other commands:
+ * The keywords that identify log items which contain other commands:
  *
  *     EXEC watched …                               a transaction: transaction.ts
  *     SESSION ID session sequence low command …    a numbered write, or a numbered transaction
  *
- * Clients send the same words. These here never change, whatever becomes of the commands, since each release reads the logs of
+ * Clients send the same words. The ones in the log never change, even if the commands do, since each release reads the logs of
  * all releases before it.
  */
 export const transactionWord: Buffer = Buffer.from("EXEC");
@@ -17,7 +17,7 @@ export function isTransactionAt(args: Arguments, index: number): boolean {
   return args.count > index + 1 && args.is(index, "exec");
 }
 
-/** Whether a session's number stands before the command. */
+/** Whether the command is prefixed with a session's sequence number. */
 export function isNumbered(args: Arguments): boolean {
   return args.count > numberArguments && args.is(0, "session");
 }

@@ -9,7 +9,7 @@ import type { Watched } from "./transaction.ts";
 export interface LoggedCommand {
   readonly db: number;
   readonly words: readonly Buffer[];
-  /** Only for MULTI: the transaction is carried out if these keys still have these revisions. */
+  /** Only for MULTI: the transaction is executed if these keys still have these revisions. */
   readonly watched: readonly Watched[];
 }
 
@@ -28,7 +28,7 @@ export function* loggedCommands(payload: Buffer): Generator<LoggedCommand> {
   }
 }
 
-/** Lists a numbered transaction. SESSION ID with its numbers is shown in front of MULTI. */
+/** Lists a numbered transaction. SESSION ID with its numbers is shown before MULTI. */
 function* numberedTransaction(db: number, args: Arguments): Generator<LoggedCommand> {
   const item = new Arguments();
   item.takeRest(args, numberArguments);

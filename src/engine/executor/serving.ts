@@ -4,8 +4,8 @@ import { kindOf } from "../storage/trees/head.ts";
 import type { Executor } from "./executor.ts";
 
 /**
- * Gives what keys have got to the commands that wait for them. Called after a command, or after a whole transaction: what that has
- * added and removed again is seen by no client.
+ * Serves the blocked commands whose keys are ready. Called after a command or a whole transaction, so no
+ * client sees an element that a transaction added and removed again.
  */
 export function serveWaiters(executor: Executor): void {
   const { waiters } = executor.state;
@@ -29,7 +29,7 @@ function serveGroup(executor: Executor, ready: ReadyKey, group: Buffer): void {
   }
 }
 
-/** Serves those who wait for a value of the kind that the key has. */
+/** Serves the waiters for the type that the key has. */
 function serveTakers(executor: Executor, ready: ReadyKey): void {
   const { state } = executor;
   const { db, key } = ready;

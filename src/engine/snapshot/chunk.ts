@@ -29,7 +29,7 @@ import { appendElements, restoreTree } from "../structures/collections/load.ts";
 
 /**
  * Bytes of the engine's state in a snapshot, on disk or on the way to another member. Each chunk is read by itself. The
- * order of chunks does not matter, but for the elements of one collection and the parts of one argument. Numbers are little
+ * order of chunks does not matter, except for the elements of one collection and the parts of one argument. Numbers are little
  * endian.
  *
  *     chunk    0  u8   kind: 1 records, 2 sessions, 4 elements of a collection, 5 rows, 6 a part of a long argument; 3 users
@@ -41,20 +41,20 @@ import { appendElements, restoreTree } from "../structures/collections/load.ts";
  *              1  u16  length of the key
  *              3  u32  length of the value
  *              7  u48  modified revision
- *            ┌    i64  deadline                ┐ with `deadline`: deadline.ts has what it means
+ *            ┌    i64  deadline                ┐ with `deadline`: see deadline.ts
  *            ┌    u48  created revision        ┐ with `history`; without, the record was written once:
  *            └    u48  version                 ┘ created is modified, and the version is 1
- *                 …    key, value: of a collection as in memory (../collections/head.ts). The value of a tree is only its
- *                      form, the number of its elements and the facts of a stream. The elements follow in chunks of their own.
+ *                 …    key, value: of a collection as in memory (storage/trees/head.ts). The value of a tree is only its
+ *                      first byte, its number of elements and a stream's metadata. The elements follow in chunks of their own.
  *
  *     elements 1  u8   database
  *              2  u16  length of the key
- *              4  …    key, elements as in a pack (../collections/pack.ts)
+ *              4  …    key, elements as in a pack (storage/trees/pack.ts)
  *
- *     rows     1  …    rows of the engine's tables as in a pack, in order (../tables/tables.ts)
+ *     rows     1  …    rows of the system tables as in a pack, in order (state/tables/tables.ts)
  *
  *     part     1  u8   length of the id
- *              2  u32  bytes of memory in front of the argument (../parted/long-arguments.ts)
+ *              2  u32  bytes of memory before the argument (state/long-arguments/)
  *              6  u32  length of the whole argument
  *             10  u32  bytes before this part
  *             14  u48  deadline, ms since 1970
@@ -135,7 +135,7 @@ export class ChunkQueue {
     this.bytes += headEnd + end - start;
   }
 
-  /** Adds elements of a collection that is a tree: the items of a leaf, behind those that were added before. */
+  /** Adds elements of a collection that is a tree: the items of a leaf, after those that were added before. */
   addElements(owner: ElementsOwner, { bytes, first, end }: Pack): void {
     const size = end - first;
     if (this.#owner !== owner || this.#end + size > this.#open.length) {
@@ -154,7 +154,7 @@ export class ChunkQueue {
     this.bytes += size;
   }
 
-  /** Adds rows of the engine's tables, behind those that were added before. */
+  /** Adds rows of the system tables, after those that were added before. */
   addRows({ bytes, first, end }: Pack): void {
     const at = this.#reserve(rowsKind, end - first);
     bytes.copy(this.#open, at, first, end);
@@ -212,7 +212,10 @@ export class ChunkQueue {
     this.#open = noBytes;
   }
 
-  /** Makes room for an item in a chunk of this kind, and returns where it begins. Begins a new chunk if needed. */
+  /**
+   * Reserves space for an item in a chunk of this kind, starting a new chunk if needed. Returns the item's
+   * offset.
+   */
   #reserve(kind: number, bytes: number): number {
     if (this.#end + bytes > this.#open.length || this.#open[0] !== kind) {
       this.endChunk();
@@ -238,18 +241,18 @@ export interface ElementsOwner {
 
 const elementsHeadBytes = 4;
 
-/** Bytes of a value that stand in the record of a snapshot. */
+/** Bytes of a value that are in the record of a snapshot. */
 function savedLength(arena: Arena, handle: number): number {
   return isTree(arena, handle) ? savedTreeBytes(kindOf(arena, handle)) : valueLength(arena, handle);
 }
 
-/** Buffers kept for new chunks: as many as the image fills in a turn. */
+/** Buffers kept for new chunks: as many as the image fills in one event loop iteration. */
 const sparesMax = 16;
 
 const headBytesMax: number = fixedBytes + deadlineBytes + historyBytes;
 const noBytes: Buffer = Buffer.alloc(0);
 
-/** Writes the fields of a record that stand before its key. Returns their length. */
+/** Writes the fields of a record that are before its key. Returns their length. */
 function writeHead(into: Buffer, at: number, db: number, arena: Arena, handle: number): number {
   const view = viewOf(into);
   const deadline = deadlineOf(arena, handle);
@@ -282,7 +285,7 @@ function writeHead(into: Buffer, at: number, db: number, arena: Arena, handle: n
 }
 
 /**
- * Loads the records or sessions of a chunk into an engine, after Engine.begin. Throws KvorumError if the chunk is damaged:
+ * Loads the records or sessions of a chunk into an engine, after State.beginLoading. Throws KvorumError if the chunk is damaged:
  * then the caller must reset the engine.
  */
 export function loadChunk(state: State, chunk: Buffer): void {
@@ -378,7 +381,7 @@ export function countChunk(chunk: Buffer, revision: number, counts: Counts): voi
   );
 }
 
-/** Visits each record or session of a chunk. A visited record is in `facts` and `place`. */
+/** Visits each record or session of a chunk. A visited record is in `facts` and `location`. */
 function forEachIn(
   chunk: Buffer,
   revision: number,
@@ -415,7 +418,10 @@ const facts: RecordFacts = {
   version: 0,
   flags: 0,
 };
-/** The database of the record that was read last, and its place in the chunk. The next record begins at `valueTo`. */
+/**
+ * The database and the offsets in the chunk of the record that was read last. The next record begins at
+ * `valueTo`.
+ */
 const place: Place = { db: 0, keyFrom: 0, keyTo: 0, valueTo: 0 };
 
 interface Place {
@@ -425,7 +431,10 @@ interface Place {
   valueTo: number;
 }
 
-/** Reads a record into `facts` and `place`. `revision` is the snapshot's; a record with a later one is refused. */
+/**
+ * Reads a record into `facts` and `location`. `revision` is the snapshot's; a record with a later one is
+ * rejected.
+ */
 function readRecord(chunk: Buffer, at: number, revision: number): void {
   const view = viewOf(chunk);
   const flags = chunk[at]!;

@@ -13,12 +13,12 @@ import { TreeWalk } from "../structures/collections/load.ts";
 import { type Chunk, ChunkQueue, partKind } from "./chunk.ts";
 
 /**
- * The state of an engine at the moment when the image is made, given out in chunks while writes go on. A cursor goes
+ * A point-in-time copy of the state, produced in chunks while writes continue. A cursor moves
  * through each keyspace in the order of hashes. A write that is about to change a record ahead of the cursor saves the
  * record first:
  *
  *     hash   0 ─────────────────── from ───────────────────────── 2^31
- *              in the image       │ saved when the cursor comes there, or before that
+ *              in the image       │ saved when the cursor gets there, or before that
  *                                 │ by Saver.save, just before the first change
  *
  * The cursor skips records with a revision later than the image's: they were saved before their change, or are new. This
@@ -48,7 +48,7 @@ export class Image {
   readonly #longArguments: readonly LongArgument[];
   /** The parts of long arguments, which are taken one by one. */
   readonly #longParts: Iterator<Chunk>;
-  /** Parts that the cursor has gone through. */
+  /** The number of parts that the cursor has finished. */
   #done = 0;
   /** Finished parts with a large record whose buffer a chunk may still read. */
   readonly #lingering: Part[] = [];
@@ -149,7 +149,7 @@ export class Image {
   }
 }
 
-/** The parts of long arguments that have come by now: more come while the image is taken. */
+/** The parts of long arguments that have arrived so far. More may arrive while the image is taken. */
 function partsOf(all: readonly LongArgument[]): Iterator<Chunk> {
   const chunks = all.map((argument) => partChunks(partKind, argument, argument.length, argument.deadline));
   return (function* () {
@@ -199,7 +199,7 @@ class Part implements Saver {
 
   /** Adds the next few records, and stops once they cost `costMax`. Returns their cost. */
   #goOn(costMax: number): number {
-    // Most databases are empty. Behind the last old record, all records are newer than the image.
+    // Most databases are empty. After the last old record, all records are newer than the image.
     if (this.#left === 0) {
       this.#end();
       return 0;
@@ -208,8 +208,7 @@ class Part implements Saver {
     const { arena } = keyspace;
     const few: number[] = [];
     const next = keyspace.walk(this.from, fewRecords, (handle) => few.push(handle));
-    // Read the headers of all of them first: they lie far apart in memory, and the processor fetches several in the time
-    // of one.
+    // Read all their headers first. They are far apart in memory, and the CPU can fetch several at once.
     const old = few.filter((handle) => modifiedOf(arena, handle) <= revision);
     let cost = few.length - old.length;
     for (let i = 0; i < old.length; i++) {
@@ -288,7 +287,7 @@ class SessionPart implements SessionSaver {
   }
 }
 
-/** The part of an image that comes from the engine's tables. */
+/** The part of an image that comes from the system tables. */
 class RowsPart {
   readonly #tables: Tables;
   readonly #chunks: ChunkQueue;

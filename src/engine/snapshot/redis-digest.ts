@@ -23,8 +23,8 @@ import { EntryWalk } from "../structures/streams/entry-walk.ts";
 import { Stream } from "../structures/streams/stream.ts";
 
 /**
- * The digest of all keys that DEBUG DIGEST of Redis 7.2 gives, in hex. So a copy can be compared with the Redis that it comes from.
- * Walks through every key in one turn.
+ * The digest of all keys in hex, as Redis 7.2's DEBUG DIGEST computes it, so that a copy can be compared with
+ * its source. Blocks while it reads every key.
  */
 export function datasetDigest({ keyspaces }: State): string {
   const all = new Digest();
@@ -99,7 +99,7 @@ function mixValue(digest: Digest, keyspace: Keyspace, handle: number): void {
   if (deadlineOf(arena, handle) !== 0) digest.addText("!!expire!!");
 }
 
-/** 20 bytes that take texts in, with or without regard to their order. */
+/** A 20-byte accumulator of texts, which can be order-dependent or not. */
 class Digest {
   readonly #bytes: Buffer = Buffer.alloc(sha1Bytes);
 
@@ -111,7 +111,7 @@ class Digest {
     this.#bytes.fill(0);
   }
 
-  /** Takes a text in; the order of such texts counts. */
+  /** Mixes in a text, so that the result depends on the order. */
   mix(bytes: Buffer, from: number, to: number): void {
     this.#xor(bytes, from, to);
     sha1.digest(this.#bytes, 0, sha1Bytes, this.#bytes);
@@ -132,7 +132,7 @@ class Digest {
     this.mix(bytes, 0, bytes.length);
   }
 
-  /** Takes a text in; the order of such texts does not count. */
+  /** Adds a text, so that the result does not depend on the order. */
   addSpan({ bytes, from, to }: Span): void {
     this.#xor(bytes, from, to);
   }

@@ -4,8 +4,8 @@ import { Image } from "./image.ts";
 import { stateHash } from "./state-hash.ts";
 
 /**
- * Writes the state as a snapshot has it, reads it into another engine and compares the two. Returns what is wrong; "": nothing. For
- * DEBUG RELOAD: it needs as much memory again, and all of it happens in one turn.
+ * Serializes the state as for a snapshot, loads it into another State and compares the two, for DEBUG RELOAD.
+ * Returns an error message, or "" on success. Needs as much memory again, and blocks until it is done.
  */
 export function reloadFault(state: State): string {
   if (state.image?.isBackground === false) return "a snapshot is being taken: try again when it is finished";

@@ -24,7 +24,7 @@ import { TreeWalk } from "../structures/collections/load.ts";
 /**
  * Hashes everything that must be the same on all members after the same entry: keys with their databases, values,
  * deadlines, revisions and versions; sessions with their replies; parts of long arguments; the engine's revision, times and version. Returns 64
- * bits in hex. The hashes of the records are added up, so that their order and their places in memory do not count.
+ * bits in hex. The hashes of the records are added up, so that their order and their addresses do not matter.
  *
  * The hash finds faults. It does not stop an attacker, since its keys are in the source.
  */
@@ -51,7 +51,7 @@ function addKeyspace(sums: Uint32Array, db: number, keyspace: Keyspace): void {
   });
 }
 
-/** Adds each element of a large collection with its place, since members may cut its leaves differently. */
+/** Adds each element of a large collection with its rank, since members may split its leaves differently. */
 function addElements(sums: Uint32Array, walk: TreeWalk): void {
   let rank = 0;
   do {
@@ -59,7 +59,7 @@ function addElements(sums: Uint32Array, walk: TreeWalk): void {
   } while (walk.next());
 }
 
-/** Adds the items of a leaf, of which the first one has this rank. Returns the rank behind them. */
+/** Adds the items of a leaf, of which the first one has this rank. Returns the rank after them. */
 function addItems(sums: Uint32Array, pack: Pack, first: number): number {
   let rank = first;
   for (pack.toSlot(0); pack.slot < pack.count; rank++) {
@@ -70,7 +70,7 @@ function addItems(sums: Uint32Array, pack: Pack, first: number): number {
   return rank;
 }
 
-/** Adds each row of the engine's tables with its place. */
+/** Adds each row of the system tables with its rank. */
 function addRows(sums: Uint32Array, tables: Tables): void {
   const rows = new Rows(tables);
   let rank = 0;
@@ -81,7 +81,7 @@ function addRows(sums: Uint32Array, tables: Tables): void {
 function addRecord(sums: Uint32Array, db: number, arena: Arena, handle: number): void {
   const start = keyStart(arena, handle);
   const keyBytes = keyLength(arena, handle);
-  // The roots of a large collection are places in memory, which members need not have in common.
+  // The roots of a large collection are memory addresses, which differ between members.
   const valueBytes = isTree(arena, handle)
     ? savedTreeBytes(kindOf(arena, handle))
     : valueLength(arena, handle);

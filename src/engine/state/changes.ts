@@ -4,14 +4,14 @@ import type { Keyspace } from "../storage/keys/keyspace.ts";
 import { bytesOf, keyLength, keyStart } from "../storage/memory/record.ts";
 import { ScriptMessages } from "./scripts/script-messages.ts";
 
-/** Tells a listener about a change of a key, or of a whole database. */
+/** A change of a key or of a whole database, as a listener receives it. */
 export interface Change {
   readonly db: number;
-  /** Undefined where the change concerns all keys of the database: FLUSHDB, SWAPDB, and "replaced". */
+  /** Undefined if the change affects all keys of the database: FLUSHDB, SWAPDB, and "replaced". */
   readonly key: Buffer | undefined;
   /**
-   * What happened, in the words of Redis' keyspace notifications: "set", "append", "expire", "del", "expired" … Only
-   * "replaced" is no word of Redis: see Changes.replaced.
+   * The event name, as in Redis' keyspace notifications: "set", "append", "expire", "del", "expired" … Only
+   * "replaced" is not from Redis; see `Changes.replaced`.
    */
   readonly event: string;
   /** Whether the key was absent before the change. */
@@ -23,16 +23,16 @@ export interface Change {
 }
 
 /**
- * Called once per revision with all its changes in order, after the engine has carried them out. `by` gets the reply to the command
- * that has made them; undefined: no command has, such as where keys expire.
+ * Called once per revision with all its changes in order, after they are applied. `by` is the reply writer of
+ * the command that made them, or undefined if no command did, as when keys expire.
  */
 export type ChangeListener = (changes: readonly Change[], by: ReplyWriter | undefined) => void;
 
-/** A command wanted to read a key that is absent. */
+/** A read of a key that does not exist. */
 export interface Miss {
   readonly db: number;
   readonly key: Buffer;
-  /** All members have carried out the command, as a part of a transaction; else this one alone. */
+  /** True if all members executed the command, as part of a transaction; false if only this one did. */
   readonly isShared: boolean;
 }
 
@@ -43,11 +43,11 @@ export interface ChangeNames {
 }
 
 /**
- * Tells listeners what changes in the engine. Without a listener, a change costs one look at `isHeard`; with one, an
+ * Notifies listeners of changed keys. Without a listener, a change costs one check of `isHeard`; with one, an
  * object for each key that changes.
  *
  *     handler ──► Keyspace ──► set, removed … ──► pending ──► flush, with the revision ──► listeners
- *                                                    └─ drop, where a transaction is undone
+ *                                                    └─ drop, if a transaction is undone
  */
 export class Changes {
   /** Whether there is a listener. The engine and the keyspaces report changes only then. */
@@ -55,8 +55,8 @@ export class Changes {
   /** Called for each key that a command wanted to read and did not find. */
   onMiss: ((miss: Miss) => void) | undefined;
   /**
-   * The entry that is being applied was in this member's log when it started, so the member may have applied it before. What is told
-   * once, such as a message, is not told of such an entry.
+   * Whether the entry being applied was already in this member's log at startup, so that it may have been
+   * applied before. One-time effects, such as Pub/Sub messages, are skipped for such an entry.
    */
   isRepeated = false;
   /** What scripts and transactions publish. */
@@ -65,7 +65,7 @@ export class Changes {
   #pending: Omit<Change, "revision">[] = [];
   #names: ChangeNames = { set: "set", removed: usualRemoval };
 
-  /** Calls `listener` with all changes from now on. Returns a function that ends this. */
+  /** Calls `listener` with all changes from now on. Returns a function that removes it. */
   listen(listener: ChangeListener): () => void {
     this.#listeners.add(listener);
     this.isHeard = true;
@@ -85,13 +85,16 @@ export class Changes {
     this.#pending.push({ ...changeOf(keyspace, handle, this.#names.set, false), isNew });
   }
 
-  /** Reports one more event for the key that was set last: Redis sends "expire" after "set" where SET also sets a deadline. */
+  /**
+   * Reports another event for the key that was set last. For example, Redis sends "expire" after "set" if SET
+   * has a TTL.
+   */
   also(event: string): void {
     const last = this.#pending.at(-1);
     if (last !== undefined) this.#pending.push({ ...last, event, isNew: false });
   }
 
-  /** Reports a record that is about to be removed: while it still has its key. */
+  /** Reports a removal. Must be called before the record is freed, since it reads the key. */
   removed(keyspace: Keyspace, handle: number): void {
     const event = keyspace.isLive(handle) ? this.#names.removed : expiry;
     const change = changeOf(keyspace, handle, event, true);
@@ -106,8 +109,8 @@ export class Changes {
   }
 
   /**
-   * Reports to listeners that a leader's snapshot has taken the place of all data, with one change "replaced" for each
-   * database. Any key may have changed, and the changes of the revisions since the last report are not told.
+   * Reports that the leader's snapshot has replaced all data, with one "replaced" change per database. Any
+   * key may have changed; the individual changes since the last report are not reported.
    */
   replaced(revision: number): void {
     if (!this.isHeard) return;
@@ -131,7 +134,7 @@ export class Changes {
 
 /** The event for a key that was removed because memory was full. */
 export const eviction = "evicted";
-/** The event for a key whose time is over, or that of its lease. */
+/** The event for a key whose TTL or lease has expired. */
 export const expiry = "expired";
 /** The event for a removed key, unless its command names another one: RENAME and MOVE do. */
 export const usualRemoval = "del";
@@ -144,7 +147,7 @@ function changeOf(
 ): Omit<Change, "revision"> {
   const { arena, db } = keyspace;
   const start = keyStart(arena, handle);
-  // Copy the key: another record may stand in this place when listeners look at it.
+  // Copy the key, since its slot may hold another record by the time listeners run.
   const key = Buffer.from(bytesOf(arena, handle).subarray(start, start + keyLength(arena, handle)));
   return { db, key, event, isNew: false, isRemoval };
 }

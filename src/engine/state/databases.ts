@@ -11,19 +11,19 @@ export const etcdDatabase = 0;
 type Parts = KeyDependents & Pick<Shared, "pages" | "segments" | "context" | "accesses">;
 
 /**
- * Which keyspace has the keys of which database. FLUSHDB and SWAPDB change that, also in a transaction that is undone later. A keyspace
- * that has left its database is retired when no transaction, image or long read needs it.
+ * Maps database numbers to keyspaces. FLUSHDB and SWAPDB change the mapping, and a transaction can undo that.
+ * A keyspace that no longer belongs to a database is freed once no transaction, image or long read needs it.
  */
 export class Databases {
-  /** By the numbers of the databases. */
+  /** The keyspaces by database number. */
   readonly keyspaces: Keyspace[] = [];
   readonly #parts: Parts;
   #shared: Shared;
-  /** The keyspaces as the running transaction has found them; undefined while it has moved none. */
+  /** The mapping at the start of the running transaction; undefined while it is unchanged. */
   #before: readonly Keyspace[] | undefined;
-  /** The database that `tidy` checked last. */
+  /** The database that `maintain` checked last. */
   #lastChecked = 0;
-  /** The database in which `tidy` last found work. */
+  /** The database in which `maintain` last found work. */
   #lastBusy = 0;
 
   constructor(parts: Parts, hashKey: readonly [number, number]) {
@@ -41,7 +41,7 @@ export class Databases {
   }
 
   /**
-   * Removes all keys of a database. Returns false if there were none. Takes hardly longer for many keys than for few.
+   * Removes all keys of a database. Returns false if there were none. The time hardly depends on their number.
    * While an image, a long read or an unfinished transaction needs the old keys, the database gets a new keyspace.
    */
   clear(db: number, version: number): boolean {
@@ -51,14 +51,14 @@ export class Databases {
     if (history.isKept(db)) history.clears(keyspace, version);
     if (leases.hasKeysIn(db)) leases.detachAll(db);
     this.#rearrange();
-    // What the running transaction has made itself can go at once.
+    // A keyspace that the running transaction created can be cleared at once.
     this.#empty(keyspace, this.#before?.includes(keyspace) === true);
     if (changes.isHeard) changes.database(db, "flushdb", true);
     waiters.databaseChanged(db);
     return true;
   }
 
-  /** Gives each of two databases the keys of the other one. Returns false if that changes nothing. */
+  /** Swaps the keys of two databases. Returns false if that changes nothing. */
   swap(first: number, second: number): boolean {
     const { history, leases, changes, waiters } = this.#parts;
     const one = this.keyspaces[first]!;
@@ -113,18 +113,18 @@ export class Databases {
     for (const keyspace of made) this.retireUnused(keyspace);
   }
 
-  /** Gives back the memory of a keyspace if no database has it any more, and no image or long read goes through it. */
+  /** Frees a keyspace if it belongs to no database and no image or long read uses it. */
   retireUnused(keyspace: Keyspace): void {
     if (!keyspace.isRead && !this.keyspaces.includes(keyspace)) keyspace.clear();
   }
 
-  /** Removes all keys of a keyspace, or puts an empty one in its place if something else needs the keys. */
+  /** Clears a keyspace, or replaces it with an empty one if something else needs its keys. */
   #empty(keyspace: Keyspace, isNeeded: boolean): void {
     if (isNeeded || keyspace.isRead) this.keyspaces[keyspace.db] = new Keyspace(this.#shared, keyspace.db);
     else keyspace.clear();
   }
 
-  /** Keyspaces are about to change places: remembers where they are, for a transaction that may be undone. */
+  /** Saves the mapping before it changes, in case the running transaction is undone. */
   #rearrange(): void {
     if (this.#shared.context.isUndoable) this.#before ??= [...this.keyspaces];
   }

@@ -6,26 +6,26 @@ import { Span } from "../storage/trees/item.ts";
 import { RowKey, readNumber } from "./tables/row-key.ts";
 import { Rows, type Table, type Tables, tables } from "./tables/tables.ts";
 
-/** The name of a lease: a whole number of 64 bits above zero, highest byte first. */
+/** The ID of a lease: a positive 64-bit integer, big-endian. */
 export type LeaseId = Buffer;
 
-/** What `Leases.read` has found. */
+/** The TTL and deadline of a lease. */
 export interface LeaseTimes {
-  /** The life that was granted, and that each renewal gives again, in ms. */
+  /** The granted TTL in ms, which each renewal restores. */
   ttlMs: number;
-  /** Cluster time at which the lease ends. */
+  /** Cluster time at which the lease expires. */
   deadline: number;
 }
 
 /**
- * Leases own keys, and take them along when they end: so the keys of a service vanish soon after the service. A lease ends by
- * cluster time, which all members share, so a change of the leader neither lengthens nor shortens it. Its owner renews it.
+ * Leases own keys, which are deleted when the lease expires, so the keys of a service disappear soon after it
+ * stops renewing. A lease expires by cluster time, so a leader change neither lengthens nor shortens it.
  *
- * A key has one lease at most. It loses the lease when it is set anew or removed; a command that changes the value in part keeps
- * it.
+ * A key has at most one lease. It is detached when it is overwritten or removed, but not by a command that
+ * changes part of its value.
  */
 export class Leases {
-  /** Cluster time at which the next lease ends; Infinity: there is none. */
+  /** Cluster time at which the next lease expires; Infinity if there is none. */
   earliest: number = Number.POSITIVE_INFINITY;
 
   readonly #tables: Tables;
@@ -40,7 +40,7 @@ export class Leases {
     this.#rows = new Rows(tablesOfEngine);
   }
 
-  /** Whether any key of a database has a lease. If none has, writes to that database look at no row. */
+  /** Whether any key of a database has a lease. If none has, writes to that database skip the row lookup. */
   hasKeysIn(db: number): boolean {
     return this.#keys[db] !== 0;
   }
@@ -50,7 +50,10 @@ export class Leases {
     return this.#keys[db]!;
   }
 
-  /** Finds a lease. Undefined: there is none, or it has ended and its last keys are being removed. */
+  /**
+   * Finds a lease. Returns undefined if there is none, or if it has expired and its last keys are being
+   * removed.
+   */
   read(id: LeaseId): LeaseTimes | undefined {
     const rows = this.#rows;
     if (!rows.seek(tables.leases, named(id))) return undefined;
@@ -62,7 +65,7 @@ export class Leases {
     return undefined;
   }
 
-  /** The lowest id from `first` on that no lease has. A lease that has ended and still has keys keeps its id. */
+  /** The lowest unused ID from `first` on. An expired lease keeps its ID while it still has keys. */
   firstUnused(first: number): number {
     const id = Buffer.alloc(8);
     const rankOf = (offset: number): number => {
@@ -80,7 +83,7 @@ export class Leases {
     return first + used;
   }
 
-  /** Begins a lease, or gives one its life again: the whole of it, or what is left of it. */
+  /** Grants or renews a lease, which then expires in `leftMs`. */
   grant(id: LeaseId, ttlMs: number, leftMs: number = ttlMs): void {
     this.#forgetEnd(id);
     const deadline = this.#context.now + leftMs;
@@ -104,7 +107,7 @@ export class Leases {
     return ids;
   }
 
-  /** The keys of a lease, in the order of databases and bytes: up to `most`. */
+  /** Up to `limit` keys of a lease, ordered by database and key. */
   keysOf(id: LeaseId, most: number): { readonly db: number; readonly key: Buffer }[] {
     const keys: { db: number; key: Buffer }[] = [];
     const rows = this.#rows;
@@ -116,7 +119,7 @@ export class Leases {
     return keys;
   }
 
-  /** Gives a key to a lease. */
+  /** Attaches a key to a lease. */
   attach(db: number, key: Span, id: LeaseId): void {
     this.detach(db, key);
     const { bytes, from, to } = key;
@@ -129,7 +132,7 @@ export class Leases {
     this.#keys[db]!++;
   }
 
-  /** Takes a key away from its lease, if it has one. */
+  /** Detaches a key from its lease, if it has one. */
   detach(db: number, { bytes, from, to }: Span): void {
     const id = this.ownerOf(db, bytes, from, to);
     if (id === undefined) return;
@@ -151,8 +154,8 @@ export class Leases {
   }
 
   /**
-   * Ends a lease: removes its keys in order, and then the lease. If it has very many keys, some are left for the next entries.
-   * Returns how many keys without a lease could have been removed in that time.
+   * Revokes a lease: removes its keys in order, and then the lease. If it has very many keys, the rest are
+   * left for later entries. Returns the work done, as the equivalent number of removed keys without a lease.
    */
   revoke(id: LeaseId, keyspaces: readonly Keyspace[]): number {
     const keys = this.keysOf(id, limits.keysPerSlice);
@@ -171,12 +174,12 @@ export class Leases {
     return workOf(keys.length);
   }
 
-  /** All keys of a database are about to be removed. */
+  /** Detaches all keys of a database, which are about to be removed. */
   detachAll(db: number): void {
     for (const { key } of this.#owned(db)) this.detach(db, key);
   }
 
-  /** Two databases are about to change places. */
+  /** Moves the attachments of two databases that are about to be swapped. */
   swap(one: number, other: number): void {
     const owned = [one, other].map((db) => this.#owned(db));
     this.detachAll(one);
@@ -196,13 +199,16 @@ export class Leases {
     return owned;
   }
 
-  /** Ends the lease whose time has come first. Returns what `revoke` does; 0: none has ended. */
+  /** Revokes the lease that expired first. Returns the result of `revoke`, or 0 if none has expired. */
   expireFirst(keyspaces: readonly Keyspace[]): number {
     if (this.earliest > this.#context.now || !this.#seekFirst(tables.ends)) return 0;
     return this.revoke(this.#rows.readKey(found).copy().subarray(6), keyspaces);
   }
 
-  /** Reads from the rows what is kept beside them, after a snapshot was loaded or a transaction undone. */
+  /**
+   * Rebuilds the cached counts and the earliest deadline from the rows, after a snapshot was loaded or a
+   * transaction undone.
+   */
   reload(): void {
     this.#keys.fill(0);
     const rows = this.#rows;
@@ -222,14 +228,14 @@ export class Leases {
     endsAt(this.#context, this.earliest);
   }
 
-  /** Goes to the first row of a table. Returns false if it has none. */
+  /** Seeks the first row of a table. Returns false if it has none. */
   #seekFirst(table: Table): boolean {
     this.#rows.seek(table, row.clear());
     return this.#rows.isAt(table);
   }
 }
 
-/** A lease, and each key that belongs to one, have rows in two tables besides. */
+/** The cost of revoking a lease with `keys` keys. The lease and each key have rows in two tables. */
 function workOf(keys: number): number {
   return 2 * (keys + 1);
 }

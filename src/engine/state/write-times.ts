@@ -1,12 +1,12 @@
 /**
- * Remembers about when each revision was written, to a second, so that OBJECT IDLETIME can answer without a time in each
- * record. Older times are kept further apart. This belongs to one node, and begins anew when the node starts.
+ * Records when each revision was written, to about a second, so that OBJECT IDLETIME needs no timestamp in
+ * each record. Older samples are thinned out. The data is local to this member and is lost on restart.
  */
 export class WriteTimes {
   readonly #revisions: number[] = [];
   readonly #times: number[] = [];
 
-  /** Notes the time at which a revision was the last one. */
+  /** Records that `revision` was the latest one at `nowMs`. */
   note(revision: number, nowMs: number): void {
     const last = this.#times.length - 1;
     if (last >= 0 && nowMs - this.#times[last]! < apartMs) return;
@@ -16,8 +16,8 @@ export class WriteTimes {
   }
 
   /**
-   * The time of the write that took a revision, or the first time that is known. The engine notes the time before each write, so the last
-   * note of an earlier revision is less than a second older than the write.
+   * The time of the write that took a revision, or the earliest known time. The time is sampled before each
+   * write, so the last sample of an earlier revision is less than a second older than the write.
    */
   timeOf(revision: number, nowMs: number): number {
     let low = 0;
@@ -30,13 +30,13 @@ export class WriteTimes {
     return this.#times[Math.max(0, low - 1)] ?? nowMs;
   }
 
-  /** The last revision that was there at a time; 0: it is not known. */
+  /** The latest revision at `timeMs`; 0 if it is not known. */
   revisionAt(timeMs: number): number {
     const behind = this.#times.findIndex((time) => time > timeMs);
     return this.#revisions[behind < 0 ? this.#revisions.length - 1 : behind - 1] ?? 0;
   }
 
-  /** Drops every second note of the older half. */
+  /** Drops every second sample of the older half. */
   #thin(): void {
     const kept = (_: number, i: number): boolean => i >= notesMax / 2 || i % 2 === 0;
     this.#revisions.splice(0, Number.POSITIVE_INFINITY, ...this.#revisions.filter(kept));

@@ -24,17 +24,17 @@ import { lastUnmarkedRevision, mayBeEtcdKey } from "./unmarked-keys.ts";
 export interface Victims {
   readonly db: number;
   readonly keys: Buffer[];
-  /** About the memory that these keys take. */
+  /** The approximate memory of these keys. */
   bytes: number;
 }
 
 /**
- * Chooses keys that make room when memory is full. The member that asks brings the removal into the log, so that all
- * members remove the same keys. Choosing changes nothing.
+ * Chooses the keys to evict when memory is full. Choosing changes nothing: the caller proposes the removal to
+ * the log, so that all members remove the same keys.
  */
 export class Eviction {
   policy: EvictionPolicy | undefined;
-  /** Keys that are looked at for each key that goes: Redis' maxmemory-samples. */
+  /** The number of keys sampled per evicted key: Redis' maxmemory-samples. */
   samples = 5;
   /** Whether the last `choose` proved that no key is evictable. An empty result alone may mean that the search is not finished. */
   isExhausted = false;
@@ -43,7 +43,7 @@ export class Eviction {
   readonly accesses: Accesses;
   readonly #state: State;
   #draw = 1;
-  /** Bytes of evicted collections that stay in memory until the image has ended which is being taken. */
+  /** Bytes of evicted collections that stay in memory until the running image ends. */
   readonly #lingering = new WeakMap<ActiveImage, number>();
 
   constructor(state: State, accesses: Accesses) {
@@ -61,7 +61,7 @@ export class Eviction {
     this.accesses.begin(kind, this.#state.now);
   }
 
-  /** Bytes of memory that no eviction would lessen: gaps between records, and what only a snapshot needs. */
+  /** Bytes of memory that eviction cannot free: gaps between records, and what only a snapshot needs. */
   get looseBytes(): number {
     const { gapBytes, image } = this.#state;
     return image === undefined
@@ -76,7 +76,7 @@ export class Eviction {
     return !leases.hasKeysIn(db) || !leases.has(db, readKeyOf(arena, handle, sampledKey));
   }
 
-  /** A key is about to be evicted. */
+  /** Accounts for a key that is about to be evicted. */
   goes(keyspace: Keyspace, handle: number): void {
     const { arena, saver } = keyspace;
     const { image } = this.#state;
@@ -89,23 +89,26 @@ export class Eviction {
     return this.#state.keyspaces.some(({ nodes }) => nodes.hasGarbage);
   }
 
-  /** Frees some of that garbage, and closes some gaps. */
+  /** Frees some of that garbage and does a step of defragmentation. */
   tidy(): void {
     this.#state.tidy();
   }
 
-  /** Gives back the empty memory that is kept for reuse. */
+  /** Releases the empty memory that is kept for reuse. */
   dropSpares(): void {
     this.#state.pages.dropSpares();
     this.#state.segments.dropSpares();
   }
 
-  /** Whether memory is nearly used up, so that gaps are closed sooner. */
+  /** Whether memory is nearly used up, so that defragmentation starts sooner. */
   set isTight(isTight: boolean) {
     this.#state.context.isTight = isTight;
   }
 
-  /** Up to `most` keys that take about `bytes` together, the coldest of a sample. If there are none, see `isExhausted`. */
+  /**
+   * Chooses the coldest keys of a sample: up to `most` that take about `bytes` together. If there are none,
+   * see `isExhausted`.
+   */
   choose(bytes: number, most: number): Victims[] {
     const { policy } = this;
     this.isExhausted = true;
@@ -201,7 +204,7 @@ export class Eviction {
     return this.accesses.coldness(keyspace, hash, this.#state.now);
   }
 
-  /** Draws a database, those with more keys more often. */
+  /** Picks a random database, weighted by its number of keys. */
   #drawKeyspace(policy: EvictionPolicy, total: number): Keyspace {
     let left = this.#random(total);
     for (const keyspace of this.#state.keyspaces) {
@@ -211,7 +214,7 @@ export class Eviction {
     return this.#state.keyspaces[0]!;
   }
 
-  /** A whole number below another one. */
+  /** A pseudorandom integer in [0, below). */
   #random(below: number): number {
     this.#draw = Math.imul(this.#draw ^ (this.#draw >>> 15), 0x2c1b3c6d) + 0x9e3779b9;
     let mixed = this.#draw ^ (this.#draw >>> 16);
@@ -229,7 +232,7 @@ interface Rule {
 interface Candidate {
   readonly keyspace: Keyspace;
   readonly handle: number;
-  /** The higher, the sooner the key goes. */
+  /** The higher, the sooner the key is evicted. */
   readonly coldness: number;
 }
 
@@ -246,7 +249,10 @@ function sizeOf(keyspace: Keyspace, { isVolatile }: EvictionPolicy): number {
   return keyspace.candidates?.size ?? (isVolatile ? keyspace.deadlines.size : keyspace.records);
 }
 
-/** Neighbours that are looked at from each random place. Their names have nothing in common, only their hashes. */
+/**
+ * Adjacent index entries sampled from each random position. Their keys are unrelated, since the index is in
+ * hash order.
+ */
 const perRound = 8;
 /** Twice the rounds of the largest sample: some keys are found twice, or are protected. */
 const roundsMax = (2 * limits.evictionCandidatesMax) / perRound;
@@ -256,8 +262,8 @@ const protectedPerEvictable = 7;
 const excessMax = 64;
 /** Redis keeps the best candidates of earlier samples. Here each sample is larger instead. */
 const samplesFactor = 2;
-/** Bytes of the index for a key, with the cell for its use. */
+/** Bytes of the index per key, including its access statistics. */
 const entryBytes = 15;
 
-/** The key of a record that is looked at. */
+/** The key of the record being checked. */
 const sampledKey: Span = new Span();

@@ -1,13 +1,13 @@
-/** How keys are chosen that make room: Redis' `maxmemory-policy`. */
+/** How keys are chosen for eviction: Redis' `maxmemory-policy`. */
 export interface EvictionPolicy {
   readonly name: string;
   /** Only keys with a deadline are removed. */
   readonly isVolatile: boolean;
-  /** The keys that go first: least recently used, least frequently used, any, or next to expire. */
+  /** The keys that are evicted first: least recently used, least frequently used, any, or next to expire. */
   readonly by: "lru" | "lfu" | "random" | "ttl";
 }
 
-/** All policies but `noeviction`, which refuses writes instead. */
+/** All policies except `noeviction`, which rejects writes instead. */
 const policies: readonly EvictionPolicy[] = [
   { name: "volatile-lru", isVolatile: true, by: "lru" },
   { name: "volatile-lfu", isVolatile: true, by: "lfu" },

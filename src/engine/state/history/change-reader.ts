@@ -9,13 +9,13 @@ export type { KeyState };
 export interface KeyChange {
   readonly revision: number;
   readonly key: Buffer;
-  /** The key behind the change; undefined: it was deleted, or has expired. */
+  /** The key after the change; undefined if it was deleted or has expired. */
   readonly state: KeyState | undefined;
   /** The key before the change; undefined: there was none. */
   readonly previous: KeyState | undefined;
 }
 
-/** Reads from the history of an engine which keys have changed, for watches. */
+/** Reads changed keys from the history, for watches. */
 export class ChangeReader {
   readonly #state: State;
 
@@ -39,17 +39,17 @@ export class ChangeReader {
     return this.#state.tables.historyBytes;
   }
 
-  /** The last revision that was there at a cluster time so many ms ago; 0: it is not known. */
+  /** The revision that was the latest `ageMs` ago in cluster time; 0 if it is not known. */
   revisionBefore(ageMs: number): number {
     return this.#state.writeTimes.revisionAt(this.#state.now - ageMs);
   }
 
-  /** The number of changes that are kept of a database. */
+  /** The number of changes in the history of a database. */
   countChanges(db: number): number {
     return this.#state.history.countChanges(db);
   }
 
-  /** The revision of the change before which a share of a database's changes lies, 0 to 1. */
+  /** The revision of the change that comes after the fraction `share` (0 to 1) of a database's changes. */
   revisionOfShare(db: number, share: number): number {
     return this.#state.history.revisionOfShare(db, share);
   }
@@ -60,8 +60,9 @@ export class ChangeReader {
   }
 
   /**
-   * Reads the changes of keys that the caller wants, from a revision on: whole revisions, until about `most` changes were passed or
-   * the values are long. `next` is the revision behind them.
+   * Reads the changes of the keys that `isWanted` accepts, from the revision `from` on. Reads whole
+   * revisions, until about `most` changes were scanned or the values are too large. `next` is the revision to
+   * continue from.
    */
   read(
     db: number,
@@ -96,7 +97,7 @@ export class ChangeReader {
   }
 }
 
-/** Values in one reading: clients get them in one answer. */
+/** The limit for the values of one `read`, which clients get in one reply. */
 const bytesPerReading = 4_194_304;
 const named: Span = new Span();
 const version: KeyVersion = new KeyVersion();

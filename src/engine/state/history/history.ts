@@ -20,21 +20,20 @@ import { KeyVersion } from "./key-version.ts";
 import { skipped } from "./skipped-rows.ts";
 
 /**
- * Keeps what keys were before they changed, so that keys can be read as of an earlier revision, and a watch can go on where it
- * was. Each database has a history of its own, and only if something has asked for it: `keep`. It begins with that revision, and
- * `forget` moves its beginning on.
+ * Stores the earlier versions of keys, so that keys can be read at an earlier revision and a watch can
+ * resume. Each database has its own history, which starts with `keep`. `forget` compacts it.
  *
  *     revision     5            6            7            now
- *     key a        "x" ───────────────────► "y" ────────► "y"      stands in the record of the key
+ *     key a        "x" ───────────────────► "y" ────────► "y"      in the record of the key
  *     replaced                              "x"                    so a was "x" at 5 and 6: the next change replaced that
  *     changes                               a
  *
- * So each value is kept once. A change costs two rows, and nothing where no history is kept.
+ * Each value is therefore stored once. A change costs two rows, or nothing if the database has no history.
  */
 export class History {
-  /** The databases with a history, one bit each. A keyspace looks at them before each change. */
+  /** A bit set of the databases that have a history. It is checked before each change of a key. */
   kept = 0;
-  /** Called when a key changes in one of them. */
+  /** Called when a key changes in a database that has a history. */
   wake: () => void = () => {};
 
   readonly #tables: Tables;
@@ -44,7 +43,7 @@ export class History {
   readonly #oldest: number[] = Array.from({ length: limits.databases }, () => 0);
   /** The first revision whose changes are known. */
   readonly #firstKnown: number[] = Array.from({ length: limits.databases }, () => 0);
-  /** Databases that may have changes from before that revision, one bit each: `tidy` removes them. */
+  /** A bit set of the databases that may still have rows of compacted changes, for `removeCompacted`. */
   #dusty = 0;
   /** The revision of the last change, and the number of its changes so far. */
   #revision = 0;
@@ -70,28 +69,28 @@ export class History {
     return this.#firstKnown[db]!;
   }
 
-  /** Begins the history of a database with its present keys, at the revision of the command that asks for it. */
+  /** Starts the history of a database with its current keys, at the revision of the running command. */
   keep(db: number): void {
     this.#begin(db, this.#context.revision - 1, this.#context.revision);
     this.wake();
   }
 
-  /** Forgets what was before a revision. */
+  /** Compacts the history before a revision. */
   forget(db: number, revision: number): void {
     this.#begin(db, revision, revision);
   }
 
-  /** Forgets the changes of a revision, and those before. Keys can still be read as of that revision. */
+  /** Compacts the history up to and including a revision. Keys can still be read at that revision. */
   forgetUpTo(db: number, revision: number): void {
     this.#begin(db, revision, revision + 1);
   }
 
-  /** Begins the history anew behind the present write, which changes too many keys to note them. */
+  /** Restarts the history after the running write, which changes too many keys to record them. */
   restart(db: number): void {
     this.forgetUpTo(db, this.#context.revision);
   }
 
-  /** What was before goes a few rows at a time: `tidy`. */
+  /** Sets the start of a history. `removeCompacted` removes the older rows incrementally. */
   #begin(db: number, oldest: number, firstKnown: number): void {
     const row = rowValue.clear().number(oldest).number(firstKnown);
     this.#tables.set(tables.kept, rowKey.clear().byte(db), row);
@@ -119,10 +118,10 @@ export class History {
     }
   }
 
-  /** Notes a record that is about to change, or to be removed. */
+  /** Saves the version of a record that is about to change or be removed. */
   replaces(keyspace: Keyspace, handle: number): void {
     const { arena, db } = keyspace;
-    // No reader sees the middle of a revision: what it has written itself is not kept.
+    // No reader sees the middle of a revision, so versions that this revision wrote are not saved.
     if (modifiedOf(arena, handle) === this.#context.revision) return;
     const start = keyStart(arena, handle);
     before.readRecord(keyspace, handle);
@@ -132,7 +131,10 @@ export class History {
     if (isTooLong) this.forget(db, this.#context.revision);
   }
 
-  /** Notes that all keys of a database are about to be removed. The history of one with many keys begins anew. */
+  /**
+   * Records that all keys of a database are about to be removed. If they are many, the history restarts
+   * instead.
+   */
   clears(keyspace: Keyspace, version: number): void {
     const isMuch =
       keyspace.records > limits.keysPerSlice || clearedBytes(keyspace, version) > clearedBytesMax;
@@ -140,7 +142,7 @@ export class History {
     else keyspace.walk(0, Number.POSITIVE_INFINITY, (handle) => this.replaces(keyspace, handle));
   }
 
-  /** Notes the record of a new key. */
+  /** Records the creation of a key. */
   creates({ arena, db }: Keyspace, handle: number): void {
     const start = keyStart(arena, handle);
     before.exists = false;
@@ -164,7 +166,7 @@ export class History {
     this.wake();
   }
 
-  /** Reads a key as it was behind all changes of a revision, which is not older than `oldest`. */
+  /** Reads a key as it was after all changes of `revision`, which must not be older than `oldest`. */
   readAt(keyspace: Keyspace, key: Span, revision: number, into: KeyVersion): void {
     const { bytes, from, to } = key;
     const rows = this.#rows;
@@ -184,7 +186,7 @@ export class History {
       into.readRow(rows.readValue(found));
   }
 
-  /** Goes through the changes of a database in order, from a revision on. */
+  /** Iterates over the changes of a database in order, from a revision on. */
   *changesFrom(db: number, revision: number): Iterable<{ readonly revision: number; readonly key: Buffer }> {
     const rows = new Rows(this.#tables);
     const from = new RowKey().byte(db);
@@ -196,12 +198,15 @@ export class History {
     }
   }
 
-  /** Goes through the keys of a range that have changed after a revision, in the order of their bytes. */
+  /** Iterates in key order over the keys of a range that have changed after a revision. */
   changedAfter(db: number, revision: number, range: KeyRange, spend: Spend): ChangedKeys {
     return new ChangedKeys(new Rows(this.#tables), db, revision, range, spend);
   }
 
-  /** The revision of the change before which a share of a database's changes lies, 0 to 1; 0: there are no changes. */
+  /**
+   * The revision of the change that comes after the fraction `share` (0 to 1) of a database's changes; 0 if
+   * there are none.
+   */
   revisionOfShare(db: number, share: number): number {
     const rows = this.#rows;
     const count = this.countChanges(db);
@@ -210,7 +215,7 @@ export class History {
     return readNumber(rows.readKey(found), 1);
   }
 
-  /** The number of changes that are kept of a database. */
+  /** The number of changes in the history of a database. */
   countChanges(db: number): number {
     const rows = this.#rows;
     rows.seek(tables.changes, rowKey.clear().byte(db + 1));
@@ -220,8 +225,8 @@ export class History {
   }
 
   /**
-   * Removes up to `most` changes that lie before the beginning of their history. Each change pays for two, and each entry for a
-   * few more, so that all members have the same rows, and the oldest go faster than new ones come.
+   * Removes the rows of up to `limit` compacted changes. Each new change removes two and each entry a few
+   * more, so all members have the same rows, and old ones are removed faster than new ones arrive.
    */
   tidy(most: number): void {
     for (let removed = 0; this.#dusty !== 0; ) {
@@ -232,7 +237,7 @@ export class History {
     }
   }
 
-  /** Removes the first change of a database if it lies before the history. */
+  /** Removes the first change of a database if it is compacted. */
   #removeOldest(db: number): boolean {
     const rows = this.#rows;
     rows.seek(tables.changes, rowKey.clear().byte(db));
@@ -250,7 +255,7 @@ export class History {
 
 /** The keys of a database that have changed after a revision, in order, each as it was at that revision. */
 export class ChangedKeys {
-  /** The present key; undefined: there are no more. */
+  /** The current key; undefined after the last one. */
   key: Buffer | undefined;
   readonly version: KeyVersion = new KeyVersion();
   readonly #rows: Rows;
@@ -280,7 +285,10 @@ export class ChangedKeys {
     this.#find();
   }
 
-  /** Finds the next change behind the revision: the first one of a key has replaced what the key was then. */
+  /**
+   * Finds the next key with a change after the revision. Its first such change holds the version that the key
+   * had then.
+   */
   #find(): void {
     this.key = undefined;
     const rows = this.#rows;
@@ -312,7 +320,7 @@ function clearedBytes(keyspace: Keyspace, version: number): number {
   return bytes;
 }
 
-/** Values that are kept when a database is emptied: copied in some 20 ms. */
+/** The most bytes of values that are saved when a database is flushed: about 20 ms of copying. */
 const clearedBytesMax = 16_777_216;
 const allDatabases: number = (1 << limits.databases) - 1;
 const rowKey: RowKey = new RowKey();

@@ -9,23 +9,23 @@ import type { History } from "./history.ts";
 import { KeyVersion } from "./key-version.ts";
 import { skipped } from "./skipped-rows.ts";
 
-/** Keys in the order of their bytes: from `from` up to, and without, `to`. Undefined: all behind `from`. */
+/** The keys in [from, to), in byte order. If `to` is undefined, the range has no upper end. */
 export interface KeyRange {
   readonly from: Buffer;
   readonly to: Buffer | undefined;
 }
 
-/** Takes a key and what it is, until the result is false. Both are good until the next change. */
+/** Visits a key and its version, and returns false to stop. Both are valid until the next change. */
 export type VisitKey = (key: Span, version: KeyVersion) => boolean;
 
-/** The order of a keyspace's keys, which is built now if nothing has asked for it yet. */
+/** The ordered index of a keyspace, which is completed now if necessary. */
 function orderOf(keyspace: Keyspace): KeyOrder {
   const order = keyspace.orderKeys();
   while (!order.build(limits.keysPerSlice));
   return order;
 }
 
-/** The number of keys in a range, in log n, with those that have expired and wait to be removed. */
+/** The number of keys in a range, including expired ones that await removal. Takes O(log n). */
 export function countRecords(keyspace: Keyspace, { from, to }: KeyRange): number {
   const order = orderOf(keyspace);
   const first = order.rankOf(from, 0, from.length);
@@ -42,14 +42,17 @@ export function countKeys(keyspace: Keyspace, range: KeyRange, spend: Spend = un
   skipped.rows += expired;
   spend(expired * stepsPerLookup);
   if (expired < limits.expiredPerTick) return count;
-  // More keys have expired than were looked at, and members differ in which ones: count the others one by one.
+  // More keys have expired than were checked, and members differ in which ones, so count the live keys one by
+  // one.
   count = 0;
   forEachKey(keyspace, range, false, () => ++count > 0, spend);
   skipped.rows += count;
   return count;
 }
 
-/** The number of keys that a range had at a revision: today's, without the changes since then. */
+/**
+ * The number of keys that a range had at a revision: the current number, corrected by the changes since then.
+ */
 export function countKeysAt(
   keyspace: Keyspace,
   history: History,
@@ -60,15 +63,15 @@ export function countKeysAt(
   return countPartAt(keyspace, history, range, revision, Number.POSITIVE_INFINITY, spend).count;
 }
 
-/** The number of keys in the part of a range before `next`; undefined: in the whole range. */
+/** The number of keys in the part of a range before `next`, or in the whole range if `next` is undefined. */
 export interface PartCount {
   readonly count: number;
   readonly next: Buffer | undefined;
 }
 
 /**
- * Counts as `countKeysAt` does, up to so many changed keys. The next part may be counted later, when more keys have changed: what a
- * range had at a revision stays the same.
+ * Like `countKeysAt`, but stops after `changedKeysMax` changed keys. The next part may be counted later,
+ * after more changes, since the contents of a range at a revision never change.
  */
 export function countPartAt(
   keyspace: Keyspace,
@@ -93,7 +96,7 @@ export function countPartAt(
   return { count: countRecords(keyspace, { from, to: next ?? to }) + difference, next };
 }
 
-/** Visits the keys of a range as they are, in order, or from the last one on. */
+/** Visits the current keys of a range in order, descending if `isReversed`. */
 export function forEachKey(
   keyspace: Keyspace,
   range: KeyRange,
@@ -104,7 +107,7 @@ export function forEachKey(
   forEachRecord(keyspace, range, isReversed, false, visit, spend);
 }
 
-/** Visits keys as `forEachKey` does, with `withExpired` also those that wait to be removed. */
+/** Like `forEachKey`. With `withExpired`, also visits expired keys that await removal. */
 export function forEachRecord(
   keyspace: Keyspace,
   { from, to }: KeyRange,
@@ -141,7 +144,7 @@ export function forEachKeyAt(
 ): void {
   const changed = history.changedAfter(keyspace.db, revision, range, spend);
   let goesOn = true;
-  // What has expired since then was still there.
+  // Keys that have expired since then still existed at that revision.
   forEachRecord(keyspace, range, false, true, visitCurrent, spend);
   if (goesOn) visitChangedBefore(undefined);
 
@@ -152,7 +155,7 @@ export function forEachKeyAt(
     return goesOn;
   }
 
-  /** Visits keys that have changed and stand before one that is there today. */
+  /** Visits the changed keys that sort before the current key `next`. */
   function visitChangedBefore(next: Span | undefined): boolean {
     while (goesOn && changed.key !== undefined) {
       const { key } = changed;

@@ -16,17 +16,17 @@ import type { LeaseId } from "../leases.ts";
 import { type RowKey, readNumber } from "../tables/row-key.ts";
 
 /**
- * A key as it is, or as it was at some revision: read from its record, or from a row of the history. One object is filled again
- * and again; its value is good until the next change of any key.
+ * A version of a key, read from its record or from a history row. The object is reused, and its value is
+ * valid until the next change of any key.
  */
 export class KeyVersion {
   exists = false;
-  /** 0 for a string; else the kind of a collection (../collections/head.ts), whose value is left out. */
+  /** 0 for a string; otherwise the kind of a collection, whose value is omitted. */
   kind = 0;
   created = 0;
   modified = 0;
   version = 0;
-  /** The lease with which the key ends (leases.ts). */
+  /** The lease that the key is attached to. */
   lease: LeaseId | undefined;
   readonly value: Span = new Span();
 
@@ -83,7 +83,7 @@ const leaseBit = 8;
 const leaseBytes = 8;
 const factsBytes = 19;
 
-/** A copy of what a key is, for callers that keep it. */
+/** Copies a version of a key, for callers that keep it. */
 export function stateOf({
   exists,
   kind,

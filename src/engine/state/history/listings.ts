@@ -1,22 +1,26 @@
-/** Clients that read in pages at the same time, each with one place. */
+/** The most cached counts. Each client that is paging through a range needs one. */
 const placesMax = 256;
-/** Of the keys that name a place, as characters: longer ones are counted anew. */
+/** The longest cache key, in characters. Ranges with longer bounds are not cached. */
 const placeLengthMax = 2_048;
 
 /**
- * How many keys are left of ranges that clients read in pages. With each page etcd tells how many keys the range has from there on.
- * All pages show the revision of the first one, and what a range had at an earlier revision is counted through all changes since
- * then. Behind a page it is known without that: a revision never changes.
+ * Caches how many keys remain in ranges that clients read page by page. Each etcd page reports the number of
+ * keys from its start to the end of the range. All pages use the revision of the first, and counting at an
+ * earlier revision scans all changes since then. The count after a page is known without that scan, and never
+ * changes.
  */
 export class Listings {
   readonly #left = new Map<string, number>();
 
-  /** Notes how many keys a range has behind a page, whose last key is `last`. Clients go on from that key with a zero behind it. */
+  /**
+   * Caches that `left` keys remain after a page whose last key is `last`. Clients continue from that key with
+   * a zero byte appended.
+   */
   noteBehind(revision: number, last: Buffer, to: Buffer | undefined, left: number): void {
     this.#note(placeOf(revision, `${last.toString("latin1")}\0`, to), left);
   }
 
-  /** Notes how many keys a range has at a revision. */
+  /** Caches how many keys a range has at a revision. */
   note(revision: number, from: Buffer, to: Buffer | undefined, count: number): void {
     this.#note(placeOf(revision, from.toString("latin1"), to), count);
   }

@@ -3,8 +3,8 @@ import type { Arguments } from "../../../protocol/arguments.ts";
 import type { KeyRange } from "./key-range.ts";
 
 /**
- * Reads which keys a request means, from argument `index` on: PREFIX prefix, or FROM key [TO key]. `next` is the argument behind.
- * Undefined if something else stands there.
+ * Parses a key range from argument `index` on: PREFIX prefix, or FROM key [TO key]. `next` is the index of
+ * the following argument. Returns undefined for anything else.
  */
 export function readRangeWords(
   args: Arguments,

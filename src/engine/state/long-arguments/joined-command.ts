@@ -3,16 +3,16 @@ import { headerBytesMax } from "../../storage/memory/record.ts";
 import type { LongArgument } from "./long-arguments.ts";
 
 /**
- * Bytes that a long argument needs in front of it, for the other words of the command and for the header and the key of a record.
- * `index` is that of the argument, `key` that of the key.
+ * The bytes to reserve before a long argument, for the command's other arguments and for a record's header
+ * and key. `index` is the index of the long argument and `key` that of the key.
  */
 export function roomBefore(args: Arguments, index: number, key: number): number {
   return aligned(bytesBeside(args, 0, index) + headerBytesMax) + args.lengthOf(key);
 }
 
 /**
- * Joins a long argument with the other words of its command, which stand in `args` from `at` on. `index` is the place of the
- * argument among them. Undefined: the words do not fit in front of it.
+ * Joins a long argument with the other arguments of its command, which are in `args` from `at` on. `index` is
+ * its position among them. Returns undefined if they do not fit before it.
  */
 export function joinWords(
   args: Arguments,
@@ -37,13 +37,13 @@ export function joinWords(
   return joined;
 }
 
-/** Whether a record can begin in front of the argument, behind the words: its header is aligned, and the key follows it. */
+/** Whether a record's aligned header and its key fit between the other arguments and the long one. */
 export function fitsRecord({ from, wordBytes }: LongArgument, keyBytes: number): boolean {
   const header = from - keyBytes - headerBytesMax;
   return header >= wordBytes && header === aligned(header);
 }
 
-/** Bytes of the arguments from `at` on, without one of them. */
+/** The total size of the arguments from `at` on, except the one at `index`. */
 function bytesBeside(args: Arguments, at: number, index: number): number {
   let bytes = 0;
   for (let i = at; i < args.count; i++) if (i !== index) bytes += args.lengthOf(i);

@@ -2,23 +2,23 @@ import { limits } from "../../../base/limits.ts";
 import { type ApplyContext, endsAt } from "../../storage/keys/apply-context.ts";
 
 /**
- * An argument that comes in parts, each in a log entry of its own, so that the entries of other clients stand between them. The
- * last entry brings the other words of the command, which is then carried out.
+ * An argument that arrives in parts, one log entry each, so that the entries of other clients can come
+ * between them. The last entry carries the command's other arguments and executes it.
  *
- *     bytes    words of the command │ room for a record's header and key │ the argument ……………
- *              0                                                          ^from     ^from + length
+ *     bytes    other arguments │ space for a record's header and key │ the argument ……………
+ *              0                                                      ^from     ^from + length
  *
- * SET makes a record of this memory, so that nobody waits for a copy of the value.
+ * SET turns this memory into a record, so that copying the value does not block the server.
  */
 export class LongArgument {
   readonly id: string;
   readonly bytes: Buffer;
   readonly from: number;
-  /** Bytes that have come. They never change. */
+  /** The number of bytes received so far. These never change. */
   length = 0;
-  /** Cluster time at which the parts are dropped, if no other one comes. */
+  /** Cluster time at which the parts are dropped unless another one arrives. */
   deadline = 0;
-  /** Bytes of the words in front, once the last entry has brought them. */
+  /** The size of the other arguments at the start of `bytes`, once the last entry has arrived. */
   wordBytes = 0;
 
   constructor(id: string, from: number, total: number) {
@@ -33,7 +33,7 @@ export class LongArgument {
   }
 }
 
-/** The arguments of which parts have come. They are state, the same on all members. */
+/** The partly received long arguments. They are replicated state. */
 export class LongArguments {
   readonly #context: ApplyContext;
   readonly #byId = new Map<string, LongArgument>();
@@ -43,12 +43,12 @@ export class LongArguments {
     this.#context = context;
   }
 
-  /** Memory for all of them, also for parts that have still to come. */
+  /** The memory of all arguments, including the parts that have yet to arrive. */
   get residentBytes(): number {
     return this.#bytes;
   }
 
-  /** The earliest deadline in cluster time; Infinity where there is none. */
+  /** The earliest deadline in cluster time; Infinity if there is none. */
   get earliestDeadline(): number {
     let earliest = Number.POSITIVE_INFINITY;
     for (const { deadline } of this.#byId.values()) earliest = Math.min(earliest, deadline);
@@ -60,8 +60,8 @@ export class LongArguments {
   }
 
   /**
-   * Takes the next part of an argument. `from` and `total` are those of LongArgument. Returns false if a part before it is
-   * missing, or if there is no room for another argument.
+   * Adds the next part of an argument. `from` and `total` are as in LongArgument. Returns false if an earlier
+   * part is missing, or if another argument would exceed the memory limit.
    */
   add(id: string, from: number, total: number, offset: number, part: Buffer): boolean {
     let argument = this.#byId.get(id);
@@ -78,7 +78,7 @@ export class LongArguments {
     return true;
   }
 
-  /** Takes out an argument that is whole. Undefined: parts are missing, or have expired. */
+  /** Removes and returns a complete argument. Returns undefined if parts are missing or have expired. */
   take(id: string): LongArgument | undefined {
     const argument = this.#byId.get(id);
     if (argument === undefined || argument.length < argument.total) return undefined;
@@ -97,7 +97,7 @@ export class LongArguments {
     return this.#byId.get(id);
   }
 
-  /** Drops arguments of which no more parts come. */
+  /** Drops the arguments whose next part is overdue. */
   expire(): void {
     for (const argument of this.#byId.values())
       if (argument.deadline <= this.#context.now) this.#remove(argument);

@@ -6,7 +6,10 @@ import type { LongArgument, LongArguments } from "./long-arguments.ts";
 /** Bytes of a part in a snapshot before its id. chunk.ts describes the format. */
 const headBytes = 20;
 
-/** Gives out the first `length` bytes of an argument in parts, without a copy: they never change. */
+/**
+ * Yields the first `length` bytes of an argument as snapshot chunks. They never change, so they are not
+ * copied.
+ */
 export function* partChunks(
   kind: number,
   argument: LongArgument,
@@ -28,7 +31,7 @@ export function* partChunks(
   }
 }
 
-/** Loads a part, behind those that were loaded before. Throws KvorumError if the chunk is damaged. */
+/** Loads a part and appends it to those loaded before. Throws KvorumError if the chunk is damaged. */
 export function loadPart(longArguments: LongArguments, chunk: Buffer): void {
   const { id, from, total, offset, bytes } = readPart(chunk);
   if (!longArguments.add(id, from, total, offset, bytes)) refuseChunk(0, "parts of an argument are missing");

@@ -1,6 +1,6 @@
 import { fail } from "../../../lua/error.ts";
 
-/** What a script or a function says about itself, in Redis' words. */
+/** The flags that a script or function can declare, as in Redis. */
 const known = ["no-writes", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys"] as const;
 export type ScriptFlag = (typeof known)[number];
 export type ScriptFlags = ReadonlySet<ScriptFlag>;
@@ -12,8 +12,8 @@ export function isFlag(word: string): word is ScriptFlag {
 }
 
 /**
- * Reads the first line of a script, if it is one such as `#!lua flags=no-writes`. Undefined: the script has none. Throws a LuaError
- * with what is wrong.
+ * Parses the shebang line of a script, such as `#!lua flags=no-writes`. Returns undefined if there is none,
+ * and throws a LuaError if it is invalid.
  */
 export function flagsOf(text: string): ScriptFlags | undefined {
   if (!text.startsWith("#!")) return undefined;

@@ -6,7 +6,7 @@ import { RowKey } from "../tables/row-key.ts";
 import { Rows, type Tables, tables } from "../tables/tables.ts";
 import type { ScriptFlag } from "./flags.ts";
 
-/** What FUNCTION LIST tells about a function. */
+/** What FUNCTION LIST reports about a function. */
 export interface FunctionFacts {
   readonly name: string;
   readonly description?: string;
@@ -23,7 +23,7 @@ export interface Library {
   readonly name: string;
   readonly functions: readonly FunctionFacts[];
   readonly bytes: number;
-  /** Compiled when one of its functions is first called here. */
+  /** Compiled when one of its functions is first called on this member. */
   program: CompiledLibrary | undefined;
 }
 
@@ -34,9 +34,9 @@ export interface KnownFunction {
 }
 
 /**
- * The libraries of functions that FUNCTION LOAD has brought. They are state like the keys.
+ * The function libraries from FUNCTION LOAD. They are replicated state.
  *
- * A row has the name of the library as its key, and as its value: the facts about the functions as JSON · line end · code.
+ * A row's key is the library name. Its value is the functions' metadata as JSON, a newline, and the code.
  */
 export class Functions {
   readonly #libraries = new Map<string, Library>();
@@ -68,7 +68,7 @@ export class Functions {
     return this.#bytes;
   }
 
-  /** Finds a function by its name, in any case. */
+  /** Finds a function by name, ignoring case. */
   find(name: string): KnownFunction | undefined {
     return this.#functions.get(name) ?? this.#functions.get(name.toLowerCase());
   }
@@ -80,7 +80,10 @@ export class Functions {
     return text.slice(text.indexOf("\n") + 1);
   }
 
-  /** Why a library cannot be added; "": it can. `replaced`: a library that gives way to it. */
+  /**
+   * Returns the error that prevents adding a library, or "" if there is none. `replaced` is the library that
+   * it would replace.
+   */
   refusalOf(functions: readonly FunctionFacts[], bytes: number, replaced: Library | undefined): string {
     const taken = functions.find(({ name }) => {
       const known = this.find(name);
@@ -91,7 +94,7 @@ export class Functions {
     return `TOO_LARGE all libraries of functions may have ${limits.scriptsBytesMax} bytes`;
   }
 
-  /** Adds a library, in the place of one with the same name. */
+  /** Adds a library, replacing one with the same name. */
   add(name: string, functions: readonly FunctionFacts[], code: string, program: CompiledLibrary): void {
     this.delete(name);
     this.#note({ name, functions, bytes: code.length, program });
@@ -113,7 +116,7 @@ export class Functions {
     for (const name of [...this.#libraries.keys()]) this.delete(name);
   }
 
-  /** Reads from the rows what is kept beside them, after a snapshot was loaded or a transaction undone. */
+  /** Rebuilds the maps from the rows, after a snapshot was loaded or a transaction undone. */
   reload(): void {
     this.#libraries.clear();
     this.#functions.clear();

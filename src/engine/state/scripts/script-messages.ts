@@ -6,8 +6,8 @@ export interface ScriptMessage {
 }
 
 /**
- * Keeps the messages of scripts, and of PUBLISH between MULTI and EXEC, until their transaction can no longer be undone. They are sent
- * in their order, also among the events of keys. Every member tells its own subscribers what scripts publish.
+ * Holds the messages that scripts and transactions publish until the transaction commits. They are sent in
+ * order, also relative to keyspace events. Each member delivers a script's messages to its own subscribers.
  */
 export class ScriptMessages {
   deliver: (message: ScriptMessage) => void = () => {};
@@ -24,19 +24,22 @@ export class ScriptMessages {
     this.whenCommitted(() => this.deliver(message));
   }
 
-  /** Calls `send` when the running transaction is carried out, and not at all if it is undone. */
+  /** Calls `send` when the running transaction commits, and never if it is undone. */
   whenCommitted(send: () => void): void {
     this.#pending.push({ send, changes: this.#countChanges() });
   }
 
-  /** Sends the messages that came before the change with this index. A listener calls this before it tells of that change. */
+  /**
+   * Sends the messages that came before the change with this index. A listener calls this before it reports
+   * that change.
+   */
   sendBefore(change: number): void {
     const pending = this.#pending;
     while (this.#sent < pending.length && pending[this.#sent]!.changes <= change)
       pending[this.#sent++]!.send();
   }
 
-  /** Called at the end of each transaction, after listeners have heard its changes. */
+  /** Called at the end of each transaction, after listeners have received its changes. */
   end(isCommitted: boolean): void {
     if (this.#pending.length === 0) return;
     if (isCommitted) this.sendBefore(Number.POSITIVE_INFINITY);

@@ -5,16 +5,17 @@ import { RowKey } from "../tables/row-key.ts";
 import { Rows, type Tables, tables } from "../tables/tables.ts";
 
 /**
- * Scripts that were stopped, by name: the cluster time until which each gets little time, and for how long that is. The oldest
- * comes first.
+ * Recently stopped scripts by name, oldest first: the cluster time until which each has a reduced limit, and
+ * the length of that period.
  */
 type Stopped = Map<string, readonly [until: number, forMs: number]>;
 
 /**
- * How long scripts may take: `busy-reply-threshold`, and less for a script that was stopped a moment ago. Both are state, since every
- * member has to stop a script at the same place.
+ * The time limit of scripts: `busy-reply-threshold`, or less for a script that was recently stopped. Both are
+ * replicated, since every member must stop a script at the same step.
  *
- * They stand in one row without a key, as JSON: [limit in ms, [[name, time, span] …]]. The row is absent until one of them is needed.
+ * They are stored in one row with an empty key, as JSON: [limit in ms, [[name, until, period] …]]. The row is
+ * absent until it is needed.
  */
 export class ScriptTime {
   /** Why the last script was stopped, for its client. Each transaction begins with "". */
@@ -23,7 +24,7 @@ export class ScriptTime {
   readonly #rows: Rows;
   #limitMs: number = limits.scriptMs;
   #stopped: Stopped = new Map();
-  /** Scripts that were stopped as reads, of which other members know nothing. Not part of the state. */
+  /** Scripts that were stopped as reads. Local to this member. */
   readonly #stoppedReads: Stopped = new Map();
   /** The script that the running transaction has stopped. */
   #culprit: string | undefined;
@@ -64,7 +65,7 @@ export class ScriptTime {
     return this.#usedBytes > freeCompiledBytes ? stepsPerCompiledByte * bytes : 0;
   }
 
-  /** Sets the limit, and gives it to all scripts. As in Redis, 0 asks for as much as there is. */
+  /** Sets the limit and lifts all reduced limits. As in Redis, 0 means the maximum. */
   setLimit(ms: number): void {
     this.#limitMs = Math.min(ms || limits.scriptMsMax, limits.scriptMsMax);
     this.#stopped.clear();
@@ -77,13 +78,16 @@ export class ScriptTime {
     return this.#isStopped(name, now, isRead) ? Math.min(this.steps, stoppedSteps) : this.steps;
   }
 
-  /** Notes that a script with a budget of `steps` was stopped. `memory` names the limit if it was a memory limit. */
+  /**
+   * Records that a script with a budget of `steps` was stopped. `memory` names the limit if it was a memory
+   * limit.
+   */
   stop(name: string, steps: number, now: number, isRead: boolean, memory?: string): void {
     if (memory !== undefined)
       this.reason = `TOO_LARGE the script allocates more than ${memory}: ${undone}. Split its work`;
     else if (steps === stoppedSteps && this.#isStopped(name, now, isRead)) this.reason = stoppedBefore;
     else this.reason = this.#usualReason;
-    // Scripts in front of this one may have used up the time of the transaction.
+    // Earlier scripts may have used up the transaction's time, so this one is not penalized.
     if (steps <= Math.max(stoppedSteps, this.steps / 2)) return;
     if (isRead) remember(this.#stoppedReads, name, now);
     else this.#culprit = name;
@@ -95,7 +99,7 @@ export class ScriptTime {
     return `TOO_LARGE the script takes longer than ${this.#limitMs} ms (busy-reply-threshold): ${undone}. Split its work${orRaise}`;
   }
 
-  /** A transaction was undone since its scripts took too long: remembers the one that was stopped. */
+  /** Records the stopped script after its transaction was undone for taking too long. */
   undone(now: number): void {
     this.reason ||= this.#usualReason;
     if (this.#culprit === undefined) return;
@@ -130,7 +134,7 @@ function has(stopped: Stopped, name: string, now: number): boolean {
   return stopped.size > 0 && (stopped.get(name.slice(0, nameBytes))?.[0] ?? now) > now;
 }
 
-/** A script that is stopped again soon after it has got its whole time back gets little time for twice as long. */
+/** Reduces the limit of a script. The period doubles if it is stopped again soon after the last one ended. */
 function remember(stopped: Stopped, name: string, now: number): void {
   for (const [each, [until, forMs]] of stopped) if (until + forMs <= now) stopped.delete(each);
   const key = name.slice(0, nameBytes);
@@ -141,7 +145,7 @@ function remember(stopped: Stopped, name: string, now: number): void {
   stopped.set(key, [now + forMs, forMs]);
 }
 
-/** So much of a name is remembered: that of a function may be as long as its library. */
+/** Names are truncated to this length, since a function's name may be as long as its library. */
 const nameBytes = 128;
 const freeCompiledBytes = 1_048_576;
 const stepsPerMs = 1_000_000;

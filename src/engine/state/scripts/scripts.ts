@@ -3,31 +3,36 @@ import { Span } from "../../storage/trees/item.ts";
 import { RowKey, readNumber } from "../tables/row-key.ts";
 import { Rows, type Tables, tables } from "../tables/tables.ts";
 
-/** A script that the cluster knows. Its text is in the row of its name. */
+/** A cached script. Its text is in the row with its hash. */
 interface KnownScript {
   readonly bytes: number;
-  /** SCRIPT LOAD has brought it: it stays until SCRIPT FLUSH. Others give way to newer ones. */
+  /**
+   * True if it came from SCRIPT LOAD and stays until SCRIPT FLUSH. Other scripts are evicted by newer ones.
+   */
   readonly isLoaded: boolean;
-  /** Grows with each script that comes, and with some uses: those with the lowest give way first. */
+  /**
+   * A logical time that advances with each new script and with some uses. The script with the lowest is
+   * evicted first.
+   */
   usedAt: number;
 }
 
 /**
- * The scripts that EVALSHA can run, by the hash of their text. They are state like the keys, and so known to every member, also after a
- * failover and a restart.
+ * The scripts that EVALSHA can run, by the hash of their text. They are replicated state, so every member
+ * knows them after a failover or restart.
  *
- * A row has the hash as its key, and as its value: u48 usedAt · u8 isLoaded · text.
+ * A row's key is the hash. Its value is u48 usedAt, u8 isLoaded, and the text.
  */
 export class Scripts {
-  /** Scripts that gave way to newer ones since the start. */
+  /** Number of scripts evicted since the start. */
   evicted = 0;
-  /** By hash in hexadecimal digits. Those that EVAL has brought stand in the order of `usedAt`. */
+  /** All scripts by hexadecimal hash. `#evaluated` has those from EVAL, in the order of `usedAt`. */
   readonly #known = new Map<string, KnownScript>();
   readonly #evaluated = new Map<string, KnownScript>();
   readonly #tables: Tables;
   readonly #rows: Rows;
   #lastUse = 0;
-  /** Bytes of the texts that EVAL has brought, and of those that SCRIPT LOAD has. */
+  /** The total size of the scripts from EVAL, and of those from SCRIPT LOAD. */
   #evaluatedBytes = 0;
   #loadedBytes = 0;
 
@@ -56,12 +61,12 @@ export class Scripts {
     return bytes.toString("latin1", from + headBytes, to);
   }
 
-  /** Whether SCRIPT LOAD may bring another script of this length. */
+  /** Whether SCRIPT LOAD may add another script of this length. */
   hasRoomFor(bytes: number): boolean {
     return this.#loadedBytes + bytes + bytesBeside <= limits.scriptsBytesMax;
   }
 
-  /** Adds a script, or notes its use. `isLoaded`: by SCRIPT LOAD. */
+  /** Adds a script, or records its use. `isLoaded` is true for SCRIPT LOAD. */
   add(name: string, text: string, isLoaded: boolean): void {
     const known = this.#known.get(name);
     if (known !== undefined && (known.isLoaded || !isLoaded)) {
@@ -82,8 +87,8 @@ export class Scripts {
   }
 
   /**
-   * Notes that a script runs. Only one that may soon have to give way gets a new place, so that scripts in steady use cost no change of the
-   * state.
+   * Records that a script runs. Only a script that may soon be evicted is moved up, so that steady use does
+   * not change the state.
    */
   use(name: string): void {
     const script = this.#evaluated.get(name);
@@ -100,7 +105,7 @@ export class Scripts {
     this.#lastUse = 0;
   }
 
-  /** Reads from the rows what is kept beside them, after a snapshot was loaded or a transaction undone. */
+  /** Rebuilds the maps from the rows, after a snapshot was loaded or a transaction undone. */
   reload(): void {
     this.#known.clear();
     this.#evaluated.clear();
@@ -153,7 +158,7 @@ function keyOf(name: string): RowKey {
 }
 
 const headBytes = 7;
-/** What a loaded script takes besides its text. */
+/** The overhead of a loaded script in bytes. */
 const bytesBeside = 256;
 const row: RowKey = new RowKey();
 const value: RowKey = new RowKey();

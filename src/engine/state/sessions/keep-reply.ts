@@ -17,7 +17,7 @@ export function keepReply(
   sessions.keep(session, sequence, isKept ? buffer.toString("latin1", 0, length) : undefined);
   out.hits += hits;
   out.misses += misses;
-  // The reply is longer than any client may get: the connection is closed.
+  // The reply exceeds the limit for any client, so the connection is closed.
   if (overflowed) out.overflowed = true;
   else write(out, buffer, length);
   from.clear();

@@ -3,8 +3,9 @@ import { RowKey } from "../tables/row-key.ts";
 import { Rows, type Tables, tables } from "../tables/tables.ts";
 
 /**
- * Remembers which user has opened a session, if that user has not all rights. Ids of sessions are easy to guess. Without an owner, such
- * a user could read the kept replies of other users, or use up their numbers so that their writes are never applied.
+ * Records which user opened a session, if that user has restricted permissions. Session IDs are easy to
+ * guess. Without an owner, such a user could read the stored replies of other users, or use up their sequence
+ * numbers so that their writes are never applied.
  */
 export class SessionOwners {
   readonly #tables: Tables;

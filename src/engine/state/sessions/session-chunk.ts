@@ -7,7 +7,7 @@ import { Session } from "./session.ts";
 /** Bytes of a session in a snapshot before its replies. chunk.ts describes the format. */
 const headBytes = 28;
 const replyHeadBytes = 10;
-/** Stands for the length of a reply that was too long to be kept. */
+/** The length that marks a reply which was too long to store. */
 const notKept = 0xffff_ffff;
 
 export function sessionLength({ replies }: Session): number {

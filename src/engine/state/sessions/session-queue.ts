@@ -1,8 +1,8 @@
 import type { Session } from "./session.ts";
 
 /**
- * A binary heap of sessions by deadline, then by id. Each session holds its place in the heap, so that it can be moved or
- * removed without a search.
+ * A binary heap of sessions by deadline, then by ID. Each session stores its heap index, so that it can be
+ * moved or removed without a search.
  */
 export class SessionQueue {
   readonly #heap: Session[] = [];
@@ -33,7 +33,7 @@ export class SessionQueue {
     this.#heap.length = 0;
   }
 
-  /** Puts a session to this place, or further to the front. */
+  /** Puts a session at this index or closer to the root. */
   #rise(session: Session, place: number): void {
     let at = place;
     while (at > 0) {
@@ -45,7 +45,7 @@ export class SessionQueue {
     this.#put(session, at);
   }
 
-  /** Puts a session to this place, or further to the back. */
+  /** Puts a session at this index or closer to the leaves. */
   #sink(session: Session, place: number): void {
     const heap = this.#heap;
     let at = place;

@@ -14,18 +14,21 @@ import { SessionQueue } from "./session-queue.ts";
  *                                  else: not applied yet
  */
 export class Session {
-  /** The revision of the write that opened the session. No other session ever gets it, also not after a restore. */
+  /**
+   * The revision of the write that opened the session. No other session ever gets this ID, even after a
+   * restore.
+   */
   readonly id: number;
   readonly ttlMs: number;
-  /** Cluster time at which the session expires. Each use sets it to `ttlMs` from then. */
+  /** Cluster time at which the session expires. Each use sets it to `ttlMs` later. */
   deadline: number;
-  /** The lowest sequence that may still be applied or asked for. Never goes back. */
+  /** The lowest sequence number that may still be applied or retried. It never decreases. */
   low = 1;
   /** Replies by sequence, in the format of kept-reply.ts as latin1; undefined: the reply was too long to be kept. */
   readonly replies: Map<number, string | undefined> = new Map();
   /** Bytes of memory that `replies` take. */
   replyBytes = 0;
-  /** Place of the session in SessionQueue. */
+  /** The session's index in the SessionQueue heap. */
   place = 0;
 
   constructor(id: number, ttlMs: number, deadline: number) {
@@ -40,7 +43,7 @@ export interface SessionSaver {
   save(session: Session): void;
 }
 
-/** Whether a numbered batch of a node is applied: only "apply" says so, the others name the reason against it. */
+/** Whether a member's numbered batch is applied: "apply", or the reason why not. */
 export type Admission = "apply" | "duplicate" | "gap" | "unknown";
 
 /**
@@ -99,7 +102,7 @@ export class Sessions {
     return session === undefined || session.deadline <= this.#context.now ? undefined : session;
   }
 
-  /** Prolongs a session, and forgets its replies below `low`, which the client does not need any more. */
+  /** Extends a session's TTL, and drops its replies below `low`, which the client no longer needs. */
   use(session: Session, low: number): void {
     this.saver?.save(session);
     session.deadline = this.#context.now + session.ttlMs;
@@ -196,7 +199,10 @@ export class Sessions {
   }
 }
 
-/** Sequences below `low` that may have a reply. Goes over the sequences or over the replies, whichever are fewer. */
+/**
+ * The sequence numbers below `low` that may have a reply. Iterates over the numbers or the replies, whichever
+ * are fewer.
+ */
 function passedBy(session: Session, low: number): number[] {
   const from = session.low;
   const { replies } = session;
@@ -208,9 +214,9 @@ function replyBytes(reply: string | undefined): number {
   return replyOverhead + (reply?.length ?? 0);
 }
 
-/** Memory of a kept reply beside its bytes: an entry of a map, headers of objects. */
+/** The memory overhead of a stored reply: a map entry and object headers. */
 const replyOverhead = 64;
-/** Memory of a session beside its replies. */
+/** The memory of a session without its replies. */
 const sessionBytes = 256;
 const largestReply: number = replyOverhead + limits.sessionReplyBytesMax;
 const tooMany = "and no more may be kept: raise the lowest outstanding sequence, or wait";

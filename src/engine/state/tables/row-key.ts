@@ -2,11 +2,10 @@ import { copyBytes } from "../../../base/words.ts";
 import { Span } from "../../storage/trees/item.ts";
 
 /**
- * Builds the key of a row from parts, so that rows stand in the order of their parts: whole numbers by their value, texts by
- * their bytes.
+ * Builds a row key from parts, so that rows sort by their parts: integers by value, texts by bytes.
  *
- *     whole number   6 bytes, highest first
- *     text           its bytes, each 0 as 0 255, then 0 0: so "a" with anything behind it stands before "a!"
+ *     integer   6 bytes, big-endian
+ *     text      its bytes with each 0 as 0 255, then 0 0; so "a" followed by any part sorts before "a!"
  */
 export class RowKey extends Span {
   #room: Buffer = Buffer.alloc(256);
@@ -46,7 +45,7 @@ export class RowKey extends Span {
     return this;
   }
 
-  /** Adds bytes as they are, at the end of the key. */
+  /** Appends bytes without escaping, as the last part of the key. */
   rest(bytes: Buffer, from: number, to: number): this {
     this.#grow(to - from);
     copyBytes(bytes, from, to, this.#room, this.to);
@@ -63,12 +62,12 @@ export class RowKey extends Span {
   }
 }
 
-/** Reads a whole number of a key. */
+/** Reads the integer at offset `at` of a key. */
 export function readNumber({ view, from }: Span, at: number): number {
   return view.getUint16(from + at) * 2 ** 32 + view.getUint32(from + at + 2);
 }
 
-/** Reads a text of a key, from `at` on. The number and the texts behind it begin at `textEnd`. */
+/** Reads the text at offset `at` of a key. The following parts start at `textEnd`. */
 export function readText(key: Span, at: number): Buffer {
   const { bytes, from } = key;
   const end = from + textEnd(key, at) - 2;
@@ -82,7 +81,7 @@ export function readText(key: Span, at: number): Buffer {
   return Buffer.from(parts);
 }
 
-/** The place behind a text of a key, counted from the key's first byte. */
+/** The offset after the text at `at`, counted from the start of the key. */
 export function textEnd({ bytes, from, to }: Span, at: number): number {
   let i = from + at;
   for (; i < to; i++) if (bytes[i] === 0 && bytes[++i] === 0) break;

@@ -6,7 +6,7 @@ import { Pack } from "../../storage/trees/pack.ts";
 import { SideTree } from "../../storage/trees/side-tree.ts";
 import { Tree } from "../../storage/trees/tree.ts";
 
-/** The tables, by the numbers that stand in memory and in snapshots. */
+/** The system tables. Their numbers are stored in memory and in snapshots. */
 export const tables = {
   /** Which databases have a history, and from which revision on: history.ts. */
   kept: 1,
@@ -16,19 +16,19 @@ export const tables = {
   replaced: 3,
   /** Leases with their times: leases.ts. */
   leases: 4,
-  /** The ends of leases, the earliest first. */
+  /** The deadlines of leases, earliest first. */
   ends: 5,
   /** The keys of each lease. */
   leased: 6,
   /** The lease of each key that has one. */
   owners: 7,
-  /** Commands that wait, in the order in which they began: ../waiting/waiters.ts. */
+  /** Blocked commands, in the order in which they blocked: ../waiters/waiters.ts. */
   waiters: 8,
-  /** The keys for which they wait. */
+  /** The keys that blocked commands wait for. */
   awaited: 9,
-  /** The ends of their timeouts, the earliest first. */
+  /** The deadlines of blocked commands, earliest first. */
   waitEnds: 10,
-  /** Waiting commands that have a number in a session. */
+  /** Blocked commands that have a sequence number in a session. */
   numberedWaits: 11,
   /** Scripts that EVALSHA can run: ../scripts/scripts.ts. */
   scripts: 12,
@@ -36,7 +36,7 @@ export const tables = {
   functions: 13,
   /** The users of the cluster with their rules: ../users/users.ts. */
   users: 14,
-  /** The user of each session that a user with limited rights has opened: ../sessions/owners.ts. */
+  /** The owner of each session that a user with restricted permissions has opened: ../sessions/owners.ts. */
   sessionOwners: 15,
   /** How long scripts may take: ../scripts/script-time.ts. */
   scriptTime: 16,
@@ -48,11 +48,12 @@ export const tables = {
 export type Table = (typeof tables)[keyof typeof tables];
 
 /**
- * What the engine notes besides keys: their history, leases, and commands that wait. It is state like the keys: it is the same on all members, part of
- * snapshots and of the state hash, and a transaction that is undone leaves no trace in it.
+ * The system tables: what the engine stores apart from keys, such as history, leases and blocked commands.
+ * Like keys, they are the same on all members, are part of snapshots and of the state hash, and are undone
+ * with a transaction.
  *
- * A row has a key and a value, both of bytes. One tree has the rows of all tables, by table and by the bytes of their keys, so
- * that the rows of a table from one key up to another stand side by side. `Rows` reads them.
+ * A row has a key and a value, both bytes. One tree holds the rows of all tables, ordered by table and key,
+ * so a key range of a table is contiguous. `Rows` reads them.
  */
 export class Tables {
   readonly #side: SideTree;
@@ -80,12 +81,12 @@ export class Tables {
     return this.#side.usedBytes;
   }
 
-  /** About the memory that the history takes: its rows, and the room that the nodes around them keep free. */
+  /** The approximate memory of the history: its rows and the free space in their nodes. */
   get historyBytes(): number {
     return Math.min(this.#side.usedBytes, Math.ceil(this.#historyBytes * roomPerByte));
   }
 
-  /** Opens the rows as they are in a tree, which is good until the next change. */
+  /** Opens the current rows in `reader`, which is valid until the next change. */
   open(reader: Tree): void {
     this.#side.open(reader);
   }
@@ -115,14 +116,17 @@ export class Tables {
     return true;
   }
 
-  /** Counts the present row, which has come or is about to go. The history only adds and deletes rows. */
+  /**
+   * Accounts for the current row, which was just added or is about to be deleted. The history never replaces
+   * rows.
+   */
   #count(table: number, sign: 1 | -1): void {
     if (table !== tables.changes && table !== tables.replaced) return;
     const { leaf } = this.#side.tree;
     this.#historyBytes += sign * (leaf.after(leaf.at) - leaf.at);
   }
 
-  /** Goes to a row that is about to change, or to its place. */
+  /** Seeks a row that is about to change, or the position where it belongs. */
   #seek(table: Table, key: Span): boolean {
     if (this.#context.isUndoable && this.#side.changesInTransaction())
       this.#historyBytesBefore = this.#historyBytes;
@@ -153,7 +157,7 @@ export class Tables {
     this.#historyBytes = 0;
   }
 
-  /** Keeps all rows that are there now for a reader that was opened before, until `endImage`. */
+  /** Preserves all current rows for a reader that is already open, until `endImage`. */
   beginImage(): void {
     this.#side.beginImage();
   }
@@ -162,7 +166,7 @@ export class Tables {
     this.#side.endImage();
   }
 
-  /** Appends rows from a snapshot, behind all that are here. Returns false if the bytes are damaged. */
+  /** Appends rows from a snapshot after all existing ones. Returns false if the bytes are damaged. */
   append(bytes: Buffer): boolean {
     if (!areRows(bytes)) return false;
     const { tree } = this.#side;
@@ -177,7 +181,7 @@ export class Tables {
   }
 }
 
-/** Whether bytes of a snapshot are rows. Then `loaded` has them. */
+/** Whether bytes from a snapshot are valid rows. If so, `loaded` is open on them. */
 export function areRows(bytes: Buffer): boolean {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   loaded.open(bytes, view, 0, bytes.length, 0, rowShape);
@@ -193,7 +197,7 @@ const roomPerByte = 1.2;
  *
  *     seek(table, key) ─► isAt(table) ─► readKey, readValue ─► next ─► isAt(table) …
  *
- * What is read is good until the next change of any table. While an image is taken, `leaf` and `nextLeaf` also read on after
+ * What is read is valid until the next change of any table. While an image is taken, `firstLeaf` and `nextLeaf` also work across
  * changes, since the rows stay (Tables.beginImage).
  */
 export class Rows {
@@ -205,28 +209,28 @@ export class Rows {
     this.#tables = tables;
   }
 
-  /** Goes to a row. If there is none, goes to the one behind its place, and the result is false. */
+  /** Seeks a row. If there is none, moves to the next one and returns false. */
   seek(table: Table, key: Span): boolean {
     this.#tables.open(this.#tree);
     this.#item.high = table;
     this.#item.key.assign(key);
     if (this.#tree.seek(this.#item)) return true;
-    // The place may be the end of a leaf, and the row behind it the first one of the next leaf.
+    // The cursor may be at the end of a leaf, with the next row at the start of the next leaf.
     this.#tree.settle();
     return false;
   }
 
-  /** The number of rows before the present place. */
+  /** The number of rows before the cursor. */
   get rank(): number {
     return this.#tree.count === 0 ? 0 : this.#tree.rank;
   }
 
-  /** Goes to the row with so many before it, after a `seek`. */
+  /** Moves to the row with this rank. `seek` must have been called before. */
   seekRank(rank: number): void {
     this.#tree.seekRank(rank);
   }
 
-  /** Whether the present place has a row of this table. */
+  /** Whether the cursor is on a row of this table. */
   isAt(table: Table): boolean {
     if (!this.#tree.settle()) return false;
     const { view, at } = this.#tree.leaf;
@@ -249,7 +253,7 @@ export class Rows {
     return into;
   }
 
-  /** Goes to the first leaf, which has rows of any tables. Undefined: there are no rows. */
+  /** Moves to the first leaf, which may have rows of any table. Returns undefined if there are no rows. */
   firstLeaf(): Pack | undefined {
     this.#tables.open(this.#tree);
     this.#tree.seekRank(0);
@@ -263,5 +267,5 @@ export class Rows {
   }
 }
 
-/** A row in memory and in snapshots: the number of its table, its key and its value (../collections/pack.ts). */
+/** The layout of a row in memory and in snapshots: table number, key and value. */
 export const rowShape: Shape = { prefixBytes: 4, isValued: true };

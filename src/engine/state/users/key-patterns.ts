@@ -5,13 +5,16 @@ import type { KeyRange } from "../history/key-range.ts";
 interface Pattern {
   readonly glob: Glob;
   readonly rights: number;
-  /** The pattern ends with a star: with a text, it matches all that begin with that text. */
+  /**
+   * Whether the pattern ends with a star, so that if it matches a text it matches everything that starts with
+   * that text.
+   */
   readonly isOpenEnded: boolean;
-  /** What stands before that star, if it has no special character. */
+  /** The text before the final star, if it has no special character. */
   readonly prefix: Buffer | undefined;
 }
 
-/** The key patterns of one selector. `rights` are READ, WRITE or both. */
+/** The key patterns of one ACL selector. `access` is READ, WRITE or both. */
 export class KeyPatterns {
   readonly #patterns: readonly Pattern[];
 
@@ -19,7 +22,7 @@ export class KeyPatterns {
     this.#patterns = [...rightsByPattern].map(([text, rights]) => ({
       glob: new Glob(Buffer.from(text, "latin1")),
       rights,
-      // A star behind "[" may be a member of a set.
+      // A star after "[" may be a member of a character class.
       isOpenEnded: /^(?:[^\\[]|\\.)*\*$/s.test(text),
       prefix: /^[^\\[?*]*\*$/.test(text) ? Buffer.from(text.slice(0, -1), "latin1") : undefined,
     }));
@@ -45,7 +48,7 @@ export class KeyPatterns {
     return this.allowsPrefix(sharedPrefix(range), rights);
   }
 
-  /** The first key behind an allowed one that has to be checked again. */
+  /** The first key after `allowed` that has to be checked again. */
   nextDoubtful(allowed: Buffer, rights: number): Buffer {
     for (const pattern of this.#patterns) {
       const { prefix } = pattern;
@@ -64,12 +67,12 @@ function keyBehind(key: Buffer): Buffer {
   return Buffer.concat([key, Buffer.alloc(1)]);
 }
 
-/** The longest text with which all keys of a range begin. */
+/** The longest prefix that all keys of a range share. */
 function sharedPrefix({ from, to }: KeyRange): Buffer {
   let length = 0;
   if (to !== undefined) {
     while (length < from.length && from[length] === to[length]) length++;
-    // The end is no key of the range: all keys from "app/x" up to "app0" begin with "app/".
+    // The end is exclusive: all keys from "app/x" up to "app0" start with "app/".
     const endsPrefix = to.length === length + 1 && from[length] === to[length]! - 1;
     if (!endsPrefix) return from.subarray(0, length);
     length++;

@@ -4,7 +4,7 @@ import { RowKey } from "../tables/row-key.ts";
 import { Rows, type Tables, tables } from "../tables/tables.ts";
 import type { KeyPatterns } from "./key-patterns.ts";
 
-/** Compares the keys of leases with the patterns of users. */
+/** Checks the keys of a lease against a user's key patterns. */
 export class LeasedKeys {
   readonly #rows: Rows;
 
@@ -12,7 +12,10 @@ export class LeasedKeys {
     this.#rows = new Rows(tablesOfEngine);
   }
 
-  /** Whether all keys of a lease may be used, in whatever database. All keys with an allowed prefix are passed in one step. */
+  /**
+   * Whether all keys of a lease may be accessed, in any database. All keys with an allowed prefix are skipped
+   * in one step.
+   */
   areAllowed(id: LeaseId, patterns: KeyPatterns, rights: number): boolean {
     const rows = this.#rows;
     // A row has the lease, one byte for the database, and the key.

@@ -10,7 +10,10 @@ import type { LeasedKeys } from "./leased-keys.ts";
 import { reachedKeyChecks } from "./reached-keys.ts";
 import { READ, type SelectorRules, WRITE } from "./selector-rules.ts";
 
-/** Why a command is denied. The reasons that come later are nearer to being allowed: ACL LOG and errors name the latest one. */
+/**
+ * Why a command is denied. Later reasons are closer to being allowed; ACL LOG and errors report the closest
+ * one.
+ */
 export interface Denial {
   readonly reason: "command" | "key" | "channel";
   /** Index of the argument with the key or the channel; 0 for a command. */
@@ -23,15 +26,15 @@ interface Pattern {
 }
 
 /**
- * The rules of one selector in a form in which a command is checked quickly. All members check what a script does, so a rule that is known
- * today keeps its meaning until all members have a higher engine version.
+ * The rules of one selector, compiled for fast checks. All members check the commands of a script, so the
+ * meaning of a rule can change only with a new engine version.
  */
 export class Permissions {
-  /** Nothing is denied. */
+  /** Whether everything is allowed. */
   readonly isAll: boolean;
   readonly #rules: SelectorRules;
   readonly #allowed: Uint8Array = new Uint8Array(commands.length);
-  /** First arguments with which a command is allowed that is denied otherwise, by its id: SELECT 0. */
+  /** By command ID: the first arguments with which an otherwise denied command is allowed, as in SELECT 0. */
   readonly #firstArguments: Map<number, string[]> = new Map();
   readonly #keys: KeyPatterns;
   readonly #leased: LeasedKeys;
@@ -108,7 +111,7 @@ export class Permissions {
     return undefined;
   }
 
-  /** Whether a channel may be used. A pattern to subscribe to must stand in the rules as it is. */
+  /** Whether a channel may be used. A subscription pattern must appear in the rules literally. */
   allowsChannel(name: string, isPattern: boolean): boolean {
     if (this.#rules.allowsChannels) return true;
     if (isPattern) return this.#channels.some(({ text }) => text === name);
@@ -128,7 +131,7 @@ export function unknownIn({ commands: rules }: SelectorRules): string {
     if (words.length === 3 && commandNamed(`${words[0]}|${words[1]}`) !== undefined) return ofSubcommand;
     if (outer === undefined || words.length !== 2 || !rule.startsWith("+")) return unknownName;
     if (words[1] === "") return "Syntax error";
-    // The second word of DEBUG is an argument for Redis.
+    // Redis treats the second word of DEBUG as an argument, not a subcommand.
     if (outer.children.length > 0 && outer.parsesWords !== true) return unknownName;
   }
   return "";
@@ -137,7 +140,7 @@ export function unknownIn({ commands: rules }: SelectorRules): string {
 const unknownName = "Unknown command or category name in ACL";
 const ofSubcommand = "Allowing first-arg of a subcommand is not supported";
 
-/** What a command must be allowed to do with a key, by its use in Redis' words. */
+/** The access (READ, WRITE) that a command needs to a key, given the flags of its key specification. */
 function rightsFor(use: KeyUse): number {
   let rights = rightsByUse.get(use);
   if (rights === undefined) {

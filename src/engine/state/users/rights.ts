@@ -5,7 +5,7 @@ import type { LeasedKeys } from "./leased-keys.ts";
 import { type Denial, Permissions } from "./permissions.ts";
 import { UserRules } from "./user-rules.ts";
 
-/** A user, ready for checks. */
+/** A user with compiled permissions. */
 export interface User {
   readonly name: string;
   readonly rules: UserRules;
@@ -41,5 +41,5 @@ export function denialOf(
 }
 
 const reasons: readonly Denial["reason"][] = ["command", "key", "channel"];
-/** A user that was removed may do nothing. */
+/** The denial for a user that was deleted. */
 export const noUser: Denial = { reason: "command", at: 0 };

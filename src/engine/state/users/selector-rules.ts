@@ -3,11 +3,11 @@ export const READ = 1;
 export const WRITE = 2;
 
 /**
- * The rules of one selector of a user: which commands, with which keys and channels. They are kept as text, since members of
- * different releases know different commands and must come to the same state.
+ * The rules of one ACL selector: the allowed commands, keys and channels. They are stored as text, since
+ * members of different releases know different commands and must reach the same state.
  */
 export class SelectorRules {
-  /** Whether all commands are allowed, also those of later releases, unless a rule takes them away. */
+  /** Whether all commands are allowed, including those of later releases, unless a rule denies them. */
   allowsCommands = false;
   /** The rules for commands in the order in which they apply, by the name without its sign. */
   readonly #commands: Map<string, string> = new Map();
@@ -19,7 +19,7 @@ export class SelectorRules {
   allowsChannels = false;
   readonly channels: Set<string> = new Set();
 
-  /** Applies a rule in the words of ACL SETUSER. Returns why it is wrong, or "". */
+  /** Applies a rule in the syntax of ACL SETUSER. Returns an error message, or "" if it is valid. */
   apply(rule: string): string {
     const word = rule.toLowerCase();
     switch (word) {
@@ -69,7 +69,10 @@ export class SelectorRules {
     return "";
   }
 
-  /** A rule takes the place of earlier ones for the same command or category, and for subcommands of that command. */
+  /**
+   * Adds a command rule, which replaces earlier ones for the same command or category and for that command's
+   * subcommands.
+   */
   #addCommand(rule: string): void {
     const name = rule.slice(1);
     const [outer = "", inner] = name.split("|", 2);
@@ -102,14 +105,14 @@ export class SelectorRules {
     return this.allowsChannels ? "&*" : [...this.channels].map((pattern) => `&${pattern}`).join(" ");
   }
 
-  /** All rules, from which `apply` makes the same selector again. */
+  /** All rules as text, from which `apply` rebuilds the same selector. */
   get text(): string {
     const channels = this.allowsChannels ? "&*" : `resetchannels ${this.channelText}`.trimEnd();
     return [this.keyText, channels, this.commandText].filter((part) => part !== "").join(" ");
   }
 }
 
-/** What stands before a pattern, by its rights. */
+/** The prefix of a key pattern, indexed by its access bits. */
 const sigils: readonly string[] = ["", "%R~", "%W~", "~"];
 
 export function hasSpace(text: string): boolean {

@@ -1,23 +1,23 @@
 import { SelectorRules, wrongSyntax } from "./selector-rules.ts";
 
 /**
- * A user as ACL SETUSER makes it: whether it may log in, with which passwords, and what it may do then. A command is allowed if one
- * selector allows it.
+ * A user as ACL SETUSER defines it: whether it may log in, its passwords, and its permissions. A command is
+ * allowed if any selector allows it.
  */
 export class UserRules {
   isOn = false;
-  /** Any password is right. */
+  /** Whether any password is accepted. */
   needsNoPassword = false;
   /** "sanitize-payload" or "skip-sanitize-payload", where one of them was given. Both mean the same here: RESTORE always checks. */
   #payload = "";
   /** Hashes of passwords: 64 hexadecimal digits, or "scrypt-" with salt and digest. */
   readonly passwords: Set<string> = new Set();
   /**
-   * What etcd's roles are made of: a user has "role:NAME", and a role "range:KEY:END" with a digit for what may be done there. They
-   * count at etcd's API alone (../../etcd/services/roles.ts).
+   * etcd's role data: a user has "role:NAME", and a role has "range:KEY:END" with a digit for the permitted
+   * access. Only the etcd API uses these.
    */
   readonly grants: Map<string, string> = new Map();
-  /** The first one has the rules that stand in no parentheses. */
+  /** The first selector has the rules that are not in parentheses. */
   selectors: SelectorRules[] = [new SelectorRules()];
 
   /** Reads a user from its `text`. */
@@ -27,7 +27,10 @@ export class UserRules {
     return user;
   }
 
-  /** Applies a rule in the words of ACL SETUSER, with passwords as hashes. Returns why it is wrong, or "". */
+  /**
+   * Applies a rule in the syntax of ACL SETUSER, with passwords as hashes. Returns an error message, or "" if
+   * it is valid.
+   */
   apply(rule: string): string {
     switch (rule.toLowerCase()) {
       case "":
@@ -91,7 +94,7 @@ export class UserRules {
     return flags.filter((flag) => flag !== "");
   }
 
-  /** The user as ACL LIST shows it. `from` makes the same user of it. */
+  /** The user as ACL LIST shows it. `from` parses this text. */
   get text(): string {
     const [root, ...others] = this.selectors;
     const passwords = [...this.passwords].map((hash) => `#${hash}`);
@@ -107,8 +110,8 @@ function splitRules(text: string): string[] {
 }
 
 /**
- * Whether a text is the hash of a password: 64 hexadecimal digits as Redis takes them (SHA-256), or "scrypt-", a salt and the digest,
- * as this server makes them, since SHA-256 is quick to guess.
+ * Whether a text is a password hash: 64 hexadecimal digits (SHA-256, as in Redis), or "scrypt-" with a salt
+ * and digest. This server generates the latter, since SHA-256 is fast to brute-force.
  */
 function isPasswordHash(text: string): boolean {
   return /^(?:[0-9a-f]{64}|scrypt-[0-9a-f]{32}-[0-9a-f]{64})$/.test(text);

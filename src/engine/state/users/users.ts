@@ -7,26 +7,27 @@ import { LeasedKeys } from "./leased-keys.ts";
 import type { Denial } from "./permissions.ts";
 import { type User, userOf } from "./rights.ts";
 
-/** What a script was not allowed to do. */
+/** An access that was denied to a script. */
 export interface DeniedToScript {
   readonly reason: Denial["reason"];
   /** The command, the key or the channel, as latin1 text. */
   readonly object: string;
   readonly user: string;
-  /** Takes the reply of the client that runs the script. At members that only follow, no client has it. */
+  /** The reply writer of the client that runs the script. On other members it belongs to no client. */
   readonly out: ReplyWriter;
 }
 
 /**
- * The users of the cluster, by name, with their rules as text (user-rules.ts). They are state like keys: a user that was made at one
- * member exists at all, also after a restart. The user "default" stands here only after it was changed.
+ * The ACL users of the cluster by name, with their rules as text (user-rules.ts). They are replicated state,
+ * so a user created on one member exists on all and survives restarts. The user "default" is stored only
+ * after it was changed.
  */
 export class Users {
-  /** Grows whenever users may have changed, so that the server knows when to read them again. */
+  /** Incremented whenever users may have changed, so that the server knows when to reload them. */
   changes = 0;
-  /** Hears what scripts are denied. Not part of the state. */
+  /** Called when a script is denied access. Local to this member. */
   onDenied: (denied: DeniedToScript) => void = () => {};
-  /** Users whose scripts have run, ready for checks, as they were after so many changes. */
+  /** A cache of compiled users whose scripts have run. It is valid while `changes` equals `#compiledAt`. */
   readonly #ready: Map<string, User> = new Map();
   #readySince = 0;
   readonly #tables: Tables;
@@ -47,7 +48,7 @@ export class Users {
     return textOf(this.#rows.readValue(found));
   }
 
-  /** A user, ready for checks. One who was removed may do nothing. */
+  /** The compiled permissions of a user. A deleted user has none. */
   rightsOf(name: string): User {
     if (this.#readySince !== this.changes) this.#ready.clear();
     this.#readySince = this.changes;
@@ -82,11 +83,11 @@ export class Users {
 
 export const defaultUser = "default";
 /**
- * A role of etcd's API stands among the users, with this in front of its name. No user's name has a space. A role has no password
- * and may do nothing itself.
+ * The name prefix under which an etcd role is stored among the users. User names cannot contain a space. A
+ * role has no password and no permissions of its own.
  */
 export const roleMark = " ";
-/** The rules of the user "default" until somebody changes them: it may do everything. */
+/** The rules of the user "default" until they are changed: everything is allowed. */
 export const defaultRules = "on nopass ~* &* +@all";
 
 function keyOf(name: string): Span {

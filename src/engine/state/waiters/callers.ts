@@ -2,13 +2,13 @@ import { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import type { Waiter } from "./waiter.ts";
 
 /**
- * The clients whose commands wait, as far as they are connected to this member. The engine tells it what becomes of each waiter;
+ * The blocked clients that are connected to this member. The engine reports the outcome of every waiter here;
  * on other members the same happens without a client.
  */
 export interface Callers {
-  /** A waiter is about to get its reply. Returns where that is written. */
+  /** Returns the writer for the reply that a waiter is about to get. */
   outOf(waiter: Waiter): ReplyWriter;
-  /** The reply is complete. */
+  /** Called when the waiter's reply is complete. */
   answered(waiter: Waiter): void;
   /** The waiter was removed without a reply, since its member or its client seemed to be gone. */
   removed(waiter: Waiter): void;

@@ -4,7 +4,7 @@ import { keepReply } from "../sessions/keep-reply.ts";
 import type { State } from "../state.ts";
 import type { Waiter } from "./waiter.ts";
 
-/** Ends up to `most` waiters whose time is over. */
+/** Times out up to `limit` waiters whose deadline has passed. */
 export function endWaiters(state: State, most: number): void {
   const { waiters } = state;
   for (let ended = 0; ended < most; ended++) {
@@ -14,7 +14,7 @@ export function endWaiters(state: State, most: number): void {
   }
 }
 
-/** Ends a waiter with a reply that takes nothing. */
+/** Unblocks a waiter with a reply that consumes no element. */
 export function endWaiter(state: State, waiter: Waiter, write: (out: ReplyWriter) => void): void {
   replyToWaiter(state, waiter, (out) => {
     write(out);
@@ -22,7 +22,7 @@ export function endWaiter(state: State, waiter: Waiter, write: (out: ReplyWriter
   });
 }
 
-/** Ends a waiter whose client sends the same numbered command again, on another connection. */
+/** Unblocks a waiter whose client has resent the same numbered command on another connection. */
 export function takeOver({ waiters }: State, waiter: Waiter): void {
   waiters.remove(waiter);
   waiters.callers.outOf(waiter).error("UNBLOCKED the same command was sent again on another connection");
@@ -30,8 +30,9 @@ export function takeOver({ waiters }: State, waiter: Waiter): void {
 }
 
 /**
- * Lets `write` write the reply of a waiter, which then waits no longer. If `write` returns false, there is no reply yet. The reply
- * to a numbered command is kept in its session, in case the client has lost its connection.
+ * Lets `write` write a waiter's reply, and removes the waiter. If `write` returns false, there is no reply
+ * yet and the waiter stays. The reply to a numbered command is stored in its session, in case the client has
+ * lost its connection.
  */
 export function replyToWaiter(state: State, waiter: Waiter, write: (out: ReplyWriter) => boolean): boolean {
   const { sessions, waiters } = state;

@@ -4,18 +4,18 @@ import { readWholeCommand } from "../../../protocol/whole-command.ts";
 import type { Span } from "../../storage/trees/item.ts";
 import { type RowKey, readNumber } from "../tables/row-key.ts";
 
-/** A client's command that waits until one of its keys has something for it. */
+/** A command that is blocked until one of its keys has something for it. */
 export interface Waiter {
-  /** The revision of the command, so that waiters stand in the order in which they began. */
+  /** The revision of the command, so that waiters are ordered by when they blocked. */
   readonly id: number;
   readonly db: number;
-  /** What the keys must hold: a number of `kinds` (../collections/head.ts). */
+  /** The type that the keys must have: one of `kinds`. */
   readonly kind: number;
-  /** Cluster time at which the command ends with nothing; 0: never. */
+  /** Cluster time at which the command times out; 0 for never. */
   readonly deadline: number;
   /** The member to which the client is connected. */
   readonly member: string;
-  /** The number under which a session keeps the reply (../sessions/session.ts). Session 0: there is none. */
+  /** The session and sequence number under which the reply is stored. Session 0 means that there is none. */
   readonly session: number;
   readonly sequence: number;
   /** The command, with its keys at [firstKey, endKey). */
@@ -27,7 +27,7 @@ export interface Waiter {
 /**
  * The value of a waiter's row, whose key is the id:
  *
- *     deadline, session, sequence, firstKey, endKey   whole numbers of a row (../tables/row-key.ts)
+ *     deadline, session, sequence, firstKey, endKey   integers of a row (../tables/row-key.ts)
  *     db, kind, length of `member`                    a byte each
  *     member, command                                 text; RESP
  */
@@ -59,7 +59,10 @@ export function readWaiter(id: number, row: Span): Waiter {
   };
 }
 
-/** Returns where the bulk of the first argument begins. A command behind KVORUM WAIT has no array header of its own. */
+/**
+ * The offset of the first argument's bulk string. A command wrapped in KVORUM WAIT has no array header of its
+ * own.
+ */
 export function firstBulk({ bytes, start }: Arguments): number {
   let at = start[0]! - 1;
   while (bytes[at] !== DOLLAR) at--;

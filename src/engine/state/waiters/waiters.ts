@@ -18,18 +18,21 @@ interface BlockingCommand {
   changed: boolean;
 }
 
-/** For whom a command may wait. */
+/** The client on whose behalf a command may block. */
 export interface Caller {
   /** The member to which the client is connected. */
   readonly member: string;
-  /** Cluster time at which the waiting ends; 0: as the command says. */
+  /** Cluster time at which the command times out; 0 to use its own timeout. */
   readonly deadline: number;
-  /** The number of the command in a session; session 0: it has none. */
+  /** The session and sequence number of the command. Session 0 means that it has none. */
   readonly session: number;
   readonly sequence: number;
 }
 
-/** Stands for a kind of value where XREADGROUP waits. It also waits for the end of its stream, whatever the key holds then. */
+/**
+ * The pseudo-kind that XREADGROUP waits for. It is also woken when its stream is deleted, whatever the key
+ * holds then.
+ */
 export const groupReaders = 254;
 /** The argument of a waiting XREADGROUP that names the group. */
 export const groupAt = 2;
@@ -39,9 +42,9 @@ export interface Wanted {
   readonly kind: number;
   readonly firstKey: number;
   readonly endKey: number;
-  /** 0: for ever. */
+  /** The timeout in ms; 0 for none. */
   readonly timeoutMs: number;
-  /** The command as it is carried out later, if it was given differently. */
+  /** The arguments to retry the command with, if they differ from the original ones. */
   readonly args?: Arguments;
 }
 
@@ -52,20 +55,20 @@ export interface ReadyKey {
 }
 
 /**
- * The commands that wait (BLPOP and its like), in the order in which they began. They are rows of the engine's tables, and so a
- * part of the state like keys: every member gives an element to the same client.
+ * The blocked commands, such as BLPOP, in the order in which they blocked. They are rows of the system tables, and therefore
+ * replicated state: every member gives an element to the same client.
  *
  *     BLPOP q 5 ──► begin ──► waiter                      LPUSH q a ──► changed ──► ready keys ──► serving.ts
  */
 export class Waiters {
   count = 0;
-  /** Cluster time at which the next waiter ends with nothing; Infinity: none does. */
+  /** Cluster time at which the next waiter times out; Infinity if none does. */
   earliest: number = Number.POSITIVE_INFINITY;
-  /** Set while a command runs that may wait: on its own, not in a transaction or a script. */
+  /** Set while a command runs that may block, which it cannot inside a transaction or script. */
   caller: Caller | undefined;
-  /** The waiter that began last. The replica sets this to 0 when it has noted whose it is. */
+  /** The ID of the last waiter that blocked. The replica resets this to 0 once it has recorded the client. */
   begun = 0;
-  /** The clients of this member. Not part of the state. */
+  /** The blocked clients of this member. Not replicated. */
   callers: Callers = noCallers;
 
   readonly #tables: Tables;
@@ -80,8 +83,8 @@ export class Waiters {
   }
 
   /**
-   * Lets a command wait that has found nothing. Returns false, and answers nothing, if it must not wait: then it is answered at
-   * once.
+   * Blocks a command that has found nothing. Returns false, without a reply, if it may not block; the handler
+   * then replies at once.
    */
   begin(x: BlockingCommand, { kind, firstKey, endKey, timeoutMs, args = x.args }: Wanted): boolean {
     const { caller } = this;
@@ -121,7 +124,7 @@ export class Waiters {
     if (deadline > 0) this.earliest = Math.min(this.earliest, deadline);
   }
 
-  /** Removes a waiter that is served or has ended. */
+  /** Removes a waiter that was served or has timed out. */
   remove(waiter: Waiter): void {
     const { id, deadline, session, sequence, firstKey, endKey } = waiter;
     this.#tables.delete(tables.waiters, row.clear().number(id));
@@ -133,7 +136,10 @@ export class Waiters {
     if (deadline > 0 && deadline <= this.earliest) this.#readEarliest();
   }
 
-  /** The row by which a waiter is found for one of its keys: database, key, kind, for a group's readers its name, id. */
+  /**
+   * The row key that indexes a waiter by one of its keys: database, key, kind, the group name for XREADGROUP,
+   * and ID.
+   */
   #keyOf({ id, db, kind, args }: Waiter, key: number): RowKey {
     row.clear().byte(db).text(args.bytes, args.start[key]!, args.end[key]!).byte(kind);
     if (kind === groupReaders) row.text(args.bytes, args.start[groupAt]!, args.end[groupAt]!);
@@ -145,14 +151,14 @@ export class Waiters {
     return readWaiter(id, this.#rows.readValue(found));
   }
 
-  /** The waiter under this number of a session. */
+  /** The waiter with this session and sequence number. */
   findNumbered(session: number, sequence: number): Waiter | undefined {
     if (this.count === 0) return undefined;
     const isThere = this.#rows.seek(tables.numberedWaits, row.clear().number(session).number(sequence));
     return isThere ? this.find(readNumber(this.#rows.readValue(found), 0)) : undefined;
   }
 
-  /** The groups for whose entries in this key commands wait. */
+  /** The consumer groups that have blocked readers on this key. */
   groupsOf({ db, key }: ReadyKey): readonly Buffer[] {
     const groups: Buffer[] = [];
     const rows = this.#rows;
@@ -162,15 +168,15 @@ export class Waiters {
       if (!rows.readKey(found).beginsWith(start(), length)) break;
       const group = readText(found, length);
       groups.push(group);
-      // Behind all waiters of this group: no id begins with 255.
+      // Skip all waiters of this group. No ID starts with 255.
       rows.seek(tables.awaited, row.text(group, 0, group.length).byte(255));
     }
     return groups;
   }
 
   /**
-   * The first waiter behind `after` for this key that wants a value of this kind, or entries of this group, and the place of the key in
-   * its command.
+   * The first waiter for this key with an ID above `after` that wants this kind or group, and the index of
+   * the key in its arguments.
    */
   next(
     { db, key }: ReadyKey,
@@ -200,7 +206,7 @@ export class Waiters {
     return ids.map((id) => this.find(id)!);
   }
 
-  /** The waiter whose time has ended first; undefined: none has. */
+  /** The waiter that timed out first; undefined if none has. */
   firstOver(): Waiter | undefined {
     if (this.earliest > this.#context.now) return undefined;
     this.#rows.seek(tables.waitEnds, row.clear());
@@ -209,7 +215,9 @@ export class Waiters {
 
   // Changes of keys
 
-  /** A key is set, changed or removed. The caller has seen that `count` is not 0. */
+  /**
+   * Marks a key as ready after it was set, changed or removed. The caller has checked that `count` is not 0.
+   */
   changed(db: number, key: Span): void {
     const { bytes, from, to } = key;
     const rows = this.#rows;
@@ -220,7 +228,7 @@ export class Waiters {
     this.#ready.push({ db, key: key.copy() });
   }
 
-  /** All keys of a database have become others. */
+  /** Marks all awaited keys of a database as ready, after it was flushed or swapped. */
   databaseChanged(db: number): void {
     const rows = this.#rows;
     if (this.count === 0) return;
@@ -229,7 +237,7 @@ export class Waiters {
       if (found.bytes[found.from] !== db) break;
       const key = readText(found, 1);
       this.#ready.push({ db, key });
-      // Behind all waiters for this key: no kind has the number 255.
+      // Skip all waiters for this key. No kind is 255.
       rows.seek(
         tables.awaited,
         row
@@ -251,7 +259,10 @@ export class Waiters {
     return ready;
   }
 
-  /** Reads from the rows what is kept beside them, after a snapshot was loaded or a transaction undone. */
+  /**
+   * Rebuilds the count and the earliest deadline from the rows, after a snapshot was loaded or a transaction
+   * undone.
+   */
   reload(): void {
     this.#ready = [];
     const rows = this.#rows;

@@ -68,7 +68,7 @@ export class DeadlineHeap {
     this.#put(heapPlaceOf(this.#arena, handle), handle);
   }
 
-  /** The record with the earliest deadline, 0 where there is none. */
+  /** The record with the earliest deadline, 0 if there is none. */
   first(): number {
     return this.#size === 0 ? 0 : this.at(0);
   }

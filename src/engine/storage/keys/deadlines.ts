@@ -37,7 +37,7 @@ export class Deadlines {
     return this.#spans.residentBytes + this.#points.residentBytes;
   }
 
-  /** The earliest deadline, in cluster time; Infinity where there is none. */
+  /** The earliest deadline, in cluster time; Infinity if there is none. */
   get earliest(): number {
     return Math.min(this.#spans.earliest, this.earliestPoint);
   }
@@ -47,7 +47,7 @@ export class Deadlines {
     return this.#points.earliest - this.#context.wallAheadMs;
   }
 
-  /** The record with the earliest deadline, 0 where there is none. */
+  /** The record with the earliest deadline, 0 if there is none. */
   first(): number {
     return this.earliestPoint < this.#spans.earliest ? this.#points.first() : this.#spans.first();
   }

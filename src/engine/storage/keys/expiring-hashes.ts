@@ -33,7 +33,7 @@ export class ExpiringHashes {
     this.clear();
   }
 
-  /** The earliest deadline, in cluster time; Infinity where there is none. */
+  /** The earliest deadline, in cluster time; Infinity if there is none. */
   get earliest(): number {
     return Math.min(this.#span, this.earliestPoint);
   }

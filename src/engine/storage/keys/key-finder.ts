@@ -64,7 +64,7 @@ export class KeyFinder {
     return 0;
   }
 
-  /** A record with this hash that was written at a revision; 0 where there is none. */
+  /** A record with this hash that was written at a revision; 0 if there is none. */
   writtenAt(hash: number, revision: number): number {
     const table = this.index.tableOf(hash);
     for (let slot = table.seek(table.home(hash), hash); slot >= 0; slot = table.seek(slot + 1, hash)) {

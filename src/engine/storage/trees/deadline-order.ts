@@ -31,7 +31,7 @@ export function seekPoint(tree: Tree): number {
   return tree.back() ? deadlineIn(tree) : 0;
 }
 
-/** Counts the deadlines that have passed at a cluster time, which is a whole number of ms. */
+/** Counts the deadlines that have passed at a cluster time, which is an integer of ms. */
 export function countPassed(tree: Tree, timeMs: number, wallAheadMs: number): number {
   if (tree.root === 0) return 0;
   return goTo(tree, timeMs + 1) - goTo(tree, -timeMs - wallAheadMs);

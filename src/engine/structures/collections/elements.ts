@@ -27,12 +27,13 @@ import { SecondTree } from "./second-tree.ts";
 const shortPackElements = 512;
 
 /**
- * The elements of one collection, small or large, behind one face. An object opens one collection after another:
+ * A cursor over the elements of one collection, small or large. One object opens one collection after
+ * another:
  *
  *     open ──► find, seekRank ──► read `pack` at `pack.at`, forward, back
- *                             └─► insert, replace, remove        the last element takes the key along
+ *                             └─► insert, replace, remove        removing the last element deletes the key
  *
- * The first change in a command gives the key its next version and its revision, and tells listeners.
+ * The first change in a command gives the key its next version and revision, and notifies listeners.
  */
 export class Elements {
   readonly kind: Kind;
@@ -40,9 +41,9 @@ export class Elements {
   count = 0;
   /** Whether the elements are in a tree. */
   isTree = false;
-  /** The pack with the present element: the small collection, or a leaf. */
+  /** The pack with the current element: the small collection, or a leaf. */
   pack: Pack;
-  /** The element to look for or to write. Methods without an argument use it. */
+  /** The element to search for or to write. Methods without an argument use it. */
   readonly item: Item = new Item();
   /** The second tree of a large collection: the members of a sorted set by hash, or the fields of a hash that expire by deadline. */
   readonly members: Tree = new Tree();
@@ -60,7 +61,9 @@ export class Elements {
   /** Bytes of the items in the first tree. */
   #treeBytes = 0;
   #isTouched = false;
-  /** Set while changes of the trees are kept from the key's record: `openAside`. */
+  /**
+   * Set while changes go to a private copy of the trees instead of the key's record. See `openPrivateCopy`.
+   */
   #aside: "unchanged" | "changed" | undefined = undefined;
   /** Bytes of elements that the command is about to add. */
   #expected = 0;
@@ -72,7 +75,7 @@ export class Elements {
     this.pack = this.#small;
   }
 
-  /** Opens the collection of the key that an argument names. Returns false if the key holds something else. */
+  /** Opens the collection of the key in argument `key`. Returns false if the key holds something else. */
   open(x: CommandContext, key: number): boolean {
     const { args, keyspace } = x;
     const isOpen = this.openAt(x, keyspace, keyspace.find(args.bytes, args.start[key]!, args.end[key]!), key);
@@ -97,8 +100,9 @@ export class Elements {
   }
 
   /**
-   * Opens an empty collection, for a command that stores a result. Its first element puts it in the place of whatever the key
-   * that an argument names holds. Without any, the key stays as it is. `deadline` is that of the key; 0: none.
+   * Opens an empty collection, for a command that stores a result. Its first element replaces whatever the
+   * key in argument `key` holds. Without an element, the key is unchanged. `deadline` is the key's; 0 for
+   * none.
    */
   openNew(x: CommandContext, key: number, deadline: number = 0): void {
     this.openAt(x, x.keyspace, 0, key);
@@ -106,15 +110,15 @@ export class Elements {
   }
 
   /**
-   * Opens the large collection that another object has open, for a write in slices. Such a write is a transaction, so the trees
-   * change copies of their nodes. The key's record leads readers to the old nodes until `putInPlace`. Not for hashes.
+   * Opens the large collection that `other` has open, for a write in slices. Such a write is a transaction,
+   * so it changes copies of the nodes. Readers see the old nodes until `publish`. Not for hashes.
    */
   openAside(x: Writer, other: Elements): void {
     this.openAt(x, other.keyspace, other.#handle, other.#key);
     this.#aside = "unchanged";
   }
 
-  /** Gives the key what was changed since `openAside`. */
+  /** Stores the changes made since `openPrivateCopy` in the key. */
   putInPlace(): void {
     const aside = this.#aside;
     if (aside === undefined) return;
@@ -155,23 +159,26 @@ export class Elements {
     return true;
   }
 
-  /** The record of the key; 0: the key is absent. Good until the next change. */
+  /** The record of the key; 0: the key is absent. Valid until the next change. */
   get handle(): number {
     return this.#handle;
   }
 
-  /** What Redis' limits would make of the collection: a number that each kind reads in its own way. */
+  /**
+   * The encoding that Redis' default thresholds would give the collection, as a number that is specific to
+   * its kind.
+   */
   get encoding(): number {
     return this.#encoding;
   }
 
-  /** Bytes of all elements, as they stand in the packs. */
+  /** Bytes of all elements, as they are in the packs. */
   get bytes(): number {
     if (this.isTree) return this.#treeBytes;
     return this.count === 0 ? 0 : this.#small.end - this.#small.first;
   }
 
-  /** How many of `count` elements from a rank on fit into so many bytes. The place is lost: seek again. */
+  /** How many of `count` elements from `rank` on fit in `bytes`. The cursor is invalid afterwards. */
   countWithin(rank: number, count: number, bytes: number): number {
     if (this.bytes <= bytes) return count;
     this.seekRank(rank);
@@ -187,26 +194,26 @@ export class Elements {
     return count;
   }
 
-  /** Announces bytes that the command is about to add, so that they get their place at once. */
+  /** Reserves capacity for `bytes` that the command is about to add. */
   expect(bytes: number): void {
     if (this.isTree) return;
     const before = this.#handle === 0 ? smallHeadBytes : valueLength(this.keyspace.arena, this.#handle);
     this.#expected = Math.min(before + bytes, limits.smallCollectionBytesMax);
   }
 
-  /** The number of elements before the present one. */
+  /** The number of elements before the current one. */
   get rank(): number {
     return this.isTree ? this.#tree.rank : this.#small.slot;
   }
 
-  /** Goes to the element with so many before it; `count`: behind the last one. */
+  /** Moves to the element with this rank. Rank `count` is the position after the last one. */
   seekRank(rank: number): void {
     if (this.isTree) this.#tree.seekRank(rank);
     else if (this.count > 0) this.#small.toSlot(rank);
   }
 
   /**
-   * Finds the element with the key, and for a sorted set also the score, of `item`. If there is none, goes to where the item
+   * Finds the element with the key, and for a sorted set also the score, of `item`. If there is none, moves to where the item
    * belongs. Not for lists.
    */
   find(): boolean {
@@ -218,7 +225,7 @@ export class Elements {
     return this.kind === kinds.zset ? this.#small.seek(this.item) : this.#small.search(this.item.key);
   }
 
-  /** Goes to the first element of a large set or hash whose hash is at least this one. */
+  /** Moves to the first element of a large set or hash whose hash is at least this one. */
   seekHash(hash: number): void {
     const { item } = this;
     item.high = hash;
@@ -226,12 +233,12 @@ export class Elements {
     this.#tree.seek(item);
   }
 
-  /** The hash of the present element of a large set or hash. */
+  /** The hash of the current element of a large set or hash. */
   get hash(): number {
     return this.pack.view.getInt32(this.pack.at, true);
   }
 
-  /** Whether there is a present element. Call this after `forward`, and after `seekRank` or `find` that may lead to an end. */
+  /** Whether there is a current element. Call this after `forward`, and after `seekRank` or `find` that may lead to an end. */
   get isAtElement(): boolean {
     if (this.isTree) return this.#tree.settle();
     return this.count > 0 && this.#small.slot < this.#small.count;
@@ -241,7 +248,7 @@ export class Elements {
     this.pack.forward();
   }
 
-  /** Goes to the element before the present one. Returns false before the first one. */
+  /** Moves to the element before the current one. Returns false before the first one. */
   back(): boolean {
     if (this.isTree) return this.#tree.back();
     if (this.#small.slot === 0) return false;
@@ -249,7 +256,7 @@ export class Elements {
     return true;
   }
 
-  /** Adds `item` in front of the present element, which it then is itself. */
+  /** Inserts `item` before the current element, and leaves the cursor on it. */
   insert(): void {
     const { item } = this;
     if (this.#handle === 0) this.#create();
@@ -273,7 +280,7 @@ export class Elements {
     this.#keepTree();
   }
 
-  /** Writes `item` in the place of the present element, whose order it has. */
+  /** Replaces the current element with `item`, which has the same position in the order. */
   replace(): void {
     this.touch();
     if (this.isTree) {
@@ -290,7 +297,10 @@ export class Elements {
     this.insert();
   }
 
-  /** Gives the present element of a sorted set the score of `item`, which is the same member, and moves it to its new place. */
+  /**
+   * Gives the current element of a sorted set the score of `item`, which is the same member, and moves it to
+   * its new position.
+   */
   move(): void {
     const { item } = this;
     this.touch();
@@ -311,7 +321,7 @@ export class Elements {
     this.#keepTree();
   }
 
-  /** Whether the element after the present one shows that a higher score changes no order, as it often is with counters. */
+  /** Whether a higher score leaves the current element before its successor, as is common with counters. */
   #staysInPlace(): boolean {
     const { leaf } = this.#tree;
     if (this.count === 1) return true;
@@ -320,8 +330,9 @@ export class Elements {
   }
 
   /**
-   * Removes the present element, and up to `most` − 1 after it as far as they are near. Returns how many were removed. The
-   * place is lost: seek again. The last element takes the key along. Fields of a hash are removed one by one.
+   * Removes up to `limit` elements from the current one on, within the same pack, and returns their number.
+   * The cursor is invalid afterwards. Removing the last element deletes the key. Hash fields must be removed
+   * one at a time.
    */
   remove(most: number = 1): number {
     this.touch();
@@ -339,7 +350,7 @@ export class Elements {
     return removed;
   }
 
-  /** Bytes of up to `most` elements from the present one on, as far as they are in its pack. */
+  /** The size of up to `limit` elements from the current one on, within its pack. */
   #bytesOfNext(most: number): number {
     const { pack } = this;
     if (most >= pack.count - pack.slot) return pack.end - pack.at;
@@ -348,14 +359,16 @@ export class Elements {
     return end - pack.at;
   }
 
-  /** Sets what OBJECT ENCODING answers, if that goes up: Redis never goes back to a smaller form. */
+  /** Raises the encoding that OBJECT ENCODING reports. Redis never converts back to a smaller one. */
   raiseEncoding(encoding: number): void {
     if (encoding <= this.#encoding) return;
     this.#encoding = encoding;
     if (this.#handle !== 0 && this.count > 0) this.#writeForm();
   }
 
-  /** Removes all elements with the key, as a command that changes the collection: listeners hear of the change and of the end. */
+  /**
+   * Removes all elements and the key. Unlike `clear`, it notifies listeners of a change before the deletion.
+   */
   empty(): void {
     this.putInPlace();
     this.touch();
@@ -390,14 +403,16 @@ export class Elements {
     return this.#small.search(member);
   }
 
-  /** Before the first change of a command: the key gets its next version, and listeners hear of it. */
+  /**
+   * Gives the key its next version and notifies listeners. Must be called before a command's first change.
+   */
   touch(): void {
     if (this.#isTouched) return;
     if (this.#aside !== undefined) this.#aside = "changed";
     else this.#resize(valueLength(this.keyspace.arena, this.#handle));
   }
 
-  /** Gives the record a value of this length, and opens the small collection in its new place. */
+  /** Resizes the record's value, and reopens a small collection if the record has moved. */
   #resize(size: number): void {
     const { keyspace } = this;
     const before = this.#handle;
@@ -455,7 +470,7 @@ export class Elements {
     this.pack = this.#small;
   }
 
-  /** The record has moved: the present element is in the same place of the pack. */
+  /** Points the pack at the moved record, keeping the cursor. */
   #reopenSmall(): void {
     const { arena } = this.keyspace;
     this.#small.moveTo(
@@ -487,7 +502,7 @@ export class Elements {
     viewOfPage(arena, this.#handle).setUint8(valueStart(arena, this.#handle), form);
   }
 
-  /** Makes a tree of a small collection that has become too large, and goes to where `item` belongs. */
+  /** Converts a small collection that has grown too large to a tree, and seeks the position of `item`. */
   #unpack(): void {
     const small = this.#small;
     const tree = this.#tree;
@@ -532,8 +547,8 @@ export class Elements {
   }
 
   /**
-   * Looks for a member of a large sorted set in the tree of members. Call this before `insert`, `replace` and `removeMember`, which
-   * change that tree in the place that was found.
+   * Seeks a member of a large sorted set in the tree of members. Call this before `insert`, `replace` and
+   * `removeMember`, which change that tree at the position found.
    */
   findMember(key: Span): boolean {
     return this.#second.findMember(key, this.hashOf(key));
@@ -545,20 +560,23 @@ export class Elements {
     this.members.remove();
   }
 
-  /** Looks for the place of an element in the second tree, and enters it there. */
+  /** Seeks the position of an element in the second tree, and adds it there. */
   #enterNew(item: Item): void {
     if (this.kind === kinds.zset) this.findMember(item.key);
     this.#enter(item);
   }
 
-  /** Enters an element into the second tree, as far as it belongs there. In a sorted set its member was looked for. */
+  /**
+   * Adds an element to the second tree if it belongs there. For a sorted set, `findMember` must have been
+   * called.
+   */
   #enter(item: Item): void {
     if (this.kind === kinds.zset) this.#second.scoreMember(item, this.hashOf(item.key));
     else if (item.deadline !== 0) this.#second.enterDeadline(item);
   }
 }
 
-/** What a collection needs to know of the command that changes it, and tells it. */
+/** What a collection reads from the command that changes it, and sets on it. */
 export type Writer = Pick<CommandContext, "args" | "changed">;
 
 const moving: Item = new Item();

@@ -28,8 +28,8 @@ function countUpTo({ isTree, members, pack, count, keyspace }: Elements, timeMs:
 }
 
 /**
- * Removes up to `most` fields that have expired from the hash whose turn it is, and the key with the last field. Returns how
- * many were removed.
+ * Removes up to `limit` expired fields from the hash with the earliest deadline, and the key with its last
+ * field. Returns their number.
  */
 export function removeExpiredFields(keyspace: Keyspace, most: number): number {
   const { expiring } = keyspace;
@@ -42,7 +42,7 @@ export function removeExpiredFields(keyspace: Keyspace, most: number): number {
   return removed;
 }
 
-/** Goes to a field that has expired. Returns false if there is none. */
+/** Moves to a field that has expired. Returns false if there is none. */
 function seekExpired(): boolean {
   const { keyspace, members, item, count } = elements;
   if (elements.isTree) {
@@ -60,5 +60,5 @@ function seekExpired(): boolean {
 }
 
 const elements: Elements = new Elements(kinds.hash);
-/** Stands where a command would: fields expire without one. */
+/** A stand-in for the running command, since fields expire without one. */
 const nobody: Writer = { args: new Arguments(), changed: false };

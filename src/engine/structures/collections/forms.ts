@@ -6,8 +6,9 @@ import { Span } from "../../storage/trees/item.ts";
 import { Elements } from "./elements.ts";
 
 /**
- * Up to which sizes Redis keeps the small forms of collections, by the settings that say so there. Here they change no collection,
- * only what OBJECT ENCODING answers. Entries are elements; bytes are those of the longest element.
+ * Redis' thresholds for the compact encodings of collections, such as hash-max-listpack-entries. Here they do
+ * not change how a collection is stored, only what OBJECT ENCODING reports. "Entries" is a number of
+ * elements, and "bytes" the size of the longest one.
  */
 export interface FormLimits {
   hashEntries: number;
@@ -22,8 +23,9 @@ export interface FormLimits {
 }
 
 /**
- * Redis' defaults. When a collection outgrows them, its record notes that for good, since Redis never goes back to a small form.
- * So they are a part of the state, and answers by them are the same on all members.
+ * Redis' defaults. When a collection outgrows them, its record is marked permanently, since Redis never
+ * converts back. The result under these thresholds is therefore replicated state, and the same on all
+ * members.
  */
 export const usualForms: Readonly<FormLimits> = {
   hashEntries: 512,
@@ -36,7 +38,7 @@ export const usualForms: Readonly<FormLimits> = {
   listSize: -2,
 };
 
-/** Redis' name for the form that a collection would have there under these limits. */
+/** The name of the encoding that Redis would give a collection under these thresholds. */
 export function formNameOf(keyspace: Keyspace, handle: number, forms: Readonly<FormLimits>): string {
   const { arena } = keyspace;
   const kind = kindOf(arena, handle) as Kind;
@@ -49,7 +51,8 @@ export function formNameOf(keyspace: Keyspace, handle: number, forms: Readonly<F
   const [entries, bytes, intsetEntries] = limitsOf(kind, usualForms);
   if (own[0] === entries && own[1] === bytes && own[2] === intsetEntries) return usual;
   const names = formNames[kind]!;
-  // What has outgrown the usual limits has outgrown lower ones, too, although it may have shrunk since.
+  // A collection that has outgrown the defaults has also outgrown lower thresholds, even if it has shrunk
+  // since.
   const least = own[0] <= entries && own[1] <= bytes && own[2] <= intsetEntries ? names.indexOf(usual) : 0;
   const name = names[Math.max(least, formNumber(elements, own))]!;
   return name === "listpack" && kind === kinds.hash && (elements.encoding & timedEncoding) !== 0
@@ -64,7 +67,7 @@ function limitsOf(kind: Kind, forms: Readonly<FormLimits>): readonly [number, nu
   return [forms.setEntries, forms.setBytes, forms.intsetEntries];
 }
 
-/** The forms of each kind, smallest first. */
+/** The encodings of each kind, smallest first. */
 const formNames: readonly (readonly string[])[] = [
   [],
   [],
@@ -73,14 +76,14 @@ const formNames: readonly (readonly string[])[] = [
   ["", "listpack", "skiplist"],
 ];
 
-/** The place in `formNames` of the smallest form that has room. */
+/** The index in `encodingNames` of the smallest encoding that fits. */
 function formNumber(elements: Elements, limits: readonly [number, number, number]): number {
   const [entriesMax, bytesMax, intsetEntriesMax] = limits;
   if (elements.kind === kinds.set && elements.count <= intsetEntriesMax && isOfNumbers(elements)) return 0;
   return fits(elements, entriesMax, bytesMax) ? 1 : 2;
 }
 
-/** Whether a collection has no more elements than these, and none that is longer. */
+/** Whether a collection has at most `entriesMax` elements, none longer than `bytesMax`. */
 function fits(elements: Elements, entriesMax: number, bytesMax: number): boolean {
   if (elements.count > Math.min(entriesMax, entriesLookedAt)) return false;
   const isValued = elements.kind === kinds.hash;
@@ -119,12 +122,15 @@ function isLong(elements: Elements, listSize: number): boolean {
   return packed.out.end >= bytesMax;
 }
 
-/** A larger collection has no small form, whatever the settings allow: so many elements are looked at in a millisecond. */
+/**
+ * A larger collection never has a compact encoding, whatever the settings. Checking this many elements takes
+ * a millisecond.
+ */
 const entriesLookedAt = 20_000;
 const leastBytesMax = 4_096;
-/** Bytes of one pack of a list where its elements are counted. */
+/** The size limit of one pack of a list when `listSize` is a number of elements. */
 const safeBytesMax = 8_192;
-/** Tells how many bytes elements take in Redis. */
+/** Measures how many bytes elements take in Redis. */
 const packed: ListpackWriter = new ListpackWriter();
 const present: Span = new Span();
 const elementsByKind: readonly (Elements | undefined)[] = [

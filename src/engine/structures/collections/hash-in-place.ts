@@ -16,11 +16,12 @@ import { encodingShift, kinds, smallHeadBytes, timedEncoding, treeBit } from "..
 import { shortTextEnd } from "../../storage/trees/pack.ts";
 
 /**
- * Finds the value of a field where it stands in the record of a hash. Most hashes are small and no field of them expires: one request
- * then needs one look through their bytes, which takes less time than to open the hash (hash.ts).
+ * Finds the value of a field directly in the record of a hash. Most hashes are small and have no field TTLs,
+ * and one scan of their bytes is faster than opening them (hash.ts).
  *
- * Returns the first byte of the value in the page of the record, behind the byte with its length; `absent` if there is no such field; or
- * `elsewhere` if the record must be opened to tell, since it is no such hash or has long texts.
+ * Returns the offset of the value in the record's page, after its length byte. Returns `absent` if there is
+ * no such field, or `elsewhere` if the record must be opened, because it is not such a hash or has long
+ * texts.
  */
 export function findInPlace(arena: Arena, handle: number, field: Buffer, from: number, to: number): number {
   const words = wordsOf(arena, handle);
@@ -48,7 +49,7 @@ export function findInPlace(arena: Arena, handle: number, field: Buffer, from: n
 export const absent = 0;
 export const elsewhere = -1;
 
-/** What tells a small hash without deadlines from all other collections. */
+/** The header bits that distinguish a small hash without TTLs from all other collections. */
 const formMask: number = 7 | treeBit | (timedEncoding << encodingShift);
 
 function isSame(page: DataView, place: number, other: DataView, from: number, to: number): boolean {

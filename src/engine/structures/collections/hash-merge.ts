@@ -2,19 +2,21 @@ import type { Span } from "../../storage/trees/item.ts";
 import type { HashWalk } from "./hash-walk.ts";
 
 /**
- * Goes through the members of several sets side by side, in the order of their hashes, which is that of large sets in memory. So the
- * members that sets have in common meet without a search:
+ * A k-way merge of several sets in hash order, which is how large sets are stored. The
+ * members that the sets have in common are found without a search:
  *
  *     first    a   c d   g
  *     second     b   d e g
  *     next()   a b c d e g       `found` sets have d
  */
 export class HashMerge {
-  /** How many sets have the present member. */
+  /** How many sets have the current member. */
   found = 0;
-  /** The sets that have the present member, in the order of their numbers; behind them, what earlier members have left. */
+  /**
+   * The first `found` entries are the sets that have the current member, in index order. The rest are stale.
+   */
   readonly having: HashWalk[] = [];
-  /** The sets that have only later members: a heap, whose first one has the next member. */
+  /** A min-heap of the sets that have only later members. */
   readonly #heap: HashWalk[] = [];
 
   /** Adds a set whose members are still to come. */
@@ -22,7 +24,7 @@ export class HashMerge {
     if (walk.settle()) this.#push(walk);
   }
 
-  /** Goes to the next member. Returns false behind the last one. */
+  /** Moves to the next member. Returns false after the last one. */
   next(): boolean {
     const { having } = this;
     for (let i = 0; i < this.found; i++) if (having[i]!.next()) this.#push(having[i]!);
@@ -37,7 +39,7 @@ export class HashMerge {
     return true;
   }
 
-  /** Reads the present member. */
+  /** Reads the current member. */
   read(into: Span): Span {
     const { pack } = this.having[0]!;
     pack.readKey(pack.at, into);
@@ -61,7 +63,7 @@ export class HashMerge {
     heap[at] = walk;
   }
 
-  /** Takes out the first one. */
+  /** Removes and returns the set with the smallest member. */
   #pop(): HashWalk {
     const heap = this.#heap;
     const first = heap[0]!;

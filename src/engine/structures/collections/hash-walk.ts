@@ -17,15 +17,15 @@ import { Tree } from "../../storage/trees/tree.ts";
 import { Elements } from "./elements.ts";
 
 /**
- * Goes through the members of one set or sorted set in the order of their hashes. The set must not change meanwhile, but its record
+ * Iterates over the members of one set or sorted set in the order of their hashes. The set must not change meanwhile, but its record
  * may move.
  */
 export class HashWalk {
-  /** The number of the set among those that are merged. */
+  /** The index of the set among those being merged. */
   readonly index: number;
-  /** The pack with the present member, which stands at `pack.at`. */
+  /** The pack with the current member, which is at `pack.at`. */
   readonly pack: Pack;
-  /** The hash of the present member. */
+  /** The hash of the current member. */
   hash = 0;
   /** Undefined: the set is small, and `pack` has all of it. */
   readonly #tree: Tree | undefined;
@@ -45,7 +45,7 @@ export class HashWalk {
     this.pack = this.#tree.leaf;
   }
 
-  /** The score of the present member: 1 in a set, as Redis has it. */
+  /** The score of the current member: 1 in a set, as Redis has it. */
   get score(): number {
     const { pack } = this;
     if (!pack.isValued) return 1;
@@ -53,13 +53,13 @@ export class HashWalk {
     return scoreOf(pack.view.getInt32(at, true), pack.view.getInt32(at + 4, true));
   }
 
-  /** Goes to the next member. Returns false behind the last one. */
+  /** Moves to the next member. Returns false after the last one. */
   next(): boolean {
     this.pack.forward();
     return this.settle();
   }
 
-  /** Returns whether there is a present member, and reads its hash. */
+  /** Returns whether there is a current member, and reads its hash. */
   settle(): boolean {
     const { pack } = this;
     if (pack.slot === pack.count && this.#tree?.settle() !== true) return false;
@@ -67,13 +67,13 @@ export class HashWalk {
     return true;
   }
 
-  /** Orders the present members of two sets; by the numbers of the sets where both are the same. */
+  /** Compares the current members of two sets, and the indexes of the sets if the members are equal. */
   compare(other: HashWalk): number {
     if (this.hash !== other.hash) return this.hash < other.hash ? -1 : 1;
     return this.compareMembers(other) || this.index - other.index;
   }
 
-  /** Orders the present members, which have the same hash. */
+  /** Orders the current members, which have the same hash. */
   compareMembers(other: HashWalk): number {
     other.pack.readKey(other.pack.at, compared);
     return this.pack.compareKey(this.pack.at, compared);
@@ -88,7 +88,7 @@ function inOrder(keyspace: Keyspace, handle: number, kind: Kind): Pack {
   const order = new Float64Array(count);
   for (let slot = 0; slot < count; slot++, small.forward()) {
     small.readKey(small.at, item.key);
-    // Hash and slot fit into the 53 bits of a number side by side.
+    // The hash and the slot together fit in the 53 bits of a number.
     order[slot] = elements.hashOf(item.key) * slotsMax + slot;
   }
   order.sort();
@@ -124,5 +124,5 @@ const score: Buffer = Buffer.alloc(8);
 const scoreView: DataView = viewOf(score);
 /** More than a small collection can have. */
 const slotsMax = 65_536;
-/** Bytes of a hash and of a score with its length, less than which the score takes in a small sorted set. */
+/** The size of a hash and a score with its length. A score takes less than that in a small sorted set. */
 const roomForHash = 13;

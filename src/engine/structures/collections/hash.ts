@@ -6,30 +6,34 @@ import type { CommandContext } from "../command-context.ts";
 import { Elements } from "./elements.ts";
 import { countExpired } from "./field-expiry.ts";
 
-/** Up to these limits Redis keeps the small form, which OBJECT ENCODING names. */
+/** Up to these limits Redis uses the listpack encoding. */
 const listpackFieldsMax = 512;
 export const listpackBytesMax = 64;
 
 /**
- * A hash: fields with values. A small one has them in the order in which they came, a large one in the order of hashes.
+ * A hash. A small one keeps its fields in insertion order, a large one in hash order.
  *
- * A field may have a deadline (../keys/deadline.ts). From then on it is absent here, although its removal may take a moment.
+ * A field may have a deadline. From then on this class treats it as missing, although it may be removed
+ * slightly later.
  */
 export class Hash {
   readonly elements: Elements = new Elements(kinds.hash);
   /** Number of fields that the command is about to set. */
   #expected = 0;
-  /** Whether the hash has left the order of deadlines, since a deadline in it is being changed. */
+  /**
+   * Whether the hash is temporarily out of `Keyspace.expiring`, because one of its deadlines is being
+   * changed.
+   */
   #hasLeft = false;
   #isHeld = false;
 
-  /** Opens the hash that an argument names. Returns false if the key holds something else. */
+  /** Opens the hash in argument `key`. Returns false if the key holds something else. */
   open(x: CommandContext, key: number): boolean {
     const { args, keyspace } = x;
     return this.openAt(x, key, keyspace.find(args.bytes, args.start[key]!, args.end[key]!));
   }
 
-  /** Opens the hash that an argument names, and whose record was found already; 0: the key is absent. */
+  /** Opens the hash in argument `key`, and whose record was found already; 0: the key is absent. */
   openAt(x: CommandContext, key: number, handle: number): boolean {
     assert(!this.#hasLeft, "a command that holds a hash releases it");
     this.#expected = 0;
@@ -47,25 +51,25 @@ export class Hash {
     return (this.elements.encoding & timedEncoding) !== 0;
   }
 
-  /** Finds a field, which is then the present element. */
+  /** Finds a field, which is then the current element. */
   find(field: Span): boolean {
     this.elements.item.key.assign(field);
     return this.elements.find() && this.isLive;
   }
 
-  /** Goes to the first field. Returns false if there is none. */
+  /** Moves to the first field. Returns false if there is none. */
   first(): boolean {
     this.elements.seekRank(0);
     return this.#skipExpired();
   }
 
-  /** Goes to the field after the present one. Returns false behind the last one. */
+  /** Moves to the field after the current one. Returns false after the last one. */
   next(): boolean {
     this.elements.forward();
     return this.#skipExpired();
   }
 
-  /** Reads the field and the value of the present element, and goes to the one after it. Returns false behind the last one. */
+  /** Reads the field and the value of the current element, and moves to the one after it. Returns false after the last one. */
   take(field: Span, value: Span): boolean {
     this.elements.pack.take(field, value);
     return this.#skipExpired();
@@ -80,18 +84,18 @@ export class Hash {
     return false;
   }
 
-  /** Whether the present element has not expired. Only `find`, `first` and `next` look at that themselves. */
+  /** Whether the current field has not expired. Only `find`, `first` and `next` check that themselves. */
   get isLive(): boolean {
     return !this.#isTimed || !hasExpired(this.elements.keyspace.context, this.deadline);
   }
 
-  /** The deadline of the present element; 0: none. */
+  /** The deadline of the current element; 0: none. */
   get deadline(): number {
     const { pack } = this.elements;
     return pack.deadlineAt(pack.at);
   }
 
-  /** Reads the field and the value of the present element. */
+  /** Reads the field and the value of the current element. */
   readField(into: Span): void {
     const { pack } = this.elements;
     pack.readKey(pack.at, into);
@@ -102,7 +106,7 @@ export class Hash {
     pack.readValue(pack.at, into);
   }
 
-  /** Announces the fields and values that the arguments [from, to) of a request name in turn, and that are set next. */
+  /** Reserves capacity for the field-value pairs in the arguments [from, to), which are about to be set. */
   expect({ args }: CommandContext, from: number, to: number): void {
     this.#expected = (to - from) / 2;
     if (this.#expected === 1) return;
@@ -120,7 +124,7 @@ export class Hash {
     return isNew;
   }
 
-  /** Writes a field in the place that a search has found. */
+  /** Writes a field at the position that a search has found. */
   #write(isThere: boolean, field: Span, value: Span, deadline: number): void {
     const { elements } = this;
     const { item } = elements;
@@ -138,7 +142,7 @@ export class Hash {
   /** Gives a field that `find` has found another deadline; 0: none. */
   expire(field: Span, deadline: number): void {
     this.readValue(present);
-    // The value moves within its pack, where a deadline takes room.
+    // Copy the value, since a deadline takes space and moves it within its pack.
     const value = present.copy();
     this.#write(true, field, present.set(value, 0, value.length), deadline);
   }
@@ -152,7 +156,7 @@ export class Hash {
     return true;
   }
 
-  /** Begins several changes, after which `release` gives the hash its new place in the order of deadlines once. */
+  /** Starts a batch of changes. `release` then updates `Keyspace.expiring` once for all of them. */
   hold(): void {
     this.#isHeld = true;
   }
@@ -176,7 +180,7 @@ export class Hash {
   }
 
   #isLarge(field: Span, value: Span): boolean {
-    // Redis takes its large form for so many fields in one command, also if some are the same.
+    // Redis chooses its large encoding by the number of fields in the command, even if some are duplicates.
     if (Math.max(this.elements.count, this.#expected) > listpackFieldsMax) return true;
     return field.length > listpackBytesMax || value.length > listpackBytesMax;
   }

@@ -7,7 +7,7 @@ import { Elements } from "./elements.ts";
 export class List {
   readonly elements: Elements = new Elements(kinds.list);
 
-  /** Opens the list that an argument names. Returns false if the key holds something else. */
+  /** Opens the list in argument `key`. Returns false if the key holds something else. */
   open(x: CommandContext, key: number): boolean {
     return this.elements.open(x, key);
   }
@@ -16,7 +16,7 @@ export class List {
     return this.elements.count;
   }
 
-  /** Adds an element with so many before it. */
+  /** Inserts an element at `rank`. */
   insert(rank: number, element: Span): void {
     const { elements } = this;
     elements.seekRank(rank);
@@ -24,33 +24,33 @@ export class List {
     elements.insert();
   }
 
-  /** Reads the element with so many before it. */
+  /** Reads the element at `rank`. */
   readAt(rank: number, into: Span): Span {
     this.elements.seekRank(rank);
     return this.read(into);
   }
 
-  /** Reads the present element. */
+  /** Reads the current element. */
   read(into: Span): Span {
     const { pack } = this.elements;
     pack.readKey(pack.at, into);
     return into;
   }
 
-  /** Goes to the element after the present one. Returns false behind the last one. */
+  /** Moves to the element after the current one. Returns false after the last one. */
   next(): boolean {
     this.elements.forward();
     return this.elements.isAtElement;
   }
 
-  /** Whether the present element is equal to another one. */
+  /** Whether the current element is equal to another one. */
   isAt(element: Span): boolean {
     const { length } = this.read(present);
     const { pack } = this.elements;
     return length === element.length && pack.compareKey(pack.at, element) === 0;
   }
 
-  /** Writes an element in the place of another one. */
+  /** Replaces the element at `rank`. */
   set(rank: number, element: Span): void {
     const { elements } = this;
     elements.seekRank(rank);

@@ -17,8 +17,8 @@ import { Stream } from "../streams/stream.ts";
 import { Elements } from "./elements.ts";
 
 /**
- * Walks through the leaves of a large collection as it was when the walk began. The caller makes sure that no node changes or
- * goes meanwhile: an image does, as the saver of its keyspace (nodes.ts).
+ * Iterates over the leaves of a large collection as it was at the start. The caller ensures that no node is
+ * changed or freed meanwhile, as an image does while it is the saver of the keyspace.
  */
 export class TreeWalk {
   readonly db: number;
@@ -33,12 +33,12 @@ export class TreeWalk {
     this.#tree.seekRank(0);
   }
 
-  /** The present leaf. */
+  /** The current leaf. */
   get pack(): Pack {
     return this.#tree.leaf;
   }
 
-  /** Goes to the next leaf. Returns false behind the last one. */
+  /** Moves to the next leaf. Returns false after the last one. */
   next(): boolean {
     const { leaf } = this.#tree;
     leaf.toSlot(leaf.count);

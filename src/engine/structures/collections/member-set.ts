@@ -4,19 +4,19 @@ import { Span } from "../../storage/trees/item.ts";
 import type { CommandContext } from "../command-context.ts";
 import { Elements } from "./elements.ts";
 
-/** Up to these limits Redis keeps the small form, which OBJECT ENCODING names. */
+/** Up to these limits Redis uses the intset and listpack encodings. */
 const intsetMembersMax = 512;
 const listpackMembersMax = 128;
 const listpackBytesMax = 64;
 
 /**
- * A set of members. A small one has them in the order in which they came, or by value while all are whole numbers, as in Redis.
- * A large one has them in the order of their hashes.
+ * A set. As in Redis, a small one keeps its members in insertion order, or in numeric order while all are
+ * integers. A large one keeps them in hash order.
  */
 export class MemberSet {
   readonly elements: Elements = new Elements(kinds.set);
 
-  /** Opens the set that an argument names. Returns false if the key holds something else. */
+  /** Opens the set in argument `key`. Returns false if the key holds something else. */
   open(x: CommandContext, key: number): boolean {
     return this.elements.open(x, key);
   }
@@ -25,7 +25,7 @@ export class MemberSet {
     return this.elements.count;
   }
 
-  /** Announces the members that the arguments from `first` on name, and that are added next. */
+  /** Reserves capacity for the members in the arguments from `first` on, which are about to be added. */
   expect({ args }: CommandContext, first: number): void {
     const { elements } = this;
     const given = args.count - first;
@@ -34,11 +34,11 @@ export class MemberSet {
     const isOfNumbers =
       elements.encoding === 0 &&
       (elements.count > 0 || isNumber(args.bytes, args.start[first]!, args.end[first]!));
-    // Redis takes its large form for so many, also if some are the same.
+    // Redis chooses its large encoding by the number of members in the command, even if some are duplicates.
     if (given > (isOfNumbers ? intsetMembersMax : listpackMembersMax)) elements.raiseEncoding(2);
   }
 
-  /** Looks for a member, which is then the present element. If there is none, goes to where it belongs. */
+  /** Searches for a member, which is then the current element. If there is none, moves to where it belongs. */
   has(member: Span): boolean {
     const { elements } = this;
     elements.item.key.assign(member);
@@ -46,7 +46,7 @@ export class MemberSet {
     return this.#findNumber(member);
   }
 
-  /** Looks for a member of a small set whose members are whole numbers in rising order. */
+  /** Searches for a member of a small set whose members are integers in rising order. */
   #findNumber(member: Span): boolean {
     const { elements } = this;
     if (!isNumber(member.bytes, member.from, member.to)) {
@@ -79,32 +79,32 @@ export class MemberSet {
     return true;
   }
 
-  /** Reads the member with so many before it. */
+  /** Reads the member at `rank`. */
   readAt(rank: number, into: Span): Span {
     this.elements.seekRank(rank);
     return this.read(into);
   }
 
-  /** Reads the present member. */
+  /** Reads the current member. */
   read(into: Span): Span {
     const { pack } = this.elements;
     pack.readKey(pack.at, into);
     return into;
   }
 
-  /** The hash of the present member. */
+  /** The hash of the current member. */
   get hash(): number {
     const { elements } = this;
     return elements.isTree ? elements.hash : elements.hashOf(this.read(present));
   }
 
-  /** Goes to the first member. Returns false if there is none. */
+  /** Moves to the first member. Returns false if there is none. */
   first(): boolean {
     this.elements.seekRank(0);
     return this.elements.isAtElement;
   }
 
-  /** Goes to the member after the present one. Returns false behind the last one. */
+  /** Moves to the member after the current one. Returns false after the last one. */
   next(): boolean {
     this.elements.forward();
     return this.elements.isAtElement;
@@ -118,12 +118,12 @@ export class MemberSet {
   }
 }
 
-/** Whether Redis would keep a member as a number: the text is the only one for its number of 64 bits. */
+/** Whether Redis would store a member as an integer: the text is the canonical form of a 64-bit integer. */
 function isNumber(bytes: Buffer, from: number, to: number): boolean {
   return parseInt64(bytes, from, to) !== undefined;
 }
 
-/** Orders two whole numbers by their texts, which have no leading zeros. */
+/** Orders two integers by their texts, which have no leading zeros. */
 function compareNumbers(a: Span, b: Span): number {
   const isNegative = a.bytes[a.from] === MINUS;
   if (isNegative !== (b.bytes[b.from] === MINUS)) return isNegative ? -1 : 1;

@@ -13,8 +13,8 @@ import { TreeBuilder } from "../../storage/trees/tree-builder.ts";
 import type { CommandContext } from "../command-context.ts";
 
 /**
- * A large collection that is built aside, in any number of turns. When it is complete, it takes the place of whatever its key
- * holds. So readers see the old value until then.
+ * A large collection that is built separately, in any number of slices. Once complete, it replaces whatever
+ * its key holds. Readers see the old value until then.
  */
 export class NewCollection {
   /** The elements in their order. */
@@ -29,7 +29,7 @@ export class NewCollection {
     this.members = new TreeBuilder(nodes, secondShapes[kind] ?? treeShapes[kind]!);
   }
 
-  /** Puts the collection under the key that an argument names. It has one element at least. */
+  /** Stores the collection at the key in argument `key`. It must have at least one element. */
   put(x: CommandContext, key: number, encoding: number, deadline: number = 0): void {
     const { args, keyspace } = x;
     const { arena } = keyspace;

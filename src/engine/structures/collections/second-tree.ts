@@ -11,14 +11,14 @@ import type { Tree } from "../../storage/trees/tree.ts";
  */
 export class SecondTree {
   readonly #tree: Tree;
-  /** Whether the sorted set has the member that was looked for. */
+  /** Whether the sorted set has the member that was searched for. */
   #isMember = false;
 
   constructor(tree: Tree) {
     this.#tree = tree;
   }
 
-  /** Looks for a member of a sorted set. `scoreMember` then changes the place that was found. */
+  /** Seeks a member of a sorted set. `scoreMember` then writes at the position found. */
   findMember(key: Span, hash: number): boolean {
     entry.high = hash;
     entry.key.assign(key);
@@ -26,7 +26,7 @@ export class SecondTree {
     return this.#isMember;
   }
 
-  /** Gives the member that was looked for the score of an item. */
+  /** Gives the member that was searched for the score of an item. */
   scoreMember({ high, low, key }: Item, hash: number): void {
     entry.high = hash;
     entry.key.assign(key);
@@ -36,14 +36,14 @@ export class SecondTree {
     else this.#tree.insert(entry);
   }
 
-  /** Enters a field of a hash into the order of deadlines. */
+  /** Adds a hash field to the deadline order. */
   enterDeadline({ key, deadline }: Item): void {
     setDeadline(entry, deadline, key);
     this.#tree.seek(entry);
     this.#tree.insert(entry);
   }
 
-  /** Takes the field of a hash at which a pack is out of the order of deadlines, if it has a deadline. */
+  /** Removes the hash field at the pack's cursor from the deadline order, if it has a deadline. */
   leaveDeadline(pack: Pack): void {
     const deadline = pack.deadlineAt(pack.at);
     if (deadline === 0) return;

@@ -3,8 +3,8 @@ import { countOf, isTree, itemBytesOf, kindOf, kinds } from "../../storage/trees
 import { rowBytesOf } from "../streams/size.ts";
 
 /**
- * Bytes that the nodes of a large collection or a stream take on the average; 0 for other values. All members get the same number,
- * although the places of their nodes differ.
+ * An estimate of the bytes that the nodes of a large collection or stream take; 0 for other values. All
+ * members get the same number, although their actual allocations differ.
  */
 export function treeBytesOf(keyspace: Keyspace, handle: number): number {
   const { arena } = keyspace;
@@ -16,7 +16,9 @@ export function treeBytesOf(keyspace: Keyspace, handle: number): number {
   return Math.ceil((items + second) * nodeBytesPerItemByte);
 }
 
-/** A member of a sorted set takes so many bytes more in the tree by hash than in the tree by score. */
+/**
+ * The additional bytes that a sorted set member takes in the tree by hash, compared with the tree by score.
+ */
 const moreBytesByHash = 5;
-/** Nodes have headers, room to grow, and upper nodes that lead to them. */
+/** Accounts for node headers, spare capacity and inner nodes. */
 const nodeBytesPerItemByte = 1.15;

@@ -4,7 +4,7 @@ import { scoreOf, setScore } from "../../storage/trees/scores.ts";
 import type { CommandContext } from "../command-context.ts";
 import { Elements } from "./elements.ts";
 
-/** Up to these limits Redis keeps the small form, which OBJECT ENCODING names. */
+/** Up to these limits Redis uses the listpack encoding. */
 const listpackMembersMax = 128;
 const listpackBytesMax = 64;
 
@@ -17,7 +17,7 @@ export class SortedSet {
   #high = 0;
   #low = 0;
 
-  /** Opens the sorted set that an argument names. Returns false if the key holds something else. */
+  /** Opens the sorted set in argument `key`. Returns false if the key holds something else. */
   open(x: CommandContext, key: number): boolean {
     return this.elements.open(x, key);
   }
@@ -26,7 +26,7 @@ export class SortedSet {
     return this.elements.count;
   }
 
-  /** Finds the score of a member. Where the set is large, the member does not become the present element: see `rankOf`. */
+  /** Finds the score of a member. Where the set is large, the member does not become the current element: see `rankOf`. */
   find(member: Span): boolean {
     this.#isFound = this.#find(member);
     return this.#isFound;
@@ -45,13 +45,13 @@ export class SortedSet {
     return true;
   }
 
-  /** Reads the score of the present element into `score`. */
+  /** Reads the score of the current element into `score`. */
   readScore(): void {
     const { view, at } = this.elements.pack;
     this.#read(view.getInt32(at, true), view.getInt32(at + 4, true));
   }
 
-  /** Reads the score of the present one of a large set's members by hash. */
+  /** Reads the score at the cursor of a large set's tree of members. */
   readScoreOfMember(): void {
     const { leaf } = this.elements.members;
     leaf.readValue(leaf.at, value);
@@ -59,7 +59,7 @@ export class SortedSet {
     this.#read(view.getInt32(from, true), view.getInt32(from + 4, true));
   }
 
-  /** Reads the member of the present element. */
+  /** Reads the member of the current element. */
   readMember(into: Span): void {
     const { pack } = this.elements;
     pack.readKey(pack.at, into);
@@ -71,7 +71,10 @@ export class SortedSet {
     this.score = scoreOf(high, low);
   }
 
-  /** Announces members that are added next: those that every `step` arguments from `first` on a request names. */
+  /**
+   * Reserves capacity for the members in every `step`-th argument from `first` on, which are about to be
+   * added.
+   */
   expect({ args }: CommandContext, first: number, step: number): void {
     let bytes = 0;
     for (let i = first; i < args.count; i += step) bytes += 9 + args.lengthOf(i);
@@ -85,7 +88,10 @@ export class SortedSet {
     return isNew;
   }
 
-  /** Gives the member that `find` has just looked for a score. If it has one already, the new one is another. */
+  /**
+   * Sets the score of the member that `find` was just called for. If the member exists, the score must differ
+   * from its old one.
+   */
   put(member: Span, score: number): void {
     const { elements } = this;
     const { item } = elements;
@@ -93,7 +99,7 @@ export class SortedSet {
     const isLarge = elements.encoding === 1 || (isNew && this.#makesLarge(member));
     if (!isNew && elements.isTree) this.#goTo(member);
     item.key.assign(member);
-    // Redis keeps the sign of zero in its large form only.
+    // Redis keeps the sign of zero only in its large encoding.
     setScore(item, isLarge ? score : score + 0);
     if (!isNew) {
       elements.move();
@@ -116,7 +122,7 @@ export class SortedSet {
     if (isLarge) elements.raiseEncoding(1);
   }
 
-  /** Whether a new member makes the set too large for Redis' small form. */
+  /** Whether a new member makes the set too large for Redis' listpack encoding. */
   #makesLarge(member: Span): boolean {
     return this.count >= listpackMembersMax || member.length > listpackBytesMax;
   }
@@ -134,8 +140,7 @@ export class SortedSet {
   }
 
   /**
-   * Visits the elements with ranks from `from` up to, and without, `to`, until `visit` returns false. Nothing may change
-   * meanwhile.
+   * Visits the elements with ranks in [from, to), until `visit` returns false. Nothing may change meanwhile.
    */
   forEach(
     from: number,
@@ -165,7 +170,7 @@ export class SortedSet {
     }
   }
 
-  /** Removes the elements of a leaf from the tree of members, from the present one on. Returns how many they are. */
+  /** Removes the elements of a leaf from the tree of members, from the current one on. Returns how many they are. */
   #removeMembers(most: number): number {
     const { elements } = this;
     const { pack } = elements;
@@ -201,7 +206,7 @@ export class SortedSet {
     if (elements.count === 0) return 0;
     const { item } = elements;
     setScore(item, score + 0);
-    // The smallest score above it: the next of the 64-bit numbers that scores are here.
+    // The smallest greater score is the next 64-bit pattern.
     if (isAbove) {
       item.low = (item.low + 1) | 0;
       if (item.low === 0) item.high++;
@@ -212,9 +217,9 @@ export class SortedSet {
   }
 
   /**
-   * The number of elements whose member comes before another one, or with `isAbove` is equal. Where not all scores are the same, the
-   * members need not be in order: then, as in Redis, it is the number of elements in front of the first one that comes later, and a
-   * part that begins there (`isStart`) is empty if the last element comes before.
+   * The number of elements whose member sorts before `member`, or with `isAbove` before or equal to it. If
+   * the scores differ, the members may be out of order. As in Redis, the result is then the rank of the first
+   * later member, and a range that starts there (`isStart`) is empty if the last member is earlier.
    */
   rankOfMember(member: Span, isAbove: boolean, isStart: boolean): number {
     const { elements } = this;
@@ -237,7 +242,7 @@ export class SortedSet {
     return this.score;
   }
 
-  /** Looks at each element of a small set; halves a large one, as if its members were in order. */
+  /** Searches a small set linearly, and a large one by bisection as if its members were in order. */
   #rankAmongScores(member: Span, isAbove: boolean): number {
     const { count, isTree } = this.elements;
     if (!isTree) {
@@ -254,7 +259,7 @@ export class SortedSet {
     return from;
   }
 
-  /** Whether the element with so many before it has a member that comes after another one, or without `isAbove` is equal. */
+  /** Whether the member at `rank` sorts after the given one or, without `isAbove`, equals it. */
   #isLater(rank: number, { bytes, from, to }: Span, isAbove: boolean): boolean {
     this.elements.seekRank(rank);
     this.readMember(visited);

@@ -7,7 +7,7 @@ import type { Shape } from "../../storage/trees/item.ts";
 import { Node } from "../../storage/trees/nodes.ts";
 import { copyTree } from "../../storage/trees/tree.ts";
 
-/** One tree of a collection. `at` is the place of its height and its root in the collection's head. */
+/** One tree of a collection. `at` is the offset of its height and root in the collection's header. */
 interface Root {
   readonly at: number;
   readonly shape: Shape;
@@ -15,7 +15,10 @@ interface Root {
   handle: number;
 }
 
-/** Copies the trees of a large collection, in any number of turns, also into another keyspace. Other values have no trees. */
+/**
+ * Copies the trees of a large collection in any number of slices, possibly into another keyspace. Other
+ * values have no trees.
+ */
 export class TreeCopy {
   readonly #from: Keyspace;
   readonly #to: Keyspace;
@@ -46,7 +49,7 @@ export class TreeCopy {
     for (const root of this.#roots) root.handle = yield* this.#copy(root.handle, root.height, root.shape);
   }
 
-  /** Gives the new trees to a record to which the collection's head was copied. */
+  /** Stores the new roots in the record `copy`, to which the collection's header was copied. */
   giveTo(copy: number): void {
     const { arena } = this.#to;
     for (const { at, handle } of this.#roots)
@@ -58,7 +61,7 @@ export class TreeCopy {
       this.#bytes = 0;
       yield;
     }
-    // With the height 0 the node is copied alone, and still leads to the old children.
+    // With height 0 only this node is copied, and it still points to the old children.
     const copy = copyTree(this.#from.nodes, this.#to.nodes, shape, handle, 0);
     const node = new Node();
     this.#to.nodes.open(node, copy, upperShapes[shape.prefixBytes]);

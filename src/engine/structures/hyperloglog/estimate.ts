@@ -2,7 +2,7 @@ import { type Int64, toInt64 } from "../../../base/int64.ts";
 import { headerBytes, isDense, registerCount } from "./registers.ts";
 import { eachRun } from "./sparse.ts";
 
-/** The highest rank of an element: all 50 bits of its hash behind the register's number are 0. */
+/** The highest rank of an element: all 50 bits of its hash after the register's number are 0. */
 const rankMax = 51;
 
 /**
@@ -15,7 +15,7 @@ function estimate(): Int64 {
   for (let rank = rankMax - 1; rank > 0; rank--) sum = (sum + ranks[rank]!) * 0.5;
   sum += registerCount * sigma(ranks[0]! / registerCount);
   const elements = Math.round((halfByLogarithm * registerCount * registerCount) / sum);
-  // No element leaves all registers at impossible ranks; Redis answers the lowest number of 64 bits then.
+  // If all registers hold impossible ranks, Redis replies with the smallest 64-bit integer.
   return elements < 2 ** 63 ? toInt64(BigInt(elements)) : -(2n ** 63n);
 }
 
@@ -50,7 +50,7 @@ function tau(share: number): number {
 
 /**
  * How many registers have each rank, in four rows of 64. Neighbouring registers count in different rows: often their rank is the
- * same, and the processor would wait for one count before the next. `joinRows` adds all up in the first row.
+ * same, and the CPU would wait for one count before the next. `joinRows` adds all up in the first row.
  */
 const ranks = new Int32Array(256);
 
@@ -81,7 +81,7 @@ export function estimateOf(bytes: Uint8Array, start: number, end: number): Int64
   return estimate();
 }
 
-/** Estimates the elements behind the ranks of all registers, a byte for each. */
+/** Estimates the cardinality from the ranks of all registers, one byte each. */
 export function estimateOfRanks(all: Uint8Array): Int64 {
   ranks.fill(0);
   for (let i = 0; i < all.length; i += 4) {

@@ -1,8 +1,8 @@
 import { murmurHash64 } from "../../../base/hash/murmur-hash.ts";
 
 /**
- * A HyperLogLog is a string in Redis' own form. Each element belongs to one of 16,384 registers by its hash, and has a rank by
- * the zeros in the rest of the hash. A register keeps the highest rank, from which `estimate` tells the number of elements.
+ * A HyperLogLog is a string in Redis' format. Each element belongs to one of 16,384 registers by its hash, and has a rank by
+ * the zeros in the rest of the hash. A register keeps the highest rank, from which `estimate` derives the number of elements.
  *
  *     "HYLL" | encoding 1 byte | 0 0 0 | the last estimate, 8 bytes | registers
  *
@@ -46,12 +46,12 @@ export function markDense(bytes: Uint8Array): void {
   bytes[encodingAt] = dense;
 }
 
-/** Says that the last estimate is no longer right. */
+/** Invalidates the cached estimate. */
 export function markChanged(bytes: Uint8Array, start: number): void {
   bytes[start + headerBytes - 1]! |= 0x80;
 }
 
-/** Where the last estimate stands, a little-endian number of 64 bits; -1 if registers have changed since. */
+/** The offset of the cached estimate, a little-endian 64-bit number; -1 if it is stale. */
 export function lastEstimateAt(bytes: Uint8Array, start: number): number {
   return bytes[start + headerBytes - 1]! >= 0x80 ? -1 : start + estimateAt;
 }
@@ -95,6 +95,6 @@ export function setRegister(bytes: Uint8Array, start: number, index: number, ran
   const at = start + headerBytes + (bit >>> 3);
   const pair = ((bytes[at]! | (bytes[at + 1]! << 8)) & ~(63 << shift)) | (rank << shift);
   bytes[at] = pair;
-  // The last register ends with its byte, behind which other data begins.
+  // The last register ends with its byte, after which other data begins.
   if (shift > 2) bytes[at + 1] = pair >>> 8;
 }

@@ -7,8 +7,8 @@ const elementsMax = 10_000;
 const standardError: number = 1.04 / Math.sqrt(registerCount);
 
 /**
- * Adds the same numbers to a sparse and to a dense HyperLogLog, and looks at 1, 10, 100 … of them. Returns what is wrong, or
- * undefined. Takes some milliseconds.
+ * Adds the same numbers to a sparse and a dense HyperLogLog, and checks the estimates after 1, 10, 100 … of
+ * them. Returns an error message, or undefined. Takes a few milliseconds.
  */
 export function testSketches(): string | undefined {
   const [sparse, dense] = [new Sketch(), new Sketch()];

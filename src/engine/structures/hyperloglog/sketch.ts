@@ -35,12 +35,15 @@ export class Sketch {
   bytes: Buffer = Buffer.alloc(sparseBytesMax + 8);
   length = 0;
   #spare: Buffer = Buffer.alloc(sparseBytesMax + 8);
-  /** Where the search for registers from #resumeIndex on may begin: at the run in #resumeAt, which begins with #resumeFirst. */
+  /**
+   * A search for a register from #resumeIndex on may start at the run at offset #resumeAt, whose first
+   * register is #resumeFirst.
+   */
   #resumeIndex = 0;
   #resumeAt = headerBytes;
   #resumeFirst = 0;
 
-  /** Begins without elements. */
+  /** Resets to an empty HyperLogLog. */
   clear(): void {
     writeHeader(this.bytes);
     this.length = headerBytes + writeZeros(this.bytes, headerBytes, registerCount);
@@ -68,7 +71,7 @@ export class Sketch {
     return this.makeDense() ? this.#raiseDense(index, rank) : undefined;
   }
 
-  /** Gives each register its own place. Returns false if the runs are corrupted. */
+  /** Converts to the dense encoding. Returns false if the runs are corrupted. */
   makeDense(): boolean {
     if (this.isDense) return true;
     const target = this.#spare.fill(0, 0, denseBytes);
@@ -115,7 +118,7 @@ export class Sketch {
     const { bytes, length } = this;
     if (index < this.#resumeIndex) this.#resume(0, headerBytes, 0);
     let at = this.#resumeAt;
-    /** Registers between the beginning of the run at `at` and the one that is looked for. */
+    /** Registers between the beginning of the run at `at` and the one that is searched for. */
     let left = index - this.#resumeFirst;
     // The two runs before the one that has the register. A change may join the nearer one, but never the other.
     let nearer = -1;
@@ -143,7 +146,9 @@ export class Sketch {
     return true;
   }
 
-  /** Puts a run of one register in the place of one that has `left` registers before it and `right` behind it. */
+  /**
+   * Splits the run at `at` around one register, which has `left` registers before it and `right` after it.
+   */
   #split(at: number, old: number, left: number, rank: number, right: number): boolean {
     let size = writeRun(parts, 0, old, left);
     size += writeRun(parts, size, rank, 1);
@@ -158,7 +163,10 @@ export class Sketch {
     return true;
   }
 
-  /** Joins neighbours of the same rank. Looks at five runs from `from` on, no more: Redis does so, and the bytes depend on it. */
+  /**
+   * Merges adjacent runs of the same rank. Checks only five runs from `from` on, as Redis does, since the
+   * bytes depend on it.
+   */
   #joinRuns(from: number): void {
     const { bytes } = this;
     let at = from;
@@ -178,7 +186,7 @@ export class Sketch {
   }
 }
 
-/** The runs that take the place of one. */
+/** The runs that replace a split one. */
 const parts = new Uint8Array(8);
 
 /** Writes `count` registers of the same rank as one run, and returns its bytes. */

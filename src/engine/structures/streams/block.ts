@@ -8,30 +8,33 @@ import { Span } from "../../storage/trees/item.ts";
 import type { Pack } from "../../storage/trees/pack.ts";
 
 /**
- * Reads the entries of a block, which has the form of Redis' nodes (../../rdb/packed/stream-node.ts). It stands in memory that was
- * written here, so nothing is checked.
+ * Reads the entries of a block, which has the format of Redis' stream nodes (src/rdb/packed/stream-node.ts). The bytes were
+ * written by this engine, so nothing is validated.
  *
  *     open ──► first, last ──► id, isDeleted, fields ──► readField, readValue … ──► next, back
  */
 export class Block {
-  /** Number of entries, and of deleted ones among them that still take room. */
+  /** The number of live entries, and of deleted ones that still take space. */
   count = 0;
   deleted = 0;
-  /** The present entry. */
+  /** The current entry. */
   readonly id: StreamId = new StreamId();
   isDeleted = false;
   /** Number of its fields. */
   fields = 0;
-  /** Place of the block's bytes in its leaf, and of the present entry. */
+  /** The offsets in the leaf of the block's bytes and of the current entry. */
   from = 0;
   at = 0;
 
   readonly #first: StreamId = new StreamId();
   #bytes: Buffer = noBytes;
   #view: DataView = viewOf(noBytes);
-  /** Place of the end mark. */
+  /** The offset of the end marker. */
   #end = 0;
-  /** The fields of the block: their number, the first one, and the first entry behind them. */
+  /**
+   * The block's shared fields: their number, the offset of the first, and the offset of the first entry after
+   * them.
+   */
   #sharedFields = 0;
   #sharedAt = 0;
   #entriesAt = 0;
@@ -41,7 +44,7 @@ export class Block {
   #textAt = 0;
   #textsLeft = 0;
 
-  /** Opens the block in the present row of a leaf. */
+  /** Opens the block in the current row of a leaf. */
   open(leaf: Pack): void {
     leaf.readKey(leaf.at, span);
     this.#first.read(span.view, span.from);
@@ -51,7 +54,7 @@ export class Block {
     this.#view = view;
     this.from = span.from;
     this.#end = span.to - 1;
-    // The three numbers are below 128, but for the last one.
+    // The first two numbers are below 128, so each takes two bytes.
     let at = span.from + listpackHeadBytes;
     this.count = view.getUint8(at);
     this.deleted = view.getUint8(at + 2);
@@ -77,11 +80,11 @@ export class Block {
     this.#read(this.#entriesAt);
   }
 
-  /** Goes to the next entry, which may be deleted. Returns false behind the last one. */
+  /** Moves to the next entry, which may be deleted. Returns false after the last one. */
   next(): boolean {
     let at = this.#textAt;
     for (let left = this.#textsLeft; left > 0; left--) at = partAfter(this.#view, at);
-    // Behind the texts stands the number of parts.
+    // After the texts stands the number of parts.
     at = partAfter(this.#view, at);
     if (at === this.#end) return false;
     this.#read(at);
@@ -93,7 +96,7 @@ export class Block {
     this.back();
   }
 
-  /** Goes to the entry before the present one, which may be deleted. Returns false before the first one. */
+  /** Moves to the entry before the current one, which may be deleted. Returns false before the first one. */
   back(): boolean {
     let at = partBefore(this.#view, this.at);
     const parts = numberAt(this.#view, at);
@@ -136,7 +139,7 @@ export class Block {
     if (more !== 0) this.id.addSequence(more < 0 ? -1 : 0, more);
   }
 
-  /** Reads the next field of the present entry, and `readValue` the value behind it. Both are called in turn. */
+  /** Reads the next field of the current entry, and `readValue` the value after it. Both are called in turn. */
   readField(into: EntryText): void {
     if (this.#hasSharedFields) {
       into.read(this.#bytes, this.#view, this.#fieldAt);
@@ -165,7 +168,10 @@ export class Block {
   }
 }
 
-/** A field or a value. Numbers are kept as such, and are written out here. Good until the next change of any key. */
+/**
+ * A field or value. Integers are stored in binary and are formatted here. Valid until the next change of any
+ * key.
+ */
 export class EntryText extends Span {
   readonly #digits: Buffer = Buffer.alloc(digitsMax);
   readonly #digitsView: DataView = viewOf(this.#digits);
@@ -192,7 +198,7 @@ export class EntryText extends Span {
   }
 }
 
-/** The form of a number in 64 bits. */
+/** The listpack encoding byte of a 64-bit integer. */
 const longNumber = 0xf4;
 
 /** Reads a number of up to 32 bits. */
@@ -204,7 +210,7 @@ function numberAt(view: DataView, at: number): number {
   return first === 0xf2 ? view.getInt32(at, true) >> 8 : view.getInt32(at + 1, true);
 }
 
-/** The place behind a part of a listpack: its form and bytes, and their length once more. */
+/** The offset after a listpack element: its encoding, its bytes, and its trailing length. */
 function partAfter(view: DataView, at: number): number {
   const first = view.getUint8(at);
   if (first < 0x80) return at + 2;
@@ -216,7 +222,7 @@ function partAfter(view: DataView, at: number): number {
   return at + size + backBytes(size);
 }
 
-/** The place of the part that ends here: its length is read backwards, 7 bits a byte. */
+/** The offset of the listpack element that ends at `end`. Its length is read backwards, 7 bits per byte. */
 function partBefore(view: DataView, end: number): number {
   let at = end - 1;
   let byte = view.getUint8(at);

@@ -23,7 +23,7 @@ export class Consumer {
     return true;
   }
 
-  /** Reads the present row of a stream, which is that of a consumer. */
+  /** Reads the current row of a stream, which is that of a consumer. */
   read({ tree }: Stream): void {
     const { leaf } = tree;
     leaf.readKey(leaf.at, this.name);
@@ -33,7 +33,10 @@ export class Consumer {
     this.activeAt = row.view.getFloat64(row.from + 12, true);
   }
 
-  /** Adds a consumer of this name, which there is not yet. The stream was touched, and is to be kept. */
+  /**
+   * Adds a consumer with a new name. The caller has called `Stream.touch`, and calls `Stream.save`
+   * afterwards.
+   */
   add(stream: Stream, group: number, name: Span, now: number): void {
     this.number = takeNumber(stream, name);
     this.seenAt = now;
@@ -50,7 +53,7 @@ export class Consumer {
   }
 }
 
-/** Stands for the time of a consumer that has got no entry yet. */
+/** The `activeAt` of a consumer that has not received an entry yet. */
 export const never = -1;
 
 const row: Span = new Span();

@@ -16,7 +16,7 @@ import { EntryWalk } from "./entry-walk.ts";
 import { blocksPart, IdKey } from "./rows.ts";
 import type { Stream } from "./stream.ts";
 
-/** Adds an entry behind all others. Its id is greater than that of any entry there ever was. */
+/** Appends an entry. Its ID must be greater than any that the stream has ever had. */
 export function addEntry(stream: Stream, entry: NewEntry): void {
   stream.touch();
   const { facts } = stream;
@@ -29,7 +29,7 @@ export function addEntry(stream: Stream, entry: NewEntry): void {
   stream.tellWaiters();
 }
 
-/** Whether an entry goes into the present block, which is the last one. Opens it. */
+/** Opens the current block, which is the last one, and returns whether an entry fits in it. */
 function hasRoom({ tree }: Stream, { texts, first, fields }: NewEntry): boolean {
   block.open(tree.leaf);
   let size = block.size;
@@ -48,7 +48,7 @@ function addBlock(stream: Stream, entry: NewEntry): void {
   tree.insert(row);
 }
 
-/** Appends an entry to the present block, which is open. */
+/** Appends an entry to the current block, which is open. */
 function appendTo({ tree }: Stream, entry: NewEntry): void {
   const { texts, first, fields } = entry;
   const hasSameFields = block.hasFields(texts.bytes, texts.start, texts.end, first, fields);
@@ -67,7 +67,10 @@ function appendTo({ tree }: Stream, entry: NewEntry): void {
   view.setUint8(from + countAt, block.count + 1);
 }
 
-/** Deletes the entry with an id. Returns false if there is none. After the last one, the caller has to call `keep`. */
+/**
+ * Deletes the entry with an ID. Returns false if there is none. After its last deletion, the caller must call
+ * `Stream.save`.
+ */
 export function deleteEntry(stream: Stream, id: StreamId): boolean {
   if (!walk.find(stream, id)) return false;
   stream.touch();
@@ -83,7 +86,7 @@ export function deleteEntry(stream: Stream, id: StreamId): boolean {
   return true;
 }
 
-/** Marks the entry that stands `at` bytes behind the beginning of the present block. */
+/** Marks the entry at offset `at` in the current block as deleted. */
 export function markDeleted(leaf: Stream["tree"]["leaf"], at: number): void {
   leaf.readValue(leaf.at, value);
   const { view, from } = value;
@@ -92,7 +95,7 @@ export function markDeleted(leaf: Stream["tree"]["leaf"], at: number): void {
   view.setUint8(from + countAt + 2, view.getUint8(from + countAt + 2) + 1);
 }
 
-/** Place of the number of entries in a block. That of deleted ones follows. */
+/** The offset of a block's number of entries. The number of deleted ones follows. */
 const countAt = listpackHeadBytes;
 
 const block: Block = new Block();

@@ -3,19 +3,19 @@ import { Block } from "./block.ts";
 import type { Stream } from "./stream.ts";
 
 /**
- * Goes through the entries of a stream, forward or backwards, and passes over deleted ones. `block` reads the present entry. It is good
- * until the next change of any key, and until its stream looks for something else.
+ * Iterates over the entries of a stream in either direction, skipping deleted ones. `block` reads the current
+ * entry. It is valid until the next change of any key or the next seek in its stream.
  */
 export class EntryWalk {
   readonly block: Block = new Block();
   #stream!: Stream;
 
-  /** The id of the present entry. */
+  /** The id of the current entry. */
   get id(): StreamId {
     return this.block.id;
   }
 
-  /** Goes to the first entry that has this id or a later one. */
+  /** Moves to the first entry that has this id or a later one. */
   seek(stream: Stream, from: StreamId): boolean {
     this.#stream = stream;
     if (stream.facts.length === 0 || !(stream.seekBlock(from) || stream.firstBlock())) return false;
@@ -30,7 +30,7 @@ export class EntryWalk {
     return isThere;
   }
 
-  /** Goes to the last entry that has this id or an earlier one. */
+  /** Moves to the last entry that has this id or an earlier one. */
   seekBack(stream: Stream, from: StreamId): boolean {
     this.#stream = stream;
     if (stream.facts.length === 0 || !stream.seekBlock(from)) return false;

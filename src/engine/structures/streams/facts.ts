@@ -2,7 +2,7 @@ import { addInt64, type Int64, joinInt64 } from "../../../base/int64.ts";
 import { StreamId } from "../../../base/stream-id.ts";
 
 /**
- * What a stream is beside its rows. It stands in the value of the key's record (../collections/head.ts):
+ * The metadata of a stream, stored in the value of its record (storage/trees/head.ts):
  *
  *     0  f64  number of entries
  *     8  …    the last id that an entry got, 16 bytes
@@ -25,7 +25,7 @@ export class StreamFacts {
     this.lastNumber = 0;
   }
 
-  /** Counts an entry that was added. The count begins anew behind 2^63 − 1, as in Redis. */
+  /** Counts an added entry. As in Redis, the count wraps around after 2^63 − 1. */
   countAdded(): void {
     this.added = addInt64(this.added, 1) ?? -(2n ** 63n);
   }

@@ -7,7 +7,7 @@ import { groupsPart, numberMax } from "./rows.ts";
 import type { Stream } from "./stream.ts";
 
 /**
- * A group of consumers, each of whom gets other entries of the stream. One object reads one group after another. Its row is:
+ * A consumer group, whose consumers each receive different entries. One object reads one group after another. Its row is:
  *
  *     0  u32  number of the group
  *     4  …    the last id that a consumer got, 16 bytes
@@ -28,7 +28,7 @@ export class Group {
     return true;
   }
 
-  /** Reads the present row of a stream, which is that of a group. */
+  /** Reads the current row of a stream, which is that of a group. */
   read({ tree }: Stream): void {
     const { leaf } = tree;
     leaf.readKey(leaf.at, this.name);
@@ -39,7 +39,9 @@ export class Group {
     this.entriesRead = joinInt64(view.getInt32(from + 24, true), view.getUint32(from + 20, true));
   }
 
-  /** Adds a group of this name, which there is not yet. The stream was touched, and is to be kept. */
+  /**
+   * Adds a group with a new name. The caller has called `Stream.touch`, and calls `Stream.save` afterwards.
+   */
   add(stream: Stream, name: Span, lastId: StreamId, entriesRead: Int64): void {
     this.number = takeNumber(stream, name);
     this.lastId.assign(lastId);
@@ -47,7 +49,7 @@ export class Group {
     this.write(stream, name);
   }
 
-  /** Sets how many entries there were up to the last id, as a client says. They are not more than there ever were. */
+  /** Sets `entriesRead` to a client's value, capped at the number of entries ever added. */
   setEntriesRead({ facts }: Stream, read: Int64): void {
     this.entriesRead = read > facts.added ? facts.added : read;
   }
@@ -64,7 +66,7 @@ export class Group {
     stream.write(stream.seek(groupsPart, name), written);
   }
 
-  /** Notes that a consumer has got an entry behind all that any of them had before. */
+  /** Records that a consumer has received an entry after all that the group had before. */
   advance(stream: Stream, id: StreamId, firstId: StreamId): void {
     const isCounted = this.entriesRead !== unknown && this.lastId.compare(firstId) >= 0;
     if (isCounted && !hasGapBehind(stream, this.lastId))
@@ -73,7 +75,7 @@ export class Group {
     this.lastId.assign(id);
   }
 
-  /** How many entries the group has not got yet; undefined where deleted ones hide it. */
+  /** How many entries the group has not received yet; undefined if deletions make that unknown. */
   lag(stream: Stream, firstId: StreamId): Int64 | undefined {
     const { length, added, deletedId } = stream.facts;
     if (added === 0 || length === 0) return 0;
@@ -84,10 +86,10 @@ export class Group {
   }
 }
 
-/** Stands for a number of entries that is not known. */
+/** The value of an unknown entry count. */
 export const unknown = -1;
 
-/** Gives a new group or consumer its number, and notes whose it is. */
+/** Allocates the number of a new group or consumer, and stores its name under that number. */
 export function takeNumber(stream: Stream, name: Span): number {
   const { facts } = stream;
   do facts.lastNumber = facts.lastNumber >= numberMax ? 1 : facts.lastNumber + 1;
@@ -101,12 +103,12 @@ export function pendingOf(stream: Stream, number: number): number {
   return stream.rowsBefore(number + 1) - stream.rowsBefore(number) - 1;
 }
 
-/** Reads the id of the first entry; 0-0 where there is none. */
+/** Reads the id of the first entry; 0-0 if there is none. */
 export function readFirstId(stream: Stream, into: StreamId): StreamId {
   return walk.seek(stream, into.fill(0)) ? into.assign(walk.id) : into.fill(0);
 }
 
-/** Whether an entry behind this id may have been deleted. */
+/** Whether an entry after this id may have been deleted. */
 function hasGapBehind({ facts }: Stream, id: StreamId): boolean {
   return facts.length > 0 && !facts.deletedId.isZero && id.compare(facts.deletedId) <= 0;
 }

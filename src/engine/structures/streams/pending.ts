@@ -6,7 +6,7 @@ import { IdKey } from "./rows.ts";
 import type { Stream } from "./stream.ts";
 
 /**
- * An entry that a consumer has got and not acknowledged yet. It has a row in its group and one with its consumer. The first one is:
+ * An entry that a consumer has received and not acknowledged yet. It has a row in its group and one with its consumer. The first one is:
  *
  *     0  u32  number of the consumer
  *     4  f64  cluster time of the last delivery
@@ -24,7 +24,7 @@ export class Pending {
     return true;
   }
 
-  /** Reads the present row of a stream, which is that of a pending entry in its group. */
+  /** Reads the current row of a stream, which is that of a pending entry in its group. */
   read({ tree }: Stream): void {
     const { leaf } = tree;
     leaf.readValue(leaf.at, row);
@@ -36,7 +36,8 @@ export class Pending {
   }
 
   /**
-   * Writes the pending entry that `find` has just looked for. `before` is the number of the consumer that had it; 0: there was none.
+   * Writes the pending entry that `find` was just called for. `before` is the number of its previous
+   * consumer, or 0 if it is new.
    */
   write(stream: Stream, before: number): void {
     const { consumer, deliveries } = this;

@@ -10,7 +10,7 @@ import { groupsPart, IdKey } from "./rows.ts";
 import type { Stream } from "./stream.ts";
 import { type Trim, trimBlocksBefore } from "./trim.ts";
 
-/** What must be known of a group to tell which entries it refers to. */
+/** The parts of a group that determine which entries it references. */
 export type Reader = Pick<Group, "number" | "lastId">;
 
 export function readGroups(stream: Stream): readonly Reader[] {
@@ -24,14 +24,15 @@ export function readGroups(stream: Stream): readonly Reader[] {
   return groups;
 }
 
-/** Whether a group has the entry pending, or is still to get it. */
+/** Whether any group has the entry pending or has yet to receive it. */
 export function isNeeded(stream: Stream, id: StreamId, groups: readonly Reader[]): boolean {
   return groups.some(({ number, lastId }) => id.compare(lastId) > 0 || pending.find(stream, number, id));
 }
 
 /**
- * Trims with DELREF or ACKED, and adds the steps to `counter`. Whole blocks go at once up to the first entry that is pending. From there
- * on entries go one by one, a bounded number of them. Returns how many went. Then the caller has to call `keep`.
+ * Trims with DELREF or ACKED, and adds the steps to `counter`. Removes whole blocks up to the first pending
+ * entry, and then a limited number of single entries. Returns how many were removed. The caller must then
+ * call `Stream.save`.
  */
 export function trimByReferences(stream: Stream, trim: Trim, counter: { work: number }): number {
   const { facts } = stream;
@@ -39,7 +40,7 @@ export function trimByReferences(stream: Stream, trim: Trim, counter: { work: nu
   if (trim.by === "nothing" || length === 0 || (trim.by === "length" && length <= trim.length)) return 0;
   const groups = readGroups(stream);
   const isAcked = trim.references === "acked";
-  // With ACKED, nothing goes that a group is still to get.
+  // With ACKED, entries that a group has yet to receive are kept.
   const last = new StreamId().fill(-1);
   if (isAcked) for (const { lastId } of groups) if (lastId.compare(last) < 0) last.assign(lastId);
   trimBlocksBefore(stream, trim, firstPending(stream, groups, last));
@@ -73,7 +74,7 @@ export function trimByReferences(stream: Stream, trim: Trim, counter: { work: nu
 function firstPending(stream: Stream, groups: readonly Reader[], otherwise: StreamId): StreamId {
   const least = new StreamId().assign(otherwise);
   const found = new StreamId();
-  // Groups may have entries pending that are gone.
+  // Groups may have pending entries that were deleted, so start at the first existing one.
   if (!walk.seek(stream, found)) return least;
   firstKey.of(walk.id);
   for (const { number } of groups) {

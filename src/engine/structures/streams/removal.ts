@@ -5,7 +5,7 @@ import { type Group, pendingOf } from "./group.ts";
 import { groupsPart, IdKey } from "./rows.ts";
 import type { Stream } from "./stream.ts";
 
-/** Removes a group that was found, with its consumers and all that is pending. Returns how many consumers they were. */
+/** Removes a group with its consumers and pending entries. Returns the number of consumers. */
 export function removeGroup(stream: Stream, group: Group, name: Span): number {
   const consumers: number[] = [];
   stream.seek(-group.number);
@@ -18,7 +18,7 @@ export function removeGroup(stream: Stream, group: Group, name: Span): number {
   return consumers.length;
 }
 
-/** Removes a consumer that was found, with all that it has pending. Returns how many entries they were. */
+/** Removes a consumer with its pending entries. Returns the number of those entries. */
 export function removeConsumer(stream: Stream, group: Group, { number }: Consumer, name: Span): number {
   const count = pendingOf(stream, number);
   const ids = Buffer.allocUnsafe(count * streamIdBytes);
@@ -38,5 +38,5 @@ export function removeConsumer(stream: Stream, group: Group, { number }: Consume
 
 const consumer: Consumer = new Consumer();
 const key: Span = new Span();
-/** Stands behind the name of a consumer, and before all that it has pending. */
+/** A key that sorts after a consumer's name row and before all its pending entries. */
 const leastId: IdKey = new IdKey().of(new StreamId());

@@ -7,22 +7,22 @@ import { Span } from "../../storage/trees/item.ts";
  * in the stream, from 1 on, so that rows are short.
  *
  *     number       key                 value
- *     −group       name of a consumer  number of the consumer | times: consumers.ts
- *     0            name of a group     number of the group | how far it has read: groups.ts
+ *     −group       name of a consumer  number of the consumer | times: consumer.ts
+ *     0            name of a group     number of the group | how far it has read: group.ts
  *     group        (none)              name of the group
  *     group        id                  a pending entry: who has it, since when, how often it was delivered: pending.ts
  *     consumer     (none)              name of the consumer
  *     consumer     id                  (none): a pending entry that this consumer has
  *     2^31 − 1     first id            a block of entries: block.ts
  *
- * The tree counts the rows before any place. So the number of consumers, and of pending entries, is a difference of two places.
+ * The tree knows the rank of every row, so the number of consumers or of pending entries is a difference of two ranks.
  */
 export const blocksPart: number = 2 ** 31 - 1;
 export const groupsPart = 0;
-/** The greatest number of a group or a consumer. Behind it, numbers that are free again are taken. */
+/** The greatest number of a group or consumer. After it, freed numbers are reused. */
 export const numberMax: number = blocksPart - 1;
 
-/** An id as the key of a row. One object takes one id after the other. */
+/** A reusable row key that holds a stream ID. */
 export class IdKey extends Span {
   constructor() {
     super();
@@ -36,5 +36,5 @@ export class IdKey extends Span {
   }
 }
 
-/** The key of rows without one. They stand before all others with their number. */
+/** The empty row key, which sorts before all others with the same number. */
 export const noKey: Span = new Span();

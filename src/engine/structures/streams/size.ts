@@ -5,8 +5,8 @@ import { blocksPart } from "./rows.ts";
 import { Stream } from "./stream.ts";
 
 /**
- * Bytes of a stream's rows, as new ones would take on the average: the places that they have differ between members. Looks at a few
- * blocks, and takes the others to be like them.
+ * An estimate of the bytes that a stream's rows would take if newly allocated; the actual slots differ
+ * between members. Samples a few blocks and extrapolates.
  */
 export function rowBytesOf(keyspace: Keyspace, handle: number): number {
   stream.openRecord(keyspace, handle);
@@ -29,11 +29,11 @@ function blockBytes(): number {
   return placeBytes(block.size + (block.size >> 4) + bytesAround);
 }
 
-/** Bytes of the node and of the row around a block, and of the row that leads to it. */
+/** The overhead of a block: its node, its row, and the inner item that points to it. */
 const bytesAround = 60;
-/** What a pending entry takes in its group and with its consumer, the half of it. */
+/** Half the size of a pending entry's two rows, in its group and with its consumer. */
 const bytesPerRow = 40;
-/** MEMORY USAGE weighs so many blocks of entries, as Redis does, and takes the others to be alike. */
+/** The number of blocks that MEMORY USAGE samples, as in Redis. */
 const samples = 5;
 
 const stream: Stream = new Stream();

@@ -10,17 +10,18 @@ import { StreamFacts } from "./facts.ts";
 import { blocksPart, IdKey, noKey } from "./rows.ts";
 
 /**
- * One stream: its facts and its tree of rows (rows.ts). An object opens one stream after another:
+ * A cursor over one stream: its metadata and its tree of rows (rows.ts). One object opens one stream after
+ * another:
  *
  *     open ──► seek, seekBlock ──► read `tree.leaf`
- *                              └─► touch ──► change facts and rows ──► keep
+ *                              └─► touch ──► change metadata and rows ──► save
  *
- * A stream without entries stays until its key is deleted.
+ * A stream without entries exists until its key is deleted.
  */
 export class Stream {
   readonly facts: StreamFacts = new StreamFacts();
   readonly tree: Tree = new Tree();
-  /** The row to look for or to write. */
+  /** The row to search for or to write. */
   readonly row: Item = new Item();
   keyspace!: Keyspace;
   #x!: Pick<CommandContext, "args" | "changed">;
@@ -32,14 +33,14 @@ export class Stream {
   /** The deadline that the key gets if it is made; 0: none. */
   #deadline = 0;
 
-  /** Opens the stream of the key that an argument names. Returns false if the key holds something else. */
+  /** Opens the stream of the key in argument `key`. Returns false if the key holds something else. */
   open(x: CommandContext, key: number): boolean {
     const { args, keyspace } = x;
     this.openNew(x, key);
     return this.openRecord(keyspace, keyspace.find(args.bytes, args.start[key]!, args.end[key]!));
   }
 
-  /** Opens an empty stream, which `touch` puts in the place of whatever the key that an argument names holds. */
+  /** Opens an empty stream. `touch` then replaces whatever the key in argument `key` holds with it. */
   openNew(x: CommandContext, key: number, deadline: number = 0): void {
     this.#x = x;
     this.#key = key;
@@ -78,7 +79,10 @@ export class Stream {
     return this.#handle !== 0;
   }
 
-  /** Before the first change of a command: makes the key if it is absent, else gives it its next version. Listeners hear of that. */
+  /**
+   * Creates the key or gives it its next version, and notifies listeners. Must be called before a command's
+   * first change.
+   */
   touch(): void {
     if (this.#isTouched) return;
     const { keyspace } = this;
@@ -96,12 +100,15 @@ export class Stream {
     this.keep();
   }
 
-  /** After the stream was touched: tells commands that wait for it that it has a new entry, or has lost a group. */
+  /**
+   * Wakes the commands that are blocked on the stream, after it has gained an entry or lost a group. Call
+   * `touch` first.
+   */
   tellWaiters(): void {
     this.keyspace.observer.ready(this.#handle);
   }
 
-  /** Writes facts and root into the key's record, after changes. */
+  /** Writes the metadata and the root into the key's record. Must be called after changes. */
   keep(): void {
     const { arena } = this.keyspace;
     const { tree } = this;
@@ -114,14 +121,14 @@ export class Stream {
     view.setUint32(height + 1, tree.root, true);
   }
 
-  /** Finds a row. If there is none, goes to where it belongs. */
+  /** Finds a row. If there is none, moves to where it belongs. */
   seek(part: number, key: Span = noKey): boolean {
     this.row.high = part;
     this.row.key.assign(key);
     return this.tree.seek(this.row);
   }
 
-  /** Whether there is a present row, and it has this number. Call this after `seek`, and after going forward. */
+  /** Whether there is a current row, and it has this number. Call this after `seek`, and after going forward. */
   isAt(part: number): boolean {
     if (!this.tree.settle()) return false;
     const { view, at } = this.tree.leaf;
@@ -134,36 +141,36 @@ export class Stream {
     return this.tree.root === 0 ? 0 : this.tree.rank;
   }
 
-  /** Removes all rows with a number. Many cost hardly more than a few. */
+  /** Removes all rows with the number `part`. The cost hardly depends on how many there are. */
   removePart(part: number): void {
     const first = this.rowsBefore(part);
     this.tree.removeRange(first, this.rowsBefore(part + 1) - first);
   }
 
-  /** Writes the row that `seek` has just looked for. */
+  /** Writes the row that `seek` was just called for. `exists` is the result of that call. */
   write(isThere: boolean, value: Span): void {
     this.row.value.assign(value);
     if (isThere) this.tree.replace(this.row);
     else this.tree.insert(this.row);
   }
 
-  /** Goes to the last block that begins with this id, or with an earlier one. Returns false if there is none. */
+  /** Moves to the last block that begins with this id, or with an earlier one. Returns false if there is none. */
   seekBlock(id: StreamId): boolean {
     return this.seek(blocksPart, idKey.of(id)) || this.backToBlock();
   }
 
-  /** Goes to the block before the present row. Returns false if there is none. */
+  /** Moves to the block before the current row. Returns false if there is none. */
   backToBlock(): boolean {
     return this.tree.root !== 0 && this.tree.back() && this.isAt(blocksPart);
   }
 
-  /** Goes to the first block. Returns false if there is none. */
+  /** Moves to the first block. Returns false if there is none. */
   firstBlock(): boolean {
     this.seek(blocksPart);
     return this.isAt(blocksPart);
   }
 
-  /** Goes to the last block. Returns false if there is none. */
+  /** Moves to the last block. Returns false if there is none. */
   lastBlock(): boolean {
     const { tree } = this;
     if (tree.count === 0) return false;

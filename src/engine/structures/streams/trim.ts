@@ -4,26 +4,31 @@ import { markDeleted } from "./entries.ts";
 import { blocksPart } from "./rows.ts";
 import type { Stream } from "./stream.ts";
 
-/** What XTRIM, and XADD with a bound, leave of a stream. */
+/** The trimming options of XTRIM and XADD. */
 export class Trim {
-  /** Whether the number of entries counts, their ids, or nothing is trimmed. */
+  /** Whether to trim by length (MAXLEN), by ID (MINID), or not at all. */
   by: "length" | "id" | "nothing" = "nothing";
-  /** Entries that stay. */
+  /** The number of entries to keep. */
   length = 0;
   /** Entries with this id or a later one stay. */
   readonly id: StreamId = new StreamId();
-  /** Only whole blocks go, so that a few entries more may stay. */
+  /** Whether only whole blocks are removed (`~`), so that a few more entries may stay. */
   isRough = false;
-  /** The most entries that go, 0: any number. Only for `isRough`. */
+  /** The most entries to remove; 0 for no limit. Only with `isApproximate`. */
   limit = 0;
   references: References = "keepref";
 }
 
-/** When an entry goes, groups keep it as pending, or forget it; or it goes only when all groups have acknowledged it. */
+/**
+ * What removing an entry does to groups: KEEPREF leaves it pending, DELREF removes it from them, and ACKED
+ * removes only entries that all groups have acknowledged.
+ */
 export const references = ["keepref", "delref", "acked"] as const;
 export type References = (typeof references)[number];
 
-/** Removes the first entries of a stream. Returns how many. Then the caller has to call `keep`. */
+/**
+ * Removes the first entries of a stream and returns their number. The caller must then call `Stream.save`.
+ */
 export function trimStream(stream: Stream, trim: Trim): number {
   const { facts } = stream;
   const { length } = facts;
@@ -35,7 +40,10 @@ export function trimStream(stream: Stream, trim: Trim): number {
   return length - facts.length;
 }
 
-/** Removes the first blocks that may go as a whole, and have only entries in front of `end`. Returns how many entries they had. */
+/**
+ * Removes the first blocks that may be removed whole and have only entries before `end`. Returns their number
+ * of entries.
+ */
 export function trimBlocksBefore(stream: Stream, trim: Trim, end: StreamId): number {
   const first = stream.rowsBefore(blocksPart);
   whole.blocks = 0;
@@ -56,7 +64,7 @@ function removeWhole(stream: Stream, first: number): void {
   stream.facts.length -= whole.entries;
 }
 
-/** The first blocks that go as a whole, and their entries. */
+/** The first blocks that are selected for removal as a whole, and their number of entries. */
 const whole = { blocks: 0, entries: 0 };
 
 function findWhole(stream: Stream, trim: Trim, first: number): void {
@@ -77,14 +85,16 @@ function findWhole(stream: Stream, trim: Trim, first: number): void {
   else leaveAtEnd(stream, first, trim.length);
 }
 
-/** Whether the present block may go as a whole. */
+/** Whether the current block may be removed as a whole. */
 function mayGo({ facts }: Stream, { by, length, id }: Trim): boolean {
   if (by === "length") return facts.length - whole.entries - block.count >= length;
   block.last();
   return block.id.compare(id) < 0;
 }
 
-/** Takes blocks from the front as long as `goes` says so, which is told how many entries the block has. */
+/**
+ * Selects blocks from the front while `accepts`, which receives a block's number of entries, returns true.
+ */
 function takeFromFront(stream: Stream, first: number, goes: (entries: number) => boolean): void {
   const { tree } = stream;
   tree.seekRank(first);
@@ -96,7 +106,10 @@ function takeFromFront(stream: Stream, first: number, goes: (entries: number) =>
   }
 }
 
-/** Takes all blocks but the last ones, which are needed for so many entries: for streams that are cut to a small part of them. */
+/**
+ * Selects all blocks except the last ones that hold `entries` entries. For trimming that keeps a small part
+ * of the stream.
+ */
 function leaveAtEnd(stream: Stream, first: number, entries: number): void {
   const { tree, facts } = stream;
   let left = 0;
@@ -118,7 +131,7 @@ function firstToStay(stream: Stream, id: StreamId): number {
   return stream.tree.rank + (block.id.compare(id) < 0 ? 1 : 0);
 }
 
-/** Takes the blocks in front of a place. Counts the entries on its shorter side. */
+/** Selects the blocks before the rank `end`. Counts the entries on the shorter side. */
 function takeUpTo(stream: Stream, first: number, end: number): void {
   const { tree, facts } = stream;
   if (end <= first) return;
