@@ -10,8 +10,8 @@ import type { Compare } from "./requests.ts";
 export type Operand = number | Buffer;
 
 /**
- * Whether a condition of a transaction holds. One for a range must hold for each key there. An absent key has version 0 and
- * revisions 0, but no value: a condition on its value never holds.
+ * Whether a comparison of a transaction holds. One on a range must hold for every key in it. A missing key
+ * has version 0 and revisions 0, but no value, so a comparison of its value never holds.
  */
 export function holds(state: State, compare: Compare, spend: Spend): boolean {
   const { key, rangeEnd } = compare;
@@ -64,7 +64,7 @@ export function wantedOf({ target, number, bytes }: Compare): Operand {
   return number;
 }
 
-/** Orders two operands of the same type: below 0 if the first one is less. */
+/** Compares two operands of the same type. The result is negative if the first is less. */
 export function orderOf(a: Operand, b: Operand): number {
   return typeof a === "number" ? a - (b as number) : a.compare(b as Buffer);
 }

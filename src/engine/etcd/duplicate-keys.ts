@@ -5,7 +5,7 @@ import { keyRangeOf } from "./range.ts";
 import type { Operation, TransactionRequest } from "./requests.ts";
 import type { WorkMeter } from "./work-meter.ts";
 
-/** A range of keys as latin1; no `to`: up to the last key. */
+/** A range of keys as latin1. Without `to`, it has no upper end. */
 interface Interval {
   readonly from: string;
   readonly to: string | undefined;
@@ -22,8 +22,9 @@ interface Written {
 }
 
 /**
- * Refuses a transaction that may put a key twice, or put and delete it, since all of it has one revision. Also in a branch that is
- * not taken, as etcd does. Of two branches only one is taken, so the same key may stand in both.
+ * Rejects a transaction that may put a key twice, or put and delete it, since all its writes share one
+ * revision. As in etcd, this includes branches that are not taken. The same key may appear in both branches,
+ * since only one is taken.
  */
 export function refuseDuplicates({ success, failure }: TransactionRequest, meter: WorkMeter): void {
   for (const operations of [success, failure])

@@ -1,4 +1,4 @@
-/** A request that etcd refuses, with the gRPC code and the text by which its clients know the reason. */
+/** An etcd error, with the gRPC status code and the message that etcd clients match on. */
 export class EtcdFault extends Error {
   override readonly name = "EtcdFault";
   readonly code: number;
@@ -14,7 +14,7 @@ export class EtcdFault extends Error {
   }
 }
 
-/** The codes of gRPC that the engine answers. */
+/** The gRPC status codes that the engine returns. */
 const codes = {
   invalidArgument: 3,
   notFound: 5,

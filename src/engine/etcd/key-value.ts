@@ -4,7 +4,10 @@ import type { KeyVersion } from "../state/history/key-version.ts";
 import { kindNames } from "../storage/trees/head.ts";
 import type { Span } from "../storage/trees/item.ts";
 
-/** Writes a key as etcd's message KeyValue. A collection has its type as value: etcd's clients cannot read its elements. */
+/**
+ * Writes a key as etcd's KeyValue message. The value of a collection is its type name, since etcd clients
+ * cannot read its elements.
+ */
 export function writeKeyValue(
   writer: ProtobufWriter,
   field: number,

@@ -25,7 +25,10 @@ import { compacted, EtcdFault, futureRevision } from "./fault.ts";
 import { writeKeyValue } from "./key-value.ts";
 import type { RangeRequest } from "./requests.ts";
 
-/** The keys that a request names: one key, or those from `key` on, up to `rangeEnd`. etcd writes "to the end" as a single 0. */
+/**
+ * The keys of a request: one key, or [key, rangeEnd). In etcd, a `rangeEnd` of one zero byte means no upper
+ * end.
+ */
 export function keyRangeOf(key: Buffer, rangeEnd: Buffer | undefined): KeyRange {
   if (rangeEnd === undefined) return { from: key, to: Buffer.concat([key, zero]) };
   return { from: key, to: rangeEnd.equals(zero) ? undefined : rangeEnd };
@@ -38,8 +41,9 @@ interface RangeOptions {
 }
 
 /**
- * Answers a range: fields 2 to 4 of etcd's RangeResponse. `revision` is the store's now, which inside a transaction includes the
- * writes before. Throws EtcdFault if the revision that the request names is forgotten or has not come yet.
+ * Writes fields 2 to 4 of etcd's RangeResponse. `revision` is the store's current one, which inside a
+ * transaction includes its earlier writes. Throws EtcdFault if the requested revision is compacted or in the
+ * future.
  */
 export function answerRange(
   state: State,
@@ -81,19 +85,23 @@ export function answerRange(
       writeKeyValue(writer, 2, each, version, keysOnly);
       checkLength(writer);
       if (++written === limit) last = each.copy();
-      // Behind the last key there may be very many that were created since the revision.
+      // Stop at the last key, since very many may have been created after it since the revision.
       return written < count;
     });
-    // Keys that have expired and wait to be removed are still there for who reads this revision later.
+    // Expired keys that await removal still exist for a later read of this revision, so the count is not
+    // cached then.
     const isWhole = isCommitted && (isPast || keyspace.deadlines.forEachExpired(() => {}) === 0);
     if (hasMore && last !== undefined && isWhole && request.sortOrder !== 2 && !isFiltered(request))
       state.listings.noteBehind(isPast ? request.revision : revision, last, range.to, count - written);
     return hasMore;
   }
 
-  /** Sorts all keys by something else than their bytes, then writes them until the limit. Returns whether there are more. */
+  /**
+   * Sorts all keys by a field other than the key, then writes them up to the limit. Returns whether there are
+   * more.
+   */
   function takeSorted(): boolean {
-    // Without an order, etcd sorts only the keys up to the limit and the next one, unless it looks for revisions.
+    // Without a sort order, etcd sorts only the first limit + 1 keys, unless it filters by revision.
     const sortedMax = limit > 0 && request.sortOrder === 0 && !isFiltered(request) ? limit : Infinity;
     const found: Found[] = [];
     let bytes = 0;
@@ -128,8 +136,8 @@ export function answerRange(
 }
 
 /**
- * Counts the keys that a range had at an earlier revision, a little with each call, and returns true when the number is known, or
- * not needed. Others may write in between.
+ * Returns a slice that incrementally counts the keys that a range had at an earlier revision. It returns true
+ * once the count is known or not needed. Writes may run between its calls.
  */
 export function countingOf(state: State, request: RangeRequest): Slice {
   const { key, rangeEnd, revision } = request;
@@ -140,7 +148,7 @@ export function countingOf(state: State, request: RangeRequest): Slice {
   return () => {
     const { history, listings } = state;
     const keyspace = state.keyspaces[etcdDatabase]!;
-    // Of a revision that is forgotten or has not come there is nothing to count: the answer says so.
+    // There is nothing to count for a compacted or future revision; the reply reports the error.
     const isKept = history.isKept(etcdDatabase) && revision >= history.oldest(etcdDatabase);
     if (!isKept || revision >= state.revision) return true;
     if (listings.find(revision, range.from, range.to) !== undefined) return true;
@@ -153,14 +161,14 @@ export function countingOf(state: State, request: RangeRequest): Slice {
   };
 }
 
-/** Throws EtcdFault if a revision is forgotten, or has not come yet: `now` is the last one. 0 stands for now. */
+/** Throws EtcdFault if a revision is compacted or later than `now`. Revision 0 means the current one. */
 export function checkRevision({ history }: State, revision: number, now: number): void {
   if (revision > now) throw futureRevision();
   if (revision === 0 || revision === now) return;
   if (!history.isKept(etcdDatabase) || revision < history.oldest(etcdDatabase)) throw compacted();
 }
 
-/** Answers a range of one key. */
+/** Writes the reply for a range of a single key. */
 function answerKey(state: State, request: RangeRequest, isPast: boolean, writer: ProtobufWriter): void {
   const { key } = request;
   const keyspace = state.keyspaces[etcdDatabase]!;
@@ -216,7 +224,7 @@ function compareBy(target: number, a: Found, b: Found): number {
   return a.key.bytes.compare(b.key.bytes);
 }
 
-/** Throws EtcdFault if an answer has become too long. */
+/** Throws EtcdFault if a reply has become too long. */
 export function checkLength(writer: ProtobufWriter): void {
   if (writer.length > limits.listingBytesMax) throw tooLong();
 }
@@ -229,10 +237,10 @@ function tooLong(): EtcdFault {
   );
 }
 
-/** Changed keys that are looked at in one slice: some 4 ms. */
+/** Changed keys that one slice checks: about 4 ms. */
 const changedKeysPerSlice = 1_000;
 const zero: Buffer = Buffer.alloc(1);
-/** Bytes that a key takes besides its name and value while it is sorted. More than it takes in a reply. */
+/** The overhead of a key in bytes while it is sorted, which is more than its overhead in a reply. */
 export const foundBytes = 200;
 const named: Span = new Span();
 const present: KeyVersion = new KeyVersion();

@@ -41,7 +41,7 @@ export class ReplyBounds {
     this.#byCreated = new Sums(sizes, "created");
   }
 
-  /** Accounts for a put, whose key and value have so many bytes. */
+  /** Accounts for a put whose key and value have `bytes` bytes together. */
   put(bytes: number): void {
     this.#largest = Math.max(this.#largest, bytes + foundBytes);
     this.#putBytes += bytes + foundBytes;

@@ -5,16 +5,16 @@ import type { LeaseId } from "../state/leases.ts";
 import { EtcdFault, noKey, tooManyOperations } from "./fault.ts";
 
 /**
- * The requests of etcd's KV service, as Protocol Buffers give them (etcdserverpb). Fields that a request leaves out have the
- * value of `create`; the numbers of fields are etcd's.
+ * The decoded requests of etcd's KV service (etcdserverpb). Omitted fields have their Protocol Buffers
+ * defaults.
  */
 export interface RangeRequest {
   key: Buffer;
-  /** undefined: the one key. */
+  /** Undefined for a single key. */
   rangeEnd: Buffer | undefined;
   /** 0: no limit. */
   limit: number;
-  /** 0: now. */
+  /** 0 for the current revision. */
   revision: number;
   /** 0 none, 1 ascending, 2 descending. */
   sortOrder: number;
@@ -31,7 +31,7 @@ export interface RangeRequest {
 export interface PutRequest {
   key: Buffer;
   value: Buffer;
-  /** undefined: none. */
+  /** Undefined for no lease. */
   lease: LeaseId | undefined;
   wantsPrevious: boolean;
   ignoresValue: boolean;
@@ -209,7 +209,7 @@ function readCompare(reader: ProtobufReader): Compare {
   return compare;
 }
 
-/** Reads the name of a lease, which 0 stands for none. */
+/** Reads a lease ID. Returns undefined for 0, which means no lease. */
 export function readLease(reader: ProtobufReader): LeaseId | undefined {
   reader.int64();
   if ((reader.high | reader.low) === 0) return undefined;
@@ -224,7 +224,7 @@ function rangeEndOf(reader: ProtobufReader): Buffer | undefined {
   return end.length === 0 ? undefined : end;
 }
 
-/** A reader for the message that the present field holds. */
+/** A reader for the message in the current field. */
 function inner(reader: ProtobufReader): ProtobufReader {
   reader.range();
   return new ProtobufReader().open(reader.buffer, reader.from, reader.to);

@@ -11,7 +11,10 @@ import type { WorkMeter } from "./work-meter.ts";
 /** Ranges were skipped, and their bounds do not prove that the reply fits. The transaction must be repeated without skipping. */
 export class InexactReply extends Error {}
 
-/** Answers the ranges of one transaction. A range that is repeated with no write in between is read once. */
+/**
+ * Writes the replies to the ranges of one transaction. A range that is repeated with no write in between is
+ * read once.
+ */
 export class TransactionRanges {
   readonly #state: State;
   readonly #writer: ProtobufWriter;
@@ -79,5 +82,5 @@ export class TransactionRanges {
   }
 }
 
-/** Longer replies are not remembered: `limits.listingBytesMax` leaves room for few of them. */
+/** Longer replies are not cached, since few of them fit within `limits.listingBytesMax`. */
 const rememberedBytesMax = 1_048_576;

@@ -39,7 +39,7 @@ export class EtcdTransaction {
       for (const { kind, request } of this.#operationsOf(taken)) {
         if (kind !== "range") continue;
         checkRevision(state, request.revision, state.revision);
-        // Builds the order of keys now: undoing the transaction would discard it.
+        // Build the ordered index now, since undoing the transaction would discard it.
         if (request.rangeEnd !== undefined)
           countRecords(state.keyspaces[etcdDatabase]!, keyRangeOf(request.key, request.rangeEnd));
       }
@@ -98,7 +98,7 @@ export class EtcdTransaction {
       // Ending a message moves its bytes, once more for each level of nesting.
       this.#writes.meter.spend(stepsPerCommand + ((writer.length - response) >>> 1));
       const header = writer.begin(1);
-      // etcd leaves the revision out of the header of a transaction in a transaction.
+      // etcd omits the revision from the header of a nested transaction.
       if (operation.kind !== "transaction") writer.number(3, this.#writes.revision);
       writer.end(header);
       writer.end(inner);

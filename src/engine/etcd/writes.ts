@@ -37,7 +37,10 @@ export class EtcdWrites {
     return this.#state.revision + (this.changed ? 1 : 0);
   }
 
-  /** Throws EtcdFault if a put cannot be done. Of two reasons, etcd names the lease first, but not in a transaction. */
+  /**
+   * Throws EtcdFault if a put is invalid. If both the lease and the key are missing, etcd reports the lease,
+   * except in a transaction.
+   */
   checkPut({ key, lease, ignoresValue, ignoresLease }: PutRequest, isInTransaction: boolean = false): void {
     const { leases } = this.#state;
     const keyspace = this.#state.keyspaces[etcdDatabase]!;
@@ -127,7 +130,7 @@ function tooManyDeletes(count: number): EtcdFault {
   );
 }
 
-/** Keys that one request may delete: some 0.2 s, half of the shortest time after which followers elect another leader. */
+/** The most keys that one request may delete: about 0.2 s, half of the shortest election timeout. */
 const deletedMax = 100_000;
 const named: Span = new Span();
 const before: KeyVersion = new KeyVersion();

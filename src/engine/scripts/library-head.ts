@@ -4,8 +4,8 @@ import { namesAllowed, namesRule } from "./register.ts";
 const words = /"([^"]*)"(?=\s|$)|((?:[^\s"]|"[^"]*")+)/g;
 
 /**
- * Reads the name of a library from the first line of its code: `#!lua name=mylib`. If the line is wrong, `error` says why, in Redis'
- * words.
+ * Parses the name of a library from the first line of its code: `#!lua name=mylib`. For an invalid line,
+ * returns Redis' error message.
  */
 export function readLibraryName(code: string): { readonly name: string } | { readonly error: string } {
   if (!code.startsWith("#!")) return { error: "Missing library metadata" };

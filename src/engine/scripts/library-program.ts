@@ -11,7 +11,10 @@ import type { CompiledLibrary, Functions, Library } from "../state/scripts/funct
 import { functionApi, loadApi } from "./redis-library.ts";
 import { type RegisteredFunction, registeredBy, registerFunction } from "./register.ts";
 
-/** While a library is loaded it can only register functions. These see all that scripts see, but for KEYS and ARGV. */
+/**
+ * While a library loads, it can only register functions. The functions see the globals of scripts, except
+ * KEYS and ARGV.
+ */
 const globals: Globals = [
   makeOnlyGlobals({ redis: makeOnlyGlobals({ ...loadApi, register_function: registerFunction }) }),
   makeGlobals({ redis: library(functionApi) }),
@@ -32,7 +35,7 @@ export class LibraryProgram implements CompiledLibrary {
   readonly #keepsNothing: boolean;
   #functions: ReadonlyMap<string, RegisteredFunction> | undefined;
 
-  /** Throws a LuaError with what is wrong with the code. */
+  /** Compiles a library. Throws a LuaError if the code is invalid. */
   constructor(code: string, rules: Rules) {
     this.rules = rules;
     // The first line names the library. The lines of the rest keep their numbers.
@@ -41,7 +44,7 @@ export class LibraryProgram implements CompiledLibrary {
     this.#keepsNothing = outsideBudget(() => keepsNothing(text, source, rules));
   }
 
-  /** Runs the code, and gives its functions by their names in lower case. Throws a LuaError. */
+  /** Runs the code and returns its functions by lowercase name. May throw a LuaError. */
   load(): ReadonlyMap<string, RegisteredFunction> {
     const functions = registeredBy(this.#load);
     if (this.#keepsNothing) this.#functions = functions;
@@ -49,15 +52,15 @@ export class LibraryProgram implements CompiledLibrary {
   }
 
   /**
-   * Calls a function with the keys and arguments of the run. Variables of the library begin anew with each call: what they kept would be lost
-   * at a member that begins with a snapshot.
+   * Calls a function with the keys and arguments of the current run. The library's variables are reset for
+   * each call, since a member that starts from a snapshot would not have their values.
    */
   call(name: string): Values {
     const found = (this.#functions ?? this.#loadForCall()).get(name) ?? fail("Function not found", 0);
     return found.callback(run.KEYS, run.ARGV);
   }
 
-  /** Functions that are made once cost the call no steps, since other members have made them before. */
+  /** Loading that happens only once costs the call no steps, since other members may have done it earlier. */
   #loadForCall(): ReadonlyMap<string, RegisteredFunction> {
     return this.#keepsNothing ? outsideBudget(() => this.load()) : this.load();
   }

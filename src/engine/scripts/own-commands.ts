@@ -8,8 +8,8 @@ import { requestWork } from "../executor/work.ts";
 import type { ScriptClient } from "./script-client.ts";
 
 /**
- * Commands that are carried out by a client's connection elsewhere, and by the engine in a script: their replies follow from the entry
- * that runs the script, so that every member gives the same.
+ * Commands that a connection normally executes, and the engine does inside a script. Their replies derive
+ * from the script's log entry, so they are the same on every member.
  */
 const answers: ReadonlyMap<string, (client: ScriptClient) => void> = new Map([
   ["ping", ping],
@@ -29,7 +29,10 @@ export function answerOwn(client: ScriptClient, command: Command): void {
   else publish(client, command.publishes);
 }
 
-/** Answers 0: members count subscribers differently for a moment, and a script could store the number. */
+/**
+ * Publishes a message and replies 0. Members may briefly count subscribers differently, and a script could
+ * store the number.
+ */
 function publish({ state, args, out }: ScriptClient, kind: "channel" | "shard"): void {
   spend(stepsPerMessage);
   state.changes.messages.add({ kind, channel: args.copyOf(1), message: args.copyOf(2) });
@@ -53,7 +56,7 @@ function select(client: ScriptClient): void {
   }
 }
 
-/** The time stands still while a script runs. */
+/** TIME, which is frozen while a script runs. */
 function time({ state, out }: ScriptClient): void {
   const now = Math.floor((state.estimate + state.wallAheadMs) * 1_000);
   out.array(2);

@@ -16,17 +16,22 @@ export interface Program {
   /** The length of the script's text, or more if it compiles to unusually long code. */
   readonly bytes: number;
   readonly flags: ScriptFlags;
-  /** The script says by flags what it needs, and so is refused beforehand where a script without flags is only stopped. */
+  /**
+   * Whether the script declares flags. If so, it is rejected before it runs in cases where a script without
+   * flags fails at a command.
+   */
   readonly hasFlags: boolean;
 }
 
-/** Programs in the cache, and bytes of their generated code: more than an application has. */
+/**
+ * The limits of the cache, in programs and in bytes of generated code. They exceed what an application needs.
+ */
 const keptMax = 2_000;
 const keptBytesMax = 67_108_864;
 
 /**
- * Compiled scripts by the hash of their text. They are no state: a member that does not have one compiles it again from the text,
- * which is state.
+ * A local cache of compiled scripts by the hash of their text. On a miss, a member compiles the replicated
+ * text again.
  */
 export class Programs {
   readonly #globals: Globals;
@@ -38,13 +43,13 @@ export class Programs {
     this.#source = source;
   }
 
-  /** The compiled script, if it is in the cache. The caller must get the same result from `make` where it is not. */
+  /** The compiled script, if it is cached. On a miss the caller must get the same result from `make`. */
   find(name: string, rules: Rules): Program | undefined {
     const program = this.#kept.get(name);
     return program?.rules === rules ? program : undefined;
   }
 
-  /** Compiles a script and puts it into the cache. Throws a LuaError with what is wrong with it. */
+  /** Compiles and caches a script. Throws a LuaError if it is invalid. */
   make(name: string, script: string, rules: Rules): Program {
     const flags = flagsOf(script);
     const text = flags === undefined ? script : script.slice(script.indexOf("\n"));

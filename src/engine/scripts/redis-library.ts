@@ -37,7 +37,7 @@ function reply(name: "ok" | "err"): LuaFunction {
       return Table.of({ err: "ERR wrong number or type of arguments", ignore_error_stats_update: true });
     if (name === "ok") return Table.of({ ok: text });
     allocateString(text.length);
-    // An error begins with a code. One word alone is none.
+    // An error starts with a code. A single word is not a code, so it gets ERR.
     const message = text.startsWith("-") ? text.slice(1) : text;
     return Table.of({
       err: message.includes(" ") ? message : `ERR ${message}`,
@@ -87,7 +87,7 @@ function setReplication(...args: Value[]): Value[] {
   const [flags] = args;
   if (typeof flags !== "number" || flags < 0 || flags > 3)
     fail("Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.", 0);
-  // All members carry out the script itself, so there is nothing to choose.
+  // All members execute the script itself, so the flags have no effect.
   return none;
 }
 
@@ -116,7 +116,7 @@ export const functionApi: Readonly<Record<string, Value>> = {
   ...version,
 };
 
-/** More of it, for scripts alone. */
+/** The `redis` library for scripts, which has a few more members than that for functions. */
 export const scriptApi: Readonly<Record<string, Value>> = {
   ...functionApi,
   replicate_commands: () => true,

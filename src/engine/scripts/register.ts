@@ -5,7 +5,7 @@ import { Table } from "../../lua/table.ts";
 import type { LuaFunction, Value } from "../../lua/value.ts";
 import { isFlag, type ScriptFlag } from "../state/scripts/flags.ts";
 
-/** A function of a library, as redis.register_function has got it. */
+/** A function of a library, as passed to redis.register_function. */
 export interface RegisteredFunction {
   readonly name: string;
   readonly description: string | undefined;
@@ -13,10 +13,10 @@ export interface RegisteredFunction {
   readonly callback: LuaFunction;
 }
 
-/** What the library that is being loaded has registered so far. Undefined: none is. */
+/** The functions that the loading library has registered so far; undefined while none is loading. */
 let registered: Map<string, RegisteredFunction> | undefined;
 
-/** Runs the code of a library, and gives the functions that it registers, by their names in lower case. */
+/** Runs the code of a library and returns the functions that it registers, by lowercase name. */
 export function registeredBy(load: () => unknown): ReadonlyMap<string, RegisteredFunction> {
   registered = new Map();
   try {

@@ -4,7 +4,7 @@ import type { ReplyWriter } from "../../protocol/reply-writer.ts";
 
 const CR = 13;
 
-/** Reads the reply to a command as a script sees it. Redis describes the forms under "Data type conversion". */
+/** Converts the reply to a command into a Lua value, as Redis documents under "Data type conversion". */
 export class ReplyReader {
   #bytes: Buffer = Buffer.alloc(0);
   #at = 0;

@@ -5,12 +5,12 @@ import { Table } from "../../lua/table.ts";
 import type { Value } from "../../lua/value.ts";
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
 
-/** As deep as a reply may be nested: deeper parts become errors. */
+/** The maximum nesting depth of a reply. Deeper parts become errors. */
 const depthMax = 100;
 
 /**
- * Writes what a script returns as the reply to its client. `protocol` is the one that the script has chosen with redis.setresp: truth
- * values are numbers in RESP2.
+ * Writes a script's result as the reply to its client. `protocol` is the one that the script chose with
+ * redis.setresp, which decides how booleans are written.
  */
 export function writeValue(out: ReplyWriter, value: Value, protocol: number, depth = 0): void {
   spend(typeof value === "string" ? 20 + value.length : 20);
@@ -22,7 +22,9 @@ export function writeValue(out: ReplyWriter, value: Value, protocol: number, dep
   else writeTable(out, value, protocol, depth + 1);
 }
 
-/** Numbers are cut to whole ones. What is too large for 64 bits becomes the lowest number, as on x86. */
+/**
+ * Writes a number truncated to an integer. One that exceeds 64 bits becomes the smallest integer, as on x86.
+ */
 function writeInteger(out: ReplyWriter, value: number): void {
   if (Number.isSafeInteger(value)) out.integer(value);
   else if (Math.abs(value) < 2 ** 53) out.integer(Math.trunc(value));
@@ -35,7 +37,10 @@ function writeBoolean(out: ReplyWriter, value: boolean, protocol: number): void 
   else out.null();
 }
 
-/** Fields with these names make a table a reply of another kind than an array. The first one that is there counts. */
+/**
+ * Writes a table as an array, unless it has one of the special fields. The first of those that is present
+ * decides the reply type.
+ */
 function writeTable(out: ReplyWriter, table: Table, protocol: number, depth: number): void {
   spend(100);
   const error = textOf(table, "err");
@@ -80,7 +85,7 @@ function writeTable(out: ReplyWriter, table: Table, protocol: number, depth: num
   writeArray(out, table, protocol, depth);
 }
 
-/** A field that is written to the reply if it is a text, which takes steps. */
+/** Reads a field for the reply, and counts the steps of writing it if it is a string. */
 function textOf(table: Table, name: string): Value {
   const value = fieldOf(table, name);
   if (typeof value === "string") spend(2 * value.length);

@@ -24,8 +24,9 @@ export function runsScript({ script }: Command): boolean {
 }
 
 /**
- * The command with the route that it needs here and now. A script that says that it does not write is a read, and needs no entry of the
- * log. But EVAL_RO of a script that the cluster does not know yet is a write, which makes it known for EVALSHA_RO.
+ * Returns the command as a read or a write, depending on its script. A script that declares no-writes is a
+ * read and needs no log entry. But EVAL_RO of a script that the cluster does not know yet is a write, which
+ * caches it for EVALSHA_RO.
  */
 export function routedScript(state: State, command: Command, args: Arguments): Command {
   const route = command.isPlain ? undefined : routes[command.id];
@@ -49,7 +50,7 @@ export function isReadOnlyScript(state: State, command: Command, args: Arguments
 const readOnlyHead = /^#![^\n]*[=,]no-writes[,\s]/;
 
 function isReading(state: State, { script: namedBy, flags }: Command, script: string): boolean {
-  // A function that this member does not know yet may be on its way through the log, and may write.
+  // A function that this member does not know yet may be in an unapplied entry, and may write.
   if (namedBy === "function")
     return (
       flags.includes("readonly") || state.functions.find(script)?.facts.flags.includes("no-writes") === true

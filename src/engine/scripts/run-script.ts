@@ -15,19 +15,22 @@ import { overMaxmemory } from "./script-client.ts";
 
 /** What a script is run with. */
 export interface Run {
-  /** How errors call the script: its hash, or the name of the function. */
+  /** The script's name in error messages: its hash, or the name of the function. */
   readonly name: string;
   readonly keys: string[];
   readonly argv: string[];
   readonly mayWrite: boolean;
-  /** Whether the script declares allow-oom. Undefined: it declares no flags, and each of its commands is judged alone. */
+  /**
+   * Whether the script declares allow-oom. Undefined if it declares no flags; each of its commands is then
+   * checked separately.
+   */
   readonly allowsFullMemory: boolean | undefined;
   readonly body: () => Values;
 }
 
 /**
- * Runs a script and writes its reply. A script that takes too long or too much memory is stopped; then the transaction in which it runs is undone, since its
- * work is too much for any.
+ * Runs a script and writes its reply. A script that takes too long or too much memory is stopped. Its work
+ * then counts as infinite, so the enclosing transaction is undone.
  */
 export function runScript(x: Execution, { name, keys, argv, mayWrite, allowsFullMemory, body }: Run): void {
   const { state, out, now } = x;
@@ -64,14 +67,14 @@ export function runScript(x: Execution, { name, keys, argv, mayWrite, allowsFull
       out.error(`${messageOf(error)} script: ${name}, on ${error.source}:${error.line}.`);
     } else throw error;
   } finally {
-    // The revision decides what the next script draws.
+    // A script that used random numbers takes a revision, which seeds the next script.
     if (luaRun.chance !== chance && state.isInTransaction) x.changed = true;
     client.end();
     finish();
   }
 }
 
-/** What an error says, with its code in front. */
+/** The message of a Lua error, starting with its error code. */
 export function messageOf({ value }: LuaError): string {
   const message = value instanceof Table ? fieldOf(value, "err") : undefined;
   if (typeof message === "string") return message;

@@ -17,23 +17,26 @@ import { denialOf, type User } from "../state/users/rights.ts";
 import { answerOwn, isOwn } from "./own-commands.ts";
 import { ReplyReader } from "./reply-reader.ts";
 
-/** The client that a script is for redis.call: it has a database, a protocol and rights of its own. */
+/** The client behind redis.call. A script has its own database, protocol and permissions. */
 export class ScriptClient {
   state!: State;
   #executor!: NestedExecutor;
   db = 0;
   /** A library of functions is being loaded, which may run no commands. */
   isLoading = false;
-  /** The user with whose rights the script runs. Undefined: it may do everything. */
+  /** The user whose permissions the script has; undefined if it is unrestricted. */
   user: User | undefined;
   /** Whether the script may run commands that write. */
   mayWrite = true;
-  /** Commands that take memory are refused. As in Redis, the script's first write ends that: it is not stopped halfway. */
+  /**
+   * Whether commands that allocate memory are rejected. As in Redis, the script's first write clears this, so
+   * that it is not stopped halfway.
+   */
   isMemoryFull = false;
   /** Lines that the script has written to the log of the node. */
   logged = 0;
   readonly out: ReplyWriter = new ReplyWriter();
-  /** Takes the reply of the client that runs the script. */
+  /** The reply writer of the client that runs the script. */
   callerOut: ReplyWriter = this.out;
   readonly args: Arguments = new Arguments();
   readonly #reader = new ReplyReader();
@@ -56,7 +59,7 @@ export class ScriptClient {
     this.isLoading = true;
   }
 
-  /** Carries out one command. An error is a table with the field `err`. */
+  /** Executes one command. An error is returned as a table with the field `err`. */
   call(words: readonly Value[]): Value {
     const refusal = this.#encode(words);
     if (refusal !== "") return this.#refuse(refusal, words);
@@ -82,7 +85,7 @@ export class ScriptClient {
     return errorOf(message);
   }
 
-  /** Whether the user of the script may carry out a command. A text says what is wrong with the command. */
+  /** Whether the script's user may execute a command. Returns an error message if the command is invalid. */
   mayCall(words: readonly Value[]): boolean | string {
     spend(stepsOfWords(words));
     const refusal = this.#encode(words);
@@ -94,7 +97,7 @@ export class ScriptClient {
     );
   }
 
-  /** The command or subcommand that stands in `args`. */
+  /** The command or subcommand in `args`. */
   #find(): Command | undefined {
     const top = findCommand(this.args);
     return top !== undefined && top.children.length > 0 && this.args.count > 1
@@ -108,7 +111,7 @@ export class ScriptClient {
     if (budget.steps < 0) throw new Exhausted();
   }
 
-  /** Puts the words of a command into `args`. Returns what is wrong with them; "": nothing. */
+  /** Puts the arguments of a command into `args`. Returns an error message, or "" if they are valid. */
   #encode(words: readonly Value[]): string {
     const { args } = this;
     if (this.isLoading) return "ERR redis.call/pcall can only be called inside a script invocation";
@@ -142,7 +145,7 @@ export class ScriptClient {
     this.#bytes = grown;
   }
 
-  /** Gives the memory of a long command back. */
+  /** Releases the memory of a long command after the script. */
   end(): void {
     if (this.#bytes.length > bytesKept) this.#bytes = Buffer.allocUnsafeSlow(bytesKept);
     this.callerOut = this.out;
@@ -152,12 +155,12 @@ export class ScriptClient {
     this.out.overflowed = false;
   }
 
-  /** Why a script may not run this command; "": it may. The checks stand in Redis' order. */
+  /** Returns why a script may not run this command, or "" if it may. The checks are in Redis' order. */
   #refusalOf(command: Command | undefined): string {
     const { args, state } = this;
     if (command === undefined) return "ERR Unknown Redis command called from script";
     if (!arityFits(command, args.count)) return "ERR Wrong number of args calling Redis command from script";
-    // A command that waits for an element answers at once here.
+    // Blocking commands are allowed, and reply at once.
     const isForbidden = command.flags.includes("noscript") && !command.flags.includes("blocking");
     if (isForbidden || !(isOwn(command) || this.#executor.has(command)))
       return "ERR This Redis command is not allowed from script";
@@ -175,7 +178,7 @@ export class ScriptClient {
     return this.#refusalOfSize(command);
   }
 
-  /** The bounds that other clients meet when they send the command. */
+  /** Applies the size limits that other clients meet when they send the command. */
   #refusalOfSize(command: Command): string {
     const { args } = this;
     if (args.to <= limits.keyBytesMax && args.count <= limits.quickArgumentsMax) return "";
@@ -188,7 +191,7 @@ export class ScriptClient {
   }
 }
 
-/** Steps for a command that is encoded and not carried out. */
+/** Steps for a command that is encoded but not executed. */
 function stepsOfWords(words: readonly Value[]): number {
   let steps = stepsPerCommand;
   for (const word of words) steps += stepsPerArgument + (typeof word === "string" ? word.length : 0);
@@ -199,7 +202,7 @@ function lastKeyOf({ lastKey }: Command, { count }: Arguments): number {
   return lastKey < 0 ? count + lastKey : lastKey;
 }
 
-/** Why a command is denied, in Redis' words. */
+/** Redis' error messages for a denied command. */
 const denied: Readonly<Record<Denial["reason"], string>> = {
   command: "ERR The user executing the script can't run this command or subcommand",
   key: "ERR The user executing the script can't access at least one of the keys mentioned in the command arguments",
