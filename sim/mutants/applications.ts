@@ -31,7 +31,7 @@ export const applications: readonly Mutant[] = [
     rule: "A retry is answered from memory (docs/guides/sessions.md).",
     foundBy: ["simulator"],
     run: { applications: 8 },
-    file: "engine/executor/serving.js",
+    file: "engine/state/waiters/replies.js",
     right: "keepReply(sessions, session, sequence, kept, out);",
     wrong: "keepReply(sessions, session, 0, kept, out);",
   },

@@ -77,7 +77,7 @@ export class Arena {
   free(handle: number): void {
     const number = handle >>> 17;
     const page = this.#pages[number]!;
-    assert(page.live > 0, "a slot is freed only once");
+    assert(page.live > 0, "a slot is freed once");
     page.live--;
     if (page.sizeClass === largeClass) {
       this.#closeLarge(number, page);
