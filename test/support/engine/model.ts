@@ -64,7 +64,7 @@ export class Model {
     return replies;
   }
 
-  /** What Engine.advance does. */
+  /** What State.advance does. */
   expire(most: number): number {
     const dead = this.databases.flatMap((database, db) =>
       [...database]

@@ -29,7 +29,7 @@ const run = (x: Execution): void => {
   task(x);
   x.out.ok();
 };
-Object.assign(stringCommands, { probe: { run, room: "request", changes: "probe" } });
+Object.assign(stringCommands, { probe: { run, since: 1, allocates: "request", event: ["string", "probe"] } });
 const { EngineClient } = await import("../../../../test/support/engine/harness.ts");
 const { Engine } = await import("../../engine.ts");
 const { Image } = await import("../../snapshot/image.ts");

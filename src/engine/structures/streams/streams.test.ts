@@ -16,13 +16,14 @@ const row: CommandRow = {
   complexity: "O(1)",
   syntax: "",
   route: "write",
+  reaches: "nothing",
 };
 const run = (x: Execution): void => {
   x.work = 1e9;
   x.out.ok();
 };
 (stringRows as CommandRow[]).push(row);
-Object.assign(stringCommands, { tire: { run, room: "none", changes: "nothing" } });
+Object.assign(stringCommands, { tire: { run, since: 1, allocates: "none", event: "none" } });
 const { EngineClient } = await import("../../../../test/support/engine/harness.ts");
 const { Engine } = await import("../../engine.ts");
 const { Image } = await import("../../snapshot/image.ts");
