@@ -11,6 +11,16 @@ const first = {
   ],
 };
 
+/** Syncs the master's log. The result kills the master and loses all later writes, even if the periodic sync has run meanwhile. */
+async function loseTailFromNow(cluster: ClusterRun): Promise<() => void> {
+  await cluster.nodes.get("n1")!.durable.sync();
+  const synced = cluster.disks.get("n1")!.afterCrash("all-lost");
+  return () => {
+    cluster.kill("n1");
+    cluster.disks.set("n1", synced);
+  };
+}
+
 for (const hasSnapshots of [false, true]) {
   const where = hasSnapshots ? "behind a snapshot" : "in the log alone";
   test(`a replica whose master lost the end of its log takes the master's state, ${where}`, async () => {
@@ -20,13 +30,13 @@ for (const hasSnapshots of [false, true]) {
     const client = master.client();
     for (let i = 1; i <= 5; i++) assert.equal(await client.call("INCR", "kept"), `:${i}\r\n`);
     if (hasSnapshots) await master.durable.save(true);
-    await master.durable.sync();
+    const stopMaster = await loseTailFromNow(cluster);
     for (let i = 6; i <= 9; i++) assert.equal(await client.call("INCR", "kept"), `:${i}\r\n`);
     assert.equal(await client.call("SET", "lost", "x"), "+OK\r\n");
     await cluster.settled();
     if (hasSnapshots) await replica.durable.save(true);
     // The machine stops: what was not synced is gone, and the replica has it.
-    cluster.kill("n1");
+    stopMaster();
     const again = await cluster.startNode("n1", first);
     await until(() => replica.durable.member.trouble !== undefined);
     replica = await cluster.startAgain("n2");
@@ -44,11 +54,11 @@ test("a replica that was killed before it had begun anew does so later", async (
   const cluster = new ClusterRun(["n1", "n2"], { fsync: "interval" });
   const master = await cluster.startNode("n1", first);
   const replica = await cluster.startNode("n2", first);
-  await master.durable.sync();
+  const stopMaster = await loseTailFromNow(cluster);
   assert.equal(await master.client().call("SET", "lost", "x"), "+OK\r\n");
   await cluster.settled();
   await replica.durable.sync();
-  cluster.kill("n1");
+  stopMaster();
   await cluster.startNode("n1", first);
   await until(() => replica.durable.member.trouble !== undefined);
   cluster.kill("n2");
