@@ -8,11 +8,11 @@ import type { NodeId } from "../raft/types.ts";
 import type { MemberChanges } from "../replica/contract.ts";
 import type { Member } from "../replica/member.ts";
 
-/** A member asks the leader for a change, which only that one can make. */
+/** A request for a membership or leadership change, which only the leader can make. */
 interface Administer extends Question {
   readonly type: "administer";
   readonly change?: Change;
-  /** Who is to lead; "" for whoever is best. */
+  /** The member that should become leader; "" lets the leader choose. */
   readonly leader?: NodeId | "";
 }
 
@@ -24,10 +24,10 @@ export interface AtLeaderParts {
 }
 
 const retryMs = 50;
-/** For an election, and for the first entry of the new leader. */
+/** How long a request is retried: enough for an election and the new leader's first entry. */
 const triesMsMax = 5_000;
 
-/** Changes members and leader, whichever member is asked: what another one leads is passed on to it. */
+/** Changes the membership or the leader from any member, by forwarding the request to the leader. */
 export class AtLeader implements MemberChanges {
   readonly #parts: AtLeaderParts;
 
@@ -38,7 +38,7 @@ export class AtLeader implements MemberChanges {
   async changeMembers(change: Change): Promise<void> {
     await this.#try(async (leader) => {
       if (change.type === "remove" && change.id === leader) {
-        // A leader cannot remove itself, so another one has to lead first.
+        // A leader cannot remove itself, so it transfers leadership first.
         await this.#ask(leader, { type: "administer", leader: "" });
         throw new KvorumError("NOT_LEADER", "the leader has just handed over");
       }
@@ -52,7 +52,7 @@ export class AtLeader implements MemberChanges {
     });
   }
 
-  /** Answers another member, for which this one leads. */
+  /** Executes a request that another member has forwarded to this leader. */
   async answer(question: Question): Promise<Answer> {
     const { change, leader } = question as Administer;
     const { member } = this.#parts;
@@ -66,7 +66,7 @@ export class AtLeader implements MemberChanges {
     }
   }
 
-  /** Does something with the leader, again as long as that only needs a moment. */
+  /** Runs `work` with the current leader, and retries it after transient errors. */
   async #try(work: (leader: NodeId) => Promise<void>): Promise<void> {
     const { member, clock } = this.#parts;
     for (const endMs = clock.monotonicMs() + triesMsMax; ; await pause(clock, retryMs)) {
@@ -93,5 +93,5 @@ export class AtLeader implements MemberChanges {
   }
 }
 
-/** Nothing was changed: another member leads, or another change is under way. */
+/** Errors after which nothing has changed: another member leads, or another change is in progress. */
 const soonOver: ReadonlySet<ErrorCode> = new Set(["CLUSTERDOWN", "NOT_LEADER", "BUSY"]);

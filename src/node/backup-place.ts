@@ -12,12 +12,12 @@ import { type S3Access, s3KeysMissing, s3PlaceOf } from "../platform/s3/place.ts
 import type { HeldSnapshot } from "../replica/contract.ts";
 import { readBackup, verifyBackup } from "../server/take-backup.ts";
 
-/** Where a node keeps its backups. Other files there are none of its business. */
+/** The directory or bucket where a node stores its backups. Other files there are left alone. */
 export interface BackupPlace {
   names(): Promise<string[]>;
   /**
-   * Writes a checked backup, which is there as a whole or not at all. Calls `throwIfClosed` now and then, which throws if the node stops. `isOwn`
-   * tells names of this node's backups.
+   * Writes and verifies a backup atomically. Calls `throwIfClosed` periodically, which throws if the node is
+   * stopping. `isOwn` returns whether a name belongs to one of this node's backups.
    */
   write(
     name: string,
@@ -26,11 +26,11 @@ export interface BackupPlace {
     isOwn: (name: string) => boolean,
   ): Promise<SnapshotMeta>;
   remove(name: string): Promise<void>;
-  /** Breaks off what would take long. */
+  /** Aborts operations in flight. */
   close(): void;
 }
 
-/** The place that the setting `backup-dir` names. */
+/** Returns the destination that the setting `backup-dir` names. */
 export function backupPlaceOf(
   directory: string,
   access: S3Access | undefined,
@@ -85,7 +85,7 @@ class BackupDirectory implements BackupPlace {
 
 class BackupBucket implements BackupPlace {
   readonly #bucket: S3Bucket;
-  /** What the keys of all backups begin with: "", or a text with "/" at its end. */
+  /** The key prefix of all backups: empty, or ending with "/". */
   readonly #folder: string;
 
   constructor(bucket: S3Bucket, folder: string) {
@@ -97,7 +97,7 @@ class BackupBucket implements BackupPlace {
     return (await this.#bucket.list(this.#folder)).map((key) => key.slice(this.#folder.length));
   }
 
-  /** The snapshot is checked before it is sent; the server compares what arrives with the checksum of each part. */
+  /** Verifies the snapshot before uploading it. The server checks each part against its checksum. */
   async write(
     name: string,
     snapshot: HeldSnapshot,
@@ -105,7 +105,8 @@ class BackupBucket implements BackupPlace {
     isOwn: (name: string) => boolean,
   ): Promise<SnapshotMeta> {
     const meta = await verifyBackup(snapshot, throwIfClosed);
-    // Some servers have no such list. What matters is the backup itself, which fails next if the bucket cannot be used.
+    // Some servers cannot list unfinished uploads, so errors are ignored. If the bucket is unusable, the
+    // upload fails next.
     await this.#bucket
       .dropUnfinished(this.#folder, (key) => isOwn(key.slice(this.#folder.length)))
       .catch(() => {});

@@ -2,7 +2,7 @@ import { isEverywhere, isLoopback } from "../base/address.ts";
 import { isS3, s3KeysMissing } from "../platform/s3/place.ts";
 import type { NodeConfig } from "./node-config.ts";
 
-/** Checks the rules that concern several settings. */
+/** Checks the rules that involve several settings. Returns the reasons why the node must not start. */
 export function refusalsOf(config: NodeConfig): string[] {
   const { host, memory, insecure, server, sources } = config;
   const refusals: string[] = [];
@@ -32,7 +32,7 @@ export function refusalsOf(config: NodeConfig): string[] {
   return refusals;
 }
 
-/** Checks the settings for TLS, which need each other. */
+/** Checks that the TLS settings are complete and consistent. */
 function tlsRefusalsOf({ tls, sources }: NodeConfig): string[] {
   if (tls === undefined) {
     const given = (
@@ -61,7 +61,7 @@ function tlsRefusalsOf({ tls, sources }: NodeConfig): string[] {
   return refusals;
 }
 
-/** Checks the settings that bring a node into a cluster. */
+/** Checks the settings for bootstrapping or joining a cluster. */
 function placeRefusalsOf({
   id,
   fsync,
@@ -99,7 +99,10 @@ function placeRefusalsOf({
   return refusals;
 }
 
-/** Checks W and R if --cluster lists the members: they must lie between a majority and all voters. */
+/**
+ * Checks that the write and read quorums are between a majority and all voters, if --cluster lists the
+ * members.
+ */
 function quorumRefusalsOf({ place, writeQuorum, server, sources }: NodeConfig): string[] {
   const voters = place.listed.size;
   const majority = Math.floor(voters / 2) + 1;

@@ -90,7 +90,10 @@ function toConfig(
   };
 }
 
-/** Where clients reach another port. One that listens on all addresses is by default at the host of `announce`. */
+/**
+ * Returns the address to advertise for a service. If it listens on all interfaces, the default is the host of
+ * `announce`.
+ */
 function announcedOf(values: SettingValues, service: "etcd" | "http" | "sentinel"): Address | undefined {
   const { announce } = values;
   const [listen, given] = [values[`${service}Listen`], values[`${service}Announce`]];
@@ -115,8 +118,9 @@ function tlsOf(values: SettingValues): TlsConfig | undefined {
 }
 
 /**
- * The address of this node in --cluster, if its ports are published under other numbers: that is so if --announce names another
- * port than --listen, on the host that --cluster has. Otherwise the list does not count, since the node may have moved since.
+ * Returns this node's address in --cluster if its ports are published under other numbers, which is the case
+ * if --announce has a different port than --listen and the same host as --cluster. Otherwise the list is not
+ * used, because the node may have moved.
  */
 function ownPublished({ id, listen, announce, cluster }: SettingValues): Address | undefined {
   const listed = parseNodeList(cluster)!.get(id);
@@ -130,7 +134,10 @@ function asCache(values: SettingValues): SettingValues {
   return { ...values, maxmemoryBytes: values.cacheBytes, maxmemoryPolicy };
 }
 
-/** The ports for other members. If --cluster lists this node at the default port of earlier releases, it stays there. */
+/**
+ * Returns the peer ports. A node that --cluster lists at the default port of earlier releases keeps that
+ * port.
+ */
 function peerPortsOf(values: SettingValues): Pick<NodeConfig, "peerListen" | "formerPeerPort"> {
   const { id, listen, cluster, peerListen: given } = values;
   if (given !== "") return { peerListen: given, formerPeerPort: undefined };

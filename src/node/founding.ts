@@ -12,33 +12,33 @@ import type { NodeId } from "../raft/types.ts";
 export interface FoundingParts {
   readonly id: NodeId;
   readonly incarnation: string;
-  /** Addresses where members and clients reach this node. */
+  /** Returns the addresses at which members and clients reach this node. */
   readonly addresses: () => Reached;
-  /** The founding members, this node among them, with their peer addresses. */
+  /** The initial members, including this node, with their peer addresses. */
   readonly listed: ReadonlyMap<NodeId, Address>;
   readonly ask: (address: Address, question: Question) => Promise<Answered>;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  /** False once the node is being stopped. */
+  /** Returns false once the node is stopping. */
   readonly isWanted: () => boolean;
 }
 
-/** A node's answer to the question "who". */
+/** A node's response to the request "who". */
 export interface Who {
-  /** The --cluster list of a node that belongs to no cluster yet. */
+  /** The --cluster list of a node that does not belong to a cluster yet. */
   readonly listed?: string;
-  /** Key of the hash table, which all members of a cluster share. */
+  /** The key of the hash function for keys, which all members of a cluster share. */
   readonly hashKey?: readonly [number, number];
-  /** The founders of the cluster to which the node belongs. */
+  /** The initial members of the node's cluster. */
   readonly founders?: readonly Founder[];
   /** The members as of the last entry that the node has applied. */
   readonly members?: Configuration["members"];
-  /** Index of the entry that made these the members. */
+  /** The log index of the entry that established `members`. */
   readonly membersIndex?: number;
 }
 
-/** Thrown when the cluster was founded without this data directory: the node has to join it. */
+/** Thrown when the cluster was bootstrapped without this data directory, so the node has to join it. */
 export class AlreadyThere extends Error {
   readonly address: Address;
 
@@ -48,18 +48,19 @@ export class AlreadyThere extends Error {
   }
 }
 
-/** How often missing members are asked again. */
+/** The interval at which missing members are polled. */
 const askEveryMs = 200;
 
 /**
- * Founds a cluster: at the first start, its members agree on the list of founders. Each member asks all others again and again,
- * until one of these happens:
+ * Bootstraps a cluster: on the first start, the members agree on the list of initial members. Each member
+ * polls all others until one of the following happens:
  *
- *     all have answered, and this node has the lowest id    it makes the list of founders, with their incarnations
- *     another member has the list, and this node is on it   it adopts the list
- *     another member has a list without this node           AlreadyThere: this directory is new, and has to join
+ *   all have replied, and this node has the lowest id     it creates the list, with each member's incarnation
+ *   another member has the list, and this node is on it   it adopts the list
+ *   another member has a list without this node           ClusterExistsError: this directory is new and has to join
  *
- * There is only one list: the member with the lowest id alone makes it, and writes it to disk before others see it.
+ * There can be only one list, because only the member with the lowest id creates it, and writes it to disk
+ * before others see it.
  */
 export async function found(parts: FoundingParts): Promise<Binding> {
   const { listed, clock, logger, isWanted } = parts;
@@ -81,7 +82,7 @@ export async function found(parts: FoundingParts): Promise<Binding> {
   throw new Error("the node was stopped while it waited for the first members");
 }
 
-/** The --cluster list in a fixed order, so that members can compare theirs. */
+/** Formats the --cluster list in a fixed order, so that members can compare their lists. */
 export function listText(listed: ReadonlyMap<NodeId, Address>): string {
   return [...listed]
     .sort(([a], [b]) => (a < b ? -1 : 1))

@@ -63,7 +63,7 @@ export class HealthMonitor implements HealthView {
     return id === this.#id || this.#network?.isUp(id) === true;
   }
 
-  /** Handles the question "alarms" of another member. */
+  /** Handles the request "alarms" from another member. */
   receive({ alarms }: Question, from: NodeId): Answer {
     if (this.isConnected(from) && Array.isArray(alarms))
       this.#received.set(from, { alarms: alarms.filter(isAlarm), atMs: this.#clock.monotonicMs() });
@@ -75,7 +75,7 @@ export class HealthMonitor implements HealthView {
     if (network === undefined || !network.isUp(id) || this.#sending.has(id) || !this.#isDue(id, alarms))
       return;
     const address = parseAddress(network.addressOf(id) ?? "");
-    // Older releases do not know the question.
+    // Earlier releases do not know this request.
     if (address === undefined || (network.engineVersionOf(id) ?? 0) < broughtBy.containment) return;
     this.#sending.add(id);
     this.#sent.set(id, { alarms, atMs: this.#clock.monotonicMs() });

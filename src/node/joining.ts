@@ -6,33 +6,33 @@ import { type Clock, pause } from "../platform/clock.ts";
 import type { Logger } from "../platform/logger.ts";
 
 export interface JoiningParts {
-  /** Address of any node of the cluster: its peer port, or its client port if the peer port is the usual one. */
+  /** The address of any member: its peer port, or its client port if it uses the default peer port. */
   readonly address: Address;
-  /** This node's addresses, incarnation and wish to vote. */
+  /** Returns this node's addresses, its incarnation and whether it wants to vote. */
   readonly about: () => MemberAbout;
   readonly ask: (address: Address, question: Question) => Promise<Answered>;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** False once the node is being stopped. */
+  /** Returns false once the node is stopping. */
   readonly isWanted: () => boolean;
 }
 
-/** The leader's answer to a node that wants to join. Another member only names the leader. */
+/** The leader's response to a join request. Other members respond only with the leader's address. */
 export interface Joined {
   readonly hashKey?: readonly [number, number];
-  /** Index of the entry that made the node a member. */
+  /** The log index of the entry that added the node. */
   readonly joinedAt?: number;
   /** HOST:PORT of the leader's peer port. */
   readonly leader?: string;
 }
 
 const askEveryMs = 500;
-/** Nothing tells a joining node the peer port of a member that has chosen its own. */
+/** A hint for the log: a joining node cannot discover a peer port that is not the default. */
 const whichAddress = " (where that member has set peer-listen or peer-announce, --join needs that address)";
 
 /**
- * Asks a running cluster to add this node, again and again until it does. Then the node is a learner, and receives the log from
- * the leader. Only the leader can change the members; any other member names it.
+ * Asks a running cluster to add this node, and retries until it does. The node is then a learner and receives
+ * the log from the leader. Only the leader can change the membership; other members redirect to it.
  */
 export async function join(parts: JoiningParts): Promise<Binding> {
   const { clock, logger, isWanted } = parts;
@@ -54,13 +54,19 @@ export async function join(parts: JoiningParts): Promise<Binding> {
   throw new Error("the node was stopped while it waited to join a cluster");
 }
 
-/** The given address, and the peer ports that belong to it if it is a client port, as people usually give it. */
+/**
+ * Returns the given address and, because users usually give a client port, the default peer ports that belong
+ * to it.
+ */
 function placesOf(address: Address): Address[] {
   const ports = [address.port, peerPortFor(address.port), formerPeerPortFor(address.port)];
   return ports.filter((port) => port !== undefined).map((port) => ({ ...address, port }));
 }
 
-/** Asks one address. Returns the binding, the leader's address, or why there is neither. */
+/**
+ * Sends the join request to one address. Returns the binding, the leader's address, or the reason for the
+ * failure.
+ */
 async function tryAt({ ask, about }: JoiningParts, address: Address): Promise<Binding | Address | string> {
   try {
     const { from, answer } = await ask(address, { type: "join", about: about() });

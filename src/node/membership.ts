@@ -26,16 +26,19 @@ export interface MembershipParts {
 }
 
 const lookMs = 500;
-/** A change is refused as BUSY while another one is under way, or the leader has not committed its first entry. */
+/**
+ * The delay before retrying a change that was rejected as BUSY: another one is in progress, or the leader has
+ * not committed its first entry.
+ */
 const retryMs = 50;
 const retriesMax = 100;
 
 /**
- * Keeps the list of members right. The leader adds nodes that ask to join, promotes learners that want to vote once they have
- * caught up, and records changed addresses. Another member finds out whether it was removed.
+ * Maintains the membership. The leader adds nodes that ask to join, promotes learners that want to vote once
+ * they have caught up, and records changed addresses. Other members check whether they have been removed.
  */
 export class OwnMembership {
-  /** For operators, who may ask any member. */
+  /** Executes the changes that operators request at any member. */
   readonly changes: AtLeader;
   readonly #parts: MembershipParts;
   readonly #looks: Timer;
@@ -51,7 +54,7 @@ export class OwnMembership {
     this.#looks.cancel();
   }
 
-  /** Answers a question of another node. */
+  /** Handles a request from another node. */
   async answer(question: Question, from: Hello): Promise<Answer> {
     if (question.type === "join") return this.#join(question.about, from);
     if (question.type === "administer") return this.changes.answer(question);
@@ -64,7 +67,7 @@ export class OwnMembership {
     return { members: configuration.members, membersIndex: index };
   }
 
-  /** The peer address of this node in the list of members. */
+  /** This node's peer address as recorded in the membership. */
   get ownPeer(): string | undefined {
     return decodeAbout(this.#find(this.#parts.directory.identity.nodeId)?.about ?? "")?.peer;
   }
@@ -83,7 +86,7 @@ export class OwnMembership {
     return { hashKey: directory.identity.hashKey, joinedAt };
   }
 
-  /** Refuses a node of an older release: it would stop at the first entry that it does not know. */
+  /** Rejects a node of an older release, which would stop at the first entry that it does not know. */
   #refuseOlder(from: Hello): void {
     const { engineVersion } = this.#parts.member;
     const known = versionKnownBy(from);
@@ -94,7 +97,7 @@ export class OwnMembership {
     );
   }
 
-  /** Adds a node as a learner. A member that comes back with another data directory is replaced by a learner. */
+  /** Adds a node as a learner. A member that returns with a new data directory is replaced by a learner. */
   async #takeIn(from: Hello, about: MemberAbout): Promise<void> {
     const { id } = from;
     const { network, logger, directory } = this.#parts;
@@ -119,7 +122,8 @@ export class OwnMembership {
     const before = decodeAbout(known.about)?.incarnation;
     if (before === about.incarnation) return;
     if (before === "") {
-      // KVORUM ADD announced the node. It becomes a voter if both KVORUM ADD and the node itself want that.
+      // KVORUM ADD has announced the node. It becomes a voter only if both KVORUM ADD and the node ask for
+      // that.
       const { wantsVote: _, ...plain } = about;
       const mayVote = decodeAbout(known.about)?.wantsVote === true;
       await this.#change({ type: "describe", id, about: mayVote ? text : encodeAbout(plain) }, from);
@@ -140,7 +144,9 @@ export class OwnMembership {
     }
   }
 
-  /** Records this node's own addresses, if they have changed or were never recorded since the node was alone. */
+  /**
+   * Records this node's addresses if they have changed, or were never recorded because the node was alone.
+   */
   async #describeSelf(): Promise<void> {
     const { directory, network } = this.#parts;
     const { nodeId, incarnation } = directory.identity;
@@ -150,8 +156,8 @@ export class OwnMembership {
   }
 
   /**
-   * Changes the members, and waits while another change is under way. `joining` is the node that the change adds: its release is
-   * checked at each try, since the engine version may be raised meanwhile.
+   * Changes the membership, waiting while another change is in progress. `joining` is the node being added.
+   * Its release is checked on each attempt, because the engine version may be raised in the meantime.
    */
   async #change(change: Change, joining?: Hello): Promise<void> {
     for (let tries = 0; ; tries++) {
@@ -189,7 +195,7 @@ export class OwnMembership {
         const { etcd: _, sentinel: __, http: ___, ...others } = known;
         await this.#change({ type: "describe", id, about: encodeAbout({ ...others, ...moved }) });
       }
-      // The promotion is refused until the learner has caught up.
+      // The promotion is rejected until the learner has caught up.
       else if (!isVoter && known?.wantsVote) await this.#promote(id);
     }
   }
@@ -199,13 +205,16 @@ export class OwnMembership {
     this.#parts.logger.info(`${id} has caught up and is a voter now`);
   }
 
-  /** Nobody tells a removed member. While this node knows no leader, it asks the others for the list of members. */
+  /**
+   * Detects that this node was removed, of which it is not notified. While it knows no leader, it asks the
+   * others for the membership.
+   */
   async #follow(): Promise<void> {
     if (this.#leader !== undefined) return;
     const { network, directory, member } = this.#parts;
     const { nodeId, joinedAt = 0 } = directory.identity;
     const { index, configuration } = member.placed;
-    // A node that has joined also applies older entries, whose lists of members are without it.
+    // A node that has joined also applies older entries, whose memberships do not include it.
     const from = Math.max(index, joinedAt);
     if (this.#isOut({ members: configuration.members, membersIndex: index }, joinedAt)) return;
     for (const { id } of this.#members) {
@@ -218,7 +227,10 @@ export class OwnMembership {
     }
   }
 
-  /** Whether a list of members that is newer than entry `from` lacks this data directory. If so, reports that it was removed. */
+  /**
+   * Returns whether a membership newer than log index `from` lacks this data directory. If so, reports the
+   * removal.
+   */
   #isOut({ members, membersIndex = 0 }: Pick<Who, "members" | "membersIndex">, from: number): boolean {
     const { nodeId, incarnation } = this.#parts.directory.identity;
     if (members === undefined || membersIndex <= from) return false;

@@ -5,63 +5,69 @@ import type { PlaceConfig } from "./place.ts";
 import type { BackupPlan } from "./scheduled-backups.ts";
 import type { TlsConfig } from "./tls.ts";
 
-/** Everything that a node is started with. */
+/** The configuration of a node. This type is public through `startNode`. */
 export interface NodeConfig {
   readonly id: string;
   readonly host: string;
   readonly port: number;
-  /** Address on which other members connect; port 0 takes any free one. */
+  /** The address for other members. Port 0 selects any free port. */
   readonly peerListen: Address;
-  /** Port on which members of earlier releases look for this node, if it differs. It is opened too, if it is free. */
+  /**
+   * The port at which members of earlier releases expect this node, if it differs. It is also opened if it is
+   * free.
+   */
   readonly formerPeerPort: number | undefined;
-  /** Address that clients and members are told for this node's client port, if it differs from the one it listens on. */
+  /** The advertised address of the client port, if it differs from the listen address. */
   readonly announce: Address | undefined;
-  /** Address that members are told for this node's peer port, if it differs from the one it listens on. */
+  /** The advertised address of the peer port, if it differs from the listen address. */
   readonly peerAnnounce: Address | undefined;
-  /** Where clients of etcd connect; undefined: nowhere. */
+  /** The address for etcd clients; undefined disables the port. */
   readonly etcdListen: Address | undefined;
-  /** Address that clients of etcd are told for this node, if it differs from that. */
+  /** The advertised address of the etcd port, if it differs from the listen address. */
   readonly etcdAnnounce: Address | undefined;
-  /** Where monitoring connects; undefined: nowhere. */
+  /** The address for the dashboard, metrics and health checks; undefined disables the port. */
   readonly httpListen: Address | undefined;
   readonly httpAnnounce: Address | undefined;
-  /** Where clients of Redis' Sentinel ask who leads; undefined: nowhere. */
+  /** The address for Redis Sentinel clients; undefined disables the port. */
   readonly sentinelListen: Address | undefined;
-  /** Address that clients of Sentinel are told for this node, if it differs from that. */
+  /** The advertised address of the Sentinel port, if it differs from the listen address. */
   readonly sentinelAnnounce: Address | undefined;
-  /** The name by which they ask for the leader. */
+  /** The master name by which Sentinel clients ask for the leader. */
   readonly sentinelName: string;
   readonly place: PlaceConfig;
-  /** Undefined without a certificate. */
+  /** Undefined if the node has no certificate. */
   readonly tls: TlsConfig | undefined;
-  /** Voters that must hold a write before it is answered; 0: a majority. */
+  /** The number of voters that must store a write before the reply; 0 means a majority. */
   readonly writeQuorum: number;
   readonly writeTimeoutMs: number;
   readonly electionTimeoutMs: number;
-  /** Shortest time between two comparisons of the members' data; 0 or absent: no comparisons. */
+  /** The minimum time between two comparisons of the members' data; 0 or absent disables them. */
   readonly stateCheckIntervalMs?: number;
   readonly memory: boolean;
-  /** `maxmemory` is the size of the data alone: --cache. */
+  /** Whether the node was started with --cache, in which case `maxmemory` counts only the data. */
   readonly isCache: boolean;
-  /** Directory of the log and the snapshots. */
+  /** The directory for the log and snapshots. */
   readonly data: string;
   readonly fsync: "always" | "interval";
-  /** Where a collector takes traces; "": nowhere. */
+  /** The URL of the OpenTelemetry collector; "" disables tracing. */
   readonly otlpEndpoint: string;
-  /** Backups that the node makes by itself; undefined: none. */
+  /** The schedule for automatic backups; undefined disables them. */
   readonly backups: BackupPlan | undefined;
-  /** Length of the log at which a snapshot is taken; 0: only when a client asks for one. */
+  /** The log size at which a snapshot is taken; 0 means only on request. */
   readonly snapshotLogBytes: number;
   readonly insecure: boolean;
   /** --reset-default-user. It is not a setting, so that it cannot linger in a file or in the environment. */
   readonly resetsDefaultUser?: boolean;
   readonly loglevel: LogLevel;
   readonly server: Readonly<ServerSettings>;
-  /** The source of each value: "--listen", "KVORUM_LISTEN", "kvorum.yaml:3" or "default". */
+  /** The source of each value, by setting name: "--listen", "KVORUM_LISTEN", "kvorum.yaml:3" or "default". */
   readonly sources: Readonly<Record<string, string>>;
 }
 
-/** Returns the initial settings of the server. For settings that `NodeConfig` also has outside `server`, that value counts. */
+/**
+ * Returns the initial settings of the server. A value that `NodeConfig` also has outside `server` takes
+ * precedence.
+ */
 export function serverSettingsOf({ server, loglevel, fsync, tls }: NodeConfig): ServerSettings {
   const tlsSettings = tls && {
     tlsCertFile: tls.files.cert,

@@ -36,16 +36,22 @@ export interface Node {
    * data is damaged; the node has stopped then.
    */
   readonly ready: Promise<boolean>;
-  /** Resolves once the node has stopped: with the reason if it stopped by itself, with undefined if it was asked to. */
+  /**
+   * Resolves once the node has stopped: with the reason if it stopped on its own, or with undefined if it was
+   * asked to.
+   */
   readonly stopped: Promise<Ending | undefined>;
   /** Transfers leadership, finishes the accepted commands, then closes. */
   stop(): Promise<void>;
 }
 
-/** Why a node has stopped by itself. */
+/** The reason why a node stopped on its own. */
 export interface Ending {
   readonly reason: string;
-  /** True: the caller should start the node again with the same configuration. It will load its data from the leader. */
+  /**
+   * Whether the caller should restart the node with the same configuration. It will then load its data from
+   * the leader.
+   */
   readonly startsAgain: boolean;
 }
 
@@ -63,7 +69,7 @@ export async function startNode(
   const stopped = withResolvers<Ending | undefined>();
   const emptyProcessBytes = platform.process.residentBytes();
   const tls = config.tls && new NodeTls(config.tls, config.server, platform, logger);
-  // A failed disk call is tried again after a timer. No socket is open yet that would keep the process alive until then.
+  // A failed disk call is retried by a timer, and no socket is open yet to keep the process alive until then.
   const opening = stayAwake();
   const health = new HealthMonitor(config.id, platform.clock);
   const opened = config.memory
@@ -149,8 +155,8 @@ export async function startNode(
       return;
     }
     isStopping = true;
-    // If the node waits for other members, that wait ends only after a pause. All sockets are closed by then, and without this
-    // Node.js would end the process with exit code 13.
+    // A wait for other members ends only after a delay. All sockets are closed by then, so without this
+    // Node.js would exit with code 13.
     const awake = stayAwake();
     try {
       health.close();
@@ -160,7 +166,7 @@ export async function startNode(
       await backups?.close();
       await server.close();
       await storage.close(saves);
-      // The last one: a node that stops says so until it has.
+      // The HTTP port closes last, so that health checks report the shutdown until it is complete.
       await http?.close();
       tls?.close();
     } finally {
@@ -191,17 +197,19 @@ export async function startNode(
   };
 }
 
-/** The data of a node: in memory, or with a data directory. */
+/** The storage of a node: in memory, or in a data directory. */
 interface Storage {
   readonly replica: Replica;
   readonly network: PeerNetwork | undefined;
-  /** Id of the cluster; "" if there is none, or it is not known yet. */
+  /** Returns the cluster id, or "" if there is none or it is not known yet. */
   readonly clusterId: () => string;
-  /** Opens the port for other members, and tells them where clients connect. */
+  /** Opens the peer port, and advertises this node's client addresses to the other members. */
   listen(clientPort: number, others: OtherPorts): Promise<void>;
-  /** Whether this node reaches another member. */
+  /** Returns whether this node is connected to another member. */
   readonly reaches: (id: string) => boolean;
-  /** Changes of members and leader, which any member takes; undefined while it starts, and in memory. */
+  /**
+   * Returns the interface for membership and leadership changes; undefined during startup and with --memory.
+   */
   readonly changes: () => MemberChanges | undefined;
   start(): Promise<void>;
   /** If this node leads, transfers leadership to another member, so that the others need not wait for an election. */
@@ -209,7 +217,7 @@ interface Storage {
   close(saves: boolean): Promise<void>;
 }
 
-/** Where clients of other protocols connect, if this node serves them. */
+/** The addresses for clients of other protocols, if this node serves them. */
 type OtherPorts = Pick<OpenPorts, "etcd" | "sentinel" | "http">;
 
 function inMemory({ random, clock }: Platform, logger: Logger): Storage {
@@ -284,7 +292,7 @@ async function durable(
     changes: () => place.changes,
     async start() {
       await durable.start();
-      // Only now: a start runs the scripts of the log again.
+      // Script logging starts only now, because recovery executes the scripts in the log again.
       logScripts(engine, logger);
       place.serve(durable.member);
     },
@@ -316,7 +324,10 @@ async function listen(place: Place, config: NodeConfig, port: number, others: Ot
   place.reachedAt({ client, ...others, peers: peerAnnounce === undefined ? peers : [peerAnnounce] });
 }
 
-/** Opens the peer port, and the one of earlier releases if it is free. One of the two is enough: members are told which. */
+/**
+ * Opens the peer port, and that of earlier releases if it is free. Either is enough, because the open one is
+ * advertised.
+ */
 async function openPeerPorts({ network }: Place, config: NodeConfig): Promise<number[]> {
   const { peerListen, formerPeerPort } = config;
   if (formerPeerPort === undefined) return [await network.open(peerListen)];
@@ -328,13 +339,14 @@ async function openPeerPorts({ network }: Place, config: NodeConfig): Promise<nu
 }
 
 /**
- * With `redirect: moved`, clients look for the leader themselves, and should hear soon that there is none, but not before an
- * election can be over: node-redis passes CLUSTERDOWN to its caller at once, while ioredis asks again every 100 ms. So commands
- * wait for twice the longest election timeout, which is four times the shortest.
+ * With `redirect: moved`, clients find the leader themselves. They should learn soon that there is none, but
+ * not before an election can finish: node-redis passes CLUSTERDOWN to its caller at once, while ioredis
+ * retries every 100 ms. So commands wait for twice the longest election timeout, which is four times the
+ * shortest.
  */
 const leaderWaitElections = 4;
 
-/** Times of raft in ticks of 10 ms. All of them follow from the election timeout. */
+/** Derives Raft's timeouts, in ticks of 10 ms, from the election timeout. */
 function raftConfigOf({ electionTimeoutMs }: NodeConfig): Partial<RaftConfig> {
   const electionTicksMin = Math.round(electionTimeoutMs / 10);
   return {

@@ -17,29 +17,34 @@ import type { HealthMonitor } from "./health-monitor.ts";
 import { join } from "./joining.ts";
 import { OwnMembership } from "./membership.ts";
 
-/** The settings that bring a node into a cluster. */
+/** The settings for bootstrapping or joining a cluster. */
 export interface PlaceConfig {
-  /** --cluster: the founding members, this node among them. At a later start only their present addresses count. */
+  /**
+   * The initial members from --cluster, including this node. On later starts only their addresses are used.
+   */
   readonly listed: ReadonlyMap<NodeId, Address>;
-  /** Address of a node of the cluster to join. */
+  /** The address of a member of the cluster to join. */
   readonly join: Address | undefined;
-  /** The node joins to become a voter; otherwise it stays a learner. */
+  /** Whether the node joins to become a voter. Otherwise it stays a learner. */
   readonly wantsVote: boolean;
-  /** With `fsync interval` a crash can lose entries, so other members do not let the node vote. */
+  /**
+   * Whether the node starts with `fsync interval`. A crash can then lose entries, so other members do not let
+   * it vote.
+   */
   readonly syncsLate: boolean;
   readonly secret: string;
 }
 
-/** Where others reach this node. */
+/** The addresses at which others reach this node. */
 export interface OpenPorts {
   readonly client: Address;
-  /** One or more addresses for members. */
+  /** One or more peer addresses. */
   readonly peers: readonly Address[];
-  /** For clients of etcd's API, if this node serves it. */
+  /** The address for etcd clients, if this node serves them. */
   readonly etcd: Address | undefined;
-  /** For clients of Redis' Sentinel, if this node serves them. */
+  /** The address for Sentinel clients, if this node serves them. */
   readonly sentinel: Address | undefined;
-  /** For browsers and monitoring, if this node serves them. */
+  /** The address for the dashboard and monitoring, if this node serves them. */
   readonly http: Address | undefined;
 }
 
@@ -54,15 +59,21 @@ export interface PlaceParts extends Omit<NetworkParts, "secret" | "boots" | "hin
   readonly removed: (reason: string) => void;
 }
 
-/** Connects a node to the others: runs its network, founds or joins a cluster, and answers the questions of other nodes. */
+/**
+ * Connects a node to its cluster: runs the peer network, bootstraps or joins the cluster, and handles
+ * requests from other nodes.
+ */
 export class Place {
   readonly network: PeerNetwork;
   readonly #config: PlaceConfig;
   readonly #parts: PlaceParts;
-  /** Sums up the lines of the network: probes, refused nodes and broken connections would fill the log. */
+  /**
+   * Summarizes repeated lines of the network, because probes, rejected nodes and broken connections would
+   * flood the log.
+   */
   readonly #networkLogger: SummedLogger;
   #membership: OwnMembership | undefined;
-  /** HOST:PORT where clients reach this node, and one or more where members do. */
+  /** The advertised addresses as HOST:PORT: one for clients, and one or more for members. */
   #reached: Omit<Reached, "peer"> & { readonly peers: readonly string[] } = {
     client: "0.0.0.0:0",
     peers: ["0.0.0.0:0"],
@@ -96,7 +107,7 @@ export class Place {
     });
   }
 
-  /** Stops the node if a member has refused it because it runs on an older copy of its data directory. */
+  /** Stops the node if a member has rejected it because it runs on an older copy of its data directory. */
   async #stopIfOutdated(reason: string): Promise<void> {
     const { directory, logger, removed } = this.#parts;
     const { nodeId, isOutdatedCopy } = directory.identity;
@@ -122,7 +133,10 @@ export class Place {
     };
   }
 
-  /** The addresses that others are told. Of several peer addresses, the one that the members already know. */
+  /**
+   * The addresses to advertise. Of several peer addresses, this prefers the one that the members already
+   * know.
+   */
   get #addresses(): Reached {
     const { peers, ...others } = this.#reached;
     const known = peers.length > 1 ? this.#membership?.ownPeer : undefined;
@@ -130,7 +144,7 @@ export class Place {
     return { peer, ...others };
   }
 
-  /** Founds a cluster with the other members, or joins one. Waits as long as that takes. */
+  /** Bootstraps a cluster with the other members, or joins one. There is no timeout. */
   async bind(): Promise<Binding> {
     const { listed, join: address } = this.#config;
     if (address !== undefined) return this.#join(address);
@@ -151,7 +165,7 @@ export class Place {
     }
   }
 
-  /** The node has loaded its data: from now on it answers nodes that want to join. */
+  /** Starts handling join requests. Call this once the node has loaded its data. */
   serve(member: Member): void {
     this.#membership = new OwnMembership({
       ...this.#parts,
@@ -161,7 +175,7 @@ export class Place {
     });
   }
 
-  /** Changes of members and leader; undefined while the node starts. */
+  /** The interface for membership and leadership changes; undefined during startup. */
   get changes(): MemberChanges | undefined {
     return this.#membership?.changes;
   }

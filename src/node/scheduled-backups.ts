@@ -10,9 +10,9 @@ import { isNotCurrent, refuseDivergent, takeBackup } from "../server/take-backup
 import { type BackupPlace, backupPlaceOf } from "./backup-place.ts";
 
 export interface BackupPlan {
-  /** A directory, or a place in a bucket: "s3://bucket/folder". */
+  /** A directory, or a location in a bucket: "s3://bucket/folder". */
   readonly directory: string;
-  /** How the bucket is reached; absent for a directory. */
+  /** The endpoint and credentials for the bucket; absent for a directory. */
   readonly access?: S3Access | undefined;
   /** Time from one backup to the next. */
   readonly everyMs: number;
@@ -68,7 +68,7 @@ export class ScheduledBackups implements BackupState {
     return !this.#hasFailed && this.#parts.clock.wallMs() - dueMs <= Math.max(everyMs, checkMs);
   }
 
-  /** Resolves when no file is written any more. */
+  /** Resolves once no backup is being written. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#timer.cancel();
@@ -124,7 +124,7 @@ export class ScheduledBackups implements BackupState {
     const { clock, logger, nodeId, replica } = this.#parts;
     const { everyMs } = this.#plan;
     const nowMs = clock.wallMs();
-    // A backup that is dated far in the future was named by a wrong clock.
+    // A backup dated far in the future was named while the clock was wrong, so it is ignored.
     const last = (await this.#backups()).findLast(({ atMs }) => atMs - nowMs < everyMs);
     this.lastMs = last?.atMs ?? 0;
     if (last !== undefined && nowMs - last.atMs < everyMs) return;
@@ -180,7 +180,7 @@ export class ScheduledBackups implements BackupState {
     this.#unpruned = undefined;
   }
 
-  /** The backups of this node, the oldest first. */
+  /** Returns this node's backups, oldest first. */
   async #backups(): Promise<{ readonly name: string; readonly atMs: number }[]> {
     const found = (await this.#place.names()).flatMap((name) => {
       const atMs = timeIn(name, this.#parts.nodeId);
@@ -196,7 +196,7 @@ function retryMsFor(storeBytes: number): number {
   return Math.min(delayMs, limits.backupRetryMsMax);
 }
 
-/** "n1-2026-12-23T03-15-00.123Z.kvorum": a colon cannot stand in a name everywhere. */
+/** Returns a name such as "n1-2026-12-23T03-15-00.123Z.kvorum". Not every file system allows colons. */
 function nameOf(nodeId: string, ms: number): string {
   return `${nodeId}-${new Date(ms).toISOString().replaceAll(":", "-")}${ending}`;
 }

@@ -1,18 +1,19 @@
 import type { Engine } from "../engine/engine.ts";
 import type { Logger } from "../platform/logger.ts";
 
-/** Bytes of one line, as many as Redis writes. */
+/** The maximum length of a line in bytes, as in Redis. */
 const lineBytesMax = 1_024;
-/** The first level of redis.log that operators see: LOG_NOTICE. */
+/** LOG_NOTICE, the lowest level of `redis.log` that is logged at the level info. */
 const noticed = 2;
 
 /**
- * Writes what scripts say by `redis.log` to the log of this node. Every member runs a script that writes data, so the line stands in the
- * log of each. The line is text of a client, whatever its level: it never counts as an error of the node.
+ * Writes the messages of `redis.log` to this node's log. Every member executes a script that writes, so every
+ * member logs the line. The text comes from a client, so it is never logged as an error of the node, whatever
+ * its level.
  */
 export function logScripts(engine: Engine, logger: Logger): void {
   engine.onScriptLog = (level, message) => {
-    // Strings of scripts have one character a byte.
+    // Lua strings have one character per byte.
     const text = `script: ${Buffer.from(message.slice(0, lineBytesMax), "latin1").toString()}`;
     if (level >= noticed) logger.info(text);
     else logger.debug(text);

@@ -1,7 +1,10 @@
 import { limits } from "../base/limits.ts";
 import type { Logger } from "../platform/logger.ts";
 
-/** The frames that are on the stack when a node starts, and the 40 KiB that V8 wants free to compile the function of the check. */
+/**
+ * The stack in use when a node starts, plus the 40 KiB that V8 needs free to compile the function of the
+ * check.
+ */
 const usedBytes = 73_728;
 
 /**

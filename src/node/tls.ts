@@ -13,23 +13,29 @@ import { SummedLogger } from "../platform/summed-logger.ts";
 import type { ServerSettings, Settings } from "../settings/settings.ts";
 import type { SettingValues } from "../settings/table.ts";
 
-/** The settings for TLS of a node that has a certificate. */
+/** The TLS settings of a node that has a certificate. */
 export interface TlsConfig {
   readonly files: CertificateFiles;
-  /** Whether clients must show certificates. */
+  /** Whether clients must present a certificate. */
   readonly clients: TlsTerms["clients"];
   /** Which clients may connect without TLS. */
   readonly plain: TlsTerms["plain"];
-  /** Whether members talk to each other with TLS; "optional": where the other one can. */
+  /** Whether members connect to each other with TLS. "optional" means if the other member supports it. */
   readonly cluster: "no" | "optional" | "yes";
-  /** Patterns for the names in the certificates of members; none: the name in this node's own. */
+  /**
+   * Patterns for the names in members' certificates. If empty, the name in this node's own certificate is
+   * required.
+   */
   readonly memberNames: readonly string[];
 }
 
-/** Renewed certificates are in force after this long at most. */
+/** The interval at which the certificate files are checked for changes. */
 const refreshMs = 10_000;
 
-/** Checks the certificate files as the start of a node does. Returns warnings; throws KvorumError if the node could not start. */
+/**
+ * Validates the certificate files as at startup. Returns warnings, and throws KvorumError if the node could
+ * not start.
+ */
 export function checkCertificates(config: TlsConfig): string[] {
   const certificates = new Certificates(config.files);
   if (config.cluster !== "no") new MemberNames(certificates, config.memberNames);
@@ -64,11 +70,11 @@ function warningsOf(
   ];
 }
 
-/** Encrypts the connections of a node, by a certificate whose files it follows. */
+/** Adds TLS to a node's connections, and reloads the certificate when its files change. */
 export class NodeTls {
-  /** For the ports of clients. */
+  /** The network for the client ports. */
   readonly net: Net;
-  /** For connections between members. */
+  /** The network and dialer for connections between members. */
   readonly members: Pick<Platform, "net" | "dialer">;
   readonly facts: TlsFacts;
   readonly #timer: Timer;
@@ -173,7 +179,7 @@ function memberTerms(names: MemberNames, logger: Logger): MemberTerms {
     refusalOf: (certificate) => names.refusalOf(certificate),
     rejected(address, reason) {
       logger.error(`rejected the TLS certificate of ${address}: ${reason}`);
-      // The peer logs this line of the members' handshake, in older releases too.
+      // The peer logs this handshake line, also in earlier releases.
       return `REFUSED this node's TLS certificate was rejected: ${reason}\n`;
     },
     handshakeFailed(address, { code, message }) {
@@ -192,7 +198,7 @@ class MemberDialer implements Dialer {
   readonly #certificates: Certificates;
   readonly #terms: MemberTerms;
   readonly #isOptional: boolean;
-  /** Members that did not take TLS the last time, and are tried without it once. */
+  /** Addresses of members whose last TLS handshake failed. The next attempt is made without TLS. */
   readonly #withoutTls: Set<string> = new Set();
 
   constructor(dialer: Dialer, certificates: Certificates, terms: MemberTerms, isOptional: boolean) {
@@ -219,7 +225,7 @@ class MemberDialer implements Dialer {
   }
 }
 
-/** Passes on the events of a connection, and notes if it closes before the handshake is done. */
+/** Forwards the events of a connection, and reports if it closes before the handshake is complete. */
 class Attempt implements ConnectHandler {
   readonly #handler: ConnectHandler;
   readonly #failed: (error: NodeJS.ErrnoException | undefined) => void;

@@ -30,8 +30,8 @@ interface Attribute {
 }
 
 /**
- * Sends the way of some writes to a collector of OpenTelemetry (OTLP by HTTP, in JSON). Clients wait for nothing here: what a collector does
- * not take is dropped.
+ * Sends traces of sampled writes to an OpenTelemetry collector (OTLP over HTTP, as JSON). Clients never wait
+ * for this: spans that the collector does not accept are dropped.
  */
 export class WriteTraces implements WriteTracer {
   readonly #url: string;
@@ -61,7 +61,8 @@ export class WriteTraces implements WriteTracer {
   trace(way: WriteWay): void {
     const { offeredMs, sealedMs, committedMs, endMs, error } = way;
     const { clock } = this.#parts;
-    // OpenTelemetry wants ns since 1970. One difference serves all parts of a trace, so that they fit together.
+    // OpenTelemetry uses nanoseconds since 1970. All spans of a trace use the same clock offset, so that they
+    // line up.
     const aheadMs = clock.wallMs() - clock.monotonicMs();
     const nanos = (ms: number): string => `${BigInt(Math.round((ms + aheadMs) * 1_000)) * 1_000n}`;
     const between = (fromMs: number, toMs: number) => ({
@@ -92,7 +93,7 @@ export class WriteTraces implements WriteTracer {
       ...(error !== undefined && { status: { code: failed, message: error } }),
     });
     this.#spans.push(span("gather", offeredMs, sealedMs));
-    // Without an answer in time it was never known to be committed.
+    // `committedMs` is 0 if the write timed out before it was known to be committed.
     this.#spans.push(span("replicate and sync", sealedMs, committedMs || endMs));
     if (committedMs > 0) this.#spans.push(span("apply and answer", committedMs, endMs));
   }
@@ -109,7 +110,7 @@ export class WriteTraces implements WriteTracer {
     this.#isSending = false;
   }
 
-  /** Returns what went wrong; "": nothing. */
+  /** Returns the reason for a failure, or "" on success. */
   async #post(spans: readonly Span[]): Promise<string> {
     const attributes = [textOf("service.name", "kvorum"), textOf("service.instance.id", this.#parts.nodeId)];
     const scopeSpans = [{ scope: { name: "kvorum", version }, spans }];
@@ -141,9 +142,12 @@ function numberOf(key: string, value: number): Attribute {
   return { key, value: { intValue: `${value}` } };
 }
 
-/** OpenTelemetry's numbers for kinds of spans, and for a status. */
+/** OpenTelemetry's codes for span kinds and for the error status. */
 const kinds = { internal: 1, server: 2 } as const;
 const failed = 2;
 const sendEveryMs = 2_000;
-/** At most one write in this time is traced: enough to see where time goes, and nothing beside a full load. */
+/**
+ * At most one write is traced per interval: enough to see where time is spent, and negligible under full
+ * load.
+ */
 const traceEveryMs = 100;

@@ -183,7 +183,7 @@ export class DurableMember implements Persistence, FailureHandler {
     // During the change, report the weaker guarantee.
     this.fsync = "interval";
     try {
-      await this.#loader.log?.setFsync(fsync);
+      await (this.#loader.log?.setFsync(fsync) ?? rejectWhileLoading());
       result = fsync;
     } finally {
       this.fsync = result;

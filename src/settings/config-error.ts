@@ -1,6 +1,6 @@
 import { KvorumError } from "../base/errors.ts";
 
-/** All problems of a configuration, one line each. */
+/** Reports all problems of a configuration, one per line. */
 export class ConfigError extends KvorumError {
   readonly problems: readonly string[];
 

@@ -6,11 +6,11 @@ export interface ConfigFile {
   readonly text: string;
 }
 
-/** A setting that stands in the file. */
+/** One key of the file with its value. */
 export interface FileEntry {
   readonly name: string;
   readonly value: unknown;
-  /** "kvorum.yaml:3" */
+  /** The file and line, such as "kvorum.yaml:3". */
   readonly source: string;
 }
 
@@ -20,7 +20,7 @@ interface FileReading {
   readonly warnings: string[];
 }
 
-/** Reads the settings from a YAML file. Returns its problems with line numbers if it cannot be read. */
+/** Parses the settings in a YAML file. Syntax errors are returned as problems with line numbers. */
 export function readConfigFile({ path, text }: ConfigFile): FileReading {
   const lineCounter = new LineCounter();
   const document = parseDocument(text, { lineCounter, prettyErrors: false });
@@ -64,7 +64,7 @@ export function readConfigFile({ path, text }: ConfigFile): FileReading {
   return { entries, problems, warnings };
 }
 
-/** The value of a setting. A list or map becomes `Nested`, which every setting refuses. */
+/** Returns the value of a key. A list or map becomes `Nested`, which is invalid for every setting. */
 function plainValue(pair: Pair, document: ReturnType<typeof parseDocument>): unknown {
   const node = isAlias(pair.value) ? pair.value.resolve(document) : pair.value;
   if (isScalar(node)) {
@@ -79,7 +79,10 @@ function plainValue(pair: Pair, document: ReturnType<typeof parseDocument>): unk
       : new Nested("a list");
 }
 
-/** A value without quotes that YAML reads as a number or boolean, with its text in the file: 0123, 1e3, true. */
+/**
+ * An unquoted value that YAML reads as a number or boolean (0123, 1e3, true), together with its text in the
+ * file.
+ */
 export class Unquoted {
   readonly value: unknown;
   readonly text: string;
@@ -100,7 +103,7 @@ export class Nested {
 }
 
 function inWords({ code, message }: { code: string; message: string }): string {
-  // The library takes the text behind an unknown tag for the value: of "!secret name" that is "name".
+  // The library uses the text after an unknown tag as the value: "!secret name" becomes "name".
   if (code === "TAG_RESOLVE_FAILED") return `${message}: the text behind it is taken as it is`;
   return ownMessages.get(code) ?? message;
 }

@@ -5,7 +5,7 @@ export function isSecretName(name: string): boolean {
   return /pass|secret/i.test(name);
 }
 
-/** Whether an offset in a YAML text, which may be invalid, lies in the value of a secret. */
+/** Whether an offset in a YAML text, which may be invalid, is within the value of a secret. */
 export function isWithinSecret(text: string, offset: number): boolean {
   const lineEnd = text.indexOf("\n", offset);
   const keys = [...text.slice(0, lineEnd < 0 ? undefined : lineEnd).matchAll(/^[ \t{"']*([\w-]+)["' ]*:/gm)];

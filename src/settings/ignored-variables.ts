@@ -2,8 +2,8 @@ import { settingMeant } from "./suggestions.ts";
 
 const prefix = "KVORUM_";
 /**
- * Variables of the command line's client, which a node ignores without a warning. KVORUM_PASSWORD is not among them: a user who
- * gives it to a node probably means KVORUM_REQUIREPASS.
+ * Variables of the command-line client, which a node ignores without a warning. KVORUM_PASSWORD is not among
+ * them, because a user who passes it to a node probably means KVORUM_REQUIREPASS.
  */
 const clientVariables: readonly string[] = [
   "KVORUM_CONNECT",
@@ -13,8 +13,8 @@ const clientVariables: readonly string[] = [
 ];
 
 /**
- * A warning about KVORUM_… variables that belong to no setting; undefined if there are none. Container platforms make variables
- * from the names of services: those of a service called kvorum cause no warning.
+ * Returns a warning about unknown KVORUM_… variables, or undefined if there are none. Variables that
+ * container platforms derive from a service named kvorum cause no warning.
  */
 export function ignoredVariables(
   environment: Readonly<Record<string, string | undefined>>,

@@ -1,6 +1,6 @@
 import { nearestName } from "../base/nearest-name.ts";
 
-/** Names that people know from other servers, each with the setting that does the same here. */
+/** Option names of other servers, each with the equivalent setting. */
 const habits: ReadonlyMap<string, string> = new Map([
   ...["port", "p", "host", "bind", "addr", "address"].map((word) => [word, "listen"] as const),
   ...["password", "pass", "a"].map((word) => [word, "requirepass"] as const),
@@ -12,7 +12,7 @@ export function settingOfHabit(word: string): string | undefined {
   return habits.get(word.toLowerCase().replaceAll("_", "-"));
 }
 
-/** The setting that an unknown name in a flag, a variable or a file was most likely meant to be. */
+/** Returns the setting that an unknown name in a flag, a variable or the file most likely refers to. */
 export function settingMeant(word: string, names: readonly string[]): string | undefined {
   return settingOfHabit(word) ?? nearestName(word.replaceAll("_", "-"), names);
 }
