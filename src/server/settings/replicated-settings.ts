@@ -63,7 +63,7 @@ export class ReplicatedSettings {
       onValues: (values, changedAtMs) => this.#adopt(values, changedAtMs),
       onLeaderEvicts: (evicts) => this.#setLeaderEvicts(evicts),
     });
-    replica.store.settings.onChange = () => this.#applyStored();
+    if (replica.persistence !== undefined) replica.store.settings.onChange = () => this.#applyStored();
   }
 
   /**
