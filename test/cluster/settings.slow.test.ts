@@ -80,6 +80,7 @@ test("settings change while writes are paused, in MULTI and without a quorum", a
   await becomes(cluster, ids, "maxmemory", 1);
   assert.match(String(await cluster.call("n2", "SET", "a", "2")), /^-OOM/);
   await cluster.call("n1", "CLIENT", "UNPAUSE");
+  await set(cluster, "n2", "maxmemory", "4gb");
   using client = await cluster.client("n2");
   await client.call("MULTI");
   await client.call("CONFIG", "SET", "maxmemory", "1gb");

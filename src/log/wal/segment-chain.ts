@@ -157,7 +157,7 @@ export class SegmentChain {
   /** Reopens the last segment with or without synchronous writes. No write or sync may be in flight. */
   async setSynchronous(isSynchronous: boolean): Promise<void> {
     const previous = this.file;
-    this.#file = await this.#options.disk.open(this.last.path, { mode: "write", isSynchronous });
+    this.#file = await this.#open(this.last, isSynchronous);
     this.#isSynchronous = isSynchronous;
     // Everything that was written through the previous handle is durable, so an error in closing it loses nothing.
     await previous.close().catch(() => {});
@@ -170,7 +170,8 @@ export class SegmentChain {
     return new Segment(path, { firstSequence, fileBytes, clusterId, salt: random.uint32(), previousSalt });
   }
 
-  #open({ path }: Segment): Promise<DiskFile> {
-    return this.#options.disk.open(path, { mode: "write", isSynchronous: this.#isSynchronous });
+  #open({ path }: Segment, isSynchronous: boolean = this.#isSynchronous): Promise<DiskFile> {
+    const { disk } = this.#options;
+    return disk.open(path, { mode: "write", isSynchronous });
   }
 }
