@@ -7,7 +7,7 @@ import {
   DiskError,
   type DiskFile,
   type DiskLock,
-  isOfDisk,
+  isSystemEntry,
   type OpenOptions,
 } from "../../src/platform/disk/disk.ts";
 import { Prng } from "../prng.ts";
@@ -155,7 +155,7 @@ export class SimDisk implements Disk {
 
   list(directory: string): Promise<string[]> {
     return this.#promise("list", directory, () =>
-      this.#volume.names.list(this.#volume.folder(directory, "list")).filter((name) => !isOfDisk(name)),
+      this.#volume.names.list(this.#volume.folder(directory, "list")).filter((name) => !isSystemEntry(name)),
     );
   }
 

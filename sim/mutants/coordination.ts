@@ -114,7 +114,7 @@ export const coordination: readonly Mutant[] = [
     file: "client/coordination/queue.js",
     right: `if (!(await isDeleted(client, entries[place - 1].key, revision, leftMs, signal)))
             return false;`,
-    wrong: "return isDeleted(client, entries[place - 1].key, revision, leftMs, signal);",
+    wrong: "return isDeleted(client, entries[position - 1].key, revision, leftMs, signal);",
   },
   {
     name: "lock-given-at-timeout",

@@ -39,7 +39,7 @@ export const elections: readonly Mutant[] = [
     point: 6,
     foundBy: ["simulator", "storm", "paper"],
     file: "raft/raft.js",
-    right: 'this.promise({ type: "voteReply"',
+    right: 'this.sendWhenDurable({ type: "voteReply"',
     wrong: 'this.send({ type: "voteReply"',
   },
   {
@@ -49,7 +49,7 @@ export const elections: readonly Mutant[] = [
     point: 6,
     foundBy: ["simulator"],
     file: "raft/candidate.js",
-    right: 'this.#raft.promise({ type: "requestVote"',
+    right: 'this.#raft.sendWhenDurable({ type: "requestVote"',
     wrong: 'this.#raft.send({ type: "requestVote"',
   },
   {
@@ -183,7 +183,7 @@ export const elections: readonly Mutant[] = [
     rule: "A refused connection proves that the process is gone: elections begin soon after it.",
     foundBy: ["paper"],
     file: "raft/raft.js",
-    right: "this.timer.hurry();",
+    right: "this.timer.shorten();",
     wrong: "",
   },
   {
@@ -193,7 +193,7 @@ export const elections: readonly Mutant[] = [
     foundBy: ["paper"],
     file: "raft/election-timer.js",
     right: ": 0;",
-    wrong: ": this.#hurry;",
+    wrong: ": this.#shortTimeoutMax;",
   },
   {
     name: "learners-campaign",

@@ -29,8 +29,8 @@ export const membership: readonly Mutant[] = [
     point: 2,
     foundBy: ["simulator", "storm", "paper"],
     file: "raft/membership.js",
-    right: "cutFrom(index) {",
-    wrong: "cutFrom(index) {\n        return;",
+    right: "truncateFrom(index) {",
+    wrong: "truncateFrom(index) {\n        return;",
   },
   {
     name: "configuration-at-commit",

@@ -29,7 +29,7 @@ export const replication: readonly Mutant[] = [
     point: 6,
     foundBy: ["simulator", "storm", "paper"],
     file: "raft/follower.js",
-    right: 'this.#raft.promise({ type: "appendReply"',
+    right: 'this.#raft.sendWhenDurable({ type: "appendReply"',
     wrong: 'this.#raft.send({ type: "appendReply"',
   },
   {
@@ -192,7 +192,7 @@ export const replication: readonly Mutant[] = [
     foundBy: ["paper"],
     file: "raft/follower.js",
     right: 'raft.send({ type: "heartbeatReply"',
-    wrong: 'raft.promise({ type: "heartbeatReply"',
+    wrong: 'raft.sendWhenDurable({ type: "heartbeatReply"',
   },
   {
     name: "entries-wait-for-disk",

@@ -69,7 +69,7 @@ function recordsIn(bytes: Buffer): RecordAt[] {
   const records: RecordAt[] = [];
   for (let at = segmentHeaderBytes; at + recordHeaderBytes < bytes.length; at += view.bytes) {
     if (bytes[at + recordHeaderBytes - 1] === 0) break;
-    view.take(bytes, at);
+    view.loadHeader(bytes, at);
     records.push({ at, sequence: view.sequence, durable: view.durable });
   }
   return records;

@@ -32,7 +32,7 @@ const uncommittedBytes = "bytes of uncommitted entries";
  * How long a leader may wait for a snapshot without sending any of it: while its disk tries again to read a piece, and four times
  * what it takes to send a piece again.
  */
-const snapshotWaitMs: number = limits.diskPatienceMsMax + 2_000;
+const snapshotWaitMs: number = limits.diskRetryMsMax + 2_000;
 /** Entries between two looks at the whole state of a node. */
 const hashEvery = 32;
 

@@ -2,8 +2,8 @@
 import { type SessionData, Store } from "express-session";
 import type { Keyspace } from "../client/api/keyspace.ts";
 import { allOf, deleteAll, resultsOf, valuesAtOnce } from "./keys.ts";
-import { lifeOf } from "./lives.ts";
 import { checkOptions } from "./options.ts";
+import { ttlOptionOf } from "./ttl.ts";
 
 export interface KvorumSessionOptions {
   /**
@@ -53,7 +53,7 @@ export class KvorumStore extends Store {
     checkOptions("KvorumStore", options, takes);
     const { keys, ttl, disableTouch = false } = options;
     this.#keys = keys;
-    this.#ttlMs = lifeOf(ttl ?? dayMs, 1).ttl ?? Number.POSITIVE_INFINITY;
+    this.#ttlMs = ttlOptionOf(ttl ?? dayMs, 1).ttl ?? Number.POSITIVE_INFINITY;
     if (looksLikeSeconds(this.#ttlMs))
       process.emitWarning(
         `KvorumStore takes \`ttl\` in milliseconds: with ${ttl}, sessions end after ${this.#ttlMs / 1000} seconds`,
@@ -62,51 +62,51 @@ export class KvorumStore extends Store {
   }
 
   override get(sid: string, callback: (error: unknown, session?: SessionData | null) => void): void {
-    tell(this.#get(sid), callback);
+    toCallback(this.#get(sid), callback);
   }
 
   override set(sid: string, session: SessionData, callback?: Done): void {
-    tell(this.#set(sid, session), callback && ((error) => callback(error)));
+    toCallback(this.#set(sid, session), callback && ((error) => callback(error)));
   }
 
   override touch(sid: string, session: SessionData, callback?: Done): void {
-    tell(this.#touch(sid, session), callback && ((error) => callback(error)));
+    toCallback(this.#touch(sid, session), callback && ((error) => callback(error)));
   }
 
   override destroy(sid: string, callback?: Done): void {
-    tell(this.#keys.delete(sid), callback && ((error) => callback(error)));
+    toCallback(this.#keys.delete(sid), callback && ((error) => callback(error)));
   }
 
   override all(callback: (error: unknown, sessions?: StoredSession[] | null) => void): void {
-    tell(this.#all(), callback);
+    toCallback(this.#all(), callback);
   }
 
   override length(callback: (error: unknown, length?: number) => void): void {
-    tell(this.#length(), callback);
+    toCallback(this.#length(), callback);
   }
 
   override clear(callback?: Done): void {
-    tell(deleteAll(this.#keys), callback && ((error) => callback(error)));
+    toCallback(deleteAll(this.#keys), callback && ((error) => callback(error)));
   }
 
   async #get(sid: string): Promise<SessionData | null> {
     const [text, msLeft] = await Promise.all([this.#keys.get(sid), this.#keys.ttl(sid)]);
     if (text === null) return null;
     const session: SessionData = JSON.parse(text);
-    if (msLeft !== null) moveEnd(session, Date.now() + msLeft);
+    if (msLeft !== null) updateExpiry(session, Date.now() + msLeft);
     return session;
   }
 
   async #set(sid: string, session: SessionData): Promise<void> {
     const ms = this.#msLeft(session);
-    if (ms > 0) await this.#keys.set(sid, JSON.stringify(session), lifeOf(ms, 1));
+    if (ms > 0) await this.#keys.set(sid, JSON.stringify(session), ttlOptionOf(ms, 1));
     else await this.#keys.delete(sid);
   }
 
   async #touch(sid: string, session: SessionData): Promise<void> {
     if (this.#disableTouch) return;
     const ms = this.#msLeft(session);
-    const { ttl } = ms > 0 ? lifeOf(ms, 1) : { ttl: 0 };
+    const { ttl } = ms > 0 ? ttlOptionOf(ms, 1) : { ttl: 0 };
     if (ttl === undefined) await this.#keys.persist(sid);
     else await this.#keys.expire(sid, ttl);
   }
@@ -124,7 +124,7 @@ export class KvorumStore extends Store {
 
   /** Returns the milliseconds until the session expires; 0 or less if it has already expired. */
   #msLeft(session: SessionData): number {
-    const end = endOf(session);
+    const end = expiryOf(session);
     return Number.isNaN(end) ? this.#ttlMs : end - Date.now();
   }
 }
@@ -138,21 +138,22 @@ function looksLikeSeconds(ttlMs: number): boolean {
 }
 
 /** Returns the expiry time of a session's cookie in Unix milliseconds, or NaN if it does not expire. */
-function endOf({ cookie }: SessionData): number {
+function expiryOf({ cookie }: SessionData): number {
   // `expires` is text in a session that was read from a store.
   return cookie?.expires ? new Date(cookie.expires).getTime() : Number.NaN;
 }
 
 /** Expiry times that differ by less than this are treated as equal, to allow for network latency. */
-const wayMs = 100;
+const toleranceMs = 100;
 
 /**
  * Updates the cookie of a loaded session to the session's actual expiry time. `touch` extends only the key's
  * TTL, not the stored cookie. Saving a session with the old time, which may have passed, would delete it.
  */
-function moveEnd(session: SessionData, end: number): void {
+function updateExpiry(session: SessionData, end: number): void {
   const { cookie } = session;
-  if (!cookie?.originalMaxAge || !Number.isFinite(end) || !(Math.abs(end - endOf(session)) > wayMs)) return;
+  if (!cookie?.originalMaxAge || !Number.isFinite(end) || !(Math.abs(end - expiryOf(session)) > toleranceMs))
+    return;
   Object.assign(cookie, { expires: new Date(end).toISOString() });
 }
 
@@ -160,7 +161,10 @@ function moveEnd(session: SessionData, end: number): void {
  * Passes a promise's result to a Node.js-style callback. Uses `process.nextTick`, so that an error thrown by
  * the callback does not become a promise rejection.
  */
-function tell<T>(promise: Promise<T>, callback: ((error: unknown, value?: T) => void) | undefined): void {
+function toCallback<T>(
+  promise: Promise<T>,
+  callback: ((error: unknown, value?: T) => void) | undefined,
+): void {
   promise.then(
     (value) => process.nextTick(() => callback?.(null, value)),
     (error: unknown) => process.nextTick(() => callback?.(error)),

@@ -61,12 +61,12 @@ export async function resultsOf<T>(
 export interface Item {
   readonly name: string;
   readonly value: string;
-  readonly life: { readonly ttl?: number };
+  readonly ttlOption: { readonly ttl?: number };
 }
 
 /** Stores any number of items. Each has its own command, since together they may be too long for one. */
 export async function setAll(keys: Keyspace, items: readonly Item[]): Promise<void> {
-  const set = async ({ name, value, life }: Item): Promise<boolean> => keys.set(name, value, life);
+  const set = async ({ name, value, ttlOption: life }: Item): Promise<boolean> => keys.set(name, value, life);
   let writes: Promise<boolean>[] = [];
   let characters = 0;
   for (const item of items) {

@@ -3,8 +3,8 @@ import { EventEmitter } from "node:events";
 import type { KeyvEntry, KeyvStoreAdapter, StoredData } from "keyv";
 import type { Keyspace } from "../client/api/keyspace.ts";
 import { deleteAll, deleteNamed, existenceOf, inBatches, setAll, valuesOf } from "./keys.ts";
-import { lifeOf } from "./lives.ts";
 import { isKeyspace } from "./options.ts";
+import { ttlOptionOf } from "./ttl.ts";
 
 type Entries<Value> = AsyncGenerator<[string, Awaited<Value> | undefined], void>;
 
@@ -30,7 +30,7 @@ export class KvorumKeyv extends EventEmitter implements KeyvStoreAdapter {
   /** The namespaces of all Keyv instances that share this store; "" stands for none. */
   readonly #namespaces = new Set<string>();
   /** How many more cache misses trigger a check for a key that release 0.1.0 stored without its namespace. */
-  #looksLeft = 100;
+  #legacyChecksLeft = 100;
   #hasWarned = false;
 
   constructor(keys: Keyspace, ...options: readonly never[]) {
@@ -65,7 +65,7 @@ export class KvorumKeyv extends EventEmitter implements KeyvStoreAdapter {
     return this.#read(async () => {
       const name = this.#nameOf(key);
       const value = await this.#keys.get(name);
-      if (value === null && name !== key && this.#looksLeft > 0) await this.#lookForBare(key);
+      if (value === null && name !== key && this.#legacyChecksLeft > 0) await this.#checkLegacyKey(key);
       return stored<Value>(value);
     });
   }
@@ -75,13 +75,13 @@ export class KvorumKeyv extends EventEmitter implements KeyvStoreAdapter {
   }
 
   async set(key: string, value: string, ttl?: number): Promise<boolean> {
-    return this.#keys.set(this.#nameOf(key), serialized(value), lifeOf(ttl, 1));
+    return this.#keys.set(this.#nameOf(key), serialized(value), ttlOptionOf(ttl, 1));
   }
 
   /** Resolves with a boolean for each entry, which Keyv returns to its caller, although Keyv's types say void. */
   async setMany(entries: KeyvEntry[]): Promise<void> {
     const items = entries.map(({ key, value, ttl }) => {
-      return { name: this.#nameOf(key), value: serialized(value), life: lifeOf(ttl, 1) };
+      return { name: this.#nameOf(key), value: serialized(value), ttlOption: ttlOptionOf(ttl, 1) };
     });
     await setAll(this.#keys, items);
     return entries.map(() => true) as unknown as undefined;
@@ -106,7 +106,7 @@ export class KvorumKeyv extends EventEmitter implements KeyvStoreAdapter {
   /** Deletes all keys of the namespace, or all keys of the store if there is no namespace. */
   async clear(): Promise<void> {
     this.#warnIfShared("clear()");
-    for (const { prefix } of placesOf(this.namespace)) await deleteAll(this.#keys.prefix(prefix));
+    for (const { prefix } of prefixesOf(this.namespace)) await deleteAll(this.#keys.prefix(prefix));
   }
 
   /**
@@ -124,7 +124,7 @@ export class KvorumKeyv extends EventEmitter implements KeyvStoreAdapter {
    */
   async *#entries<Value>(namespace: string | undefined, ofCaller: string | undefined): Entries<Value> {
     if (ofCaller !== this.#namespace && this.#namespaces.size > 1) throw new Error(ambiguous("iterator()"));
-    for (const { prefix, prefixInKeyv } of placesOf(namespace)) {
+    for (const { prefix, prefixInKeyv } of prefixesOf(namespace)) {
       const keys = this.#keys.prefix(prefix);
       for await (const batch of inBatches(keys.scan())) {
         const values = await valuesOf(keys, batch);
@@ -166,10 +166,10 @@ export class KvorumKeyv extends EventEmitter implements KeyvStoreAdapter {
    * With `useKeyPrefix: false`, release 0.1.0 stored keys without their namespace. Warns once if a missing
    * key exists in that form, so that the data does not appear to be lost.
    */
-  async #lookForBare(key: string): Promise<void> {
-    this.#looksLeft--;
+  async #checkLegacyKey(key: string): Promise<void> {
+    this.#legacyChecksLeft--;
     if (!(await this.#keys.has(key))) return;
-    this.#looksLeft = 0;
+    this.#legacyChecksLeft = 0;
     process.emitWarning(
       `KvorumKeyv finds no "${key}" in the namespace "${this.namespace}", but one without a namespace, as kvorum 0.1.0 ` +
         'stored it for Keyv with `useKeyPrefix: false`. To go on using such keys, give Keyv `namespace: ""`.',
@@ -196,7 +196,7 @@ function ownPrefixOf(namespace: string): string {
 }
 
 /** The prefixes under which keys of a namespace are stored, each with the prefix that Keyv expects in an iteration. */
-function placesOf(namespace: string | undefined): { prefix: string; prefixInKeyv: string }[] {
+function prefixesOf(namespace: string | undefined): { prefix: string; prefixInKeyv: string }[] {
   if (!namespace) return [{ prefix: "", prefixInKeyv: "" }];
   return [
     { prefix: `${namespace}:`, prefixInKeyv: `${namespace}:` },

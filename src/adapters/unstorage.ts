@@ -3,8 +3,8 @@ import type { Driver, StorageMeta } from "unstorage";
 import type { Keyspace } from "../client/api/keyspace.ts";
 import { rawValueOf } from "./bytes.ts";
 import { allOf, deleteAll, setAll, valuesOf } from "./keys.ts";
-import { lifeOf } from "./lives.ts";
 import { checkOptions } from "./options.ts";
+import { ttlOptionOf } from "./ttl.ts";
 
 export interface KvorumDriverOptions {
   /** A client, or a prefixed keyspace such as `client.prefix("app:")`. The storage does not close it. */
@@ -29,12 +29,12 @@ const takes = {
 export function kvorumDriver(options: KvorumDriverOptions): Driver<KvorumDriverOptions, Keyspace> {
   checkOptions("kvorumDriver", options, takes);
   const { keys } = options;
-  const usualLife = lifeOf(options.ttl, 1_000);
+  const defaultTtl = ttlOptionOf(options.ttl, 1_000);
   /**
    * Returns the TTL option for an item whose own `ttl` is `own` seconds. 0 disables expiry even if the driver
    * has a `ttl`.
    */
-  const lifeOfItem = (own: unknown): { ttl?: number } => (own == null ? usualLife : lifeOf(own, 1_000));
+  const ttlOfItem = (own: unknown): { ttl?: number } => (own == null ? defaultTtl : ttlOptionOf(own, 1_000));
   return {
     name: "kvorum",
     flags: { ttl: true },
@@ -51,14 +51,14 @@ export function kvorumDriver(options: KvorumDriverOptions): Driver<KvorumDriverO
       return items.map(({ key }, i) => ({ key, value: values[i]! }));
     },
     async setItem(key, value, item) {
-      await keys.set(key, value, lifeOfItem(item?.ttl));
+      await keys.set(key, value, ttlOfItem(item?.ttl));
     },
     async setItemRaw(key, value, item) {
-      await keys.set(key, rawValueOf(value), lifeOfItem(item?.ttl));
+      await keys.set(key, rawValueOf(value), ttlOfItem(item?.ttl));
     },
     async setItems(items, common) {
       const named = items.map(({ key, value, options: own }) => {
-        return { name: key, value, life: lifeOfItem(own?.ttl ?? common?.ttl) };
+        return { name: key, value, ttlOption: ttlOfItem(own?.ttl ?? common?.ttl) };
       });
       await setAll(keys, named);
     },

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { formatAddress, formatSocketEnd, isEverywhere, isLoopback, parseAddress } from "./address.ts";
+import { formatAddress, formatSocketEnd, isLoopback, isWildcardHost, parseAddress } from "./address.ts";
 
 test("addresses are read and written back", () => {
   for (const text of ["127.0.0.1:6379", "localhost:0", "my-host_2.example.org:65535", "[::1]:80"]) {
@@ -38,9 +38,9 @@ test("loopback is told apart from everything else", () => {
 
 test("what stands for all addresses is known in every spelling", () => {
   for (const host of ["0.0.0.0", "0", "::", "::0", "0::", "0:0:0:0:0:0:0:0", "::ffff:0.0.0.0"])
-    assert.ok(isEverywhere(host), host);
+    assert.ok(isWildcardHost(host), host);
   for (const host of ["10.0.0.0", "0.0.0.1", "::1", "0::1", "fe80::", "127.0.0.1", "zero"])
-    assert.ok(!isEverywhere(host), host);
+    assert.ok(!isWildcardHost(host), host);
 });
 
 test("an end of a socket of IPv4 has its own address, also where the port hears IPv6", () => {

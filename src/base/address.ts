@@ -9,7 +9,7 @@ export interface Address {
  * Start of the ephemeral port range used for outgoing connections: 32768 to 60999 on Linux, 49152 and up on
  * macOS and Windows.
  */
-export const outgoingPortsFrom = 32_768;
+export const ephemeralPortsStart = 32_768;
 
 const pattern = /^(?:\[([0-9a-f:.]+(?:%[\w.-]+)?)\]|([a-z0-9._-]+)):(\d{1,5})$/i;
 
@@ -39,7 +39,7 @@ export function formatSocketEnd(host: string | undefined, port: number | undefin
  * Whether the host is a wildcard address: 0.0.0.0, :: or another spelling of them. Such an address cannot be
  * advertised to others.
  */
-export function isEverywhere(host: string): boolean {
+export function isWildcardHost(host: string): boolean {
   return /^(?:(?:::ffff:)?0+(?:\.0+){0,3}|[0:]*::[0:]*|0+(?::0+){7})$/i.test(host);
 }
 

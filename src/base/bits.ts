@@ -72,17 +72,17 @@ export function findBit(
   bit: number,
 ): number {
   // Invert all bits to turn the search for a 0 into a search for a 1.
-  const turned = bit === 1 ? 0 : -1;
+  const inversion = bit === 1 ? 0 : -1;
   const end = start + (last >>> 3) + 1;
   let at = start + (first >>> 3);
-  let found = (bytes[at]! ^ turned) & (0xff >>> (first & 7));
+  let found = (bytes[at]! ^ inversion) & (0xff >>> (first & 7));
   if (found === 0) {
-    at = skip(bytes, words, at + 1, end, turned);
+    at = skip(bytes, words, at + 1, end, inversion);
     if (at === end) return -1;
-    found = (bytes[at]! ^ turned) & 0xff;
+    found = (bytes[at]! ^ inversion) & 0xff;
   }
-  const place = (at - start) * 8 + Math.clz32(found) - 24;
-  return place <= last ? place : -1;
+  const position = (at - start) * 8 + Math.clz32(found) - 24;
+  return position <= last ? position : -1;
 }
 
 /**
@@ -104,7 +104,7 @@ function skip(bytes: Uint8Array, words: Int32Array, from: number, to: number, sk
  * starting at `start`. Two masks, each all ones or all zeros, select the operation: `differing` is the result
  * where the input bits differ, and `common` the result where both are 1.
  */
-export function joinBits(
+export function combineBits(
   joined: DataView,
   value: DataView,
   start: number,

@@ -5,13 +5,13 @@
 export class Histogram {
   count = 0;
   sumMs = 0;
-  readonly #counts = new Float64Array(classCount);
+  readonly #counts = new Float64Array(bucketCount);
 
   /** Records `times` events that each took `ms` milliseconds. */
   add(ms: number, times = 1): void {
     const micros = Math.ceil(ms * 1000);
-    const place = micros <= 1 ? 0 : Math.min(classCount - 1, Math.ceil(Math.log2(micros)));
-    this.#counts[place]! += times;
+    const bucket = micros <= 1 ? 0 : Math.min(bucketCount - 1, Math.ceil(Math.log2(micros)));
+    this.#counts[bucket]! += times;
     this.count += times;
     this.sumMs += ms * times;
   }
@@ -19,7 +19,7 @@ export class Histogram {
   /** Number of events that took at most 2 ** `power` µs. The last bucket also includes all longer events. */
   countUpTo(power: number): number {
     let count = 0;
-    for (let place = 0; place <= power; place++) count += this.#counts[place]!;
+    for (let bucket = 0; bucket <= power; bucket++) count += this.#counts[bucket]!;
     return count;
   }
 
@@ -32,10 +32,10 @@ export class Histogram {
   steps(): [micros: number, count: number][] {
     const steps: [number, number][] = [];
     let count = 0;
-    for (let place = 0; place < classCount; place++) {
-      if (this.#counts[place] === 0) continue;
-      count += this.#counts[place]!;
-      steps.push([2 ** place, count]);
+    for (let bucket = 0; bucket < bucketCount; bucket++) {
+      if (this.#counts[bucket] === 0) continue;
+      count += this.#counts[bucket]!;
+      steps.push([2 ** bucket, count]);
     }
     return steps;
   }
@@ -43,7 +43,7 @@ export class Histogram {
   /** Returns the quantile `share` (0.99 for p99) in µs, as the upper bound of the bucket that contains it. */
   micros(share: number): number {
     let power = 0;
-    while (power < classCount - 1 && this.countUpTo(power) < share * this.count) power++;
+    while (power < bucketCount - 1 && this.countUpTo(power) < share * this.count) power++;
     return 2 ** power;
   }
 
@@ -55,4 +55,4 @@ export class Histogram {
 }
 
 /** Number of buckets. The last one starts at 2 ** 35 µs, which is over nine hours. */
-const classCount = 37;
+const bucketCount = 37;

@@ -48,7 +48,7 @@ assert(limits.keyBytesMax < limits.copyBytesPerStep, "a key must be copyable in 
 assert(limits.valueBytesMax < limits.commandBytesMax, "the largest value must fit into a command");
 assert(limits.elementBytesMax < limits.itemBytesMax, "the largest element must fit into a log entry");
 assert(
-  limits.passwordBytesMax < limits.strangerBulkBytesMax,
+  limits.passwordBytesMax < limits.unauthenticatedBulkBytesMax,
   "an unauthenticated client must be able to send a password",
 );
 assert(limits.commandBytesMax < limits.bulkBytesMax, "an oversized bulk string must be skippable");
@@ -87,7 +87,7 @@ assert(
   limits.logSegmentBytesMin <= limits.logBallastBytes * 0.8,
   "the ballast must cover one segment and the share reserved for snapshots",
 );
-assert(limits.logLastRoomBytes < limits.logSegmentBytesMin, "the last segment must have space for deletions");
+assert(limits.logMinFreeBytes < limits.logSegmentBytesMin, "the last segment must have space for deletions");
 assert(
   limits.logCopyBytesMax * 2 < limits.logStagingBytes,
   "short payloads must fit into the staging buffer",

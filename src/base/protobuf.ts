@@ -182,7 +182,7 @@ export class ProtobufWriter {
   /** Writes a 64-bit integer, given as two 32-bit halves. */
   int64(field: number, high: number, low: number): void {
     if ((high | low) === 0) return;
-    this.#room(20);
+    this.#reserve(20);
     this.#varint(field << 3);
     let rest = low >>> 0;
     let above = high >>> 0;
@@ -199,7 +199,7 @@ export class ProtobufWriter {
   bytes(field: number, bytes: Uint8Array, from: number = 0, to: number = bytes.length): void {
     const size = to - from;
     if (size === 0) return;
-    this.#room(size + 10);
+    this.#reserve(size + 10);
     this.#varint((field << 3) | lengthDelimited);
     this.#varint(size);
     this.buffer.set(from === 0 && to === bytes.length ? bytes : bytes.subarray(from, to), this.length);
@@ -215,7 +215,7 @@ export class ProtobufWriter {
    * `end`.
    */
   begin(field: number): number {
-    this.#room(10);
+    this.#reserve(10);
     this.#varint((field << 3) | lengthDelimited);
     return ++this.length;
   }
@@ -226,7 +226,7 @@ export class ProtobufWriter {
     let more = 0;
     for (let rest = size >>> 7; rest !== 0; rest >>>= 7) more++;
     if (more > 0) {
-      this.#room(more);
+      this.#reserve(more);
       this.buffer.copyWithin(begin + more, begin, this.length);
     }
     this.length = begin - 1;
@@ -236,7 +236,7 @@ export class ProtobufWriter {
 
   /** Appends fields that are already encoded. */
   raw(bytes: Uint8Array): void {
-    this.#room(bytes.length);
+    this.#reserve(bytes.length);
     this.buffer.set(bytes, this.length);
     this.length += bytes.length;
   }
@@ -247,7 +247,7 @@ export class ProtobufWriter {
     this.buffer[this.length++] = rest;
   }
 
-  #room(bytes: number): void {
+  #reserve(bytes: number): void {
     const wanted = this.length + bytes;
     if (wanted <= this.buffer.length) return;
     const grown = Buffer.allocUnsafeSlow(Math.max(wanted, this.buffer.length * 2));

@@ -9,15 +9,15 @@ export function viewOf(bytes: Uint8Array): DataView {
 }
 
 function otherView(bytes: Uint8Array): DataView {
-  let place = knownBytes.indexOf(bytes);
-  if (place < 0) {
-    place = oldest;
+  let slot = knownBytes.indexOf(bytes);
+  if (slot < 0) {
+    slot = oldest;
     oldest = (oldest + 1) % knownBytes.length;
-    knownBytes[place] = bytes;
-    knownViews[place] = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+    knownBytes[slot] = bytes;
+    knownViews[slot] = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   }
   lastBytes = bytes;
-  lastView = knownViews[place]!;
+  lastView = knownViews[slot]!;
   return lastView;
 }
 

@@ -1,5 +1,5 @@
 import { KvorumError } from "../base/errors.ts";
-import { isCode } from "../log/calls.ts";
+import { isCode } from "../log/file-helpers.ts";
 import { systemDisk } from "../platform/disk/disk-system.ts";
 
 /**
@@ -11,7 +11,7 @@ export async function withDirectory<T>(
   isRepair: boolean,
   task: () => Promise<T>,
 ): Promise<T> {
-  await mustBeThere(directory);
+  await assertDirectoryExists(directory);
   const lock = await systemDisk.lock(directory, { isReadOnly: !isRepair });
   try {
     return await task();
@@ -21,7 +21,7 @@ export async function withDirectory<T>(
 }
 
 /** Rejects with KvorumError if there is no such directory. */
-export async function mustBeThere(directory: string): Promise<void> {
+export async function assertDirectoryExists(directory: string): Promise<void> {
   try {
     await systemDisk.list(directory);
   } catch (error) {

@@ -1,10 +1,10 @@
 import { KvorumError } from "../base/errors.ts";
 import { limits } from "../base/limits.ts";
-import { writeTo } from "../log/calls.ts";
+import { writeTo } from "../log/file-helpers.ts";
 import type { DiskFile } from "../platform/disk/disk.ts";
 import { type Reply, ReplyError } from "../protocol/reply.ts";
 import type { RequestArgument } from "../protocol/request-encoder.ts";
-import type { Line } from "./shell/line.ts";
+import type { ServerConnection } from "./shell/server-connection.ts";
 
 /** The number of chunks requested ahead, so that downloading overlaps with writing. */
 const piecesAhead = 24;
@@ -19,7 +19,7 @@ export interface DownloadEvents {
 
 /** Asks a node to take a snapshot and downloads it into the empty `file`. Rejects with `KvorumError`. */
 export async function download(
-  line: Line,
+  line: ServerConnection,
   file: DiskFile,
   allowsStale: boolean,
   events: DownloadEvents,
@@ -48,7 +48,11 @@ export async function download(
 }
 
 /** Sends a command and resolves with its reply. Rejects with `KvorumError` on an error reply. */
-async function ask(line: Line, args: readonly RequestArgument[], deadlineMs: number): Promise<Reply> {
+async function ask(
+  line: ServerConnection,
+  args: readonly RequestArgument[],
+  deadlineMs: number,
+): Promise<Reply> {
   const reply = await line.call(args, deadlineMs).catch((error: Error) => {
     throw new KvorumError("ERR", error.message, { cause: error });
   });
@@ -66,7 +70,7 @@ function adviceFor(error: string): string {
   return "";
 }
 
-function unexpected({ address }: Line): KvorumError {
+function unexpected({ address }: ServerConnection): KvorumError {
   return new KvorumError("ERR", `${address} sent an unexpected reply to BACKUP`);
 }
 

@@ -95,12 +95,12 @@ export class Load {
   }
 
   /** Waits for `ms` milliseconds or until `stop` is called. Resolves with the elapsed time. */
-  async #wait(ms: number, look: (passedMs: number) => void): Promise<number> {
+  async #wait(ms: number, onProgress: (passedMs: number) => void): Promise<number> {
     const startMs = performance.now();
     for (;;) {
       const passedMs = performance.now() - startMs;
       if (passedMs >= ms || this.#isOver) return passedMs;
-      look(passedMs);
+      onProgress(passedMs);
       await setTimeout(Math.min(100, ms - passedMs));
     }
   }

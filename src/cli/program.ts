@@ -1,7 +1,7 @@
 import { Command, CommanderError } from "commander";
 import { version } from "../base/version.ts";
 import { describe, exitCodeOf, exitCodes } from "./failure.ts";
-import { preparedWords } from "./prepared-words.ts";
+import { normalizeArguments } from "./normalize-arguments.ts";
 import { write } from "./print/output.ts";
 import { wrongUsage } from "./wrong-usage.ts";
 
@@ -9,7 +9,7 @@ import { wrongUsage } from "./wrong-usage.ts";
 export async function run(args: readonly string[]): Promise<number> {
   const program = await buildProgram(args);
   try {
-    await program.parseAsync(preparedWords(program, args), { from: "user" });
+    await program.parseAsync(normalizeArguments(program, args), { from: "user" });
     return exitCodes.done;
   } catch (error) {
     // Commander has already printed the error or the help.

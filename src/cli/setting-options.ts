@@ -1,7 +1,7 @@
 import { type Command, Option } from "commander";
 import { limits } from "../base/limits.ts";
 import { type ConfigReading, readConfig } from "../node/config.ts";
-import { pathMeant, systemFiles } from "../platform/disk/files.ts";
+import { expandPath, systemFiles } from "../platform/disk/files.ts";
 import { configFileVariable } from "../settings/read-settings.ts";
 import { settings } from "../settings/table.ts";
 
@@ -29,7 +29,7 @@ export function addSettingOptions(command: Command): Command {
 /** Reads the configuration from a command's options, the environment and the file. */
 export function readConfigOf(command: Command): ConfigReading {
   const options = command.optsWithGlobals<Record<string, unknown>>();
-  const path = typeof options.config === "string" ? pathMeant(options.config) : undefined;
+  const path = typeof options.config === "string" ? expandPath(options.config) : undefined;
   const file =
     path === undefined ? undefined : { path, text: systemFiles.readSavedText(path, limits.configBytesMax) };
   const flags = Object.fromEntries(

@@ -1,7 +1,7 @@
 import { type Command, Option } from "commander";
 import { type Address, parseAddress } from "../base/address.ts";
 import { limits } from "../base/limits.ts";
-import { pathMeant, systemFiles } from "../platform/disk/files.ts";
+import { expandPath, systemFiles } from "../platform/disk/files.ts";
 import type { TlsOptions } from "../platform/net/net-connect.ts";
 import { UsageError } from "./failure.ts";
 
@@ -84,7 +84,7 @@ export function targetOf(options: Readonly<Record<string, unknown>>): Target {
 function tlsOf({ tls, tlsCa, tlsCert, tlsKey }: Readonly<Record<string, unknown>>): TlsOptions | undefined {
   if (tls === undefined && tlsCert === undefined) return undefined;
   const read = (path: unknown): string =>
-    systemFiles.readText(pathMeant(String(path)), limits.certificateBytesMax);
+    systemFiles.readText(expandPath(String(path)), limits.certificateBytesMax);
   return {
     ...(tlsCa !== undefined && { ca: read(tlsCa) }),
     ...(tlsCert !== undefined && { cert: read(tlsCert), key: read(tlsKey ?? tlsCert) }),

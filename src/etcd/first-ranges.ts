@@ -20,7 +20,7 @@ export class FirstRanges {
   }
 
   /** Returns `method` unchanged if the history is available, otherwise a wrapper that waits for it first. */
-  behindHistory(method: Method): Method {
+  afterHistoryStarts(method: Method): Method {
     if (this.#held.length === 0 && this.#changes.firstKnown(database) !== 0) return method;
     return {
       ...method,

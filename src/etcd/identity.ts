@@ -1,4 +1,4 @@
-import { replicationId, type Standing } from "../server/cluster/standing.ts";
+import { replicationId, type Topology } from "../server/cluster/topology.ts";
 import type { ServerContext } from "../server/context.ts";
 import type { Identity } from "./calls/answers.ts";
 
@@ -6,7 +6,7 @@ import type { Identity } from "./calls/answers.ts";
  * Returns the cluster ID, member ID and Raft term for etcd response headers. The numeric IDs are derived from
  * kvorum's hexadecimal ones.
  */
-export function identityOf(server: ServerContext, standing: Standing | undefined): Identity {
+export function identityOf(server: ServerContext, standing: Topology | undefined): Identity {
   return {
     clusterId: numberOf(replicationId(server)),
     memberId: standing === undefined ? 0n : numberOf(standing.self.name),

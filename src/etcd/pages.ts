@@ -1,7 +1,7 @@
 import { MetricsText } from "../base/metrics-text.ts";
 import { accessOf, loginChallenge } from "../server/access/http-login.ts";
 import { noLeader, unreadiness } from "../server/cluster/readiness.ts";
-import { standingOf } from "../server/cluster/standing.ts";
+import { topologyOf } from "../server/cluster/topology.ts";
 import type { ServerContext } from "../server/context.ts";
 import type { Page, Pages } from "./gateway/gateway.ts";
 import { numberOf } from "./identity.ts";
@@ -13,8 +13,8 @@ export function pagesOf(server: ServerContext): Pages {
     "/version": () => json(200, { etcdserver: etcdVersion, etcdcluster: etcdClusterVersion }),
     "/health": () => {
       const reason = unreadiness(server);
-      const inWordsOfEtcd = reason === noLeader ? "RAFT NO LEADER" : reason;
-      return json(reason === "" ? 200 : 503, { health: String(reason === ""), reason: inWordsOfEtcd });
+      const etcdReason = reason === noLeader ? "RAFT NO LEADER" : reason;
+      return json(reason === "" ? 200 : 503, { health: String(reason === ""), reason: etcdReason });
     },
     "/livez": () => ({ type: "text/plain; charset=utf-8", text: "ok\n" }),
     "/readyz": () => {
@@ -24,14 +24,14 @@ export function pagesOf(server: ServerContext): Pages {
     },
     "/metrics": async (request, client) => {
       const access = await accessOf(server, request, client.stream!);
-      if (access !== "allowed") return { ...noFigures, status: access === "unknown" ? 401 : 403 };
-      client.isStranger = false;
+      if (access !== "allowed") return { ...metricsDenied, status: access === "unknown" ? 401 : 403 };
+      client.isUnauthenticated = false;
       return { type: "text/plain; version=0.0.4; charset=utf-8", text: metrics(server) };
     },
   };
 }
 
-const noFigures: Page = {
+const metricsDenied: Page = {
   type: "text/plain; charset=utf-8",
   text: "log in as a user who may use INFO\n",
   headers: loginChallenge,
@@ -45,7 +45,7 @@ function json(status: number, value: object): Page {
 function metrics(server: ServerContext): string {
   const { replica } = server;
   const { store, status } = replica;
-  const standing = standingOf(server);
+  const standing = topologyOf(server);
   const { self, leader } = standing ?? {};
   const logBytes = replica.persistence?.logBytes ?? 0;
   const committed = status?.commitIndex ?? store.revision;

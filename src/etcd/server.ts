@@ -1,4 +1,4 @@
-import { type Address, isEverywhere } from "../base/address.ts";
+import { type Address, isWildcardHost } from "../base/address.ts";
 import { limits } from "../base/limits.ts";
 import { type Clock, pause, type Timer } from "../platform/clock.ts";
 import type { Listener, Stream, StreamHandler } from "../platform/net/net.ts";
@@ -6,23 +6,23 @@ import type { Random } from "../platform/random.ts";
 import { OutputPool } from "../protocol/reply-writer.ts";
 import type { MemberChanges } from "../replica/contract.ts";
 import { PortGuard } from "../server/access/port-guard.ts";
-import { standingOf } from "../server/cluster/standing.ts";
+import { topologyOf } from "../server/cluster/topology.ts";
 import type { ServerContext } from "../server/context.ts";
 import { EtcdStats } from "../server/stats/etcd-stats.ts";
-import { Answers } from "./calls/answers.ts";
+import { ResponseEncoder } from "./calls/answers.ts";
 import type { Call, CallHost, Method } from "./calls/call.ts";
 import { Client } from "./calls/client.ts";
-import type { Pass } from "./calls/pass.ts";
+import type { CallCredentials } from "./calls/credentials.ts";
 import { codes, EtcdError, noLeader, stopped } from "./calls/status.ts";
 import { FirstRanges } from "./first-ranges.ts";
 import { Gateway } from "./gateway/gateway.ts";
 import { GrpcCall } from "./grpc/grpc-call.ts";
 import { Http2Connection } from "./http2/connection.ts";
 import { identityOf } from "./identity.ts";
-import { EtcdOpening } from "./opening.ts";
 import { pagesOf } from "./pages.ts";
+import { ProtocolDetector } from "./protocol-detector.ts";
 import { Services } from "./services/index.ts";
-import { limited } from "./services/rights.ts";
+import { withPermissionCheck } from "./services/permission-checks.ts";
 
 /** The cluster-level dependencies of the etcd server. */
 export interface ClusterOfEtcd {
@@ -40,11 +40,11 @@ export interface ClusterOfEtcd {
 const alone: ClusterOfEtcd = { secret: "", changes: () => undefined };
 
 /** The interval for refreshing the IDs and term in response headers, and for enforcing login timeouts. */
-const lookMs = 100;
+const pollIntervalMs = 100;
 
 /** Serves etcd's API: gRPC and JSON on one port. */
 export class EtcdServer implements CallHost {
-  readonly answers: Answers = new Answers();
+  readonly answers: ResponseEncoder = new ResponseEncoder();
   readonly clock: Clock;
   readonly longCalls: Set<Call> = new Set();
   /**
@@ -62,11 +62,11 @@ export class EtcdServer implements CallHost {
   readonly #stats = new EtcdStats();
   readonly #gateway: Gateway;
   readonly #outputPool = new OutputPool(limits.outputSpareBytes);
-  readonly #open = new Map<Stream, EtcdOpening>();
+  readonly #open = new Map<Stream, ProtocolDetector>();
   readonly #grpc = new Set<Http2Connection>();
   readonly #toFlush: Http2Connection[] = [];
   #isFlushing = false;
-  readonly #looks: Timer;
+  readonly #pollTimer: Timer;
   #listener: Listener | undefined;
   #isClosing = false;
   #keepsHistory = false;
@@ -98,8 +98,8 @@ export class EtcdServer implements CallHost {
     });
     this.#firstRanges = new FirstRanges(server.replica.store.history, server.watches);
     this.#gateway = new Gateway(this, pagesOf(server));
-    this.#looks = server.clock.every(lookMs, () => this.#look());
-    this.#look();
+    this.#pollTimer = server.clock.every(pollIntervalMs, () => this.#poll());
+    this.#poll();
   }
 
   /**
@@ -118,7 +118,7 @@ export class EtcdServer implements CallHost {
       accept: (stream) => this.#accept(stream),
     });
     const own = { host, port: this.#listener.port };
-    this.address = announced ?? (isEverywhere(host) ? undefined : own);
+    this.address = announced ?? (isWildcardHost(host) ? undefined : own);
     return own.port;
   }
 
@@ -137,11 +137,11 @@ export class EtcdServer implements CallHost {
       if (clock.monotonicMs() > endMs) for (const stream of this.#open.keys()) stream.destroy();
       await pause(clock, 1);
     }
-    this.#looks.cancel();
+    this.#pollTimer.cancel();
     this.#services.close();
   }
 
-  admit(client: Client, pass: Pass, needsLeader: boolean): Method {
+  admit(client: Client, pass: CallCredentials, needsLeader: boolean): Method {
     const { path } = pass;
     const found = this.#services.methods.get(path);
     if (found === undefined) throw unknownMethod(path);
@@ -149,14 +149,14 @@ export class EtcdServer implements CallHost {
     const rights = this.#services.auth.check(client, pass);
     pass.rights = rights;
     pass.checkedAt = this.#server.replica.store.users.changes;
-    const method = rights === undefined ? found : limited(found, rights);
-    if (!this.#keepsHistory && !client.isStranger) this.#keepHistory();
-    if (needsLeader && standingOf(this.#server)?.leader === undefined) throw noLeader;
-    return path === "/etcdserverpb.KV/Range" ? this.#firstRanges.behindHistory(method) : method;
+    const method = rights === undefined ? found : withPermissionCheck(found, rights);
+    if (!this.#keepsHistory && !client.isUnauthenticated) this.#keepHistory();
+    if (needsLeader && topologyOf(this.#server)?.leader === undefined) throw noLeader;
+    return path === "/etcdserverpb.KV/Range" ? this.#firstRanges.afterHistoryStarts(method) : method;
   }
 
-  answered({ path }: Pass, method: Method | undefined, startMs: number, isFailed: boolean): void {
-    const isTimed = method?.answer !== undefined && !method.isMany && !method.isLong;
+  answered({ path }: CallCredentials, method: Method | undefined, startMs: number, isFailed: boolean): void {
+    const isTimed = method?.answer !== undefined && !method.streamsResponses && !method.isLong;
     this.#stats.ended(path, isFailed, isTimed ? this.clock.monotonicMs() - startMs : undefined);
   }
 
@@ -195,7 +195,7 @@ export class EtcdServer implements CallHost {
       this.#guard.leave(stream);
       client.close();
     };
-    const opening = new EtcdOpening(closed, (isHttp2) =>
+    const opening = new ProtocolDetector(closed, (isHttp2) =>
       isHttp2 ? this.#acceptGrpc(stream, client) : this.#gateway.accept(stream, client),
     );
     this.#open.set(stream, opening);
@@ -209,7 +209,7 @@ export class EtcdServer implements CallHost {
   #acceptGrpc(stream: Stream, client: Client): Http2Connection {
     const connection = new Http2Connection(stream, {
       outputPool: this.#outputPool,
-      isStranger: () => client.isStranger,
+      isUnauthenticated: () => client.isUnauthenticated,
       accept: (call) => new GrpcCall(call, client, this),
       flushSoon: (one) => this.#flushSoon(one),
       failed: (one) => void this.#server.clock.after(limits.shutdownMsMax, () => one.destroy()),
@@ -238,8 +238,8 @@ export class EtcdServer implements CallHost {
     this.#isFlushing = false;
   }
 
-  #look(): void {
-    this.answers.identify(identityOf(this.#server, standingOf(this.#server)));
+  #poll(): void {
+    this.answers.identify(identityOf(this.#server, topologyOf(this.#server)));
     this.#guard.enforce();
     const { changes } = this.#server.replica.store.users;
     if (changes !== this.#reviewedAt) for (const call of this.longCalls) this.review(call);

@@ -7,28 +7,28 @@ import type { RequestArgument } from "../protocol/request-encoder.ts";
 import { loginOf, senderOf } from "../server/access/http-login.ts";
 import type { ServerContext } from "../server/context.ts";
 import type { CommandsRequest, CommandsResponse, FollowLine, Text } from "./api.ts";
+import { HttpError } from "./http-error.ts";
 import { InnerClient } from "./inner-client.ts";
 import { bytesOf, isObject, isText, jsonOf } from "./json.ts";
-import { Refused } from "./refused.ts";
-import { isAtHome } from "./visitor.ts";
+import { isLocalRequest } from "./origin.ts";
 
 /** Executes the commands in an HTTP request. Rejects with `HttpError`. */
-export async function answerCommands(
+export async function executeCommands(
   server: ServerContext,
   request: IncomingMessage,
   stream: Stream,
 ): Promise<CommandsResponse> {
-  const { db = 0, commands } = await wishIn(server, request, stream);
+  const { db = 0, commands } = await readCommandsRequest(server, request, stream);
   const client = new InnerClient(server, stream, () => client.close(pushes));
-  const tooLate = server.clock.after(limits.httpCommandMsMax, () => client.close(late));
+  const timeoutTimer = server.clock.after(limits.httpCommandMsMax, () => client.close(timedOut));
   const left = (): void => client.close();
   request.socket.once("close", left);
   try {
     await logIn(server, client, request, stream, db);
-    return { replies: (await client.call(wordsOf(commands))).map(jsonOf) };
+    return { replies: (await client.call(argumentsOf(commands))).map(jsonOf) };
   } finally {
     request.socket.off("close", left);
-    tooLate.cancel();
+    timeoutTimer.cancel();
     client.close();
   }
 }
@@ -43,24 +43,24 @@ export async function follow(
   response: ServerResponse,
   stream: Stream,
 ): Promise<void> {
-  const { db = 0, commands } = await wishIn(server, request, stream);
-  const tell = (line: FollowLine): void => {
+  const { db = 0, commands } = await readCommandsRequest(server, request, stream);
+  const writeLine = (line: FollowLine): void => {
     response.write(`${JSON.stringify(line)}\n`);
     // Disconnect a client that reads too slowly. It can reconnect and resume where it left off.
     if (response.writableLength > limits.httpUnreadBytesMax) response.destroy();
   };
   let early: (readonly Reply[])[] | undefined = [];
   const client = new InnerClient(server, stream, (message) => {
-    if (early === undefined) tell({ push: message.map(jsonOf) });
+    if (early === undefined) writeLine({ push: message.map(jsonOf) });
     else early.push(message);
   });
   response.once("close", () => client.close());
   await logIn(server, client, request, stream, db);
-  const replies = await client.call(wordsOf(commands));
+  const replies = await client.call(argumentsOf(commands));
   client.whenClosed(() => response.end());
   response.writeHead(200, { "content-type": "application/x-ndjson", "cache-control": "no-store" });
-  for (const reply of replies) tell({ reply: jsonOf(reply) });
-  for (const message of early) tell({ push: message.map(jsonOf) });
+  for (const reply of replies) writeLine({ reply: jsonOf(reply) });
+  for (const message of early) writeLine({ push: message.map(jsonOf) });
   early = undefined;
 }
 
@@ -79,48 +79,48 @@ async function logIn(
   const login = loginOf(request);
   const isProven = login !== undefined && access.isSecured(login.user);
   const isCertified = access.userNamedBy(stream.certifiedName) !== undefined;
-  if (!isProven && !isCertified && !access.needsPassword && !isAtHome(request, stream)) throw notAtHome;
+  if (!isProven && !isCertified && !access.needsPassword && !isLocalRequest(request, stream)) throw notLocal;
   const words = login && ["AUTH", Buffer.from(login.user, "latin1"), login.password];
   const [hello, select] = await client.call([
     ["HELLO", 3, ...(words ?? []), "SETNAME", "page"],
     ...(db === 0 ? [] : [["SELECT", db]]),
   ]);
   if (hello instanceof ReplyError) {
-    if (hello.code === "NOAUTH") throw unknown;
+    if (hello.code === "NOAUTH") throw unauthenticated;
     const isWrong = hello.code === "WRONGPASS";
-    throw new Refused(isWrong ? 401 : 503, hello.message.replace(/^[A-Z]+ /, ""), isWrong);
+    throw new HttpError(isWrong ? 401 : 503, hello.message.replace(/^[A-Z]+ /, ""), isWrong);
   }
-  if (select instanceof ReplyError) throw new Refused(400, select.message);
+  if (select instanceof ReplyError) throw new HttpError(400, select.message);
 }
 
 /**
  * Reads and validates the request body. Requiring a JSON content type forces a CORS preflight for
  * cross-origin requests.
  */
-async function wishIn(
+async function readCommandsRequest(
   server: ServerContext,
   request: IncomingMessage,
   stream: Stream,
 ): Promise<CommandsRequest> {
   if (!/^application\/json\b/i.test(request.headers["content-type"] ?? "")) throw noJson;
-  const isShort = Number(request.headers["content-length"]) <= limits.strangerRequestBytesMax;
-  if (!isShort && (await senderOf(server, request, stream)) === undefined) throw unknown;
+  const isShort = Number(request.headers["content-length"]) <= limits.unauthenticatedRequestBytesMax;
+  if (!isShort && (await senderOf(server, request, stream)) === undefined) throw unauthenticated;
   const body = new ByteCollector();
   for await (const part of request as AsyncIterable<Buffer>) {
     if (body.length + part.length > limits.httpBodyBytesMax) throw tooLong;
     body.add(part);
   }
-  let wish: unknown;
+  let parsed: unknown;
   try {
-    wish = JSON.parse(body.take().toString());
+    parsed = JSON.parse(body.take().toString());
   } catch {
     throw noJson;
   }
-  if (!isWish(wish)) throw noCommands;
-  return wish;
+  if (!isCommandsRequest(parsed)) throw noCommands;
+  return parsed;
 }
 
-function isWish(value: unknown): value is CommandsRequest {
+function isCommandsRequest(value: unknown): value is CommandsRequest {
   if (!isObject(value)) return false;
   const { db, commands } = value;
   return (
@@ -132,21 +132,21 @@ function isWish(value: unknown): value is CommandsRequest {
   );
 }
 
-function wordsOf(commands: readonly (readonly Text[])[]): RequestArgument[][] {
+function argumentsOf(commands: readonly (readonly Text[])[]): RequestArgument[][] {
   return commands.map((words) => words.map(bytesOf));
 }
 
-const unknown = new Refused(401, "log in to see and change keys", true);
-const notAtHome = new Refused(
+const unauthenticated = new HttpError(401, "log in to see and change keys", true);
+const notLocal = new HttpError(
   403,
   "no password is set, so only a browser on the node's own machine may see and change keys: set requirepass, or log in as a user with a password",
   true,
 );
-const noJson = new Refused(415, "expected JSON, with content-type: application/json");
-const noCommands = new Refused(
+const noJson = new HttpError(415, "expected JSON, with content-type: application/json");
+const noCommands = new HttpError(
   400,
   `expected {"db": NUMBER, "commands": [[WORD, …], …]} with at most ${limits.httpCommandsMax} commands`,
 );
-const tooLong = new Refused(413, `a request has at most ${limits.httpBodyBytesMax} bytes`);
-const late = new Refused(504, "the answer took too long; a write may still have been applied");
-const pushes = new Refused(400, "this command sends messages: POST /api/follow takes it");
+const tooLong = new HttpError(413, `a request has at most ${limits.httpBodyBytesMax} bytes`);
+const timedOut = new HttpError(504, "the answer took too long; a write may still have been applied");
+const pushes = new HttpError(400, "this command sends messages: POST /api/follow takes it");

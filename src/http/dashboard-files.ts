@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { formatAddress } from "../base/address.ts";
 import { systemFiles } from "../platform/disk/files.ts";
-import { standingOf } from "../server/cluster/standing.ts";
+import { topologyOf } from "../server/cluster/topology.ts";
 import type { ServerContext } from "../server/context.ts";
 
 /**
@@ -23,7 +23,7 @@ const read = new Map<string, string>();
  * Returns the dashboard file for a URL path, or undefined if there is none. Files are cached after the first
  * read. Throws `KvorumError` if the dashboard has not been built.
  */
-export function pageFile(path: string): { readonly type: string; readonly text: string } | undefined {
+export function dashboardFile(path: string): { readonly type: string; readonly text: string } | undefined {
   const file = Object.hasOwn(files, path) ? files[path] : undefined;
   if (file === undefined) return undefined;
   const text = read.get(path) ?? systemFiles.readText(join(folder, file.name), fileBytesMax);
@@ -36,8 +36,8 @@ export function pageFile(path: string): { readonly type: string; readonly text: 
  * connections to cluster members, so data stored in a key can neither inject code nor send anything
  * elsewhere.
  */
-export function pageHeaders(server: ServerContext): Record<string, string> {
-  const members = standingOf(server)?.members ?? [];
+export function dashboardHeaders(server: ServerContext): Record<string, string> {
+  const members = topologyOf(server)?.members ?? [];
   const others = members.flatMap(({ http }) =>
     http === undefined || http.host.includes(":") ? [] : [formatAddress(http)],
   );

@@ -1,19 +1,19 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
-import { type Address, isEverywhere } from "../base/address.ts";
+import { type Address, isWildcardHost } from "../base/address.ts";
 import { limits } from "../base/limits.ts";
 import { Bridge } from "../platform/net/bridge.ts";
 import type { Listener, Stream, StreamHandler } from "../platform/net/net.ts";
-import { lastHttpAnswer } from "../platform/net/tls-port.ts";
+import { finalHttpResponse } from "../platform/net/tls-port.ts";
 import { hostOf } from "../server/access/host.ts";
 import { type Access, accessOf, loginChallenge } from "../server/access/http-login.ts";
 import { unreadiness } from "../server/cluster/readiness.ts";
 import type { ServerContext } from "../server/context.ts";
-import { answerCommands, follow } from "./commands.ts";
-import { pageFile, pageHeaders } from "./dashboard-files.ts";
+import { executeCommands, follow } from "./commands.ts";
+import { dashboardFile, dashboardHeaders } from "./dashboard-files.ts";
+import { HttpError } from "./http-error.ts";
 import { metricsOf } from "./metrics.ts";
 import { Observer } from "./observer.ts";
-import { Refused } from "./refused.ts";
-import { isFromOwnPage } from "./visitor.ts";
+import { isAllowedOrigin } from "./origin.ts";
 
 interface Answer {
   readonly status: number;
@@ -66,7 +66,7 @@ export class HttpServer {
       accept: (stream) => this.#accept(stream),
     });
     const own = { host, port: this.#listener.port };
-    this.address = announced ?? (isEverywhere(host) ? undefined : own);
+    this.address = announced ?? (isWildcardHost(host) ? undefined : own);
     return own.port;
   }
 
@@ -82,7 +82,7 @@ export class HttpServer {
     const { duplex } = bridge;
     this.#streams.set(duplex, stream);
     duplex.on("close", () => this.#streams.delete(duplex));
-    if (this.#streams.size > limits.httpConnectionsMax) this.#makeRoom();
+    if (this.#streams.size > limits.httpConnectionsMax) this.#evictConnection();
     this.#http.emit("connection", duplex);
     return bridge;
   }
@@ -91,7 +91,7 @@ export class HttpServer {
    * Closes the oldest connection of the host that has the most connections. Rejecting new connections instead
    * would let one host make all health checks fail.
    */
-  #makeRoom(): void {
+  #evictConnection(): void {
     const counts = new Map<string, number>();
     for (const { remoteAddress } of this.#streams.values()) {
       const host = hostOf(remoteAddress);
@@ -111,10 +111,10 @@ export class HttpServer {
     let answer: Answer | undefined;
     try {
       answer = path.startsWith("/api/")
-        ? await this.#answerPage(path, request, response)
+        ? await this.#handleApiRequest(path, request, response)
         : await this.#answerTo(path, request);
     } catch (error) {
-      answer = refusalOf(error);
+      answer = errorResponse(error);
     }
     request.resume();
     if (answer === undefined || response.headersSent || response.destroyed) return;
@@ -146,8 +146,8 @@ export class HttpServer {
         };
       }
       default: {
-        const file = pageFile(path);
-        if (file !== undefined) return { status: 200, ...file, headers: pageHeaders(this.#server) };
+        const file = dashboardFile(path);
+        if (file !== undefined) return { status: 200, ...file, headers: dashboardHeaders(this.#server) };
         return { status: 404, text: "there are /, /metrics, /healthz and /readyz\n" };
       }
     }
@@ -157,13 +157,13 @@ export class HttpServer {
    * Handles a dashboard API request. Returns undefined if the response is being streamed or the connection
    * has closed.
    */
-  async #answerPage(
+  async #handleApiRequest(
     path: string,
     request: IncomingMessage,
     response: ServerResponse,
   ): Promise<Answer | undefined> {
-    if (!isFromOwnPage(this.#server, request))
-      throw new Refused(403, "only the pages of this cluster's members may ask here");
+    if (!isAllowedOrigin(this.#server, request))
+      throw new HttpError(403, "only the pages of this cluster's members may ask here");
     const { origin } = request.headers;
     if (origin !== undefined) {
       response.setHeader("access-control-allow-origin", origin);
@@ -175,18 +175,18 @@ export class HttpServer {
       case "GET /api/overview": {
         const access = await this.#accessOf(request);
         if (access !== "allowed")
-          throw new Refused(access === "unknown" ? 401 : 403, deniedTexts[access], true);
+          throw new HttpError(access === "unknown" ? 401 : 403, deniedTexts[access], true);
         const query = new URL(request.url!, "http://node").searchParams;
         return json(this.#observer.overview(Number(query.get("since")), Number(query.get("event"))));
       }
       case "POST /api/commands":
-        return json(await answerCommands(this.#server, request, stream));
+        return json(await executeCommands(this.#server, request, stream));
       case "POST /api/follow":
         await follow(this.#server, request, response, stream);
         return undefined;
       default:
         if (request.method === "OPTIONS") return { status: 204, text: "", headers: preflight };
-        throw new Refused(404, "there are GET /api/overview, POST /api/commands and POST /api/follow");
+        throw new HttpError(404, "there are GET /api/overview, POST /api/commands and POST /api/follow");
     }
   }
 
@@ -198,7 +198,7 @@ export class HttpServer {
     const [, page] = /^GET \/(healthz|readyz)[ ?]/.exec(first.toString("latin1", 0, 16)) ?? [];
     if (page === undefined) return undefined;
     const { status, text } = page === "healthz" ? healthy : this.#readiness();
-    return lastHttpAnswer(status, text);
+    return finalHttpResponse(status, text);
   }
 
   #readiness(): Answer {
@@ -219,8 +219,8 @@ function json(value: unknown, status = 200): Answer {
   return { status, type: "application/json", text: JSON.stringify(value) };
 }
 
-function refusalOf(error: unknown): Answer {
-  if (error instanceof Refused) return json(error.answer, error.status);
+function errorResponse(error: unknown): Answer {
+  if (error instanceof HttpError) return json(error.answer, error.status);
   return { status: 500, text: `${error instanceof Error ? error.message : String(error)}\n` };
 }
 

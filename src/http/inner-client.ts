@@ -5,7 +5,7 @@ import { type Reply, ReplyError } from "../protocol/reply.ts";
 import { BROKEN, PUSH, REPLY, ReplyDecoder } from "../protocol/reply-decoder.ts";
 import { encodeRequest, type RequestArgument } from "../protocol/request-encoder.ts";
 import type { ServerContext } from "../server/context.ts";
-import { Refused } from "./refused.ts";
+import { HttpError } from "./http-error.ts";
 
 interface Waiting {
   resolve(reply: Reply): void;
@@ -33,7 +33,7 @@ export class InnerClient implements Stream {
   #replyBytes = 0;
   #end: Error | undefined;
   /** The error with which the node rejected this connection, if any. */
-  #refusal: Refused | undefined;
+  #refusal: HttpError | undefined;
   #whenClosed: () => void = () => {};
 
   /** `from` is the connection that the HTTP request arrived on. `pushed` receives push messages. */
@@ -127,7 +127,7 @@ export class InnerClient implements Stream {
     if (waiting !== undefined) waiting.resolve(reply);
     // An error that arrives before any request means that the client limit has been reached.
     else if (reply instanceof ReplyError)
-      this.#refusal = new Refused(503, reply.message.replace(/^[A-Z]+ /, ""));
+      this.#refusal = new HttpError(503, reply.message.replace(/^[A-Z]+ /, ""));
   }
 
   /** Delivers request bytes in socket-sized chunks until the handler applies backpressure. */
@@ -141,8 +141,8 @@ export class InnerClient implements Stream {
 }
 
 const nothing = Buffer.alloc(0);
-const ended = new Refused(503, "the node has ended the connection");
-const tooLong = new Refused(
+const ended = new HttpError(503, "the node has ended the connection");
+const tooLong = new HttpError(
   413,
   `the replies have more than ${limits.httpReplyBytesMax} bytes: ask for less`,
 );

@@ -1,9 +1,9 @@
 import { version } from "../base/version.ts";
 import type { Trouble } from "../replica/contract.ts";
-import { type MemberStanding, type Standing, standingOf } from "../server/cluster/standing.ts";
+import { type MemberInfo, type Topology, topologyOf } from "../server/cluster/topology.ts";
 import type { ServerContext } from "../server/context.ts";
 import type { ClusterEvent } from "./api.ts";
-import { Happenings } from "./happenings.ts";
+import { EventList } from "./event-list.ts";
 import { type Refusals, refusalsOf } from "./refusals.ts";
 
 /**
@@ -11,14 +11,14 @@ import { type Refusals, refusalsOf } from "./refusals.ts";
  * INFO and the metrics expose, and comparing it with the previous poll.
  */
 export class Journal {
-  readonly events: Happenings;
+  readonly events: EventList;
   readonly #server: ServerContext;
   readonly #id: string;
-  #standing: Standing | undefined;
+  #standing: Topology | undefined;
   /** The most recent leader. It is kept while the cluster has no leader. */
   #leader: string | undefined;
   #leaderlessMs: number | undefined;
-  #trouble = "";
+  #diskProblem = "";
   #snapshotMs: number;
   #snapshotOk = true;
   #refusals: Refusals;
@@ -26,55 +26,55 @@ export class Journal {
   constructor(server: ServerContext) {
     this.#server = server;
     this.#id = server.parts.nodeId;
-    this.events = new Happenings(server.clock);
+    this.events = new EventList(server.clock);
     this.#snapshotMs = server.replica.persistence?.lastSaveMs ?? 0;
     this.#refusals = refusalsOf(server);
-    this.#tell("start", "node", "plain", `${this.#id} started (kvorum ${version})`);
+    this.#recordLocal("start", "node", "plain", `${this.#id} started (kvorum ${version})`);
   }
 
   /**
    * Checks for state changes. Must be called frequently, because an election takes only a fraction of a
    * second.
    */
-  look(): void {
-    const [before, now] = [this.#standing, standingOf(this.#server)];
+  poll(): void {
+    const [before, now] = [this.#standing, topologyOf(this.#server)];
     if (now !== undefined) {
-      if (now.leader === undefined) this.#lookForLeader(now);
-      else this.#lookAtLeader(now, now.leader.id);
-      if (before !== undefined) this.#lookAtMembers(before, now);
+      if (now.leader === undefined) this.#checkLeaderless(now);
+      else this.#checkLeader(now, now.leader.id);
+      if (before !== undefined) this.#checkMembers(before, now);
       this.#standing = now;
     }
-    this.#lookAtTrouble();
-    this.#lookAtSnapshots();
+    this.#checkDisk();
+    this.#checkSnapshots();
   }
 
   /**
    * Checks the rejection counters. All rejections with the same reason are merged into one event with a
    * running count.
    */
-  lookAtRefusals(): void {
+  pollRejections(): void {
     const now = refusalsOf(this.#server);
     for (const [reason, { count, text }] of now) {
       const added = count - (this.#refusals.get(reason)?.count ?? 0);
       if (added <= 0) continue;
       const key = `${this.#id} ${reason}`;
       const sum = added + Number.parseInt(this.events.get(key)?.text ?? "0", 10);
-      this.events.tell({ key, kind: "refusal", grade: "bad", text: `${sum} ${text}` });
+      this.events.record({ key, kind: "refusal", grade: "bad", text: `${sum} ${text}` });
     }
     this.#refusals = now;
   }
 
-  #lookForLeader({ term }: Standing): void {
+  #checkLeaderless({ term }: Topology): void {
     const nowMs = this.#server.clock.monotonicMs();
     this.#leaderlessMs ??= nowMs;
     const key = `no leader ${term}`;
     // Most elections finish quickly and do not need a "no leader" event.
     if (nowMs - this.#leaderlessMs < leaderlessMsMin || this.events.get(key) !== undefined) return;
     const text = "No leader: writes wait until a majority of the voters can reach each other";
-    this.events.tell({ key, kind: "leader", grade: "bad", text });
+    this.events.record({ key, kind: "leader", grade: "bad", text });
   }
 
-  #lookAtLeader({ term }: Standing, leader: string): void {
+  #checkLeader({ term }: Topology, leader: string): void {
     const before = this.#leader;
     this.#leaderlessMs = undefined;
     this.#leader = leader;
@@ -85,10 +85,10 @@ export class Journal {
         ? `: ${before} transferred leadership`
         : `: the cluster lost contact with ${before}`;
     // The key contains only the term, so that all members report an election under the same key.
-    this.events.tell({ key: `term ${term}`, kind: "leader", grade: "good", text });
+    this.events.record({ key: `term ${term}`, kind: "leader", grade: "good", text });
   }
 
-  #lookAtMembers(before: Standing, now: Standing): void {
+  #checkMembers(before: Topology, now: Topology): void {
     const [old, current] = [byId(before), byId(now)];
     const leads = now.leader === now.self && before.leader === before.self;
     for (const [id, member] of current) {
@@ -102,41 +102,48 @@ export class Journal {
           member.isVoter ? `${id} caught up and is now a voter` : `${id} is no longer a voter`,
         );
       // Only the leader knows the replication state of other members.
-      if (leads && was !== undefined && was.link !== member.link) this.#lookAtLink(was, member);
+      if (leads && was !== undefined && was.link !== member.link) this.#checkLink(was, member);
     }
     for (const id of old.keys())
       if (!current.has(id)) this.#member(id, "plain", `${id} was removed from the cluster`);
   }
 
-  #lookAtLink({ link: before }: MemberStanding, { id, link }: MemberStanding): void {
-    if (link === "lost") this.#tell(`link ${id}`, "member", "bad", `${id} is unreachable from the leader`);
+  #checkLink({ link: before }: MemberInfo, { id, link }: MemberInfo): void {
+    if (link === "lost")
+      this.#recordLocal(`link ${id}`, "member", "bad", `${id} is unreachable from the leader`);
     else if (link === "loading")
-      this.#tell(`link ${id}`, "member", "plain", `${id} is too far behind and is receiving a snapshot`);
-    else if (before !== "online") this.#tell(`link ${id}`, "member", "good", `${id} is replicating again`);
+      this.#recordLocal(
+        `link ${id}`,
+        "member",
+        "plain",
+        `${id} is too far behind and is receiving a snapshot`,
+      );
+    else if (before !== "online")
+      this.#recordLocal(`link ${id}`, "member", "good", `${id} is replicating again`);
   }
 
   /** Records a membership change, using the same key and text on every member. */
   #member(id: string, grade: ClusterEvent["grade"], text: string): void {
     const place = this.#server.replica.status?.configurationIndex ?? 0;
-    this.events.tell({ key: `members ${id} ${place}`, kind: "member", grade, text });
+    this.events.record({ key: `members ${id} ${place}`, kind: "member", grade, text });
   }
 
-  #lookAtTrouble(): void {
+  #checkDisk(): void {
     const text = textOf(this.#server.replica.trouble);
-    if (text === this.#trouble) return;
-    this.#trouble = text;
-    if (text === "") this.#tell("trouble", "disk", "good", `${this.#id} accepts writes again`);
-    else this.#tell("trouble", "disk", "bad", `${this.#id}: ${text}`);
+    if (text === this.#diskProblem) return;
+    this.#diskProblem = text;
+    if (text === "") this.#recordLocal("trouble", "disk", "good", `${this.#id} accepts writes again`);
+    else this.#recordLocal("trouble", "disk", "bad", `${this.#id}: ${text}`);
   }
 
-  #lookAtSnapshots(): void {
+  #checkSnapshots(): void {
     const { persistence } = this.#server.replica;
     if (persistence === undefined) return;
     const { lastSaveMs, lastSaveOk } = persistence;
     if (lastSaveMs > this.#snapshotMs && this.#snapshotMs > 0)
-      this.#tell("snapshot", "snapshot", "plain", `${this.#id} wrote a snapshot`);
+      this.#recordLocal("snapshot", "snapshot", "plain", `${this.#id} wrote a snapshot`);
     else if (!lastSaveOk && this.#snapshotOk)
-      this.#tell(
+      this.#recordLocal(
         "snapshot",
         "snapshot",
         "bad",
@@ -147,13 +154,13 @@ export class Journal {
   }
 
   /** Records an event that only this node reports. */
-  #tell(what: string, kind: ClusterEvent["kind"], grade: ClusterEvent["grade"], text: string): void {
+  #recordLocal(what: string, kind: ClusterEvent["kind"], grade: ClusterEvent["grade"], text: string): void {
     const key = `${this.#id} ${what} ${this.#server.clock.wallMs()}`;
-    this.events.tell({ key, kind, grade, text });
+    this.events.record({ key, kind, grade, text });
   }
 }
 
-function byId({ members }: Standing): ReadonlyMap<string, MemberStanding> {
+function byId({ members }: Topology): ReadonlyMap<string, MemberInfo> {
   return new Map(members.map((member) => [member.id, member]));
 }
 

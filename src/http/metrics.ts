@@ -4,7 +4,7 @@ import { version } from "../base/version.ts";
 import { commands } from "../protocol/commands/table.ts";
 import { diskAlmostFull, diskFull } from "../replica/errors.ts";
 import { unreadiness } from "../server/cluster/readiness.ts";
-import { type Standing, standingOf } from "../server/cluster/standing.ts";
+import { type Topology, topologyOf } from "../server/cluster/topology.ts";
 import { lastSaveMs } from "../server/commands/persistence.ts";
 import type { ServerContext } from "../server/context.ts";
 import { endedConnectionsOf } from "./refusals.ts";
@@ -147,7 +147,7 @@ function aboutData(text: MetricsText, server: ServerContext): void {
 
 function aboutCluster(text: MetricsText, server: ServerContext): void {
   const { status, leads } = server.replica;
-  const standing = standingOf(server);
+  const standing = topologyOf(server);
   const { leader, members = [], term = 0, self } = standing ?? {};
   text
     .gauge("kvorum_leads", "Whether this node is the leader.", [leads])
@@ -178,8 +178,8 @@ function aboutCluster(text: MetricsText, server: ServerContext): void {
 }
 
 function lagsOf(
-  standing: Standing | undefined,
-  lag: (member: Standing["members"][number]) => number,
+  standing: Topology | undefined,
+  lag: (member: Topology["members"][number]) => number,
 ): Sample[] {
   const others = (standing?.members ?? []).filter((member) => member !== standing?.self);
   return others.map((member) => [lag(member), { member: member.id }]);

@@ -3,9 +3,9 @@ import { limits } from "../base/limits.ts";
 import { version } from "../base/version.ts";
 import { decodeAbout } from "../peers/about.ts";
 import type { Timer } from "../platform/clock.ts";
+import { roleOf } from "../server/cluster/node-status.ts";
 import { unreadiness } from "../server/cluster/readiness.ts";
-import { type MemberStanding, type Standing, standingOf } from "../server/cluster/standing.ts";
-import { roleOf } from "../server/cluster/whereabouts.ts";
+import { type MemberInfo, type Topology, topologyOf } from "../server/cluster/topology.ts";
 import type { ServerContext } from "../server/context.ts";
 import type { ClusterFacts, MemberFacts, NodeMetrics, Overview } from "./api.ts";
 import { Journal } from "./journal.ts";
@@ -23,10 +23,10 @@ export class Observer {
     this.#samples = new Samples(server);
     this.#journal = new Journal(server);
     this.#timers = [
-      server.clock.every(100, () => this.#journal.look()),
+      server.clock.every(100, () => this.#journal.poll()),
       server.clock.every(1_000, () => {
         this.#samples.take();
-        this.#journal.lookAtRefusals();
+        this.#journal.pollRejections();
       }),
     ];
   }
@@ -61,7 +61,7 @@ export class Observer {
 
 function clusterOf(server: ServerContext): ClusterFacts {
   const { replica, parts, settings } = server;
-  const standing = standingOf(server);
+  const standing = topologyOf(server);
   const leader = standing?.leader?.id;
   return {
     id: parts.clusterId(),
@@ -75,7 +75,7 @@ function clusterOf(server: ServerContext): ClusterFacts {
   };
 }
 
-function memberOf(server: ServerContext, standing: Standing, member: MemberStanding): MemberFacts {
+function memberOf(server: ServerContext, standing: Topology, member: MemberInfo): MemberFacts {
   const { id, isVoter, client, http, link, silentMs } = member;
   const { administration, status } = server.replica;
   const { about = "" } = status?.configuration.members.find((one) => one.id === id) ?? {};

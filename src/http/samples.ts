@@ -6,8 +6,8 @@ import type { Sample } from "./api.ts";
 /** Per-second metrics of the last few minutes, for the dashboard's charts. */
 export class Samples {
   readonly #server: ServerContext;
-  readonly #writes = new Recent();
-  readonly #disk = new Recent();
+  readonly #writes = new HistogramDelta();
+  readonly #disk = new HistogramDelta();
   readonly #samples: Sample[] = [];
   #commands: number;
   #errors: number;
@@ -45,20 +45,20 @@ export class Samples {
 }
 
 /** Tracks what has been added to a histogram since the previous sample. */
-class Recent {
+class HistogramDelta {
   #before: readonly number[] = [];
 
   /**
    * Returns a function that maps a quantile (0 to 1) to the latency in milliseconds of the observations added
    * since the last call, or to null if there are none.
    */
-  since(histogram: Histogram | undefined): (share: number) => number | null {
+  since(histogram: Histogram | undefined): (quantile: number) => number | null {
     const counts = histogram?.classes() ?? [];
     const isNew = counts.some((count, power) => count < (this.#before[power] ?? 0));
     const added = isNew ? counts : counts.map((count, power) => count - (this.#before[power] ?? 0));
     this.#before = counts;
     const sum = added.reduce((a, b) => a + b, 0);
-    return (share) => (sum === 0 ? null : timeOf(added, share * sum));
+    return (quantile) => (sum === 0 ? null : timeOf(added, quantile * sum));
   }
 }
 

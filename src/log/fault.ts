@@ -42,7 +42,7 @@ export function describeFault({ file, offset, sequence, index, reason }: LogFaul
 }
 
 /** Creates the startup error for a log with this fault. */
-export function refusal(fault: LogFault, directory: string): KvorumError {
+export function startupError(fault: LogFault, directory: string): KvorumError {
   if (fault.isForeign) return new KvorumError("ERR", `the log is not this node's: ${describeFault(fault)}`);
   return new KvorumError("ERR", `the log is corrupt: ${describeFault(fault)}. ${corruptionHelp(directory)}`);
 }

@@ -1,7 +1,7 @@
 import { dirname } from "node:path";
 import { KvorumError } from "../base/errors.ts";
 import type { Disk, DiskFile } from "../platform/disk/disk.ts";
-import { isCode, removeIfThere, syncFile, withFile } from "./calls.ts";
+import { isCode, removeIfExists, syncFile, withFile } from "./file-helpers.ts";
 
 export interface NewFile<Result> {
   readonly disk: Disk;
@@ -21,7 +21,7 @@ export interface NewFile<Result> {
 export async function writeNewFile<Result>(options: NewFile<Result>): Promise<Result> {
   const { disk, file, isForced, fill, check } = options;
   const partial = `${file}.partial`;
-  if (isForced) await removeIfThere(disk, partial);
+  if (isForced) await removeIfExists(disk, partial);
   const out = await create(disk, partial);
   try {
     await fill(out)
@@ -33,7 +33,7 @@ export async function writeNewFile<Result>(options: NewFile<Result>): Promise<Re
     await disk.syncDirectory(dirname(file));
     return result;
   } catch (error) {
-    await removeIfThere(disk, partial);
+    await removeIfExists(disk, partial);
     throw error;
   }
 }

@@ -12,7 +12,7 @@ export class LuaError {
    */
   level: number;
   /** For a "bad argument" error, the argument that a library function rejected. */
-  argument: Refusal | undefined = undefined;
+  argument: RejectedArgument | undefined = undefined;
   /** Current line of the innermost Lua function; 0 if not known yet. */
   line = 0;
   /** Name of the script containing that function, as passed to `compile`. */
@@ -24,8 +24,8 @@ export class LuaError {
   }
 }
 
-interface Refusal {
-  readonly place: number;
+interface RejectedArgument {
+  readonly position: number;
   readonly name: string;
   readonly reason: string;
 }
@@ -37,7 +37,7 @@ export function fail(message: string, level = 1): never {
 /** Raises a "bad argument" error for a library function. The argument position is 1-based. */
 export function badArgument(place: number, name: string, reason: string): never {
   const error = new LuaError(`bad argument #${place} to '${name}' (${reason})`, 1);
-  error.argument = { place, name, reason };
+  error.argument = { position: place, name, reason };
   throw error;
 }
 
@@ -61,7 +61,7 @@ export function passed(error: unknown, line: number, source: string, steps: numb
 /** Steps charged per function that an error propagates through, since each one catches and rethrows it. */
 const stepsToPass = 1_500;
 
-function ofMethod({ place, name, reason }: Refusal): string {
+function ofMethod({ position: place, name, reason }: RejectedArgument): string {
   if (place === 1) return `calling '${name}' on bad self (${reason})`;
   return `bad argument #${place - 1} to '${name}' (${reason})`;
 }
@@ -96,7 +96,7 @@ export function stackOverflow(): never {
 }
 
 /** Charges steps and memory for a string of `bytes` bytes. Call it before the string is created. */
-export function makeRoom(bytes: number): void {
+export function chargeForString(bytes: number): void {
   if (bytes > limits.scriptStringLengthMax) fail("not enough memory", 0);
   spendBytes(bytes);
   allocateString(bytes);

@@ -18,7 +18,7 @@ const halves = new Uint32Array(double.buffer);
  * The key's main position (preferred slot) in a Lua 5.1 hash table with `size` slots, which is a power of
  * two.
  */
-export function mainPlace(key: Value, size: number): number {
+export function mainPosition(key: Value, size: number): number {
   if (typeof key === "string") return hashText(key) & (size - 1);
   if (typeof key === "boolean") return Number(key) & (size - 1);
   if (typeof key !== "number") return identityOf(key) % ((size - 1) | 1);

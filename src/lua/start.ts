@@ -1,7 +1,7 @@
 import { resetBudget } from "./budget.ts";
 import { forgetIdentities } from "./identity.ts";
 import { forgetJsonSettings } from "./library/json.ts";
-import { chanceFrom } from "./library/math.ts";
+import { randomStateFrom } from "./library/math.ts";
 import type { Rules } from "./rules.ts";
 import { forgetCoroutine } from "./run/coroutines.ts";
 import { run } from "./run/current.ts";
@@ -24,7 +24,7 @@ export function start({ rules, keys, argv, steps, seed }: Start): void {
   resetBudget();
   run.KEYS = new Table(keys);
   run.ARGV = new Table(argv);
-  run.chance = chanceFrom(seed);
+  run.randomState = randomStateFrom(seed);
   resetBudget(rules, steps);
 }
 

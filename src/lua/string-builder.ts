@@ -1,5 +1,5 @@
 import { limits } from "../base/limits.ts";
-import { fail, makeRoom } from "./error.ts";
+import { chargeForString, fail } from "./error.ts";
 
 /**
  * Builds a string from pieces. Beyond the maximum string length it only counts them, so a result that will be
@@ -16,7 +16,7 @@ export class StringBuilder {
 
   /** Charges steps and memory for the string and returns it. Raises "not enough memory" if it is too long. */
   finish(): string {
-    makeRoom(this.length);
+    chargeForString(this.length);
     return this.toString();
   }
 

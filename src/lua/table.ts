@@ -1,5 +1,5 @@
 import { allocate, budget, checkSteps, spend } from "./budget.ts";
-import { hashText, mainPlace } from "./hash.ts";
+import { hashText, mainPosition } from "./hash.ts";
 import type { Value } from "./value.ts";
 
 /** An entry of the hash part. A key that was set to nil remains until the table is rehashed. */
@@ -8,7 +8,7 @@ interface Node {
   value: Value;
   /** The next node in the collision chain. */
   next: Node | undefined;
-  place: number;
+  slot: number;
 }
 
 /**
@@ -30,10 +30,10 @@ export class Table {
   #free: number;
 
   /** Takes ownership of `list` as the array part, and presizes the hash part for `hashSize` keys. */
-  constructor(list: Value[] = [], room = 0) {
+  constructor(list: Value[] = [], hashSize = 0) {
     allocate(bytesPerTable + bytesPerItem * list.length);
     this.list = list;
-    this.#nodes = room === 0 ? noNodes : emptyNodes(room);
+    this.#nodes = hashSize === 0 ? noNodes : emptyNodes(hashSize);
     this.#free = this.#nodes.length;
   }
 
@@ -52,7 +52,7 @@ export class Table {
   getText(key: string, hash: number): Value {
     const nodes = this.#nodes;
     let node = nodes.length === 0 ? undefined : nodes[hash & (nodes.length - 1)];
-    for (; node !== undefined && node.key !== key; node = node.next) budget.steps -= stepsPerPlace;
+    for (; node !== undefined && node.key !== key; node = node.next) budget.steps -= stepsPerSlot;
     return node?.value;
   }
 
@@ -86,7 +86,7 @@ export class Table {
 
   #firstEnd(): number {
     let end = 0;
-    for (; this.get(end + 1) !== undefined; end++) spend(stepsPerPlace);
+    for (; this.get(end + 1) !== undefined; end++) spend(stepsPerSlot);
     return end;
   }
 
@@ -128,11 +128,11 @@ export class Table {
   }
 
   /** Returns the slot index after that of `key`; -1 if the table does not contain the key. */
-  placeAfter(key: Value): number {
+  slotAfter(key: Value): number {
     if (key === undefined) return 0;
     if (typeof key === "number" && this.#isInList(key)) return key;
     const node = this.#find(key);
-    return node === undefined ? -1 : this.list.length + node.place + 1;
+    return node === undefined ? -1 : this.list.length + node.slot + 1;
   }
 
   // Hash part
@@ -145,10 +145,10 @@ export class Table {
     const nodes = this.#nodes;
     if (nodes.length === 0) return undefined;
     let node =
-      nodes[typeof key === "string" ? hashText(key) & (nodes.length - 1) : mainPlace(key, nodes.length)];
+      nodes[typeof key === "string" ? hashText(key) & (nodes.length - 1) : mainPosition(key, nodes.length)];
     // Charge by key length, because long strings can have the same hash and differ only in their last byte.
     const compared = typeof key === "string" ? key.length >>> 3 : 0;
-    for (; node !== undefined && node.key !== key; node = node.next) budget.steps -= stepsPerPlace + compared;
+    for (; node !== undefined && node.key !== key; node = node.next) budget.steps -= stepsPerSlot + compared;
     budget.steps -= compared;
     checkSteps();
     return node;
@@ -159,26 +159,26 @@ export class Table {
     allocate(bytesPerNode);
     const nodes = this.#nodes;
     const size = nodes.length;
-    const main = size === 0 ? 0 : mainPlace(key, size);
+    const main = size === 0 ? 0 : mainPosition(key, size);
     const there = nodes[main];
     if (size > 0 && there === undefined) {
-      nodes[main] = { key, value, next: undefined, place: main };
+      nodes[main] = { key, value, next: undefined, slot: main };
     } else if (there !== undefined && there.value === undefined) {
       there.key = key;
       there.value = value;
     } else {
       const free = this.#takeFree();
       if (there === undefined || free < 0) {
-        this.#layOut(key);
+        this.#rehash(key);
         this.set(key, value);
-      } else if (mainPlace(there.key, size) === main) {
-        there.next = { key, value, next: there.next, place: free };
+      } else if (mainPosition(there.key, size) === main) {
+        there.next = { key, value, next: there.next, slot: free };
         nodes[free] = there.next;
       } else {
         // The colliding key is not in its own main position, so move it to the free slot.
-        there.place = free;
+        there.slot = free;
         nodes[free] = there;
-        nodes[main] = { key, value, next: undefined, place: main };
+        nodes[main] = { key, value, next: undefined, slot: main };
       }
     }
   }
@@ -194,10 +194,10 @@ export class Table {
    * Rehashes: chooses new sizes for the array and hash parts, because there is no free slot for the key
    * `added`.
    */
-  #layOut(added: Value): void {
+  #rehash(added: Value): void {
     const { list } = this;
     const nodes = this.#nodes;
-    spend(stepsPerNode + stepsPerPlace * (list.length + nodes.length));
+    spend(stepsPerNode + stepsPerSlot * (list.length + nodes.length));
     countsByPower.fill(0);
     let keys = 1;
     let numbers = countNumber(added);
@@ -215,10 +215,10 @@ export class Table {
     this.#resize(size, keys - within);
   }
 
-  #resize(listSize: number, room: number): void {
+  #resize(listSize: number, hashSize: number): void {
     const { list } = this;
     const nodes = this.#nodes;
-    this.#nodes = room === 0 ? noNodes : emptyNodes(room);
+    this.#nodes = hashSize === 0 ? noNodes : emptyNodes(hashSize);
     this.#free = this.#nodes.length;
     if (listSize > list.length) allocate(bytesPerItem * (listSize - list.length));
     while (list.length < listSize) list.push(undefined);
@@ -241,12 +241,12 @@ const bytesPerItem = 16;
 const bytesPerNode = 56;
 const stepsPerNode = 120;
 /** Steps charged per slot in a rehash, and per node visited in a lookup. */
-const stepsPerPlace = 16;
+const stepsPerSlot = 16;
 
-function emptyNodes(room: number): undefined[] {
-  allocate(16 * room);
+function emptyNodes(hashSize: number): undefined[] {
+  allocate(16 * hashSize);
   const nodes: undefined[] = [undefined];
-  while (nodes.length < room) for (let i = nodes.length; i > 0; i--) nodes.push(undefined);
+  while (nodes.length < hashSize) for (let i = nodes.length; i > 0; i--) nodes.push(undefined);
   return nodes;
 }
 

@@ -46,7 +46,7 @@ export class LocalAlarms {
     const isNearlyFull =
       budget.countedBytes - replica.store.eviction.looseBytes > nearlyFull * maxmemoryBytes;
     const advice = "Raise maxmemory on all members, or delete keys.";
-    if (clock.monotonicMs() - this.#lastOomMs < oomAlarmMs && (isNearlyFull || budget.roomBytes() < 0)) {
+    if (clock.monotonicMs() - this.#lastOomMs < oomAlarmMs && (isNearlyFull || budget.freeBytes() < 0)) {
       const detail = `Writes were refused with OOM in the last minute (maxmemory-policy ${maxmemoryPolicy}). ${advice}`;
       return { severity: "critical", summary: "memory is full", detail };
     }

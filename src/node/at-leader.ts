@@ -1,7 +1,7 @@
 import { parseAddress } from "../base/address.ts";
 import { type ErrorCode, KvorumError } from "../base/errors.ts";
-import type { Answer, Question } from "../peers/asks.ts";
 import type { PeerNetwork } from "../peers/network.ts";
+import type { PeerReply, PeerRequest } from "../peers/requests.ts";
 import { type Clock, pause } from "../platform/clock.ts";
 import type { Change } from "../raft/configuration.ts";
 import type { NodeId } from "../raft/types.ts";
@@ -9,7 +9,7 @@ import type { MemberChanges } from "../replica/contract.ts";
 import type { Member } from "../replica/member.ts";
 
 /** A request for a membership or leadership change, which only the leader can make. */
-interface Administer extends Question {
+interface Administer extends PeerRequest {
   readonly type: "administer";
   readonly change?: Change;
   /** The member that should become leader; "" lets the leader choose. */
@@ -53,7 +53,7 @@ export class AtLeader implements MemberChanges {
   }
 
   /** Executes a request that another member has forwarded to this leader. */
-  async answer(question: Question): Promise<Answer> {
+  async answer(question: PeerRequest): Promise<PeerReply> {
     const { change, leader } = question as Administer;
     const { member } = this.#parts;
     try {

@@ -1,14 +1,14 @@
 import { join } from "node:path";
 import { KvorumError } from "../base/errors.ts";
 import { limits } from "../base/limits.ts";
-import { namesIn, removeIfThere, writeTo } from "../log/calls.ts";
+import { listIfExists, removeIfExists, writeTo } from "../log/file-helpers.ts";
 import { writeNewFile } from "../log/new-file.ts";
 import type { SnapshotMeta } from "../log/snapshots/snapshot-file.ts";
 import { verifySnapshot } from "../log/snapshots/verify-snapshot.ts";
 import type { Clock } from "../platform/clock.ts";
 import type { Disk, DiskFile } from "../platform/disk/disk.ts";
 import { S3Bucket } from "../platform/s3/bucket.ts";
-import { type S3Access, s3KeysMissing, s3PlaceOf } from "../platform/s3/place.ts";
+import { parseS3Location, type S3Access, s3KeysMissing } from "../platform/s3/location.ts";
 import type { HeldSnapshot } from "../replica/contract.ts";
 import { readBackup, verifyBackup } from "../server/take-backup.ts";
 
@@ -36,7 +36,7 @@ export function backupPlaceOf(
   access: S3Access | undefined,
   { disk, clock }: { readonly disk: Disk; readonly clock: Clock },
 ): BackupPlace {
-  const place = s3PlaceOf(directory);
+  const place = parseS3Location(directory);
   if (place === undefined) return new BackupDirectory(directory, disk);
   if (access === undefined) throw new KvorumError("ERR", s3KeysMissing);
   const folder = place.key === "" || place.key.endsWith("/") ? place.key : `${place.key}/`;
@@ -53,7 +53,7 @@ class BackupDirectory implements BackupPlace {
   }
 
   names(): Promise<string[]> {
-    return namesIn(this.#disk, this.#path);
+    return listIfExists(this.#disk, this.#path);
   }
 
   async write(
@@ -77,7 +77,7 @@ class BackupDirectory implements BackupPlace {
   }
 
   remove(name: string): Promise<void> {
-    return removeIfThere(this.#disk, join(this.#path, name));
+    return removeIfExists(this.#disk, join(this.#path, name));
   }
 
   close(): void {}

@@ -1,5 +1,5 @@
-import { isEverywhere, isLoopback } from "../base/address.ts";
-import { isS3, s3KeysMissing } from "../platform/s3/place.ts";
+import { isLoopback, isWildcardHost } from "../base/address.ts";
+import { isS3, s3KeysMissing } from "../platform/s3/location.ts";
 import type { NodeConfig } from "./node-config.ts";
 
 /** Checks the rules that involve several settings. Returns the reasons why the node must not start. */
@@ -91,7 +91,7 @@ function placeRefusalsOf({
     refusals.push(
       `peer-listen (${sources["peer-listen"]}): ${peerListen.host} can be reached from other machines; set KVORUM_CLUSTER_SECRET, or add --insecure`,
     );
-  const isFound = peerAnnounce === undefined ? !isEverywhere(peerListen.host) : !isEverywhere(host);
+  const isFound = peerAnnounce === undefined ? !isWildcardHost(peerListen.host) : !isWildcardHost(host);
   if ((listed.size > 1 || join !== undefined) && announce === undefined && !isFound)
     refusals.push(
       `announce (${sources.announce}): others cannot connect to ${peerListen.host}; give the address of this node`,

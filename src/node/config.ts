@@ -1,7 +1,7 @@
-import { type Address, isEverywhere } from "../base/address.ts";
+import { type Address, isWildcardHost } from "../base/address.ts";
 import { noEviction } from "../engine/state/eviction/policy.ts";
 import { formerPeerPortFor, peerPortFor } from "../peers/about.ts";
-import { isS3, s3AccessOf } from "../platform/s3/place.ts";
+import { isS3, s3AccessOf } from "../platform/s3/location.ts";
 import { type ConfigInput, readSettings } from "../settings/read-settings.ts";
 import { formatValue, type SettingValues, settings } from "../settings/table.ts";
 import { parseNodeList } from "../settings/types.ts";
@@ -98,7 +98,7 @@ function announcedOf(values: SettingValues, service: "etcd" | "http" | "sentinel
   const { announce } = values;
   const [listen, given] = [values[`${service}Listen`], values[`${service}Announce`]];
   if (given !== "") return given;
-  if (announce === "" || listen === "" || listen.port === 0 || !isEverywhere(listen.host)) return undefined;
+  if (announce === "" || listen === "" || listen.port === 0 || !isWildcardHost(listen.host)) return undefined;
   return { host: announce.host, port: listen.port };
 }
 

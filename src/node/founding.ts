@@ -1,8 +1,8 @@
 import { type Address, formatAddress } from "../base/address.ts";
 import type { Binding, Founder } from "../log/directory/identity.ts";
-import { decodeAbout, encodeAbout, type Reached } from "../peers/about.ts";
-import type { Answered, Question } from "../peers/asks.ts";
+import { type AdvertisedAddresses, decodeAbout, encodeAbout } from "../peers/about.ts";
 import type { Hello } from "../peers/hello.ts";
+import type { PeerRequest, ReceivedReply } from "../peers/requests.ts";
 import { type Clock, pause } from "../platform/clock.ts";
 import type { Logger } from "../platform/logger.ts";
 import type { Random } from "../platform/random.ts";
@@ -13,10 +13,10 @@ export interface FoundingParts {
   readonly id: NodeId;
   readonly incarnation: string;
   /** Returns the addresses at which members and clients reach this node. */
-  readonly addresses: () => Reached;
+  readonly addresses: () => AdvertisedAddresses;
   /** The initial members, including this node, with their peer addresses. */
   readonly listed: ReadonlyMap<NodeId, Address>;
-  readonly ask: (address: Address, question: Question) => Promise<Answered>;
+  readonly ask: (address: Address, question: PeerRequest) => Promise<ReceivedReply>;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;

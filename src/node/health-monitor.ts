@@ -1,8 +1,8 @@
 import { parseAddress } from "../base/address.ts";
 import type { Alarm } from "../base/health.ts";
 import { broughtBy } from "../engine/version.ts";
-import type { Answer, Question } from "../peers/asks.ts";
 import type { PeerNetwork } from "../peers/network.ts";
+import type { PeerReply, PeerRequest } from "../peers/requests.ts";
 import type { Clock, Timer } from "../platform/clock.ts";
 import type { NodeId } from "../raft/types.ts";
 import type { HealthView, ServerContext } from "../server/context.ts";
@@ -64,7 +64,7 @@ export class HealthMonitor implements HealthView {
   }
 
   /** Handles the request "alarms" from another member. */
-  receive({ alarms }: Question, from: NodeId): Answer {
+  receive({ alarms }: PeerRequest, from: NodeId): PeerReply {
     if (this.isConnected(from) && Array.isArray(alarms))
       this.#received.set(from, { alarms: alarms.filter(isAlarm), atMs: this.#clock.monotonicMs() });
     return {};

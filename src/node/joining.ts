@@ -1,7 +1,7 @@
 import { type Address, formatAddress, parseAddress } from "../base/address.ts";
 import type { Binding } from "../log/directory/identity.ts";
-import { formerPeerPortFor, type MemberAbout, peerPortFor } from "../peers/about.ts";
-import type { Answered, Question } from "../peers/asks.ts";
+import { formerPeerPortFor, type MemberMetadata, peerPortFor } from "../peers/about.ts";
+import type { PeerRequest, ReceivedReply } from "../peers/requests.ts";
 import { type Clock, pause } from "../platform/clock.ts";
 import type { Logger } from "../platform/logger.ts";
 
@@ -9,8 +9,8 @@ export interface JoiningParts {
   /** The address of any member: its peer port, or its client port if it uses the default peer port. */
   readonly address: Address;
   /** Returns this node's addresses, its incarnation and whether it wants to vote. */
-  readonly about: () => MemberAbout;
-  readonly ask: (address: Address, question: Question) => Promise<Answered>;
+  readonly about: () => MemberMetadata;
+  readonly ask: (address: Address, question: PeerRequest) => Promise<ReceivedReply>;
   readonly clock: Clock;
   readonly logger: Logger;
   /** Returns false once the node is stopping. */

@@ -1,10 +1,10 @@
 import { parseAddress } from "../base/address.ts";
 import { KvorumError } from "../base/errors.ts";
 import type { DataDirectory } from "../log/directory/data-directory.ts";
-import { decodeAbout, encodeAbout, isAbout, type MemberAbout } from "../peers/about.ts";
-import type { Answer, Question } from "../peers/asks.ts";
+import { decodeAbout, encodeAbout, isAbout, type MemberMetadata } from "../peers/about.ts";
 import { type Hello, versionKnownBy } from "../peers/hello.ts";
 import type { PeerNetwork } from "../peers/network.ts";
+import type { PeerReply, PeerRequest } from "../peers/requests.ts";
 import { type Clock, pause, type Timer } from "../platform/clock.ts";
 import type { Logger } from "../platform/logger.ts";
 import type { Change, Member as Configured } from "../raft/configuration.ts";
@@ -55,7 +55,7 @@ export class OwnMembership {
   }
 
   /** Handles a request from another node. */
-  async answer(question: Question, from: Hello): Promise<Answer> {
+  async answer(question: PeerRequest, from: Hello): Promise<PeerReply> {
     if (question.type === "join") return this.#join(question.about, from);
     if (question.type === "administer") return this.changes.answer(question);
     throw new KvorumError("ERR", `unknown question '${question.type}'`);
@@ -72,7 +72,7 @@ export class OwnMembership {
     return decodeAbout(this.#find(this.#parts.directory.identity.nodeId)?.about ?? "")?.peer;
   }
 
-  async #join(about: unknown, from: Hello): Promise<Answer> {
+  async #join(about: unknown, from: Hello): Promise<PeerReply> {
     const { network, directory } = this.#parts;
     if (!isAbout(about) || about.incarnation !== from.incarnation)
       throw new KvorumError("ERR", "the request to join does not describe the node that sent it");
@@ -98,7 +98,7 @@ export class OwnMembership {
   }
 
   /** Adds a node as a learner. A member that returns with a new data directory is replaced by a learner. */
-  async #takeIn(from: Hello, about: MemberAbout): Promise<void> {
+  async #takeIn(from: Hello, about: MemberMetadata): Promise<void> {
     const { id } = from;
     const { network, logger, directory } = this.#parts;
     const known = this.#find(id);

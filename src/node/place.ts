@@ -3,7 +3,7 @@ import { KvorumError } from "../base/errors.ts";
 import type { DataDirectory } from "../log/directory/data-directory.ts";
 import { type Binding, outdatedCopyText } from "../log/directory/identity.ts";
 import { outdatedStartText, type PeerBoots } from "../log/directory/peer-boots.ts";
-import type { MemberAbout, Reached } from "../peers/about.ts";
+import type { AdvertisedAddresses, MemberMetadata } from "../peers/about.ts";
 import { type NetworkParts, PeerNetwork } from "../peers/network.ts";
 import type { Clock } from "../platform/clock.ts";
 import type { Logger } from "../platform/logger.ts";
@@ -74,7 +74,7 @@ export class Place {
   readonly #networkLogger: SummedLogger;
   #membership: OwnMembership | undefined;
   /** The advertised addresses as HOST:PORT: one for clients, and one or more for members. */
-  #reached: Omit<Reached, "peer"> & { readonly peers: readonly string[] } = {
+  #reached: Omit<AdvertisedAddresses, "peer"> & { readonly peers: readonly string[] } = {
     client: "0.0.0.0:0",
     peers: ["0.0.0.0:0"],
   };
@@ -137,7 +137,7 @@ export class Place {
    * The addresses to advertise. Of several peer addresses, this prefers the one that the members already
    * know.
    */
-  get #addresses(): Reached {
+  get #addresses(): AdvertisedAddresses {
     const { peers, ...others } = this.#reached;
     const known = peers.length > 1 ? this.#membership?.ownPeer : undefined;
     const peer = known !== undefined && peers.includes(known) ? known : peers[0]!;
@@ -197,7 +197,7 @@ export class Place {
     });
   }
 
-  #about(): MemberAbout {
+  #about(): MemberMetadata {
     const { incarnation } = this.#parts.directory.identity;
     const wantsVote = this.#config.wantsVote ? { wantsVote: true as const } : {};
     return { ...this.#addresses, incarnation, ...wantsVote };

@@ -2,7 +2,7 @@ import { limits } from "../base/limits.ts";
 import type { Clock, Timer } from "../platform/clock.ts";
 import type { Disk } from "../platform/disk/disk.ts";
 import type { Logger } from "../platform/logger.ts";
-import type { S3Access } from "../platform/s3/place.ts";
+import type { S3Access } from "../platform/s3/location.ts";
 import type { Replica } from "../replica/contract.ts";
 import { loading } from "../replica/errors.ts";
 import type { BackupState } from "../server/context.ts";

@@ -1,4 +1,4 @@
-import { outgoingPortsFrom, parseAddress } from "../base/address.ts";
+import { ephemeralPortsStart, parseAddress } from "../base/address.ts";
 
 const peerPortAbove = 10_000;
 const stepDown = 19_000;
@@ -9,7 +9,7 @@ const stepDown = 19_000;
  */
 export function peerPortFor(clientPort: number): number {
   let port = clientPort + peerPortAbove;
-  while (port >= outgoingPortsFrom) port -= stepDown;
+  while (port >= ephemeralPortsStart) port -= stepDown;
   return port;
 }
 
@@ -19,11 +19,11 @@ export function peerPortFor(clientPort: number): number {
  */
 export function formerPeerPortFor(clientPort: number): number | undefined {
   const port = clientPort + peerPortAbove;
-  return port < outgoingPortsFrom || port > 65_535 ? undefined : port;
+  return port < ephemeralPortsStart || port > 65_535 ? undefined : port;
 }
 
 /** The advertised addresses of a node, each as HOST:PORT. */
-export interface Reached {
+export interface AdvertisedAddresses {
   /** Address for other cluster members. */
   readonly peer: string;
   readonly client: string;
@@ -39,7 +39,7 @@ export interface Reached {
  * A member's metadata in the Raft configuration. It is opaque to the Raft core; nodes use it to reach each
  * other.
  */
-export interface MemberAbout extends Reached {
+export interface MemberMetadata extends AdvertisedAddresses {
   /**
    * Identifies the member's data directory (16 hexadecimal digits). A node with a different directory counts
    * as a different member, which has cast no votes. Empty if the node has not joined yet.
@@ -50,7 +50,7 @@ export interface MemberAbout extends Reached {
 }
 
 /** Encodes member metadata as JSON, so that operators can read it in a log dump. */
-export function encodeAbout(about: MemberAbout): string {
+export function encodeAbout(about: MemberMetadata): string {
   const { peer, client, etcd, sentinel, http, incarnation, wantsVote } = about;
   return JSON.stringify({
     peer,
@@ -67,7 +67,7 @@ export function encodeAbout(about: MemberAbout): string {
  * Decodes member metadata. Returns undefined if it is invalid or empty, as it is for a node that has always
  * run alone.
  */
-export function decodeAbout(text: string): MemberAbout | undefined {
+export function decodeAbout(text: string): MemberMetadata | undefined {
   if (text === "") return undefined;
   try {
     const value: unknown = JSON.parse(text);
@@ -77,7 +77,7 @@ export function decodeAbout(text: string): MemberAbout | undefined {
   }
 }
 
-export function isAbout(value: unknown): value is MemberAbout {
+export function isAbout(value: unknown): value is MemberMetadata {
   if (typeof value !== "object" || value === null) return false;
   const { peer, client, etcd, sentinel, http, incarnation, wantsVote } = value as Record<string, unknown>;
   return (

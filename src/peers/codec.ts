@@ -85,16 +85,16 @@ function makeFrameKinds(): (FrameKind | undefined)[] {
   const kinds: (FrameKind | undefined)[] = [];
   for (const [name, layout] of Object.entries(raftLayouts)) {
     assert(kinds[layout.kind] === undefined, "frame kinds must be unique");
-    const tellsWall = name === "heartbeatReply";
+    const hasWallTime = name === "heartbeatReply";
     kinds[layout.kind] = {
       name,
       bytesMin: layout.bytesMin + raftHeadBytes,
-      bytesMax: layout.bytesMax + raftHeadBytes + (tellsWall ? wallBytes : 0),
+      bytesMax: layout.bytesMax + raftHeadBytes + (hasWallTime ? wallBytes : 0),
       hasPayload: layout.hasPayload === true,
       read(fields, { from, to }) {
         const timeMs = fields.u48();
         const message = layout.read(fields, { from, to, term: fields.u48() });
-        const wallMs = tellsWall && fields.left > 0 ? fields.u48() : 0;
+        const wallMs = hasWallTime && fields.left > 0 ? fields.u48() : 0;
         return { type: "consensus", from, to, message, timeMs, wallMs };
       },
     };

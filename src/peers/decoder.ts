@@ -2,7 +2,7 @@ import { readU32 } from "../base/numbers.ts";
 import { reached } from "../base/reached.ts";
 import { crc32 } from "../platform/crc32.ts";
 import { type FrameKind, frameKinds, headBytesOf } from "./codec.ts";
-import { FieldReader, FrameDamage } from "./fields.ts";
+import { CorruptFrameError, FieldReader } from "./fields.ts";
 import { frameFormatMax } from "./hello.ts";
 import type { Ends } from "./layouts.ts";
 import type { PeerMessage } from "./message.ts";
@@ -43,7 +43,7 @@ export class PeerDecoder {
       for (let at = 0; at < bytes.length || this.#isWhole; )
         at = this.#kind === undefined ? this.#pushHead(bytes, at) : this.#pushBody(bytes, at);
     } catch (error) {
-      if (!(error instanceof FrameDamage)) throw error;
+      if (!(error instanceof CorruptFrameError)) throw error;
       reached("damaged-frame");
       this.#body = undefined;
       this.damage = this.#kind === undefined ? error.message : `${this.#kind.name}: ${error.message}`;
@@ -76,17 +76,18 @@ export class PeerDecoder {
   #readHead(bytes: Buffer, at: number): void {
     const end = at + this.#head.length;
     if (crc32(bytes, at + 4, end) !== readU32(bytes, at))
-      throw new FrameDamage("the frame header has a wrong checksum");
+      throw new CorruptFrameError("the frame header has a wrong checksum");
     for (let i = at + 13; i < end; i++)
-      if (bytes[i] !== 0) throw new FrameDamage("there is only shard 0, and the frame is about another one");
+      if (bytes[i] !== 0)
+        throw new CorruptFrameError("there is only shard 0, and the frame is about another one");
     const number = bytes[at + 12]!;
     const kind = frameKinds[number];
-    if (kind === undefined) throw new FrameDamage(`frames of kind ${number} are unknown`);
+    if (kind === undefined) throw new CorruptFrameError(`frames of kind ${number} are unknown`);
     this.#length = readU32(bytes, at + 4);
     this.#crc = readU32(bytes, at + 8);
     this.#kind = kind;
     if (this.#length < kind.bytesMin || this.#length > kind.bytesMax)
-      throw new FrameDamage(`invalid length ${this.#length}`);
+      throw new CorruptFrameError(`invalid length ${this.#length}`);
   }
 
   /** Consumes body bytes. Returns the offset of the first unconsumed byte. */
@@ -106,10 +107,10 @@ export class PeerDecoder {
 
   #decode(bytes: Buffer, at: number): void {
     const end = at + this.#length;
-    if (crc32(bytes, at, end) !== this.#crc) throw new FrameDamage("its body has a wrong checksum");
+    if (crc32(bytes, at, end) !== this.#crc) throw new CorruptFrameError("its body has a wrong checksum");
     reader.begin(bytes, at, end);
     const message = this.#kind!.read(reader, this.#ends);
-    if (reader.left > 0) throw new FrameDamage(`${reader.left} bytes too many`);
+    if (reader.left > 0) throw new CorruptFrameError(`${reader.left} bytes too many`);
     this.#kind = undefined;
     this.#body = undefined;
     this.#bodyLength = 0;

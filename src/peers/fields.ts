@@ -3,7 +3,7 @@ import { readU32, readU48, u48Max, writeU32, writeU48 } from "../base/numbers.ts
 import type { EntryId } from "../raft/types.ts";
 
 /** Thrown when a frame contains invalid values, because the peer or the connection is faulty. */
-export class FrameDamage extends Error {
+export class CorruptFrameError extends Error {
   override readonly name = "FrameDamage";
 }
 
@@ -37,7 +37,7 @@ export class FieldWriter {
   }
 
   u8(value: number): void {
-    this.#room(1);
+    this.#reserve(1);
     this.#bytes[this.#at++] = value;
   }
 
@@ -46,7 +46,7 @@ export class FieldWriter {
   }
 
   u32(value: number): void {
-    this.#room(4);
+    this.#reserve(4);
     writeU32(this.#bytes, this.#at, value);
     this.#at += 4;
   }
@@ -56,7 +56,7 @@ export class FieldWriter {
       Number.isInteger(value) && value >= 0 && value <= u48Max,
       "the value must be an unsigned 48-bit integer",
     );
-    this.#room(6);
+    this.#reserve(6);
     writeU48(this.#bytes, this.#at, value);
     this.#at += 6;
   }
@@ -68,7 +68,7 @@ export class FieldWriter {
 
   text(bytes: Buffer): void {
     this.u32(bytes.length);
-    this.#room(bytes.length);
+    this.#reserve(bytes.length);
     bytes.copy(this.#bytes, this.#at);
     this.#at += bytes.length;
   }
@@ -80,7 +80,7 @@ export class FieldWriter {
     this.#payloadBytes += bytes.length;
   }
 
-  #room(count: number): void {
+  #reserve(count: number): void {
     if (this.#at + count <= this.#bytes.length) return;
     const larger = Buffer.allocUnsafeSlow(2 * (this.#at + count));
     this.#bytes.copy(larger, 0, 0, this.#at);
@@ -118,7 +118,7 @@ export class FieldReader {
 
   flag(): boolean {
     const value = this.u8();
-    if (value > 1) throw new FrameDamage(`a flag is ${value}`);
+    if (value > 1) throw new CorruptFrameError(`a flag is ${value}`);
     return value === 1;
   }
 
@@ -137,7 +137,7 @@ export class FieldReader {
   /** Reads a length-prefixed string, as a view of the underlying buffer. */
   text(bytesMax: number): Buffer {
     const length = this.u32();
-    if (length > bytesMax) throw new FrameDamage(`a text of ${length} bytes is too long`);
+    if (length > bytesMax) throw new CorruptFrameError(`a text of ${length} bytes is too long`);
     return this.payload(length);
   }
 
@@ -148,7 +148,7 @@ export class FieldReader {
   }
 
   #skip(count: number): number {
-    if (count > this.left) throw new FrameDamage("it ends in the middle of a field");
+    if (count > this.left) throw new CorruptFrameError("it ends in the middle of a field");
     const at = this.#at;
     this.#at += count;
     return at;

@@ -2,14 +2,14 @@ import { limits } from "../base/limits.ts";
 import type { Clock, Timer } from "../platform/clock.ts";
 import type { Stream, StreamHandler } from "../platform/net/net.ts";
 import type { ConnectHandler } from "../platform/net/net-connect.ts";
-import { Handshake, type Judgement } from "./handshake.ts";
+import { type AuthorizationResult, Handshake } from "./handshake.ts";
 import type { Hello } from "./hello.ts";
 
 export interface GreetingParts {
   readonly own: Hello;
   readonly secret: string;
   readonly clock: Clock;
-  judge(theirs: Hello): Judgement;
+  authorize(theirs: Hello): AuthorizationResult;
   /** Called when the handshake is done. Returns the handler that takes over the connection. */
   opened(stream: Stream, theirs: Hello): StreamHandler;
   /** Called once, in place of `opened`, when the handshake has failed. */
@@ -31,10 +31,10 @@ export class Greeting implements ConnectHandler {
   readonly #timer: Timer;
   #stream: Stream | undefined;
   /** Handshake text to send once the stream is connected. */
-  #unsaid = "";
+  #unsent = "";
   #pending: Buffer = Buffer.alloc(0);
   #isTaking = false;
-  #heir: StreamHandler | undefined;
+  #nextHandler: StreamHandler | undefined;
   #isOver = false;
 
   constructor(role: "dialer" | "acceptor", parts: GreetingParts) {
@@ -46,8 +46,8 @@ export class Greeting implements ConnectHandler {
     this.#handshake = new Handshake(role, {
       own,
       secret,
-      judge: (theirs) => parts.judge(theirs),
-      say: (line) => this.#say(line),
+      authorize: (theirs) => parts.authorize(theirs),
+      sendLine: (line) => this.#sendLine(line),
     });
   }
 
@@ -65,12 +65,12 @@ export class Greeting implements ConnectHandler {
   }
 
   connected(): void {
-    this.#stream!.write(Buffer.from(this.#unsaid));
-    this.#unsaid = "";
+    this.#stream!.write(Buffer.from(this.#unsent));
+    this.#unsent = "";
   }
 
   received(buffer: Buffer, length: number): boolean {
-    if (this.#heir !== undefined) return this.#heir.received(buffer, length);
+    if (this.#nextHandler !== undefined) return this.#nextHandler.received(buffer, length);
     if (this.#isOver) return true;
     this.#pending = Buffer.concat([this.#pending, buffer.subarray(0, length)]);
     if (!this.#isTaking) void this.#takeLines();
@@ -78,17 +78,17 @@ export class Greeting implements ConnectHandler {
   }
 
   drained(): void {
-    this.#heir?.drained();
+    this.#nextHandler?.drained();
   }
 
   ended(): void {
-    if (this.#heir !== undefined) this.#heir.ended();
+    if (this.#nextHandler !== undefined) this.#nextHandler.ended();
     else this.#fail("it closed the connection");
   }
 
   closed(error: Error | undefined): void {
-    if (this.#heir !== undefined) {
-      this.#heir.closed(error);
+    if (this.#nextHandler !== undefined) {
+      this.#nextHandler.closed(error);
       return;
     }
     const isRefusal = (error as NodeJS.ErrnoException | undefined)?.code === "ECONNREFUSED";
@@ -120,14 +120,14 @@ export class Greeting implements ConnectHandler {
   #handOver(): void {
     this.#isOver = true;
     this.#timer.cancel();
-    this.#heir = this.#parts.opened(this.#stream!, this.#handshake.theirs!);
+    this.#nextHandler = this.#parts.opened(this.#stream!, this.#handshake.theirs!);
     const rest = this.#pending;
     this.#pending = Buffer.alloc(0);
-    if (rest.length > 0 && !this.#heir.received(rest, rest.length)) this.#stream!.pause();
+    if (rest.length > 0 && !this.#nextHandler.received(rest, rest.length)) this.#stream!.pause();
   }
 
-  #say(line: string): void {
-    if (this.#stream === undefined) this.#unsaid += `${line}\n`;
+  #sendLine(line: string): void {
+    if (this.#stream === undefined) this.#unsent += `${line}\n`;
     else this.#stream.write(Buffer.from(`${line}\n`));
   }
 

@@ -25,8 +25,8 @@ export class Handshake {
   readonly #isDialer: boolean;
   readonly #secret: string;
   readonly #own: string;
-  readonly #judge: (theirs: Hello) => Judgement;
-  readonly #say: (line: string) => void;
+  readonly #authorize: (theirs: Hello) => AuthorizationResult;
+  readonly #sendLine: (line: string) => void;
   #theirs = "";
   #isProven = false;
 
@@ -34,9 +34,9 @@ export class Handshake {
     this.#isDialer = role === "dialer";
     this.#secret = parts.secret;
     this.#own = `KVORUM ${JSON.stringify(parts.own)}`;
-    this.#judge = parts.judge;
-    this.#say = parts.say;
-    if (this.#isDialer) this.#say(this.#own);
+    this.#authorize = parts.authorize;
+    this.#sendLine = parts.sendLine;
+    if (this.#isDialer) this.#sendLine(this.#own);
   }
 
   /**
@@ -64,8 +64,8 @@ export class Handshake {
       this.theirs = hello;
       this.#theirs = line;
       if (this.#isDialer) return;
-      this.#say(this.#own);
-      this.#say(`PROOF ${this.#digest("acceptor")}`);
+      this.#sendLine(this.#own);
+      this.#sendLine(`PROOF ${this.#digest("acceptor")}`);
     }
   }
 
@@ -76,12 +76,12 @@ export class Handshake {
       return;
     }
     this.#isProven = true;
-    const reason = await this.#judge(this.theirs!);
+    const reason = await this.#authorize(this.theirs!);
     if (this.refusal !== undefined) return;
     if (reason !== undefined) this.#refuse(reason, reason);
-    else if (this.#isDialer) this.#say(`PROOF ${this.#digest("dialer")}`);
+    else if (this.#isDialer) this.#sendLine(`PROOF ${this.#digest("dialer")}`);
     else {
-      this.#say("WELCOME");
+      this.#sendLine("WELCOME");
       this.isDone = true;
     }
   }
@@ -93,7 +93,7 @@ export class Handshake {
 
   #refuse(reason: string, told: string | undefined): void {
     this.refusal = reason;
-    if (told !== undefined) this.#say(`REFUSED ${told}`);
+    if (told !== undefined) this.#sendLine(`REFUSED ${told}`);
   }
 
   #refusedByThem(reason: string): void {
@@ -109,11 +109,11 @@ export interface HandshakeParts {
    * Returns the reason to reject an authenticated peer, or undefined to accept it. May be asynchronous,
    * because it can access the disk.
    */
-  judge(theirs: Hello): Judgement;
-  say(line: string): void;
+  authorize(theirs: Hello): AuthorizationResult;
+  sendLine(line: string): void;
 }
 
-export type Judgement = string | undefined | Promise<string | undefined>;
+export type AuthorizationResult = string | undefined | Promise<string | undefined>;
 
 /** Sanitizes text from a peer for logging: one printable line of limited length. */
 function printable(text: string): string {

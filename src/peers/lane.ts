@@ -8,7 +8,7 @@ import type { Channel } from "./channel.ts";
 import { aliveFrames } from "./codec.ts";
 import { PeerDecoder } from "./decoder.ts";
 import { Greeting, type GreetingFailure } from "./greeting.ts";
-import type { Judgement } from "./handshake.ts";
+import type { AuthorizationResult } from "./handshake.ts";
 import { frameFormatWith, type Hello } from "./hello.ts";
 import type { Ends } from "./layouts.ts";
 
@@ -23,7 +23,7 @@ export interface LaneParts {
   hello(): Hello;
   /** The member's addresses (HOST:PORT), most likely first. They are tried in round-robin order. */
   addresses(): readonly string[];
-  judge(theirs: Hello): Judgement;
+  authorize(theirs: Hello): AuthorizationResult;
   opened(channel: Channel, address: string, theirs: Hello): void;
   /** The connection has ended. The last messages may be lost. */
   lost(channel: Channel, reason: string): void;
@@ -44,7 +44,7 @@ export class PeerLane {
   readonly #parts: LaneParts;
   #greeting: Greeting | undefined;
   /** The address (HOST:PORT) that is being dialed or is connected. */
-  #place = "";
+  #address = "";
   #stream: Stream | undefined;
   /** The format of frames that this connection uses. */
   frameFormat = 1;
@@ -105,8 +105,8 @@ export class PeerLane {
    * Skips the backoff and dials the most likely address now, because the member was just heard from. Cancels
    * any attempt at another address.
    */
-  hurry(): void {
-    const isElsewhere = this.#greeting !== undefined && this.#place !== this.#parts.addresses()[0];
+  reconnectNow(): void {
+    const isElsewhere = this.#greeting !== undefined && this.#address !== this.#parts.addresses()[0];
     if (this.#timer === undefined && !isElsewhere) return;
     this.#timer?.cancel();
     this.#greeting?.cancel();
@@ -116,7 +116,7 @@ export class PeerLane {
   }
 
   /** Closes the connection and reconnects, because the member reads too slowly. */
-  breakOff(): void {
+  reset(): void {
     this.#stream?.destroy();
     this.#ended("it reads too slowly");
   }
@@ -134,7 +134,7 @@ export class PeerLane {
     const { dialer, clock, secret } = this.#parts;
     const addresses = this.#parts.addresses();
     const place = addresses[this.#tries++ % Math.max(1, addresses.length)] ?? "";
-    this.#place = place;
+    this.#address = place;
     const address = parseAddress(place);
     if (address === undefined) {
       this.#tryLater();
@@ -144,7 +144,7 @@ export class PeerLane {
       own: this.#parts.hello(),
       secret,
       clock,
-      judge: (theirs) => this.#parts.judge(theirs),
+      authorize: (theirs) => this.#parts.authorize(theirs),
       opened: (stream, theirs) => this.#opened(stream, place, theirs),
       failed: (failure) => {
         this.#greeting = undefined;

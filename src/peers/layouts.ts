@@ -3,7 +3,7 @@ import { limits } from "../base/limits.ts";
 import { type Configuration, decodeConfiguration, encodeConfiguration } from "../raft/configuration.ts";
 import type { AppendEntries, AppendReply, InstallSnapshot, Message } from "../raft/message.ts";
 import type { Entry, EntryKind, NodeId, Snapshot, Term } from "../raft/types.ts";
-import { type FieldReader, type FieldWriter, FrameDamage } from "./fields.ts";
+import { CorruptFrameError, type FieldReader, type FieldWriter } from "./fields.ts";
 import type { Forward, ForwardReply, PeerMessage, SnapshotPiece } from "./message.ts";
 
 /** The members at the two ends of one direction of a connection. */
@@ -342,7 +342,7 @@ function readAppend(from: FieldReader, envelope: RaftEnvelope): AppendEntries {
   const previous = from.id();
   const commitIndex = from.u48();
   const count = from.u32();
-  if (count * entryHeadBytes > from.left) throw new FrameDamage(`${count} entries do not fit into it`);
+  if (count * entryHeadBytes > from.left) throw new CorruptFrameError(`${count} entries do not fit into it`);
   const heads: ReturnType<typeof readEntryHead>[] = [];
   for (let left = count; left > 0; left--) heads.push(readEntryHead(from));
   const entries = heads.map(({ term, kind, length }, i): Entry => {
@@ -357,7 +357,7 @@ function readEntryHead(from: FieldReader): { term: Term; kind: EntryKind; length
 
 function entryKindOf(from: FieldReader): EntryKind {
   const kind = from.u8();
-  if (!sentKinds.has(kind)) throw new FrameDamage(`an entry is of unknown kind ${kind}`);
+  if (!sentKinds.has(kind)) throw new CorruptFrameError(`an entry is of unknown kind ${kind}`);
   return kind as EntryKind;
 }
 
@@ -381,7 +381,7 @@ function configurationOf(bytes: Buffer): Configuration {
   try {
     return decodeConfiguration(bytes);
   } catch (error) {
-    throw new FrameDamage("a configuration is not valid", { cause: error });
+    throw new CorruptFrameError("a configuration is not valid", { cause: error });
   }
 }
 

@@ -8,7 +8,7 @@ import { type LaneParts, PeerLane } from "./lane.ts";
 import type { PeerMessage } from "./message.ts";
 
 export interface LinkParts
-  extends Pick<LaneParts, "ends" | "secret" | "dialer" | "clock" | "random" | "addresses" | "judge"> {
+  extends Pick<LaneParts, "ends" | "secret" | "dialer" | "clock" | "random" | "addresses" | "authorize"> {
   readonly logger: Logger;
   readonly hello: (channel: Channel) => ReturnType<LaneParts["hello"]>;
   unreachable(id: NodeId): void;
@@ -31,11 +31,11 @@ export class Link {
   /**
    * False if the member's last handshake came from a release that does not accept buffered Pub/Sub messages.
    */
-  takesHeld = true;
+  acceptsHeld = true;
   /** Failures (address and reason) that were logged since the last connection. */
-  readonly #troubles = new Set<string>();
+  readonly #loggedFailures = new Set<string>();
   /** The address (HOST:PORT) where the member answered last. */
-  #place: string | undefined;
+  #activeAddress: string | undefined;
 
   constructor(parts: LinkParts) {
     this.#id = parts.ends.to;
@@ -61,7 +61,7 @@ export class Link {
   relay(payload: Buffer): boolean {
     if (!this.#relay?.isOpen) return false;
     if (sendThrough(this.#relay, { type: "relayed", ...this.#parts.ends, payload })) return true;
-    this.#relay.breakOff();
+    this.#relay.reset();
     return false;
   }
 
@@ -70,7 +70,7 @@ export class Link {
    * They always fit in the send buffer of a new connection.
    */
   relayHeld(held: readonly AgedPayload[]): void {
-    if (!this.takesHeld) return;
+    if (!this.acceptsHeld) return;
     for (const one of held) sendThrough(this.#relay!, { type: "held", ...this.#parts.ends, ...one });
   }
 
@@ -84,17 +84,17 @@ export class Link {
   }
 
   /** The address of the current connection to the member; undefined while it is unreachable. */
-  get place(): string | undefined {
-    return this.isUp ? this.#place : undefined;
+  get activeAddress(): string | undefined {
+    return this.isUp ? this.#activeAddress : undefined;
   }
 
   /**
    * Reconnects immediately, because the member has restarted. `hasMoved` is true if it also advertised a new
    * address.
    */
-  hurry(hasMoved: boolean): void {
-    if (hasMoved) this.#place = undefined;
-    for (const lane of this.#all) lane.hurry();
+  reconnectNow(hasMoved: boolean): void {
+    if (hasMoved) this.#activeAddress = undefined;
+    for (const lane of this.#all) lane.reconnectNow();
   }
 
   close(): void {
@@ -120,7 +120,7 @@ export class Link {
       failed: (_channel, { reason, isRefusal }, address) => {
         // A refused connection only proves that the process has exited if this is the address that last
         // worked, or the only address.
-        const wasThere = address === this.#place || this.#addresses.length === 1;
+        const wasThere = address === this.#activeAddress || this.#addresses.length === 1;
         if (isRefusal && channel === "urgent" && wasThere) refused(this.#id);
         this.#failed(channel, reason, address);
         this.#parts.connectFailed?.(reason);
@@ -131,14 +131,14 @@ export class Link {
   /** All addresses of the member. The one where it answered last comes first, since others may not be reachable from here. */
   get #addresses(): readonly string[] {
     const addresses = this.#parts.addresses();
-    const place = this.#place;
+    const place = this.#activeAddress;
     if (place === undefined || !addresses.includes(place)) return addresses;
     return [place, ...addresses.filter((address) => address !== place)];
   }
 
   #opened(channel: Channel, address: string, theirs: Hello): void {
-    this.#place = address;
-    this.takesHeld = (theirs.relay ?? 0) >= relayFormatOfHeld;
+    this.#activeAddress = address;
+    this.acceptsHeld = (theirs.relay ?? 0) >= relayFormatOfHeld;
     if (channel === "relay") this.#parts.relays(this.#id);
     if (channel !== "urgent") return;
     // The member may have been replaced by one of another release.
@@ -148,15 +148,15 @@ export class Link {
       this.#relay = undefined;
     }
     this.#parts.logger.info(`connected to ${this.#id} (${address})`);
-    this.#troubles.clear();
+    this.#loggedFailures.clear();
   }
 
   #failed(channel: Channel, reason: string, address = "address unknown"): void {
-    const trouble = `(${address}): ${reason}`;
-    if (channel !== "urgent" || this.#troubles.has(trouble)) return;
-    if (this.#troubles.size >= troublesMax) this.#troubles.clear();
-    this.#troubles.add(trouble);
-    this.#parts.logger.info(`no connection to ${this.#id} ${trouble}`);
+    const failure = `(${address}): ${reason}`;
+    if (channel !== "urgent" || this.#loggedFailures.has(failure)) return;
+    if (this.#loggedFailures.size >= loggedFailuresMax) this.#loggedFailures.clear();
+    this.#loggedFailures.add(failure);
+    this.#parts.logger.info(`no connection to ${this.#id} ${failure}`);
   }
 }
 
@@ -172,4 +172,4 @@ function sendThrough(lane: PeerLane, message: PeerMessage): boolean {
  * Maximum number of connection failures remembered to avoid duplicate log lines. Only a member that often
  * changes its address exceeds it.
  */
-const troublesMax = 16;
+const loggedFailuresMax = 16;

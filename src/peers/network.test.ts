@@ -321,7 +321,7 @@ class Peer {
       logger: { ...silentLogger, info: note },
       secret: options.secret ?? "secret",
       ...(options.hints && { hints: options.hints }),
-      boots: { judge: async ({ boot }: Hello) => (boot < 1 ? "too old" : undefined) },
+      boots: { checkAndRecord: async ({ boot }: Hello) => (boot < 1 ? "too old" : undefined) },
     });
     this.network.listen({
       received: (message) => this.received.push(message),

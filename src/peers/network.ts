@@ -8,23 +8,23 @@ import type { Dialer } from "../platform/net/net-connect.ts";
 import type { Random } from "../platform/random.ts";
 import type { Configuration } from "../raft/configuration.ts";
 import type { NodeId } from "../raft/types.ts";
-import { decodeAbout, type MemberAbout, type Reached } from "./about.ts";
-import { type Answer, type Answered, answering, ask, type Question } from "./asks.ts";
+import { type AdvertisedAddresses, decodeAbout, type MemberMetadata } from "./about.ts";
 import type { PeerListener, Peers, Relay, RelayListener } from "./contract.ts";
 import { Greeting } from "./greeting.ts";
-import type { Judgement } from "./handshake.ts";
+import type { AuthorizationResult } from "./handshake.ts";
 import { type AgedPayload, HeldMessages } from "./held-messages.ts";
 import type { Hello, Purpose } from "./hello.ts";
 import { frameFormatMax, protocolVersion, relayFormatMax, versionKnownBy } from "./hello.ts";
 import { Incoming } from "./incoming.ts";
 import { Link } from "./link.ts";
 import type { PeerMessage } from "./message.ts";
+import { ask, type PeerReply, type PeerRequest, type ReceivedReply, serveRequest } from "./requests.ts";
 
 /**
  * The identity that this node presents to peers. A node without a cluster can only exchange one-off requests,
  * such as join requests.
  */
-export interface Self extends Reached {
+export interface Self extends AdvertisedAddresses {
   readonly cluster: string;
   readonly id: NodeId;
   readonly incarnation: string;
@@ -55,11 +55,11 @@ export interface Boots {
    * Resolves with the reason to reject this boot of a member, or with undefined once it has been accepted and
    * saved.
    */
-  judge(hello: Hello): Promise<string | undefined>;
+  checkAndRecord(hello: Hello): Promise<string | undefined>;
 }
 
 /** Handles a request from node `from`. If it rejects, the error message is sent as the reply. */
-export type Answerer = (question: Question, from: Hello) => Promise<Answer>;
+export type RequestHandler = (question: PeerRequest, from: Hello) => Promise<PeerReply>;
 
 /** Connects this node with the other members of its cluster. */
 export class PeerNetwork implements Peers, Relay {
@@ -69,12 +69,12 @@ export class PeerNetwork implements Peers, Relay {
   readonly #incoming = new Set<Incoming>();
   readonly #greetings = new Set<Greeting>();
   /** The other members, with their metadata from the Raft configuration. */
-  readonly #members = new Map<NodeId, MemberAbout | undefined>();
+  readonly #members = new Map<NodeId, MemberMetadata | undefined>();
   /**
    * The latest handshake greeting from each node. Its addresses are more recent than those in the
    * configuration.
    */
-  readonly #heard = new Map<NodeId, Hello>();
+  readonly #lastHello = new Map<NodeId, Hello>();
   /** False while the node loads its data or looks for its cluster. */
   #knowsMembers = false;
   readonly #held = new HeldMessages();
@@ -82,7 +82,7 @@ export class PeerNetwork implements Peers, Relay {
   readonly #self: () => Self;
   #listener: PeerListener | undefined;
   #relayListener: RelayListener | undefined;
-  #answerer: Answerer | undefined;
+  #requestHandler: RequestHandler | undefined;
   readonly #ports = new Set<Listener>();
 
   /** `self` is a callback because the node's cluster and ports are only known after construction. */
@@ -115,7 +115,7 @@ export class PeerNetwork implements Peers, Relay {
     this.#knowsMembers = members.length > 0;
     this.#members.clear();
     for (const { id, about } of members) if (id !== this.self.id) this.#members.set(id, decodeAbout(about));
-    for (const id of this.#links.keys()) this.#unlinkStranger(id);
+    for (const id of this.#links.keys()) this.#unlinkNonMember(id);
     for (const id of this.#members.keys()) if (!this.#links.has(id)) this.#links.set(id, this.#link(id));
   }
 
@@ -140,7 +140,7 @@ export class PeerNetwork implements Peers, Relay {
     let isAwaited = !this.#knowsMembers;
     for (const [id, link] of this.#links) {
       if (link.relay(payload)) sentTo.push(id);
-      else isAwaited ||= link.takesHeld;
+      else isAwaited ||= link.acceptsHeld;
     }
     if (isAwaited) this.#held.hold(payload, sentTo, this.#parts.clock.monotonicMs());
   }
@@ -150,11 +150,11 @@ export class PeerNetwork implements Peers, Relay {
   }
 
   /** Sets the handler for requests from members and joining nodes. */
-  answer(answerer: Answerer): void {
-    this.#answerer = answerer;
+  answer(answerer: RequestHandler): void {
+    this.#requestHandler = answerer;
   }
 
-  ask(address: Address, question: Question): Promise<Answered> {
+  ask(address: Address, question: PeerRequest): Promise<ReceivedReply> {
     return ask(address, question, { ...this.#parts, own: this.#hello("ask") });
   }
 
@@ -164,23 +164,23 @@ export class PeerNetwork implements Peers, Relay {
   }
 
   syncsLate(id: NodeId): boolean {
-    return this.#heard.get(id)?.syncsLate === true;
+    return this.#lastHello.get(id)?.syncsLate === true;
   }
 
   engineVersionOf(id: NodeId): number | undefined {
-    const hello = this.#heard.get(id);
+    const hello = this.#lastHello.get(id);
     return hello && versionKnownBy(hello);
   }
 
   /** A member's peer address: the one currently connected, otherwise the last known one. */
   addressOf(id: NodeId): string | undefined {
-    return this.#links.get(id)?.place ?? this.#heard.get(id)?.peer ?? this.#members.get(id)?.peer;
+    return this.#links.get(id)?.activeAddress ?? this.#lastHello.get(id)?.peer ?? this.#members.get(id)?.peer;
   }
 
   /** All candidate addresses of a member: from its handshake, from the configuration and from --cluster. */
-  #placesOf(id: NodeId): readonly string[] {
+  #addressesOf(id: NodeId): readonly string[] {
     const hint = this.#parts.hints?.get(id);
-    const places = [this.#heard.get(id)?.peer, this.#members.get(id)?.peer, hint && formatAddress(hint)];
+    const places = [this.#lastHello.get(id)?.peer, this.#members.get(id)?.peer, hint && formatAddress(hint)];
     return [...new Set(places.filter((place) => place !== undefined))];
   }
 
@@ -189,12 +189,12 @@ export class PeerNetwork implements Peers, Relay {
    * address only counts once a connection to it has succeeded, because a member behind NAT or port mapping
    * may advertise an unreachable address.
    */
-  movedTo(id: NodeId): Reached | undefined {
-    const [heard, known] = [this.#heard.get(id), this.#members.get(id)];
+  movedTo(id: NodeId): AdvertisedAddresses | undefined {
+    const [heard, known] = [this.#lastHello.get(id), this.#members.get(id)];
     if (heard === undefined || known === undefined || heard.incarnation !== known.incarnation)
       return undefined;
     const { client, etcd, sentinel, http } = heard;
-    const peer = this.#links.get(id)?.place === heard.peer ? heard.peer : known.peer;
+    const peer = this.#links.get(id)?.activeAddress === heard.peer ? heard.peer : known.peer;
     const isSame =
       client === known.client && etcd === known.etcd && sentinel === known.sentinel && http === known.http;
     if (peer === known.peer && isSame) return undefined;
@@ -228,9 +228,9 @@ export class PeerNetwork implements Peers, Relay {
       ...this.#parts,
       ends: { from: this.self.id, to: id },
       hello: (channel) => this.#hello(channel),
-      addresses: () => this.#placesOf(id),
-      judge: (theirs) =>
-        theirs.id === id ? this.#judge(theirs, false) : `${theirs.id} is at that address, not ${id}`,
+      addresses: () => this.#addressesOf(id),
+      authorize: (theirs) =>
+        theirs.id === id ? this.#authorize(theirs, false) : `${theirs.id} is at that address, not ${id}`,
       unreachable: () => this.#listener?.unreachable(id),
       refused: () => {
         // The member's process has exited and its subscribers are gone, so discard the messages buffered for
@@ -257,7 +257,7 @@ export class PeerNetwork implements Peers, Relay {
     const greeting: Greeting = new Greeting("acceptor", {
       ...this.#parts,
       own: this.#hello("ask"),
-      judge: (theirs) => this.#judge(theirs, theirs.purpose === "ask"),
+      authorize: (theirs) => this.#authorize(theirs, theirs.purpose === "ask"),
       opened: (_stream, theirs) => {
         this.#greetings.delete(greeting);
         return theirs.purpose === "ask" ? this.#answering(stream, theirs) : this.#incomingOf(stream, theirs);
@@ -273,7 +273,7 @@ export class PeerNetwork implements Peers, Relay {
   }
 
   /** Returns the reason to reject an authenticated peer, or undefined to accept it. */
-  #judge(theirs: Hello, isAsking: boolean): Judgement {
+  #authorize(theirs: Hello, isAsking: boolean): AuthorizationResult {
     const { cluster, id } = this.self;
     if (cluster === "" && !isAsking) return `${id} belongs to no cluster yet`;
     if (theirs.cluster === "" && !isAsking) return `${theirs.id} belongs to no cluster yet`;
@@ -284,13 +284,13 @@ export class PeerNetwork implements Peers, Relay {
     const known = this.#members.get(theirs.id);
     if (known !== undefined && known.incarnation !== "" && known.incarnation !== theirs.incarnation)
       return `${theirs.id} has another data directory than the ${theirs.id} that the members know`;
-    return this.#parts.boots.judge(theirs);
+    return this.#parts.boots.checkAndRecord(theirs);
   }
 
   #answering(stream: Stream, from: Hello): StreamHandler {
-    return answering(stream, async (question) => {
-      if (this.#answerer === undefined) throw new Error(`${this.self.id} is starting`);
-      return this.#answerer(question, from);
+    return serveRequest(stream, async (question) => {
+      if (this.#requestHandler === undefined) throw new Error(`${this.self.id} is starting`);
+      return this.#requestHandler(question, from);
     });
   }
 
@@ -310,13 +310,13 @@ export class PeerNetwork implements Peers, Relay {
       },
       (closed, reason) => {
         this.#incoming.delete(closed);
-        this.#unlinkStranger(id);
+        this.#unlinkNonMember(id);
         if (purpose === "relay") this.#relayListener?.silent(id);
         this.#parts.logger.debug(`the ${purpose} channel from ${id} was closed: ${reason}`);
       },
     );
     this.#incoming.add(incoming);
-    this.#heardOf(hello);
+    this.#onInboundHello(hello);
     return incoming;
   }
 
@@ -324,21 +324,21 @@ export class PeerNetwork implements Peers, Relay {
    * Records an inbound handshake, and immediately connects back if the node is new, has restarted or has
    * moved. A new member knows no peers until the leader connects to it.
    */
-  #heardOf(hello: Hello): void {
+  #onInboundHello(hello: Hello): void {
     const { id, run } = hello;
-    const before = this.#heard.get(id);
-    this.#heard.set(id, hello);
+    const before = this.#lastHello.get(id);
+    this.#lastHello.set(id, hello);
     if (!this.#links.has(id)) this.#links.set(id, this.#link(id));
     else if (before?.run !== run)
-      this.#links.get(id)!.hurry(before !== undefined && before.peer !== hello.peer);
+      this.#links.get(id)!.reconnectNow(before !== undefined && before.peer !== hello.peer);
   }
 
   /** Closes the link to a non-member, unless it still has an inbound connection to this node. */
-  #unlinkStranger(id: NodeId): void {
+  #unlinkNonMember(id: NodeId): void {
     if (this.#members.has(id) || [...this.#incoming].some(({ hello }) => hello.id === id)) return;
     this.#links.get(id)?.close();
     this.#links.delete(id);
-    this.#heard.delete(id);
+    this.#lastHello.delete(id);
   }
 
   #tick(): void {

@@ -68,7 +68,7 @@ function machineUpMs(): number {
 }
 
 /** Resolves in the next event loop iteration. Long-running work awaits this to yield to other tasks. */
-export function turn(clock: Clock): Promise<void> {
+export function yieldToEventLoop(clock: Clock): Promise<void> {
   return new Promise((resolve) => clock.nextTurn(resolve));
 }
 

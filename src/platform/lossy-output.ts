@@ -10,7 +10,7 @@ const endMsMax = 500;
 /**
  * Called when output resumes after lines were dropped, with the number of lines and the system error code.
  */
-export type LossTeller = (lines: number, code: string) => void;
+export type LossListener = (lines: number, code: string) => void;
 
 /**
  * Writes a node's log and startup banner without ever blocking or throwing. Output that cannot be written,
@@ -19,16 +19,16 @@ export type LossTeller = (lines: number, code: string) => void;
  */
 export class LossyOutput {
   readonly #descriptor: number;
-  readonly #tellLoss: LossTeller;
+  readonly #onLoss: LossListener;
   #waiting: Buffer[] = [];
   #waitingBytes = 0;
   #lostLines = 0;
   #code = "";
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(stream: { readonly fd: number }, tellLoss: LossTeller = () => {}) {
-    this.#descriptor = withoutWaiting(stream.fd);
-    this.#tellLoss = tellLoss;
+  constructor(stream: { readonly fd: number }, onLoss: LossListener = () => {}) {
+    this.#descriptor = reopenNonBlocking(stream.fd);
+    this.#onLoss = onLoss;
     process.once("exit", () => this.#end());
   }
 
@@ -52,7 +52,7 @@ export class LossyOutput {
     } else if (this.#lostLines > 0) {
       const lines = this.#lostLines;
       this.#lostLines = 0;
-      this.#tellLoss(lines, this.#code);
+      this.#onLoss(lines, this.#code);
     }
   }
 
@@ -86,7 +86,7 @@ export class LossyOutput {
  * makes pipes non-blocking when it creates `process.stderr`, but other processes that share them may undo that; terminals stay
  * blocking. So both are opened once more, if the system allows it.
  */
-function withoutWaiting(descriptor: number): number {
+function reopenNonBlocking(descriptor: number): number {
   if (process.platform === "win32") return descriptor;
   if (!isatty(descriptor) && !fstatSync(descriptor).isFIFO()) return descriptor;
   const flags = constants.O_WRONLY | constants.O_NONBLOCK | constants.O_NOCTTY;

@@ -1,5 +1,5 @@
 /** Returns the buffers with their first `count` bytes skipped, without copying. */
-export function partsBehind(parts: readonly Buffer[], count: number): Buffer[] {
+export function skipBytes(parts: readonly Buffer[], count: number): Buffer[] {
   const rest: Buffer[] = [];
   let skip = count;
   for (const part of parts) {

@@ -70,15 +70,15 @@ function readOpenFilesMax(): number {
  * Sampling interval of the event loop delay monitor. Each sample includes this interval, so it must be
  * subtracted.
  */
-const lookMs = 10;
+const sampleIntervalMs = 10;
 
 /** Length of one measurement period. `recentDelayMsMax` covers the current period and the previous two. */
 const periodMs = 30_000;
 
 function watchLoop(): LoopWatch {
-  const histogram = monitorEventLoopDelay({ resolution: lookMs });
+  const histogram = monitorEventLoopDelay({ resolution: sampleIntervalMs });
   histogram.enable();
-  const presentMs = (): number => Math.max(0, histogram.max / 1e6 - lookMs);
+  const presentMs = (): number => Math.max(0, histogram.max / 1e6 - sampleIntervalMs);
   let earlierMs = 0;
   let periodsMs: number[] = [];
   const periods = setInterval(() => {

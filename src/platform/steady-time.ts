@@ -14,7 +14,7 @@ export interface MachineClocks {
 }
 
 /** Minimum interval between wall-clock checks, each of which costs as much as reading the monotonic clock. */
-const lookEveryMs = 1;
+const checkIntervalMs = 1;
 
 /**
  * A monotonic clock that keeps advancing while the machine is suspended. A suspend shifts the wall clock
@@ -27,7 +27,7 @@ export class SteadyTime {
   /** Offsets of the wall clock and of the uptime from the system's monotonic clock. */
   #wallAheadMs: number;
   readonly #upAheadMs: number;
-  #nextLookMs: number;
+  #nextCheckMs: number;
   /** Wall-clock time at the last check. */
   #wallMs: number;
   #sleptMs = 0;
@@ -39,7 +39,7 @@ export class SteadyTime {
     this.#wallMs = clocks.wallMs();
     this.#wallAheadMs = this.#wallMs - runningMs;
     this.#upAheadMs = clocks.upMs() - runningMs;
-    this.#nextLookMs = runningMs + lookEveryMs;
+    this.#nextCheckMs = runningMs + checkIntervalMs;
   }
 
   /**
@@ -47,22 +47,22 @@ export class SteadyTime {
    */
   monotonicMs(): number {
     const runningMs = this.#clocks.runningMs();
-    if (runningMs >= this.#nextLookMs) this.#look(runningMs);
+    if (runningMs >= this.#nextCheckMs) this.#checkWallClock(runningMs);
     return runningMs + this.#sleptMs;
   }
 
   /** Checks the wall clock, and returns the monotonic time in ms at which a jump was last detected. */
   movedMs(): number {
-    this.#look(this.#clocks.runningMs());
+    this.#checkWallClock(this.#clocks.runningMs());
     return this.#movedMs;
   }
 
-  #look(runningMs: number): void {
+  #checkWallClock(runningMs: number): void {
     const wallMs = this.#clocks.wallMs();
-    const standsStill = wallMs === this.#wallMs && runningMs >= this.#nextLookMs;
+    const standsStill = wallMs === this.#wallMs && runningMs >= this.#nextCheckMs;
     const hasMoved = Math.abs(wallMs - runningMs - this.#wallAheadMs) > limits.wallClockUnsteadyMs;
     this.#wallMs = wallMs;
-    this.#nextLookMs = runningMs + lookEveryMs;
+    this.#nextCheckMs = runningMs + checkIntervalMs;
     if (!hasMoved && !standsStill) return;
     const sleptMs = this.#clocks.upMs() - runningMs - this.#upAheadMs;
     if (sleptMs - this.#sleptMs > limits.sleepMsMin) this.#sleptMs = sleptMs;

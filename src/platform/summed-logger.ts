@@ -6,7 +6,7 @@ import type { Logger } from "./logger.ts";
  * How many times an identical line is logged before repetitions are only counted. Two covers cases such as a
  * member restarting twice.
  */
-const toldMax = 2;
+const loggedMax = 2;
 /** The first summary covers ten minutes, each later one an hour. */
 const firstSumMs = 600_000;
 const laterSumMs = 3_600_000;
@@ -19,9 +19,9 @@ const ports = /:\d+(?![\w\]%]|:[\w:])/g;
 interface Kind {
   /** The latest line. */
   text: string;
-  told: number;
+  logged: number;
   /** Number of repetitions that were not logged. */
-  untold: number;
+  suppressed: number;
   timer: Timer;
 }
 
@@ -38,7 +38,7 @@ export class SummedLogger implements Logger {
    * Whether the notice about suppressed lines has been logged. It is reset once the table of distinct lines
    * is half empty.
    */
-  #leavesOut = false;
+  #hasLoggedOverflow = false;
 
   constructor(logger: Logger, clock: Clock) {
     this.#logger = logger;
@@ -50,11 +50,11 @@ export class SummedLogger implements Logger {
   }
 
   error(message: string): void {
-    this.#tell("error", message);
+    this.#log("error", message);
   }
 
   info(message: string): void {
-    this.#tell("info", message);
+    this.#log("info", message);
   }
 
   debug(message: string): void {
@@ -65,32 +65,32 @@ export class SummedLogger implements Logger {
   close(): void {
     for (const [name, kind] of this.#kinds) {
       kind.timer.cancel();
-      if (kind.untold > 0) this.#logger[levelOf(name)](`${kind.text} (${times(kind.untold)} more)`);
+      if (kind.suppressed > 0) this.#logger[levelOf(name)](`${kind.text} (${times(kind.suppressed)} more)`);
     }
     this.#kinds.clear();
   }
 
-  #tell(level: "error" | "info", text: string): void {
+  #log(level: "error" | "info", text: string): void {
     const name = `${level} ${text.replace(ports, "")}`;
     const known = this.#kinds.get(name);
-    if (known === undefined) this.#tellNew(level, text, name);
-    else if (known.told < toldMax) {
-      known.told++;
+    if (known === undefined) this.#logNew(level, text, name);
+    else if (known.logged < loggedMax) {
+      known.logged++;
       this.#logger[level](text);
     } else {
       known.text = text;
-      known.untold++;
+      known.suppressed++;
       this.#logger.debug(text);
     }
   }
 
-  #tellNew(level: "error" | "info", text: string, name: string): void {
+  #logNew(level: "error" | "info", text: string, name: string): void {
     if (this.#kinds.size >= limits.logKindsMax) {
-      this.#tellSurplus(level, text);
+      this.#logOverflow(level, text);
       return;
     }
     const timer = this.#clock.after(firstSumMs, () => this.#sumUp(name, firstSumMs));
-    this.#kinds.set(name, { text, told: 1, untold: 0, timer });
+    this.#kinds.set(name, { text, logged: 1, suppressed: 0, timer });
     this.#logger[level](text);
   }
 
@@ -99,25 +99,25 @@ export class SummedLogger implements Logger {
    * can cause any number of distinct ones, for example through the IDs that they send. Errors originate in
    * the node itself and are always logged.
    */
-  #tellSurplus(level: "error" | "info", text: string): void {
+  #logOverflow(level: "error" | "info", text: string): void {
     if (level === "error") this.#logger.error(text);
     else {
       this.#logger.debug(text);
-      if (!this.#leavesOut) this.#logger.info(leftOut);
-      this.#leavesOut = true;
+      if (!this.#hasLoggedOverflow) this.#logger.info(leftOut);
+      this.#hasLoggedOverflow = true;
     }
   }
 
   #sumUp(name: string, coveredMs: number): void {
     const kind = this.#kinds.get(name)!;
-    if (kind.untold === 0) {
+    if (kind.suppressed === 0) {
       this.#kinds.delete(name);
-      if (this.#kinds.size < limits.logKindsMax / 2) this.#leavesOut = false;
+      if (this.#kinds.size < limits.logKindsMax / 2) this.#hasLoggedOverflow = false;
       return;
     }
     const covered = coveredMs === firstSumMs ? "ten minutes" : "hour";
-    this.#logger[levelOf(name)](`${kind.text} (${times(kind.untold)} more in the last ${covered})`);
-    kind.untold = 0;
+    this.#logger[levelOf(name)](`${kind.text} (${times(kind.suppressed)} more in the last ${covered})`);
+    kind.suppressed = 0;
     kind.timer = this.#clock.after(laterSumMs, () => this.#sumUp(name, laterSumMs));
   }
 }

@@ -25,9 +25,9 @@ export class Arguments {
   /** Grows the offset arrays to hold `count` arguments, preserving their contents. */
   reserve(count: number): void {
     if (count <= this.start.length) return;
-    const room = Math.max(count, this.start.length * 2);
-    const start = new Int32Array(room);
-    const end = new Int32Array(room);
+    const capacity = Math.max(count, this.start.length * 2);
+    const start = new Int32Array(capacity);
+    const end = new Int32Array(capacity);
     start.set(this.start);
     end.set(this.end);
     this.start = start;

@@ -18,8 +18,8 @@ export type Found = typeof REPLY | typeof PUSH | typeof PARTIAL | typeof BROKEN;
 /** Internal result: `value` holds a complete element. */
 const ITEM = 4;
 /** Internal result: keep parsing, because an aggregate was opened or an attribute was skipped. */
-const GO_ON = 5;
-type Step = Found | typeof ITEM | typeof GO_ON;
+const CONTINUE = 5;
+type Step = Found | typeof ITEM | typeof CONTINUE;
 
 /** An array, map, set, push or attribute of which elements are still missing. */
 interface Frame {
@@ -72,7 +72,7 @@ export class ReplyDecoder {
   /** Adds a copy of chunk[0, length). Call `next` until it returns PARTIAL before adding more. */
   push(chunk: Buffer, length: number = chunk.length): void {
     if (this.error !== "") return;
-    this.#makeRoom(length);
+    this.#ensureCapacity(length);
     chunk.copy(this.#bytes, this.#end, 0, length);
     this.#end += length;
   }
@@ -83,7 +83,7 @@ export class ReplyDecoder {
       const step = this.#step();
       const found = step === ITEM ? this.#deliver() : step;
       if (found === REPLY || found === PUSH) this.#replyBytes = 0;
-      if (found !== GO_ON && found !== ITEM) return found;
+      if (found !== CONTINUE && found !== ITEM) return found;
     }
   }
 
@@ -214,7 +214,7 @@ export class ReplyDecoder {
     const frame: Frame = { kind, items: [], missing: kind === "%" || kind === "|" ? count * 2 : count };
     if (frame.missing === 0) return this.#complete(frame);
     this.#frames.push(frame);
-    return GO_ON;
+    return CONTINUE;
   }
 
   /** Adds `value` to the innermost open array, and each array that this completes to the one around it. */
@@ -224,7 +224,7 @@ export class ReplyDecoder {
       const frame = this.#frames[this.#frames.length - 1]!;
       frame.items.push(this.value);
       frame.missing--;
-      if (frame.missing > 0) return GO_ON;
+      if (frame.missing > 0) return CONTINUE;
       this.#frames.pop();
       const step = this.#complete(frame);
       if (step !== ITEM) return step;
@@ -233,7 +233,7 @@ export class ReplyDecoder {
 
   #complete(frame: Frame): Step {
     // Drop an attribute. The value that it describes follows.
-    if (frame.kind === "|") return GO_ON;
+    if (frame.kind === "|") return CONTINUE;
     this.value = toValue(frame);
     return frame.kind === ">" ? PUSH : ITEM;
   }
@@ -248,14 +248,14 @@ export class ReplyDecoder {
     return BROKEN;
   }
 
-  #makeRoom(length: number): void {
+  #ensureCapacity(length: number): void {
     const live = this.#end - this.#at;
     const isTooLarge = this.#bytes.length > keepBytesMax && live + length <= startBytes;
     if (!isTooLarge && this.#end + length <= this.#bytes.length) return;
     // Compact in place only if that frees half of the buffer; otherwise allocate a larger one.
-    const roomBytes = isTooLarge ? startBytes : Math.max(startBytes, 2 * (live + length));
+    const capacity = isTooLarge ? startBytes : Math.max(startBytes, 2 * (live + length));
     const moved =
-      roomBytes <= this.#bytes.length && !isTooLarge ? this.#bytes : Buffer.allocUnsafeSlow(roomBytes);
+      capacity <= this.#bytes.length && !isTooLarge ? this.#bytes : Buffer.allocUnsafeSlow(capacity);
     this.#bytes.copy(moved, 0, this.#at, this.#end);
     this.#bytes = moved;
     this.#at = 0;

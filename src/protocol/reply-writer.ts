@@ -137,11 +137,11 @@ export class ReplyWriter {
 
   /** Preallocates space for a long reply of about `bytes` bytes. */
   expects(bytes: number): void {
-    if (!this.muted) this.#room(bytes);
+    if (!this.muted) this.#reserve(bytes);
   }
 
   ok(): void {
-    if (this.muted || !this.#room(5)) return;
+    if (this.muted || !this.#reserve(5)) return;
     const b = this.buffer;
     const at = this.length;
     b[at] = 43;
@@ -204,7 +204,7 @@ export class ReplyWriter {
 
   /** Writes an integer reply. `value` must be a safe integer. */
   integer(value: number): void {
-    if (this.muted || !this.#room(24)) return;
+    if (this.muted || !this.#reserve(24)) return;
     this.buffer[this.length++] = 58;
     this.#number(value);
     this.#crlf();
@@ -218,7 +218,7 @@ export class ReplyWriter {
   bulk(bytes: Buffer, start: number, end: number, view: DataView = viewOf(bytes)): void {
     const size = end - start;
     this.bulkBytes += size + bytesAroundBulk;
-    if (this.muted || !this.#room(size + 32)) return;
+    if (this.muted || !this.#reserve(size + 32)) return;
     this.buffer[this.length++] = 36;
     this.#number(size);
     this.#crlf();
@@ -234,7 +234,7 @@ export class ReplyWriter {
   bulks(view: DataView, at: number, end: number, count: number): void {
     this.bulkBytes += end - at + count * (bytesAroundBulk - 1);
     // Each string also needs "$", a length of up to three digits, and two CRLFs.
-    if (this.muted || !this.#room(end - at + count * 8)) return;
+    if (this.muted || !this.#reserve(end - at + count * 8)) return;
     this.length = writeBulks(view, at, end, this.#view, this.length);
   }
 
@@ -248,7 +248,7 @@ export class ReplyWriter {
    * referenced, in which case they must not be modified while anything refers to their memory.
    */
   lend(bytes: Buffer, start: number, end: number): boolean {
-    if (!this.mayLend || this.muted || !this.#room(64)) {
+    if (!this.mayLend || this.muted || !this.#reserve(64)) {
       this.bulk(bytes, start, end);
       return false;
     }
@@ -264,7 +264,7 @@ export class ReplyWriter {
   /** Writes a string of single bytes (latin1) as a bulk. */
   bulkText(text: string): void {
     const size = text.length;
-    if (this.muted || !this.#room(size + 32)) return;
+    if (this.muted || !this.#reserve(size + 32)) return;
     this.buffer[this.length++] = 36;
     this.#number(size);
     this.#crlf();
@@ -342,7 +342,7 @@ export class ReplyWriter {
 
   /** Writes bytes that are RESP already. */
   raw(bytes: Buffer): void {
-    if (this.muted || !this.#room(bytes.length)) return;
+    if (this.muted || !this.#reserve(bytes.length)) return;
     this.buffer.set(bytes, this.length);
     this.length += bytes.length;
   }
@@ -356,7 +356,7 @@ export class ReplyWriter {
     const bytes = isLent ? 1 : body.length + 1;
     // One message may go to thousands of writers at once, so a writer without a buffer allocates only what it
     // needs.
-    if (!(this.buffer === none ? this.#grow(bytes, 0) : this.#room(bytes))) return;
+    if (!(this.buffer === none ? this.#grow(bytes, 0) : this.#reserve(bytes))) return;
     this.buffer[this.length++] = this.protocol === 2 ? 42 : 62;
     if (isLent) {
       this.#lent.push({ at: this.length, bytes: body });
@@ -368,14 +368,14 @@ export class ReplyWriter {
   }
 
   #line(kind: string, text: string): void {
-    if (this.muted || !this.#room(text.length + 3)) return;
+    if (this.muted || !this.#reserve(text.length + 3)) return;
     this.length += writeText(this.buffer, this.length, kind);
     this.length += writeText(this.buffer, this.length, text);
     this.#crlf();
   }
 
   #header(kind: number, size: number): void {
-    if (this.muted || !this.#room(24)) return;
+    if (this.muted || !this.#reserve(24)) return;
     this.buffer[this.length++] = kind;
     this.#number(size);
     this.#crlf();
@@ -392,7 +392,7 @@ export class ReplyWriter {
   }
 
   /** Ensures capacity for `bytes` more bytes. Returns false if the writer has overflowed. */
-  #room(bytes: number): boolean {
+  #reserve(bytes: number): boolean {
     return this.length + bytes <= this.buffer.length || this.#grow(bytes);
   }
 

@@ -49,14 +49,14 @@ export class RequestDecoder {
   /** The error for a command that exceeds a limit, while the command is being skipped. */
   #refusal = "";
   readonly #inline = new InlineSplitter();
-  readonly #isStranger: () => boolean;
+  readonly #isUnauthenticated: () => boolean;
 
   /**
    * `isUnauthenticated` returns true while the client has yet to authenticate. Stricter size limits apply
    * until then.
    */
-  constructor(isStranger: () => boolean = () => false) {
-    this.#isStranger = isStranger;
+  constructor(isUnauthenticated: () => boolean = () => false) {
+    this.#isUnauthenticated = isUnauthenticated;
   }
 
   /** Reads the next command from bytes[at, end). After PARTIAL, `at` must be the first of the kept bytes. */
@@ -68,14 +68,14 @@ export class RequestDecoder {
       const found = this.#header(bytes, at, end);
       if (found !== COMMAND || this.#announced === 0) return found;
     }
-    return this.#refusal === "" ? this.#bulks(bytes, at, end) : this.#throwAway(bytes, at, end);
+    return this.#refusal === "" ? this.#bulks(bytes, at, end) : this.#discard(bytes, at, end);
   }
 
   /** Reads the header `*N\r\n` of a command. #announced stays 0 if the command has no arguments. */
   #header(bytes: Buffer, at: number, end: number): Found {
     const size = readNumber(bytes, at + 1, end);
     if (size === incomplete) return this.#partial(at);
-    if (size > limits.strangerArgumentsMax && size !== huge && this.#isStranger()) {
+    if (size > limits.unauthenticatedArgumentsMax && size !== huge && this.#isUnauthenticated()) {
       return this.#broken("unauthenticated multibulk length");
     }
     if (size === invalid || size > limits.argumentsAnnouncedMax) {
@@ -107,7 +107,7 @@ export class RequestDecoder {
       const size = readNumber(bytes, p + 1, end);
       if (size === incomplete) return this.#pause(at, p, i);
       if (size < 0 || size > limits.bulkBytesMax) return this.#broken("invalid bulk length");
-      if (size > limits.strangerBulkBytesMax && this.#isStranger()) {
+      if (size > limits.unauthenticatedBulkBytesMax && this.#isUnauthenticated()) {
         return this.#broken("unauthenticated bulk length");
       }
       const start = numberEnd;
@@ -156,10 +156,10 @@ export class RequestDecoder {
         : `TOO_LARGE a command may have ${limits.commandBytesMax} bytes`;
     this.#whole = whole + 1;
     this.#skip = size + 2;
-    return this.#throwAway(bytes, start, end);
+    return this.#discard(bytes, start, end);
   }
 
-  #throwAway(bytes: Buffer, at: number, end: number): Found {
+  #discard(bytes: Buffer, at: number, end: number): Found {
     let p = at;
     for (;;) {
       const thrown = Math.min(this.#skip, end - p);

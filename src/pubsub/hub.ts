@@ -3,14 +3,14 @@ import type { Changes } from "../engine/state/changes.ts";
 import type { Relay } from "../peers/contract.ts";
 import type { Clock } from "../platform/clock.ts";
 import { PushMessage } from "../protocol/push-message.ts";
+import { ClusterRelay } from "./cluster-relay.ts";
 import type { Subscriber, TopicKind } from "./contract.ts";
-import { Notices } from "./notices.ts";
-import { OtherMembers } from "./other-members.ts";
-import { hearsNotices, Patterns } from "./patterns.ts";
+import { KeyspaceNotifications } from "./keyspace-notifications.ts";
+import { matchesKeyspaceChannels, Patterns } from "./patterns.ts";
+import type { SettingRelay } from "./relay-records.ts";
 import { type Topic, Topics } from "./topic.ts";
-import type { SettingRelay } from "./words.ts";
 
-export interface MessageHubParts {
+export interface PubSubHubParts {
   readonly clock: Clock;
   /** Undefined for a node that can have no other members. */
   readonly relay: Relay | undefined;
@@ -24,20 +24,20 @@ export interface MessageHubParts {
  * The Pub/Sub broker: tracks subscriptions, and delivers each message to its subscribers on this and all
  * other members.
  */
-export class MessageHub {
+export class PubSubHub {
   readonly topics: Readonly<Record<TopicKind, Topics>>;
   readonly #patterns: Patterns;
   readonly #clock: Clock;
-  readonly #others: OtherMembers | undefined;
+  readonly #others: ClusterRelay | undefined;
   /** Subscriptions of all clients of this member. */
   #subscriptions = 0;
   /** When each client has subscribed for the first time, in monotonic ms. */
   readonly #subscribedAtMs = new WeakMap<Subscriber, number>();
 
   /** Publishes keyspace notifications. */
-  readonly notices: Notices;
+  readonly notices: KeyspaceNotifications;
 
-  constructor({ clock, relay, events, isLoading }: MessageHubParts) {
+  constructor({ clock, relay, events, isLoading }: PubSubHubParts) {
     this.#clock = clock;
     this.#patterns = new Patterns(clock);
     const isOld = (): boolean => events.isRepeated || isLoading();
@@ -46,10 +46,10 @@ export class MessageHub {
       pattern: this.#patterns,
       shard: new Topics("shard"),
     };
-    this.notices = new Notices({
+    this.notices = new KeyspaceNotifications({
       events,
       isOld,
-      tell: (channel, message, isShared) => {
+      publish: (channel, message, isShared) => {
         const receivers = this.#deliver("channel", channel, message);
         if (!isShared && receivers > 0) this.#others?.publish("channel", channel, message);
       },
@@ -59,7 +59,7 @@ export class MessageHub {
     };
     this.#others =
       relay &&
-      new OtherMembers({
+      new ClusterRelay({
         relay,
         clock,
         topics: this.topics,
@@ -80,7 +80,7 @@ export class MessageHub {
     if (!this.#subscribedAtMs.has(subscriber))
       this.#subscribedAtMs.set(subscriber, this.#clock.monotonicMs());
     this.#subscriptions++;
-    if (hearsNotices(kind, name)) this.notices.subscribed(1);
+    if (matchesKeyspaceChannels(kind, name)) this.notices.subscribed(1);
     this.#others?.changed(topic);
     return topic;
   }
@@ -88,7 +88,7 @@ export class MessageHub {
   leave(topic: Topic, subscriber: Subscriber): void {
     topic.subscribers.delete(subscriber);
     this.#subscriptions--;
-    if (hearsNotices(topic.kind, topic.name.toString("latin1"))) this.notices.subscribed(-1);
+    if (matchesKeyspaceChannels(topic.kind, topic.name.toString("latin1"))) this.notices.subscribed(-1);
     this.topics[topic.kind].release(topic);
     this.#others?.changed(topic);
   }
@@ -132,7 +132,7 @@ export class MessageHub {
    * Returns a delivery function for a message delayed by `ageMs`. It skips clients that subscribed after it
    * was published, since they may already have received it from another member.
    */
-  #toOlderThan(ageMs: number): Give {
+  #toOlderThan(ageMs: number): Deliver {
     const publishedAtMs = this.#clock.monotonicMs() - ageMs;
     return (subscribers, message) => {
       for (const subscriber of subscribers)
@@ -144,11 +144,11 @@ export class MessageHub {
    * Delivers a message to local subscribers. Returns the number of matching subscriptions in the whole
    * cluster.
    */
-  #deliver(kind: "channel" | "shard", channel: Buffer, message: Buffer, give: Give = pushTo): number {
+  #deliver(kind: "channel" | "shard", channel: Buffer, message: Buffer, deliver: Deliver = pushTo): number {
     const name = channel.toString("latin1");
     const topic = this.topics[kind].find(name);
     if (topic !== undefined && topic.subscribers.size > 0)
-      give(
+      deliver(
         topic.subscribers,
         PushMessage.published(kind === "shard" ? "smessage" : "message", channel, message),
       );
@@ -157,7 +157,7 @@ export class MessageHub {
     for (const { name: pattern, subscribers, count } of this.#patterns.matching(channel, name)) {
       receivers += count;
       if (subscribers.size > 0)
-        give(subscribers, PushMessage.published("pmessage", pattern, channel, message));
+        deliver(subscribers, PushMessage.published("pmessage", pattern, channel, message));
     }
     return receivers;
   }
@@ -171,7 +171,7 @@ export interface Prepared {
 }
 
 /** Delivers an encoded message to all subscribers of a topic. */
-type Give = (subscribers: Iterable<Subscriber>, message: PushMessage) => void;
+type Deliver = (subscribers: Iterable<Subscriber>, message: PushMessage) => void;
 
 function pushTo(subscribers: Iterable<Subscriber>, message: PushMessage): void {
   for (const subscriber of subscribers) subscriber.push(message);

@@ -11,7 +11,7 @@ import { type Topic, Topics } from "./topic.ts";
  */
 export class Patterns extends Topics {
   /** Patterns indexed by the length of their literal prefix, then by the prefix itself. */
-  readonly #byBeginning: Map<number, Map<string, Map<Topic, Glob>>> = new Map();
+  readonly #byPrefix: Map<number, Map<string, Map<Topic, Glob>>> = new Map();
   readonly #matcher: ChannelMatcher;
   /** Subscribers whose connections are being closed. They keep their patterns until then. */
   readonly #disconnected = new WeakSet<Subscriber>();
@@ -24,19 +24,19 @@ export class Patterns extends Topics {
   override obtain(name: string): Topic {
     const { size } = this;
     const topic = super.obtain(name);
-    if (this.size > size) this.#placeOf(beginningOf(name)).set(topic, new Glob(topic.name));
+    if (this.size > size) this.#bucketOf(literalPrefixOf(name)).set(topic, new Glob(topic.name));
     return topic;
   }
 
   protected override forget(topic: Topic): void {
     super.forget(topic);
-    const beginning = beginningOf(topic.name.toString("latin1"));
-    const ofLength = this.#byBeginning.get(beginning.length)!;
-    const patterns = ofLength.get(beginning)!;
+    const prefix = literalPrefixOf(topic.name.toString("latin1"));
+    const ofLength = this.#byPrefix.get(prefix.length)!;
+    const patterns = ofLength.get(prefix)!;
     patterns.delete(topic);
     if (patterns.size > 0) return;
-    ofLength.delete(beginning);
-    if (ofLength.size === 0) this.#byBeginning.delete(beginning.length);
+    ofLength.delete(prefix);
+    if (ofLength.size === 0) this.#byPrefix.delete(prefix.length);
   }
 
   /**
@@ -45,7 +45,7 @@ export class Patterns extends Topics {
    */
   matching(channel: Buffer, name: string): Topic[] {
     const found: Topic[] = [];
-    for (const [length, ofLength] of this.#byBeginning) {
+    for (const [length, ofLength] of this.#byPrefix) {
       const patterns = length <= name.length ? ofLength.get(name.slice(0, length)) : undefined;
       if (patterns === undefined) continue;
       for (const [topic, glob] of patterns) {
@@ -64,9 +64,9 @@ export class Patterns extends Topics {
     }
   }
 
-  #placeOf(beginning: string): Map<Topic, Glob> {
-    const ofLength = this.#byBeginning.get(beginning.length) ?? new Map<string, Map<Topic, Glob>>();
-    this.#byBeginning.set(beginning.length, ofLength);
+  #bucketOf(beginning: string): Map<Topic, Glob> {
+    const ofLength = this.#byPrefix.get(beginning.length) ?? new Map<string, Map<Topic, Glob>>();
+    this.#byPrefix.set(beginning.length, ofLength);
     const patterns = ofLength.get(beginning) ?? new Map<Topic, Glob>();
     ofLength.set(beginning, patterns);
     return patterns;
@@ -80,16 +80,16 @@ const tooSlow =
  * Whether a subscription could receive keyspace notifications, whose channels start with `__keyspace@` or
  * `__keyevent@`.
  */
-export function hearsNotices(kind: TopicKind, name: string): boolean {
+export function matchesKeyspaceChannels(kind: TopicKind, name: string): boolean {
   if (kind === "shard") return false;
-  const beginning = kind === "pattern" ? beginningOf(name) : name;
+  const prefix = kind === "pattern" ? literalPrefixOf(name) : name;
   return ["__keyspace@", "__keyevent@"].some(
-    (start) => beginning.startsWith(start) || (kind === "pattern" && start.startsWith(beginning)),
+    (start) => prefix.startsWith(start) || (kind === "pattern" && start.startsWith(prefix)),
   );
 }
 
 /** The bytes of a pattern before its first special character. */
-function beginningOf(pattern: string): string {
+function literalPrefixOf(pattern: string): string {
   const end = pattern.search(/[*?[\\]/);
   return end < 0 ? pattern : pattern.slice(0, end);
 }

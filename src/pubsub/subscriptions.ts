@@ -1,11 +1,11 @@
 import type { Subscriber, TopicKind } from "./contract.ts";
-import type { MessageHub } from "./hub.ts";
+import type { PubSubHub } from "./hub.ts";
 import { NameMap } from "./name-map.ts";
 import type { Topic } from "./topic.ts";
 
 /** What one client has subscribed to. */
 export class Subscriptions {
-  readonly #hub: MessageHub;
+  readonly #hub: PubSubHub;
   readonly #subscriber: Subscriber;
   readonly #topics: Readonly<Record<TopicKind, NameMap<Topic>>> = {
     channel: new NameMap(),
@@ -14,7 +14,7 @@ export class Subscriptions {
   };
   #nameBytes = 0;
 
-  constructor(hub: MessageHub, subscriber: Subscriber) {
+  constructor(hub: PubSubHub, subscriber: Subscriber) {
     this.#hub = hub;
     this.#subscriber = subscriber;
   }

@@ -43,12 +43,12 @@ export class Tracker {
   }
 
   /** Whether the keys read by the current command should be tracked. */
-  get remembersReads(): boolean {
+  get tracksReads(): boolean {
     if (!this.isOn || this.isBroadcast) return false;
     return this.optsIn ? this.isNextChosen : !(this.optsOut && this.isNextChosen);
   }
 
-  tell(invalidation: Invalidation): void {
+  sendInvalidation(invalidation: Invalidation): void {
     const target = this.redirect === 0 ? this.#client : this.#clientOf(this.redirect);
     if (target === undefined) {
       this.isBroken = true;

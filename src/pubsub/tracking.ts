@@ -41,7 +41,7 @@ export class Tracking {
   /** Round-robin iterator that picks the next key to evict when the table is too large. */
   #walk: Iterator<string> = this.#readers.keys();
   readonly prefixes: Prefixes = new Prefixes();
-  #isPlanned = false;
+  #isFlushScheduled = false;
   #hadLeader = true;
   #stop: (() => void) | undefined;
 
@@ -65,7 +65,7 @@ export class Tracking {
         if (key === undefined) isAll = true;
         else this.#changed(key.toString("latin1"), by);
       }
-      if (isAll) this.#forgetAll();
+      if (isAll) this.#invalidateAll();
     });
   }
 
@@ -83,12 +83,11 @@ export class Tracking {
    * commands that it runs are tracked rather than its KEYS.
    */
   reads(tracker: Tracker, command: Command, args: Arguments): void {
-    if (!tracker.remembersReads || !command.flags.includes("readonly") || command.script !== undefined)
-      return;
+    if (!tracker.tracksReads || !command.flags.includes("readonly") || command.script !== undefined) return;
     for (const spec of keySpecsOf(command))
-      for (const at of keyPositions(spec, args, 0) ?? []) this.#remember(args.text(at), tracker);
-    while (this.#readersBytes > limits.trackedBytesMax) this.#forgetOne();
-    this.#forgetSome();
+      for (const at of keyPositions(spec, args, 0) ?? []) this.#track(args.text(at), tracker);
+    while (this.#readersBytes > limits.trackedBytesMax) this.#evictOne();
+    this.#evictExcess();
   }
 
   /** Sends the pending BCAST invalidations. The server calls this before it sends replies. */
@@ -99,8 +98,8 @@ export class Tracking {
         const { noLoop, out } = tracker;
         if (noLoop && [...changed.values()].includes(out)) {
           const others = [...changed.keys()].filter((key) => changed.get(key) !== out);
-          if (others.length > 0) tracker.tell(new Invalidation(others.sort()));
-        } else tracker.tell(all);
+          if (others.length > 0) tracker.sendInvalidation(new Invalidation(others.sort()));
+        } else tracker.sendInvalidation(all);
       }
     }
   }
@@ -111,13 +110,13 @@ export class Tracking {
    */
   tick(): void {
     if (this.trackers.size === 0) return;
-    this.#forgetSome();
+    this.#evictExcess();
     const hasLeader = this.#parts.hasLeader();
-    if (this.#hadLeader && !hasLeader) this.#forgetAll();
+    if (this.#hadLeader && !hasLeader) this.#invalidateAll();
     this.#hadLeader = hasLeader;
   }
 
-  #remember(key: string, tracker: Tracker): void {
+  #track(key: string, tracker: Tracker): void {
     const readers = this.#readers.get(key);
     if (readers === tracker || (readers instanceof Set && readers.has(tracker))) return;
     this.copies++;
@@ -134,10 +133,10 @@ export class Tracking {
   }
 
   #changed(key: string, by: ReplyWriter | undefined): void {
-    if (this.prefixes.changed(key, by) && !this.#isPlanned) {
-      this.#isPlanned = true;
+    if (this.prefixes.changed(key, by) && !this.#isFlushScheduled) {
+      this.#isFlushScheduled = true;
       this.#parts.clock.nextTurn(() => {
-        this.#isPlanned = false;
+        this.#isFlushScheduled = false;
         this.flush();
       });
     }
@@ -155,27 +154,28 @@ export class Tracking {
     this.#readersBytes -= key.length + readerBytes * copies;
     const message = new Invalidation([key]);
     for (const reader of readers)
-      if (reader.isOn && !reader.isBroadcast && !(reader.noLoop && reader.out === by)) reader.tell(message);
+      if (reader.isOn && !reader.isBroadcast && !(reader.noLoop && reader.out === by))
+        reader.sendInvalidation(message);
   }
 
   /** Evicts one key from the table, invalidating it as if it had changed. */
-  #forgetOne(): void {
+  #evictOne(): void {
     const { done, value } = this.#walk.next();
     if (done) this.#walk = this.#readers.keys();
     else this.#invalidate(value, undefined);
   }
 
   /** Evicts keys above `tracking-table-max-keys`, in batches in case the limit was lowered. */
-  #forgetSome(): void {
+  #evictExcess(): void {
     const most = this.#parts.keysMax();
     if (most === 0) return;
-    for (let i = 0; i < forgottenAtOnce && this.#readers.size > most; i++) this.#forgetOne();
+    for (let i = 0; i < evictionBatchSize && this.#readers.size > most; i++) this.#evictOne();
   }
 
-  #forgetAll(): void {
+  #invalidateAll(): void {
     this.#clear();
     const everything = new Invalidation(undefined);
-    for (const tracker of this.trackers) tracker.tell(everything);
+    for (const tracker of this.trackers) tracker.sendInvalidation(everything);
   }
 
   #clear(): void {
@@ -187,6 +187,6 @@ export class Tracking {
 }
 
 /** Maximum keys evicted per batch: about 1 ms. */
-const forgottenAtOnce = 1_000;
+const evictionBatchSize = 1_000;
 /** Estimated memory per tracked (key, client) pair in bytes, excluding the key itself. */
 const readerBytes = 100;

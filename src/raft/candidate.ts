@@ -36,8 +36,8 @@ export class Candidate implements RoleState {
   askForVotes(isTransfer: boolean): void {
     const { id, term, log } = this.#raft;
     for (const to of this.#others)
-      this.#raft.promise({ type: "requestVote", from: id, to, term, last: log.last, isTransfer });
-    this.#raft.promise({ type: "voteReply", from: id, to: id, term, isGranted: true });
+      this.#raft.sendWhenDurable({ type: "requestVote", from: id, to, term, last: log.last, isTransfer });
+    this.#raft.sendWhenDurable({ type: "voteReply", from: id, to: id, term, isGranted: true });
   }
 
   step(message: Message): void {

@@ -16,7 +16,7 @@ export class ElectionTimer {
    * Upper limit of the shortened timeouts used while the leader is known to be dead; 0 to use normal
    * timeouts.
    */
-  #hurry = 0;
+  #shortTimeoutMax = 0;
 
   constructor(config: Config) {
     this.#config = config;
@@ -34,26 +34,27 @@ export class ElectionTimer {
 
   /** Restarts the timer after hearing from the leader or granting a vote. */
   restart(): void {
-    this.#hurry = 0;
+    this.#shortTimeoutMax = 0;
     this.#begin(this.#usual());
   }
 
   /** Restarts the timeout when an attempt begins. The next attempt follows if no leader is elected by then. */
   restartForAttempt(): void {
-    if (this.#hurry === 0) {
+    if (this.#shortTimeoutMax === 0) {
       this.restart();
       return;
     }
-    this.#begin(this.#config.refusedTicksMax + this.#below(this.#hurry));
-    this.#hurry = 2 * this.#hurry < this.#config.electionTicksMin ? 2 * this.#hurry : 0;
+    this.#begin(this.#config.refusedTicksMax + this.#below(this.#shortTimeoutMax));
+    this.#shortTimeoutMax =
+      2 * this.#shortTimeoutMax < this.#config.electionTicksMin ? 2 * this.#shortTimeoutMax : 0;
   }
 
   /**
    * Shortens the timeout because the leader's process has exited. A short random delay keeps two members from
    * campaigning simultaneously.
    */
-  hurry(): void {
-    this.#hurry = 2 * this.#config.refusedTicksMax;
+  shorten(): void {
+    this.#shortTimeoutMax = 2 * this.#config.refusedTicksMax;
     this.#begin(this.#below(this.#config.refusedTicksMax));
   }
 

@@ -150,7 +150,7 @@ export class Follower implements RoleState {
   #acknowledge(to: NodeId, index: LogIndex): void {
     const { id, term } = this.#raft;
     this.#acknowledgedIndex = Math.max(this.#acknowledgedIndex, index);
-    this.#raft.promise({ type: "appendReply", from: id, to, term, index, conflict: undefined });
+    this.#raft.sendWhenDurable({ type: "appendReply", from: id, to, term, index, conflict: undefined });
   }
 
   #refuse({ from: to, previous: { index, term: previousTerm } }: AppendEntries): void {

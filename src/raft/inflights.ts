@@ -70,9 +70,9 @@ export class Inflights {
   #grow(): void {
     const { length } = this.#indexes;
     const inOrder = (ring: number[]) => [...ring.slice(this.#head), ...ring.slice(0, this.#head)];
-    const room = new Array<number>(length).fill(0);
-    this.#indexes = [...inOrder(this.#indexes), ...room];
-    this.#sizes = [...inOrder(this.#sizes), ...room];
+    const zeros = new Array<number>(length).fill(0);
+    this.#indexes = [...inOrder(this.#indexes), ...zeros];
+    this.#sizes = [...inOrder(this.#sizes), ...zeros];
     this.#head = 0;
   }
 }

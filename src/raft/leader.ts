@@ -136,7 +136,7 @@ export class Leader implements RoleState {
       return "notCaughtUp";
     }
     const index = this.#append(CONFIGURATION, encodeConfiguration(configuration));
-    this.peers.meet(change);
+    this.peers.updateMembers(change);
     // With fewer voters, a majority may hold more entries and may have confirmed a read round.
     this.#advanceCommit();
     this.#confirmReads();

@@ -162,7 +162,7 @@ export class Log {
       if (entries.length > 0) reached("append-repeated");
       return true;
     }
-    this.#cutFrom(entries[start]!.index);
+    this.#truncateFrom(entries[start]!.index);
     for (let i = start; i < entries.length; i++) this.append(entries[i]!);
     return true;
   }
@@ -213,7 +213,7 @@ export class Log {
   }
 
   /** Hands the unwritten entries and any pending snapshot to the write with this sequence number. */
-  give(number: number): { snapshot: Snapshot | undefined; entries: readonly Entry[] } {
+  takeForWrite(number: number): { snapshot: Snapshot | undefined; entries: readonly Entry[] } {
     const snapshot = this.#isSnapshotGiven ? undefined : this.#installing;
     const entries = this.#tail.slice(this.#givenIndex + 1 - this.#tailStart);
     this.#isSnapshotGiven = this.#installing !== undefined;
@@ -259,7 +259,7 @@ export class Log {
     if (entry.kind === CONFIGURATION) this.membership.append(entry.index, decodeConfiguration(entry.payload));
   }
 
-  #cutFrom(index: LogIndex): void {
+  #truncateFrom(index: LogIndex): void {
     if (index > this.lastIndex) return;
     assert(index > this.commitIndex, "what is committed is never truncated");
     reached("entries-replaced");
@@ -271,7 +271,7 @@ export class Log {
     }
     this.#givenIndex = Math.min(this.#givenIndex, index - 1);
     this.#unstableFrom(index);
-    this.membership.cutFrom(index);
+    this.membership.truncateFrom(index);
   }
 
   /**

@@ -73,7 +73,7 @@ export class Membership {
   }
 
   /** Drops the configurations of entries from `index` on, which were truncated. */
-  cutFrom(index: LogIndex): void {
+  truncateFrom(index: LogIndex): void {
     if (this.index < index) return;
     reached("members-undone");
     assert(this.#history[0]!.index < index, "a committed configuration is never truncated");

@@ -19,7 +19,7 @@ export class Peers {
 
   constructor(raft: Raft) {
     this.#raft = raft;
-    this.meet(undefined);
+    this.updateMembers(undefined);
   }
 
   get(id: NodeId): Progress | undefined {
@@ -34,7 +34,7 @@ export class Peers {
    * Updates the peer set after a configuration change. Resets the progress of a demoted member, which may
    * have lost its disk.
    */
-  meet(change: Change | undefined): void {
+  updateMembers(change: Change | undefined): void {
     const { log, now, config, id: own } = this.#raft;
     const ids = log.membership.members.map(({ id }) => id);
     if (change?.type === "demote") {

@@ -146,7 +146,7 @@ export class Raft {
     assert(message.to === this.id, "a message reaches the member that it is meant for");
     if (this.divergedAt !== undefined) return;
     if (message.type === "preVote") this.#answerPreVote(message);
-    else if (!this.#passesGate(message)) this.#answerOutside(message);
+    else if (!this.#checkTerm(message)) this.#rejectByTerm(message);
     else if (message.type === "requestVote") this.#answerVote(message);
     else this.#state.step(message);
   }
@@ -157,7 +157,7 @@ export class Raft {
    * to a term that nobody has started yet, and a voter with a healthy leader does not adopt a candidate's
    * term.
    */
-  #passesGate(message: Message): boolean {
+  #checkTerm(message: Message): boolean {
     if (message.term < this.#term) return message.type === "preVoteReply";
     if (message.term === this.#term) return true;
     if (message.type === "requestVote" && this.#isSticky && !message.isTransfer) {
@@ -218,7 +218,7 @@ export class Raft {
     if (this.#leaderId !== id || this.#state.name !== "follower") return;
     reached("leader-gone");
     this.#setLeader(undefined);
-    this.timer.hurry();
+    this.timer.shorten();
   }
 
   /** Called when the leader's log contradicts committed entries of this member. */
@@ -250,7 +250,7 @@ export class Raft {
   /**
    * Sends a message once the current state is durable, because a vote or acknowledgment must survive a crash.
    */
-  promise(message: Message): void {
+  sendWhenDurable(message: Message): void {
     if (!this.outbox.hold(message, this.#isDirty)) this.#dispatch(message);
   }
 
@@ -372,7 +372,7 @@ export class Raft {
     if (!isGranted) reached("pre-vote-refused");
     const forTerm = term + 1;
     this.send({ type: "preVoteReply", from: this.id, to: from, term: this.#term, forTerm, isGranted });
-    if (isGranted && this.#state.name === "preCandidate" && from > this.id) this.#giveWay();
+    if (isGranted && this.#state.name === "preCandidate" && from > this.id) this.#withdrawCandidacy();
   }
 
   /**
@@ -380,7 +380,7 @@ export class Raft {
    * could win their pre-votes and then split the vote. The timer keeps running, so this member tries again if
    * the other is not elected.
    */
-  #giveWay(): void {
+  #withdrawCandidacy(): void {
     reached("pre-candidate-gives-way");
     this.becomeFollower(this.#term);
   }
@@ -403,7 +403,7 @@ export class Raft {
     if (this.#vote === undefined) this.#isHardStateGiven = false;
     this.#vote = id;
     this.timer.restart();
-    this.promise({ type: "voteReply", from: this.id, to: id, term: this.#term, isGranted: true });
+    this.sendWhenDurable({ type: "voteReply", from: this.id, to: id, term: this.#term, isGranted: true });
   }
 
   /**
@@ -433,7 +433,7 @@ export class Raft {
    * Replies to a message that failed the term check, so that a leader or candidate from an older term learns
    * the current term.
    */
-  #answerOutside(message: Message): void {
+  #rejectByTerm(message: Message): void {
     // Stay silent until the record of lost entries is durable: a reply would depose the leader, and no later
     // leader could detect the loss.
     if (this.isMissingEntries && (this.#isDirty || this.outbox.isWriting)) return;

@@ -4,7 +4,7 @@ import type { Change, Configuration } from "./configuration.ts";
 import type { Message } from "./message.ts";
 import type { ProgressState } from "./progress.ts";
 import { Raft } from "./raft.ts";
-import { Bundler, type Ready, type Write } from "./ready.ts";
+import { type Ready, ReadyBuilder, type Write } from "./ready.ts";
 import type { EntryKind, LogIndex, NodeId, ReadToken, Refusal, Restored, Role, Term } from "./types.ts";
 
 /** The state of another member, as the leader sees it. */
@@ -49,11 +49,11 @@ export interface NodeStatus {
  */
 export class RawNode {
   readonly #raft: Raft;
-  readonly #bundler: Bundler;
+  readonly #bundler: ReadyBuilder;
 
   constructor(config: Config, restored: Restored) {
     this.#raft = new Raft(config, restored);
-    this.#bundler = new Bundler(this.#raft);
+    this.#bundler = new ReadyBuilder(this.#raft);
   }
 
   /** Advances the clock by the number of ticks elapsed since the last call. */

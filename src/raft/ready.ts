@@ -57,7 +57,7 @@ export interface Ready {
 }
 
 /** Builds Ready objects, and remembers what the last one reported. */
-export class Bundler {
+export class ReadyBuilder {
   readonly #raft: Raft;
   #applyIndex: LogIndex = 0;
   #status: Status;
@@ -87,7 +87,7 @@ export class Bundler {
     const { number, isHardStateNew } = given;
     const { term, vote, lostEntries } = raft;
     const hardState = isHardStateNew ? { term, vote, ...(lostEntries && { lostEntries }) } : undefined;
-    const { snapshot, entries } = raft.log.give(number);
+    const { snapshot, entries } = raft.log.takeForWrite(number);
     return { number, hardState, snapshot, entries };
   }
 

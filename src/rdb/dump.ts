@@ -13,7 +13,7 @@ import { ValueWriter } from "./write-value.ts";
  *     u8 type | value | u16 RDB version | CRC-64 of all preceding bytes      little-endian
  */
 const checksumBytes = 8;
-export const dumpFootBytes: number = 2 + checksumBytes;
+export const dumpFooterBytes: number = 2 + checksumBytes;
 
 /**
  * Decodes the RESTORE payload bytes[from, to) and passes its value to `sink`. Throws KvorumError, with the
@@ -28,9 +28,9 @@ export function decodeDump(
   textBytesMax?: number,
   roundsLargeIntegers: boolean = false,
 ): void {
-  if (!isWholeDump(bytes, from, to))
+  if (!hasValidFooter(bytes, from, to))
     throw new KvorumError("ERR", "DUMP payload version or checksum are wrong");
-  const input = new RdbInput(bytes, from, to - dumpFootBytes, textBytesMax);
+  const input = new RdbInput(bytes, from, to - dumpFooterBytes, textBytesMax);
   input.setRounding(roundsLargeIntegers);
   if (!input.hasBytes(1)) input.refuse("no value");
   const { done, value: count } = readValue(input, input.byte(), sink).next();
@@ -43,13 +43,13 @@ export function decodeDump(
 export function isStreamDump(bytes: Buffer, from: number, to: number): boolean {
   const { stream, stream2, stream3 } = valueTypes;
   const type = bytes[from];
-  return (type === stream || type === stream2 || type === stream3) && isWholeDump(bytes, from, to);
+  return (type === stream || type === stream2 || type === stream3) && hasValidFooter(bytes, from, to);
 }
 
 /** Whether the payload's footer has a supported RDB version and a correct checksum. */
-export function isWholeDump(bytes: Buffer, from: number, to: number): boolean {
-  if (to - from < dumpFootBytes) return false;
-  if (viewOf(bytes).getUint16(to - dumpFootBytes, true) > newestVersion) return false;
+export function hasValidFooter(bytes: Buffer, from: number, to: number): boolean {
+  if (to - from < dumpFooterBytes) return false;
+  if (viewOf(bytes).getUint16(to - dumpFooterBytes, true) > newestVersion) return false;
   const checksum = new Crc64();
   checksum.add(bytes, from, to - checksumBytes);
   return checksum.isAt(bytes, to - checksumBytes);
@@ -72,7 +72,7 @@ export function encodeDump(version: RdbVersion, write: (value: ValueWriter) => v
 
 /** Appends the footer (RDB version and checksum) and returns the complete payload. */
 export function finishDump(out: Output, version: RdbVersion): Buffer {
-  out.reserve(dumpFootBytes);
+  out.reserve(dumpFooterBytes);
   out.byte(version);
   out.byte(0);
   const checksum = new Crc64();

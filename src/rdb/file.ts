@@ -22,7 +22,7 @@ export const codes = {
 } as const;
 
 /** The metadata that an RDB file stores for a key. */
-export interface KeyFacts {
+export interface KeyMetadata {
   db: number;
   /** Expiry time in ms since 1970; 0 if the key has no TTL. */
   deadline: number;
@@ -37,7 +37,7 @@ export interface FileSink extends ValueSink {
   /** Receives an auxiliary field of the file, such as the Redis version that wrote it ("redis-ver"). */
   fact(name: string, value: string): void;
   /** Receives the key bytes[from, to). The `facts` object is reused for the next key. */
-  key(facts: Readonly<KeyFacts>, bytes: Buffer, from: number, to: number): void;
+  key(facts: Readonly<KeyMetadata>, bytes: Buffer, from: number, to: number): void;
   /** Receives the source code of a function library, in bytes[from, to). */
   library(bytes: Buffer, from: number, to: number): void;
   /** Reports non-key data that kvorum does not import, such as "data of the module search". */

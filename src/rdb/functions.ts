@@ -1,5 +1,5 @@
 import { KvorumError } from "../base/errors.ts";
-import { dumpFootBytes, finishDump, isWholeDump } from "./dump.ts";
+import { dumpFooterBytes, finishDump, hasValidFooter } from "./dump.ts";
 import { codes } from "./file.ts";
 import { RdbInput } from "./input.ts";
 import { Output } from "./output.ts";
@@ -22,9 +22,9 @@ export function encodeFunctions(libraries: readonly Buffer[]): Buffer {
 
 /** Reads the payload bytes[from, to) of a FUNCTION RESTORE. Throws KvorumError if it is damaged, or decompresses to more than `bytesMax`. */
 export function decodeFunctions(bytes: Buffer, from: number, to: number, bytesMax?: number): Buffer[] {
-  if (!isWholeDump(bytes, from, to))
+  if (!hasValidFooter(bytes, from, to))
     throw new KvorumError("ERR", "DUMP payload version or checksum are wrong");
-  const input = new RdbInput(bytes, from, to - dumpFootBytes, bytesMax);
+  const input = new RdbInput(bytes, from, to - dumpFooterBytes, bytesMax);
   const text = new Text();
   const libraries: Buffer[] = [];
   let left = bytesMax ?? Number.POSITIVE_INFINITY;

@@ -38,7 +38,7 @@ export class RdbInput {
   stringBytesMax: number = Number.POSITIVE_INFINITY;
   readonly #textBytesMax: number;
   /** Offset just past the length that `#lengthAt` last decoded. */
-  #behind = 0;
+  #lengthEnd = 0;
 
   /** A string longer than `textBytesMax` bytes is rejected before any memory is allocated for it. */
   constructor(bytes: Buffer, from: number, to: number, textBytesMax: number = limits.rdbTextBytesMax) {
@@ -97,7 +97,7 @@ export class RdbInput {
 
   length(): number {
     const length = this.#lengthAt(this.at);
-    this.at = this.#behind;
+    this.at = this.#lengthEnd;
     return length;
   }
 
@@ -139,7 +139,7 @@ export class RdbInput {
     const first = this.bytes[this.at]!;
     if (first < 0xc0) return this.#lengthAt(this.at);
     if (first !== 0xc3) return 0;
-    return this.#lengthAt(this.at + 1) < 0 ? -1 : this.#lengthAt(this.#behind);
+    return this.#lengthAt(this.at + 1) < 0 ? -1 : this.#lengthAt(this.#lengthEnd);
   }
 
   /**
@@ -156,8 +156,8 @@ export class RdbInput {
 
   #unpack(into: Text): void {
     const packedBytes = this.#lengthAt(this.at + 1);
-    const length = this.#lengthAt(this.#behind);
-    const from = this.#behind;
+    const length = this.#lengthAt(this.#lengthEnd);
+    const from = this.#lengthEnd;
     if (!canUnpackTo(packedBytes, length) || !into.unpack(this.bytes, from, from + packedBytes, length))
       this.refuse("a damaged compressed text");
   }
@@ -170,7 +170,7 @@ export class RdbInput {
     const length = this.#lengthAt(at);
     if (length < 0) return Infinity;
     this.#checkLength(length);
-    return this.#behind + length;
+    return this.#lengthEnd + length;
   }
 
   #specialEnd(at: number, first: number): number {
@@ -179,11 +179,11 @@ export class RdbInput {
     if (first === 0xc2) return at + 5;
     if (first !== 0xc3) this.refuse(`a text in the unknown form ${first & 63}`);
     const packedBytes = this.#lengthAt(at + 1);
-    const length = packedBytes < 0 ? -1 : this.#lengthAt(this.#behind);
+    const length = packedBytes < 0 ? -1 : this.#lengthAt(this.#lengthEnd);
     if (length < 0) return Infinity;
     this.#checkLength(packedBytes);
     this.#checkLength(length);
-    return this.#behind + packedBytes;
+    return this.#lengthEnd + packedBytes;
   }
 
   #checkLength(length: number): void {
@@ -202,7 +202,7 @@ export class RdbInput {
     const size = first < 0x40 ? 1 : first < 0x80 ? 2 : first === 0x80 ? 5 : first === 0x81 ? 9 : 0;
     if (size === 0) this.refuse(`${first} in the place of a length`);
     if (at + size > this.end) return -1;
-    this.#behind = at + size;
+    this.#lengthEnd = at + size;
     if (size === 1) return first;
     if (size === 2) return ((first & 63) << 8) | bytes[at + 1]!;
     const view = viewOf(bytes);

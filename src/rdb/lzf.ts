@@ -64,10 +64,10 @@ export function packLzf(
   to: number,
   into: Uint8Array,
   start: number,
-  room: number,
+  capacity: number,
 ): number {
   const base = baseFor(to - from) - from;
-  const end = start + room;
+  const end = start + capacity;
   const last = to - 3;
   /** Offset of the control byte of the current literal run. */
   let head = start;
@@ -80,8 +80,8 @@ export function packLzf(
   while (at <= last) {
     three |= bytes[at + 2]!;
     const slot = slotOf(three);
-    const before = lastPlaces[slot]! - base;
-    lastPlaces[slot] = at + base;
+    const before = lastPositions[slot]! - base;
+    lastPositions[slot] = at + base;
     if (at - before > distanceMax || threeAt(bytes, before) !== three) {
       if (out >= end) return 0;
       into[out++] = bytes[at++]!;
@@ -97,7 +97,7 @@ export function packLzf(
     else into[head] = literals - 1;
     if (out + 4 >= end) return 0;
 
-    const repeated = repeatedBytes(bytes, before, at, to);
+    const repeated = matchLength(bytes, before, at, to);
     const distance = at - before - 1;
     const count = repeated - 2;
     if (count < shortRepeat) into[out++] = (count << 5) | (distance >>> 8);
@@ -109,8 +109,8 @@ export function packLzf(
     head = out++;
     at += repeated;
     if (at > last) break;
-    lastPlaces[slotOf(threeAt(bytes, at - 2))] = at - 2 + base;
-    lastPlaces[slotOf(threeAt(bytes, at - 1))] = at - 1 + base;
+    lastPositions[slotOf(threeAt(bytes, at - 2))] = at - 2 + base;
+    lastPositions[slotOf(threeAt(bytes, at - 1))] = at - 1 + base;
     three = threeAt(bytes, at) & 0xffff00;
   }
 
@@ -132,12 +132,12 @@ export function packLzf(
  * Hash table with the last position of each three-byte sequence. Positions keep increasing across calls, so
  * entries from earlier inputs are out of match range and the table need not be cleared.
  */
-const lastPlaces: Int32Array = new Int32Array(65_536);
+const lastPositions: Int32Array = new Int32Array(65_536);
 let nextBase: number = distanceMax;
 
 function baseFor(size: number): number {
   if (nextBase + size + distanceMax >= 2 ** 31) {
-    lastPlaces.fill(0);
+    lastPositions.fill(0);
     nextBase = distanceMax;
   }
   const base = nextBase;
@@ -157,7 +157,7 @@ function slotOf(three: number): number {
  * Returns the length of the match between offsets `before` and `at`. As in Redis, a match stops short of the
  * end of the input.
  */
-function repeatedBytes(bytes: Uint8Array, before: number, at: number, to: number): number {
+function matchLength(bytes: Uint8Array, before: number, at: number, to: number): number {
   const most = Math.min(to - at - 2, repeatedMax);
   const stop = Math.max(most > 16 ? 19 : 3, most);
   let count = 3;

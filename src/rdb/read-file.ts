@@ -1,6 +1,6 @@
 import { limits } from "../base/limits.ts";
 import { Crc64 } from "./crc64.ts";
-import { codes, type FileSink, type KeyFacts } from "./file.ts";
+import { codes, type FileSink, type KeyMetadata } from "./file.ts";
 import { RdbInput, readLength, readText, type Steps } from "./input.ts";
 import { readValue } from "./read-value.ts";
 import { skipModule } from "./skip-value.ts";
@@ -51,7 +51,7 @@ export class RdbReader {
 
   add(piece: Uint8Array): void {
     const input = this.#input;
-    if (input.end + piece.length > input.bytes.length) this.#makeRoom(piece.length);
+    if (input.end + piece.length > input.bytes.length) this.#ensureCapacity(piece.length);
     input.bytes.set(piece, input.end);
     input.end += piece.length;
     if (!this.#isDone) this.#isDone = this.#steps.next().done === true;
@@ -64,7 +64,7 @@ export class RdbReader {
   }
 
   /** Discards the consumed input and makes space for `count` more bytes, growing the buffer if necessary. */
-  #makeRoom(count: number): void {
+  #ensureCapacity(count: number): void {
     const input = this.#input;
     this.#sum();
     const left = input.end - input.at;
@@ -85,7 +85,7 @@ export class RdbReader {
   *#read(sink: FileSink): Steps {
     const input = this.#input;
     const version = yield* readHead(input);
-    const facts: KeyFacts = { db: 0, deadline: 0, idleSeconds: -1, frequency: -1 };
+    const facts: KeyMetadata = { db: 0, deadline: 0, idleSeconds: -1, frequency: -1 };
     for (;;) {
       while (!input.hasBytes(1)) yield;
       const type = input.byte();
@@ -136,7 +136,7 @@ function* readHead(input: RdbInput): Steps<number> {
 }
 
 /** Reads the data that follows an opcode: metadata for the next key or for the file. */
-function* readCode(input: RdbInput, code: number, facts: KeyFacts, sink: FileSink): Steps {
+function* readCode(input: RdbInput, code: number, facts: KeyMetadata, sink: FileSink): Steps {
   const { first, second } = input;
   switch (code) {
     case codes.database:

@@ -69,9 +69,9 @@ function* readNode(
   const key = yield* readCopy(input);
   if (key.length !== streamIdBytes) input.refuse("a wrong id");
   const first = new StreamId().read(viewOf(key), 0);
-  const place = input.passed + input.at;
+  const offset = input.passed + input.at;
   yield* readText(input, input.packed);
-  const pack = new Listpack(input.packed, place);
+  const pack = new Listpack(input.packed, offset);
   const text = new Text();
   text.roundsLargeIntegers = input.first.roundsLargeIntegers;
   const next = (): Buffer => {

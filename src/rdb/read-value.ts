@@ -31,9 +31,9 @@ export function* readValue(input: RdbInput, type: number, sink: ValueSink): Step
       return yield* readItems(input, "set", sink);
     case types.hash:
       return yield* readFields(input, sink);
-    case types.mortalHash:
-    case types.mortalHashEarly:
-      return yield* readMortalFields(input, type === types.mortalHash, sink);
+    case types.expiringHash:
+    case types.expiringHashPreGa:
+      return yield* readExpiringFields(input, type === types.expiringHash, sink);
     case types.zset:
       return yield* readMembers(input, sink);
     case types.oldZset:
@@ -89,7 +89,7 @@ function* readFields(input: RdbInput, sink: ValueSink): Steps<number> {
  * Reads a hash with field TTLs. Each field is preceded by its expiry time: 0 for none, otherwise 1 plus its
  * offset from the hash's earliest expiry time.
  */
-function* readMortalFields(input: RdbInput, hasEarliest: boolean, sink: ValueSink): Steps<number> {
+function* readExpiringFields(input: RdbInput, hasEarliest: boolean, sink: ValueSink): Steps<number> {
   while (!input.hasBytes(8)) yield;
   const earliest = hasEarliest ? input.int64() : 1;
   const count = yield* readLength(input);
@@ -151,7 +151,7 @@ function* readNodes(input: RdbInput, type: number, sink: ValueSink): Steps<numbe
     const container = type === types.listNodes ? yield* readLength(input) : packedContainer;
     if (container !== packedContainer && container !== plainContainer)
       input.refuse(`a part of a list in the unknown container ${container}`);
-    const place = input.passed + input.at;
+    const offset = input.passed + input.at;
     const { packed } = input;
     yield* readText(input, packed);
     if (container === plainContainer) {
@@ -159,7 +159,7 @@ function* readNodes(input: RdbInput, type: number, sink: ValueSink): Steps<numbe
       count++;
       continue;
     }
-    const entries = type === types.listNodes ? new Listpack(packed, place) : new Ziplist(packed, place);
+    const entries = type === types.listNodes ? new Listpack(packed, offset) : new Ziplist(packed, offset);
     count += giveItems(input, entries, sink);
   }
   sink.end();
@@ -174,14 +174,14 @@ function* readPacked(input: RdbInput, type: number, sink: ValueSink): Steps<numb
   const form = packedForms.get(type);
   if (form === undefined) input.refuse(`a value of the unknown type ${type}`);
   const [kind, Form, hasDeadlines] = form;
-  if (type === types.mortalListpack) {
+  if (type === types.expiringListpack) {
     while (!input.hasBytes(8)) yield;
     // Skip the earliest expiry time, since each field also has its own.
     input.int64();
   }
-  const place = input.passed + input.at;
+  const offset = input.passed + input.at;
   yield* readText(input, input.packed);
-  const entries = new Form(input.packed, place);
+  const entries = new Form(input.packed, offset);
   sink.begin(kind, -1, hasDeadlines);
   const count =
     kind === "hash"
@@ -204,8 +204,8 @@ const packedForms: ReadonlyMap<number, PackedForm> = new Map<number, PackedForm>
   [types.hashListpack, ["hash", Listpack, false]],
   [types.zsetListpack, ["zset", Listpack, false]],
   [types.setListpack, ["set", Listpack, false]],
-  [types.mortalListpackEarly, ["hash", Listpack, true]],
-  [types.mortalListpack, ["hash", Listpack, true]],
+  [types.expiringListpackPreGa, ["hash", Listpack, true]],
+  [types.expiringListpack, ["hash", Listpack, true]],
 ]);
 
 function giveItems({ first }: RdbInput, entries: Entries, sink: ValueSink): number {

@@ -44,7 +44,7 @@ export class SmallCollection {
    * encoding.
    */
   add(bytes: Buffer, from: number, to: number): boolean {
-    if (!this.#hasRoomFor(bytes, from, to)) return false;
+    if (!this.#fits(bytes, from, to)) return false;
     this.#listpack.text(bytes, from, to);
     return true;
   }
@@ -82,16 +82,16 @@ export class SmallCollection {
     return new Listpack(all, 0);
   }
 
-  #hasRoomFor(bytes: Buffer, from: number, to: number): boolean {
+  #fits(bytes: Buffer, from: number, to: number): boolean {
     const size = to - from;
     const { count } = this.#listpack;
-    if (this.#kind === "set") return this.#hasRoomInSet(bytes, from, to);
+    if (this.#kind === "set") return this.#fitsInSet(bytes, from, to);
     if (this.#version < 10) return false;
     if (this.#kind === "list") return this.#listpack.out.end + size < listBytesMax;
     return size <= entryBytesMax && count < (this.#kind === "hash" ? hashEntriesMax : zsetEntriesMax);
   }
 
-  #hasRoomInSet(bytes: Buffer, from: number, to: number): boolean {
+  #fitsInSet(bytes: Buffer, from: number, to: number): boolean {
     const { count } = this.#listpack;
     const number = this.#isNumeric ? parseInt64(bytes, from, to) : undefined;
     if (number !== undefined) {

@@ -116,10 +116,10 @@ export const valueTypes = {
   setListpack: 20,
   stream3: 21,
   /** Hashes with field TTLs. The first two encodings are from prereleases of Redis 7.4. */
-  mortalHashEarly: 22,
-  mortalListpackEarly: 23,
-  mortalHash: 24,
-  mortalListpack: 25,
+  expiringHashPreGa: 22,
+  expiringListpackPreGa: 23,
+  expiringHash: 24,
+  expiringListpack: 25,
 } as const;
 
 /**

@@ -128,7 +128,7 @@ export class ValueWriter implements ValueSink {
 
   #beginLarge(): void {
     const out = this.#out;
-    this.#writeType(this.#hasDeadlines ? valueTypes.mortalHash : valueTypes[this.#kind]);
+    this.#writeType(this.#hasDeadlines ? valueTypes.expiringHash : valueTypes[this.#kind]);
     if (this.#kind === "string") return;
     if (this.#hasDeadlines) out.int64(1);
     if (this.#announced < 0) out.openLength();

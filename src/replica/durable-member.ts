@@ -124,7 +124,7 @@ export class DurableMember implements Persistence, FailureHandler {
     const { directory } = this.#parts;
     this.#loader.isAborted = true;
     this.#abortStart();
-    directory.hurry();
+    directory.limitRetries();
     await this.#started.catch(() => {});
     await this.#supervisor?.close(saves);
     await this.#loader.log?.close();

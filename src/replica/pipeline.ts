@@ -337,7 +337,7 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
     const { applied } = this.progress;
     if (this.#kept.areThere) this.#kept.release(this.#clock.monotonicMs() - this.#settings.writeTimeoutMs);
     this.changes.applied(applied);
-    if (consensus.isWholeCluster) this.#log.forget(applied.index);
+    if (consensus.isWholeCluster) this.#log.evict(applied.index);
     reads.isAtOnce = consensus.isAlone && consensus.leads && applied.term === consensus.term;
     // A single node raises its engine version to the newest before it serves its first client.
     if (this.#condition.isStarting && reads.isAtOnce && !this.ownEntries.raisesVersion()) {

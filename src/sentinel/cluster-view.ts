@@ -1,7 +1,7 @@
 import type { Address } from "../base/address.ts";
-import { type MemberStanding, standingOf } from "../server/cluster/standing.ts";
+import { type MemberInfo, topologyOf } from "../server/cluster/topology.ts";
 import type { ServerContext } from "../server/context.ts";
-import type { Instance, Sight } from "./events.ts";
+import type { ClusterSample, Instance } from "./events.ts";
 
 /** The cluster in Sentinel's terms: a master, its replicas, and the other Sentinels. */
 export class ClusterView {
@@ -15,45 +15,45 @@ export class ClusterView {
 
   /** The ID of this member's Sentinel. Every Sentinel uses its member's Redis Cluster node ID. */
   get ownName(): string {
-    return standingOf(this.#server)?.self.name ?? this.#server.parts.runId;
+    return topologyOf(this.#server)?.self.name ?? this.#server.parts.runId;
   }
 
   get term(): number {
-    return standingOf(this.#server)?.term ?? 0;
+    return topologyOf(this.#server)?.term ?? 0;
   }
 
   /** The number of voters in a majority. */
   get quorum(): number {
-    const voters = standingOf(this.#server)?.members.filter(({ isVoter }) => isVoter).length ?? 1;
+    const voters = topologyOf(this.#server)?.members.filter(({ isVoter }) => isVoter).length ?? 1;
     return Math.floor(voters / 2) + 1;
   }
 
   /** The last log entry that a member is known to have. */
   offsetOf(runId: string): number {
-    return standingOf(this.#server)?.members.find(({ name }) => name === runId)?.index ?? 0;
+    return topologyOf(this.#server)?.members.find(({ name }) => name === runId)?.index ?? 0;
   }
 
   /** The followers whose client address is known. */
   get replicas(): Instance[] {
-    const standing = standingOf(this.#server);
+    const standing = topologyOf(this.#server);
     const followers = standing?.members.filter((member) => member !== standing.leader) ?? [];
     return followers.flatMap((member) => this.#instance(member, member.client));
   }
 
   /** The Sentinel ports of the other members. */
   get sentinels(): Instance[] {
-    const standing = standingOf(this.#server);
+    const standing = topologyOf(this.#server);
     const others = standing?.members.filter((member) => member !== standing.self) ?? [];
     return others.flatMap((member) => this.#instance(member, member.sentinel));
   }
 
-  look(before: Sight | undefined): Sight {
-    const leader = standingOf(this.#server)?.leader?.client;
+  sample(before: ClusterSample | undefined): ClusterSample {
+    const leader = topologyOf(this.#server)?.leader?.client;
     const { replicas, sentinels, quorum } = this;
     return { leader, lastLeader: leader ?? before?.lastLeader, replicas, sentinels, quorum };
   }
 
-  #instance({ id, name, link }: MemberStanding, address: Address | undefined): Instance[] {
+  #instance({ id, name, link }: MemberInfo, address: Address | undefined): Instance[] {
     if (address === undefined) return [];
     const isSelf = id === this.#server.parts.nodeId;
     return [{ ...address, runId: name, isUp: isSelf || (link !== "lost" && this.#isUp(id)) }];

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { eventsBetween, type Instance, type Sight } from "./events.ts";
+import { type ClusterSample, eventsBetween, type Instance } from "./events.ts";
 
 /** What a real Sentinel of Redis 7.0 has said while a master died, as far as the same things happen here. */
 const [one, two] = [6379, 6380].map((port) => ({ host: "10.0.0.1", port }));
@@ -9,7 +9,7 @@ function instance(port: number, isUp: boolean = true): Instance {
   return { host: "10.0.0.1", port, runId: `id-${port}`, isUp };
 }
 
-const calm: Sight = {
+const calm: ClusterSample = {
   leader: one,
   lastLeader: one,
   quorum: 2,

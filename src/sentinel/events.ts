@@ -11,7 +11,7 @@ export interface Instance extends Address {
  * A sample of what this member knows about the cluster. Events are derived from the difference between two
  * samples.
  */
-export interface Sight {
+export interface ClusterSample {
   /** The current leader; undefined while none is known. */
   readonly leader: Address | undefined;
   /** The current leader, or else the last known one. */
@@ -25,26 +25,27 @@ export interface Sight {
 export type SentinelEvent = readonly [channel: string, message: string];
 
 /** The events between two samples, with the names and order that Redis Sentinel uses. */
-export function eventsBetween(master: string, before: Sight, now: Sight): SentinelEvent[] {
+export function eventsBetween(master: string, before: ClusterSample, now: ClusterSample): SentinelEvent[] {
   const events: SentinelEvent[] = [];
   const { lastLeader: former } = before;
   if (former === undefined || now.lastLeader === undefined) return [];
   if (before.leader !== undefined && now.leader === undefined) {
-    const down = `master ${master} ${wordsOf(former)}`;
+    const down = `master ${master} ${formatHostPort(former)}`;
     events.push(["+sdown", down], ["+odown", `${down} #quorum ${now.quorum}/${now.quorum}`]);
   }
   const hasMoved = !isSame(former, now.lastLeader);
   if (before.leader === undefined && now.leader !== undefined && !hasMoved) {
-    const back = `master ${master} ${wordsOf(former)}`;
+    const back = `master ${master} ${formatHostPort(former)}`;
     events.push(["-sdown", back], ["-odown", back]);
   }
-  if (hasMoved) events.push(["+switch-master", `${master} ${wordsOf(former)} ${wordsOf(now.lastLeader)}`]);
-  const behind = `@ ${master} ${wordsOf(now.lastLeader)}`;
+  if (hasMoved)
+    events.push(["+switch-master", `${master} ${formatHostPort(former)} ${formatHostPort(now.lastLeader)}`]);
+  const suffix = `@ ${master} ${formatHostPort(now.lastLeader)}`;
   // After a failover, Redis Sentinel forgets all replicas and discovers them again.
   const replicasBefore = hasMoved ? [] : before.replicas;
   events.push(
-    ...changesOf("slave", replicasBefore, now.replicas, behind, (one) => `${one.host}:${one.port}`),
-    ...changesOf("sentinel", before.sentinels, now.sentinels, behind, ({ runId }) => runId),
+    ...changesOf("slave", replicasBefore, now.replicas, suffix, (one) => `${one.host}:${one.port}`),
+    ...changesOf("sentinel", before.sentinels, now.sentinels, suffix, ({ runId }) => runId),
   );
   return events;
 }
@@ -59,14 +60,14 @@ function changesOf(
 ): SentinelEvent[] {
   return now.flatMap((one) => {
     const known = before.find((other) => isSame(one, other));
-    const text = `${type} ${nameOf(one)} ${wordsOf(one)} ${behind}`;
+    const text = `${type} ${nameOf(one)} ${formatHostPort(one)} ${behind}`;
     const events: SentinelEvent[] = known === undefined ? [[`+${type}`, text]] : [];
     if (one.isUp !== (known?.isUp ?? true)) events.push([one.isUp ? "-sdown" : "+sdown", text]);
     return events;
   });
 }
 
-function wordsOf({ host, port }: Address): string {
+function formatHostPort({ host, port }: Address): string {
   return `${host} ${port}`;
 }
 

@@ -1,4 +1,4 @@
-import type { MessageHub } from "../pubsub/hub.ts";
+import type { PubSubHub } from "../pubsub/hub.ts";
 import type { ServerContext } from "../server/context.ts";
 import type { ClusterView } from "./cluster-view.ts";
 import type { Leadership } from "./leadership.ts";
@@ -11,9 +11,9 @@ export interface SentinelHost {
   readonly view: ClusterView;
   readonly leadership: Leadership;
   /** Delivers Sentinel events to subscribers. */
-  readonly hub: MessageHub;
+  readonly hub: PubSubHub;
   /** Number of connected clients. */
   readonly clients: number;
   /** Records that a client at this address has asked for the master. */
-  noteAsker(remoteAddress: string): void;
+  recordClientHost(remoteAddress: string): void;
 }

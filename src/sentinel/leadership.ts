@@ -1,11 +1,11 @@
 import type { Address } from "../base/address.ts";
 import type { Timer } from "../platform/clock.ts";
 import { catchUp } from "../replica/caller.ts";
-import { type MemberStanding, standingOf } from "../server/cluster/standing.ts";
+import { type MemberInfo, topologyOf } from "../server/cluster/topology.ts";
 import type { ServerContext } from "../server/context.ts";
 
 /** A leader whose client address is known. */
-export type Leader = MemberStanding & { readonly client: Address };
+export type Leader = MemberInfo & { readonly client: Address };
 
 /**
  * Determines the current leader. A partitioned member may still know an old leader, so each result is based
@@ -17,7 +17,7 @@ export class Leadership {
   /** A read is in flight. */
   #isAsking = false;
   /** The monotonic time of the last successful read, in ms. */
-  #provenMs = Number.NEGATIVE_INFINITY;
+  #confirmedMs = Number.NEGATIVE_INFINITY;
 
   constructor(server: ServerContext) {
     this.#server = server;
@@ -26,10 +26,10 @@ export class Leadership {
   /** Resolves with the leader, or with undefined if none can be found in time. */
   find(): Promise<Leader | undefined> {
     const { clock } = this.#server;
-    if (clock.monotonicMs() - this.#provenMs < freshMs && this.#known !== undefined)
+    if (clock.monotonicMs() - this.#confirmedMs < freshMs && this.#known !== undefined)
       return Promise.resolve(this.#known);
     return new Promise((resolve) => {
-      const timer: Timer = clock.after(patienceMs, () => settle(undefined));
+      const timer: Timer = clock.after(timeoutMs, () => settle(undefined));
       const settle = (leader: Leader | undefined): void => {
         timer.cancel();
         this.#waiting.delete(settle);
@@ -41,7 +41,7 @@ export class Leadership {
   }
 
   get #known(): Leader | undefined {
-    const leader = standingOf(this.#server)?.leader;
+    const leader = topologyOf(this.#server)?.leader;
     return leader?.client === undefined ? undefined : (leader as Leader);
   }
 
@@ -54,14 +54,14 @@ export class Leadership {
     this.#isAsking = false;
     const leader = this.#known;
     if (error === "" && leader !== undefined) {
-      this.#provenMs = clock.monotonicMs();
+      this.#confirmedMs = clock.monotonicMs();
       for (const settle of [...this.#waiting]) settle(leader);
-    } else clock.after(againMs, () => void this.#ask());
+    } else clock.after(retryMs, () => void this.#ask());
   }
 }
 
 /** How long a confirmed leader is reported without another read. */
 const freshMs = 50;
 /** How long a request waits for a leader. Longer than a typical election. */
-const patienceMs = 800;
-const againMs = 20;
+const timeoutMs = 800;
+const retryMs = 20;

@@ -1,17 +1,17 @@
-import { type Address, formatAddress, isEverywhere } from "../base/address.ts";
+import { type Address, formatAddress, isWildcardHost } from "../base/address.ts";
 import { limits } from "../base/limits.ts";
 import { Changes } from "../engine/state/changes.ts";
 import type { Timer } from "../platform/clock.ts";
 import type { Listener, Stream } from "../platform/net/net.ts";
 import type { PushMessage } from "../protocol/push-message.ts";
-import { MessageHub } from "../pubsub/hub.ts";
+import { PubSubHub } from "../pubsub/hub.ts";
 import { hostOf } from "../server/access/host.ts";
 import { PortGuard } from "../server/access/port-guard.ts";
 import type { Connection, Port } from "../server/connection/connection.ts";
 import type { Server } from "../server/server.ts";
 import { ClusterView } from "./cluster-view.ts";
 import { SentinelCommands } from "./commands.ts";
-import { eventsBetween, type Sight } from "./events.ts";
+import { type ClusterSample, eventsBetween } from "./events.ts";
 import type { SentinelHost } from "./host.ts";
 import { Leadership } from "./leadership.ts";
 
@@ -31,7 +31,7 @@ export class SentinelServer implements SentinelHost {
   readonly downMs: number;
   readonly view: ClusterView;
   readonly leadership: Leadership;
-  readonly hub: MessageHub;
+  readonly hub: PubSubHub;
   /**
    * The address at which clients reach this port; undefined before `listen`, or for a wildcard address that
    * was not announced.
@@ -43,14 +43,14 @@ export class SentinelServer implements SentinelHost {
    * The hosts whose clients have asked for the master, with the time of the last announcement. A member
    * closes their connections when it loses leadership.
    */
-  readonly #askers = new Map<string, number>();
+  readonly #clientHosts = new Map<string, number>();
   readonly #guard: PortGuard;
   readonly #port: Port;
-  readonly #looks: Timer;
+  readonly #pollTimer: Timer;
   #listener: Listener | undefined;
   /** When a new leader became known that has not been published as an event yet. */
   #newLeaderMs: number | undefined;
-  #seen: Sight | undefined;
+  #seen: ClusterSample | undefined;
   #led = false;
   #enforcedUsers: unknown;
 
@@ -62,7 +62,7 @@ export class SentinelServer implements SentinelHost {
     this.view = new ClusterView(server, isUp);
     this.leadership = new Leadership(server);
     // Sentinel events are local to this member, and there are no keyspace notifications.
-    this.hub = new MessageHub({
+    this.hub = new PubSubHub({
       clock: server.clock,
       relay: undefined,
       events: new Changes(),
@@ -77,11 +77,11 @@ export class SentinelServer implements SentinelHost {
         this.#guard.leave(connection.stream);
       },
     };
-    server.messages.join("channel", askedChannel, {
-      push: (message) => this.#hearAsker(message),
+    server.messages.join("channel", helloChannel, {
+      push: (message) => this.#onHostAnnounced(message),
       disconnect: () => {},
     });
-    this.#looks = server.clock.every(lookMs, () => this.#look());
+    this.#pollTimer = server.clock.every(pollMs, () => this.#poll());
   }
 
   get clients(): number {
@@ -98,27 +98,30 @@ export class SentinelServer implements SentinelHost {
       accept: (stream) => this.#accept(stream),
     });
     const own = { host, port: this.#listener.port };
-    this.address = announced ?? (isEverywhere(host) ? undefined : own);
+    this.address = announced ?? (isWildcardHost(host) ? undefined : own);
   }
 
   async close(): Promise<void> {
-    this.#looks.cancel();
+    this.#pollTimer.cancel();
     await this.#listener?.close();
     for (const connection of this.#connections) connection.closeWhenSent();
   }
 
   /** Announces the client's host to all members, since the leader needs to know it. */
-  noteAsker(remoteAddress: string): void {
+  recordClientHost(remoteAddress: string): void {
     const host = hostOf(remoteAddress);
-    if (this.server.clock.monotonicMs() - (this.#askers.get(host) ?? Number.NEGATIVE_INFINITY) < toldAgainMs)
+    if (
+      this.server.clock.monotonicMs() - (this.#clientHosts.get(host) ?? Number.NEGATIVE_INFINITY) <
+      reannounceMs
+    )
       return;
-    this.server.messages.publish("channel", Buffer.from(askedChannel), Buffer.from(host));
+    this.server.messages.publish("channel", Buffer.from(helloChannel), Buffer.from(host));
   }
 
-  #hearAsker({ body }: PushMessage): void {
+  #onHostAnnounced({ body }: PushMessage): void {
     const [, , , , , , host = ""] = body.toString("latin1").split("\r\n");
-    if (this.#askers.size < limits.sentinelAskersMax || this.#askers.has(host))
-      this.#askers.set(host, this.server.clock.monotonicMs());
+    if (this.#clientHosts.size < limits.sentinelAskersMax || this.#clientHosts.has(host))
+      this.#clientHosts.set(host, this.server.clock.monotonicMs());
   }
 
   #accept(stream: Stream): Connection {
@@ -145,13 +148,13 @@ export class SentinelServer implements SentinelHost {
   }
 
   /** Samples the cluster and publishes what has changed. */
-  #look(): void {
+  #poll(): void {
     this.#enforce();
     const { leads } = this.server.replica;
-    if (this.#led && !leads) this.#sendAway();
+    if (this.#led && !leads) this.#disconnectClients();
     this.#led = leads;
     const before = this.#seen;
-    const now = this.view.look(before);
+    const now = this.view.sample(before);
     if (this.#isTooNew(before, now)) return;
     this.#seen = now;
     if (before !== undefined)
@@ -163,7 +166,7 @@ export class SentinelServer implements SentinelHost {
    * Whether the new leader is so recent that clients may still be asking for it. ioredis with
    * `failoverDetector` gives up permanently if it receives +switch-master while it waits for that reply.
    */
-  #isTooNew(before: Sight | undefined, { lastLeader }: Sight): boolean {
+  #isTooNew(before: ClusterSample | undefined, { lastLeader }: ClusterSample): boolean {
     const former = before?.lastLeader;
     if (
       former === undefined ||
@@ -175,16 +178,16 @@ export class SentinelServer implements SentinelHost {
     }
     const nowMs = this.server.clock.monotonicMs();
     this.#newLeaderMs ??= nowMs;
-    return nowMs - this.#newLeaderMs < tellAfterMs;
+    return nowMs - this.#newLeaderMs < publishDelayMs;
   }
 
   /**
    * Closes client connections after this member has lost leadership, once their pending commands are
    * answered. Sentinel clients rely on the disconnect to look up the master again.
    */
-  #sendAway(): void {
+  #disconnectClients(): void {
     for (const client of this.server.clients.values())
-      if (this.#askers.has(hostOf(client.state.remoteAddress))) client.closeWhenAnswered();
+      if (this.#clientHosts.has(hostOf(client.state.remoteAddress))) client.closeWhenAnswered();
   }
 }
 
@@ -192,11 +195,11 @@ export class SentinelServer implements SentinelHost {
  * The channel on which members announce the hosts that have asked for the master. Redis Sentinel uses the
  * same name.
  */
-const askedChannel = "__sentinel__:hello";
+const helloChannel = "__sentinel__:hello";
 /** A host is announced again after this time, for members that have started since. */
-const toldAgainMs = 1_000;
+const reannounceMs = 1_000;
 
 /** The interval for sampling the cluster. */
-const lookMs = 25;
+const pollMs = 25;
 /** The delay before a new leader is published. Clients that were asking for it have their reply by then. */
-const tellAfterMs = 1_000;
+const publishDelayMs = 1_000;

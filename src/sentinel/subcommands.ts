@@ -117,7 +117,7 @@ function named(summary: string, answer: Answer): Subcommand {
         else connection.out.error("ERR No such master with that name");
         return;
       }
-      host.noteAsker(connection.state.remoteAddress);
+      host.recordClientHost(connection.state.remoteAddress);
       answerWithLeader(host, connection, answer);
     },
   };
@@ -135,7 +135,7 @@ function listing(
 }
 
 function masters(host: SentinelHost, client: ClientContext): void {
-  host.noteAsker(client.state.remoteAddress);
+  host.recordClientHost(client.state.remoteAddress);
   answerWithLeader(host, client, ({ out }, leader) => {
     out.array(1);
     writeFields(out, masterFields(host.name, leader, host.view, host.downMs));

@@ -121,7 +121,7 @@ export class Admission {
     if (maxmemoryBytes === 0) return false;
     if (evictor.isOn) return !evictor.admits(args.to - args.from, growsWithRequest(command));
     if (evictor.awaitsLeader) return false;
-    return this.#memoryLimit.isPassed(maxmemoryBytes, command, args);
+    return this.#memoryLimit.isExceeded(maxmemoryBytes, command, args);
   }
 
   #refusalOf(command: Command, args: Arguments, client: ClientContext | undefined): string {

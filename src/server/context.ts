@@ -9,7 +9,7 @@ import type { Arguments } from "../protocol/arguments.ts";
 import type { Command } from "../protocol/commands/row.ts";
 import type { PushMessage } from "../protocol/push-message.ts";
 import type { ReplyWriter } from "../protocol/reply-writer.ts";
-import type { MessageHub } from "../pubsub/hub.ts";
+import type { PubSubHub } from "../pubsub/hub.ts";
 import type { Tracking } from "../pubsub/tracking.ts";
 import type { Replica, Request } from "../replica/contract.ts";
 import type { Settings } from "../settings/settings.ts";
@@ -19,8 +19,8 @@ import type { AccessControl } from "./access/access-control.ts";
 import type { Admission } from "./admission.ts";
 import type { Backups } from "./backups.ts";
 import type { ClientState } from "./connection/client-state.ts";
+import type { DeferredReply } from "./connection/deferred-reply.ts";
 import type { HeldMemory } from "./connection/held-memory.ts";
-import type { LateAnswer } from "./connection/late-answer.ts";
 import type { MemoryBudget } from "./memory/budget.ts";
 import type { Evictor } from "./memory/evictor.ts";
 import type { Monitors } from "./monitors.ts";
@@ -41,7 +41,7 @@ export interface ClientContext {
   readonly state: ClientState;
   /** The read mode and quorums for this client's next commands. */
   readonly request: Request;
-  readonly late: LateAnswer;
+  readonly late: DeferredReply;
   /** False inside EXEC, where a handler must reply at once because the reply to EXEC is being written. */
   readonly mayAnswerLater: boolean;
   readonly server: ServerContext;
@@ -51,7 +51,7 @@ export interface ClientContext {
   /** Closes the connection at once, and logs the reason. */
   disconnect(reason: string): void;
   /** Sends a MONITOR line, ordered like a push message. */
-  tell(line: string): void;
+  sendMonitorLine(line: string): void;
   /** The running command is part of a transaction that may still be rolled back. */
   readonly mayBeUndone: boolean;
   /** Calls `action` when the running transaction commits, and never if it is rolled back. */
@@ -97,7 +97,7 @@ export interface ServerContext {
   readonly admission: Admission;
   readonly monitors: Monitors;
   readonly pause: Pause;
-  readonly messages: MessageHub;
+  readonly messages: PubSubHub;
   readonly tracking: Tracking;
   readonly clientMemory: { readonly bytes: number };
   /** Connected clients by id, in the order in which they connected. */

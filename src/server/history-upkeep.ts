@@ -1,7 +1,7 @@
 import { ReplyError } from "../protocol/reply.ts";
 import { Call, type CallArgument, encodeCall } from "../replica/caller.ts";
 import { DONE, type Replica } from "../replica/contract.ts";
-import type { Forgetting } from "../watches/history-limit.ts";
+import type { Compaction } from "../watches/history-limit.ts";
 
 /**
  * Writes the commands that start and trim the change history of a database. Callers ask again on every tick until the command has
@@ -20,7 +20,7 @@ export class HistoryUpkeep {
     return this.#inFlight > 0 ? "" : this.#submit(db, ["etcd", "keep", ""]);
   }
 
-  trim(overdue: readonly Forgetting[]): void {
+  trim(overdue: readonly Compaction[]): void {
     if (this.#inFlight > 0) return;
     for (const { db, revision } of overdue) this.#submit(db, ["kvorum", "forget", revision]);
   }

@@ -10,7 +10,7 @@ export class Monitors {
   readonly #clients = new Set<ClientContext>();
 
   /** Whether any client is monitoring. */
-  get areThere(): boolean {
+  get isActive(): boolean {
     return this.#clients.size > 0;
   }
 
@@ -32,13 +32,13 @@ export class Monitors {
     wallMs: number,
   ): void {
     if (flags.includes("admin")) return;
-    const line = `${(wallMs / 1000).toFixed(6)} [${db} ${remoteAddress}] ${wordsOf(args, secret)}`;
-    for (const client of this.#clients) client.tell(line);
+    const line = `${(wallMs / 1000).toFixed(6)} [${db} ${remoteAddress}] ${formatArguments(args, secret)}`;
+    for (const client of this.#clients) client.sendMonitorLine(line);
   }
 }
 
 /** Formats the arguments in quotes. A long command is truncated, with a note on how much is missing. */
-function wordsOf(args: Arguments, secret: Command["secret"]): string {
+function formatArguments(args: Arguments, secret: Command["secret"]): string {
   const words: string[] = [];
   let room = limits.monitorLineBytes;
   for (let i = 0; i < args.count; i++) {

@@ -9,16 +9,16 @@ import type { Arguments } from "../protocol/arguments.ts";
 import type { Command } from "../protocol/commands/row.ts";
 import { commands } from "../protocol/commands/table.ts";
 import { OutputPool } from "../protocol/reply-writer.ts";
-import { MessageHub } from "../pubsub/hub.ts";
+import { PubSubHub } from "../pubsub/hub.ts";
 import { Tracking } from "../pubsub/tracking.ts";
 import type { Replica } from "../replica/contract.ts";
 import { type ServerSettings, Settings } from "../settings/settings.ts";
 import { WatchHub } from "../watches/hub.ts";
 import { AccessControl } from "./access/access-control.ts";
-import { Newcomers } from "./access/newcomers.ts";
+import { ConnectionLimits } from "./access/connection-limits.ts";
 import { Admission } from "./admission.ts";
 import { Backups } from "./backups.ts";
-import { standingOf } from "./cluster/standing.ts";
+import { topologyOf } from "./cluster/topology.ts";
 import { endTracking } from "./commands/client/tracking.ts";
 import { localHandlers, promptHandlers } from "./commands/index.ts";
 import type { ClientState } from "./connection/client-state.ts";
@@ -71,7 +71,7 @@ export class Server implements ServerContext {
 
   /** Notifies clients of key changes. */
   readonly watches: WatchHub;
-  readonly messages: MessageHub;
+  readonly messages: PubSubHub;
   /** Sends invalidation messages for client-side caching. */
   readonly tracking: Tracking;
   readonly access: AccessControl;
@@ -84,16 +84,16 @@ export class Server implements ServerContext {
    */
   readonly slowClients: Set<Connection> = new Set();
   readonly #history: HistoryUpkeep;
-  readonly #newcomers: Newcomers<Connection>;
+  readonly #connectionLimits: ConnectionLimits<Connection>;
   readonly budget: MemoryBudget;
   readonly evictor: Evictor;
-  readonly #memoryLimit = new MemoryLimit(() => this.budget.roomBytes());
+  readonly #memoryLimit = new MemoryLimit(() => this.budget.freeBytes());
   readonly #toFlush: Connection[] = [];
   /**
    * Subscribers with pending messages. A large fan-out is spread over several event loop iterations, so that
    * other clients are served.
    */
-  readonly #toTell: Connection[] = [];
+  readonly #subscribersToFlush: Connection[] = [];
   /** The number of small, fast commands since the last timed one. */
   #untimed = 0;
   readonly #ticks: Timer;
@@ -119,7 +119,7 @@ export class Server implements ServerContext {
     this.evictor = new Evictor(this.replica, this.clock, this.settings, this.budget);
     this.replica.store.eviction.servesEtcd = () =>
       this.stats.etcd !== undefined ||
-      (standingOf(this)?.members ?? []).some(({ etcd }) => etcd !== undefined);
+      (topologyOf(this)?.members ?? []).some(({ etcd }) => etcd !== undefined);
     this.#history = new HistoryUpkeep(this.replica);
     this.access = new AccessControl(this);
     const hasLeader = (): boolean =>
@@ -128,11 +128,11 @@ export class Server implements ServerContext {
     this.watches = new WatchHub({
       reader: this.replica.store.history,
       clock: parts.clock,
-      keep: (db) => this.#history.keep(db),
+      enableHistory: (db) => this.#history.keep(db),
       hasLeader,
       isLoading: () => this.replica.trouble?.everything !== undefined,
     });
-    this.messages = new MessageHub({
+    this.messages = new PubSubHub({
       ...parts,
       events: this.replica.store.events,
       isLoading: () => this.replica.trouble?.everything !== undefined,
@@ -160,7 +160,7 @@ export class Server implements ServerContext {
     });
     this.pause = new Pause(parts.clock);
     this.admission = new Admission(this, this.#memoryLimit);
-    this.#newcomers = new Newcomers(this.settings, this.stats);
+    this.#connectionLimits = new ConnectionLimits(this.settings, this.stats);
     this.slowlog = new SlowLog();
     this.latency = new LatencyMonitor();
     this.backups = new Backups(parts.clock);
@@ -209,9 +209,9 @@ export class Server implements ServerContext {
   }
 
   #acceptFromAnywhere(stream: Stream): Connection {
-    const hasRoom = this.#newcomers.hasRoomFor(stream.remoteAddress);
+    const hasRoom = this.#connectionLimits.allows(stream.remoteAddress);
     const connection = this.accept(stream, hasRoom ? "" : " from your address");
-    if (this.clients.has(connection.state.id)) this.#newcomers.add(connection);
+    if (this.clients.has(connection.state.id)) this.#connectionLimits.add(connection);
     return connection;
   }
 
@@ -253,7 +253,7 @@ export class Server implements ServerContext {
    * active, since monitors must see commands in order, each with its database.
    */
   isPrompt({ fullName }: Command): boolean {
-    return promptHandlers[fullName] !== undefined && !this.monitors.areThere;
+    return promptHandlers[fullName] !== undefined && !this.monitors.isActive;
   }
 
   /**
@@ -295,7 +295,7 @@ export class Server implements ServerContext {
   }
 
   mustAuthenticate(state: ClientState): boolean {
-    return this.access.isStranger(state);
+    return this.access.isUnauthenticated(state);
   }
 
   /** Bytes used by the empty process, the store and the clients together. */
@@ -323,8 +323,9 @@ export class Server implements ServerContext {
 
   /** Flushes a connection at the end of this event loop iteration. */
   flushSoon(connection: Connection): void {
-    if (this.#toFlush.length + this.#toTell.length === 0) this.clock.nextTurn(() => this.#flushAll());
-    (connection.state.isSubscribed ? this.#toTell : this.#toFlush).push(connection);
+    if (this.#toFlush.length + this.#subscribersToFlush.length === 0)
+      this.clock.nextTurn(() => this.#flushAll());
+    (connection.state.isSubscribed ? this.#subscribersToFlush : this.#toFlush).push(connection);
   }
 
   /** Releases everything that a closed connection held. */
@@ -332,7 +333,7 @@ export class Server implements ServerContext {
     this.replica.waiting.leave(connection);
     this.clientMemory.release(connection);
     if (this.clients.delete(connection.state.id)) {
-      this.#newcomers.remove(connection);
+      this.#connectionLimits.remove(connection);
       this.stats.hitsBefore += connection.out.hits;
       this.stats.missesBefore += connection.out.misses;
     }
@@ -358,8 +359,8 @@ export class Server implements ServerContext {
     this.messages.flush();
     this.tracking.flush();
     const connections = this.#toFlush.splice(0);
-    const subscribers = this.#toTell.splice(0, limits.subscribersToldPerTurn);
-    if (this.#toTell.length > 0) this.clock.nextTurn(() => this.#flushAll());
+    const subscribers = this.#subscribersToFlush.splice(0, limits.subscribersToldPerTurn);
+    if (this.#subscribersToFlush.length > 0) this.clock.nextTurn(() => this.#flushAll());
     for (const connection of connections) connection.flush();
     for (const connection of subscribers) connection.flush();
   }
@@ -375,7 +376,7 @@ export class Server implements ServerContext {
     this.watches.tick();
     this.tracking.tick();
     this.access.enforce();
-    this.#newcomers.enforce(this.coarseMs, ({ state }) => this.mustAuthenticate(state));
+    this.#connectionLimits.enforce(this.coarseMs, ({ state }) => this.mustAuthenticate(state));
     if (this.replica.leads) this.#history.trim(this.budget.overdueChanges());
     const { idleMsMax } = this.settings;
     if (idleMsMax === 0) return;
@@ -390,11 +391,11 @@ export class Server implements ServerContext {
   #untilNoClients(): Promise<void> {
     const startMs = this.clock.monotonicMs();
     return new Promise((resolve) => {
-      const look = (): void => {
+      const poll = (): void => {
         if (this.clients.size === 0 || this.clock.monotonicMs() - startMs > limits.shutdownMsMax) resolve();
-        else this.clock.nextTurn(look);
+        else this.clock.nextTurn(poll);
       };
-      look();
+      poll();
     });
   }
 }

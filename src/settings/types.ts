@@ -1,8 +1,8 @@
 import { type Address, formatAddress, parseAddress } from "../base/address.ts";
 import { limits } from "../base/limits.ts";
 import { nodeIdPattern } from "../base/node-id.ts";
-import { pathMeant } from "../platform/disk/files.ts";
-import { isS3, s3PlaceOf } from "../platform/s3/place.ts";
+import { expandPath } from "../platform/disk/files.ts";
+import { isS3, parseS3Location } from "../platform/s3/location.ts";
 import { Invalid, type SettingType, type Syntax } from "./definition.ts";
 
 export const int32Max: number = 2 ** 31 - 1;
@@ -136,7 +136,7 @@ export const directoryOrBucket: SettingType<string> = textual(
   "DIR",
   (value) => {
     if (!isS3(value) || value.includes("\0")) return parsePath(value);
-    return s3PlaceOf(value) === undefined ? undefined : value;
+    return parseS3Location(value) === undefined ? undefined : value;
   },
 );
 
@@ -190,7 +190,7 @@ function parseAddressOrPort(value: string): Address | undefined {
 }
 
 function parsePath(value: string): string | undefined {
-  return value.includes("\0") ? undefined : pathMeant(value);
+  return value.includes("\0") ? undefined : expandPath(value);
 }
 
 /** A type whose values are Unicode strings. `parse` returns undefined for an invalid one. */

@@ -2,7 +2,7 @@ import { limits } from "../base/limits.ts";
 import type { ChangeReader } from "../engine/state/history/change-reader.ts";
 
 /** Retention limits for the change history. */
-export interface HistoryBounds {
+export interface HistoryLimits {
   readonly bytesMax: number;
   /** Maximum age of a change in ms; 0 for no limit. */
   readonly msMax: number;
@@ -12,7 +12,7 @@ export interface HistoryBounds {
  * The arguments of one KVORUM FORGET, which compacts a database's history up to `revision`. With revision 0
  * it only frees the memory of changes that are already compacted.
  */
-export interface Forgetting {
+export interface Compaction {
   readonly db: number;
   readonly revision: number;
 }
@@ -22,13 +22,13 @@ export interface Forgetting {
  * to the log, so that all members retain the same history. Each such entry also frees a few thousand
  * compacted changes, so that a full store, which accepts no other writes, still reclaims their memory.
  */
-export function overdueChanges(changes: ChangeReader, { bytesMax, msMax }: HistoryBounds): Forgetting[] {
+export function overdueChanges(changes: ChangeReader, { bytesMax, msMax }: HistoryLimits): Compaction[] {
   const { bytes } = changes;
   if (bytes === 0) return [];
   const old = msMax === 0 ? 0 : changes.revisionBefore(msMax) - 1;
   // The history size per database is unknown, so each database drops the same fraction of its changes.
   const share = bytes > bytesMax ? 1 - (keptShare * bytesMax) / bytes : 0;
-  const overdue: Forgetting[] = [];
+  const overdue: Compaction[] = [];
   for (let db = 0; db < limits.databases; db++) {
     if (changes.countChanges(db) === 0) continue;
     const first = changes.firstKnown(db);

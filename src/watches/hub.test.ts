@@ -63,7 +63,7 @@ class Setting {
     this.hub = new WatchHub({
       reader: new ChangeReader(this.client.engine),
       clock: this.clock,
-      keep: (db) => {
+      enableHistory: (db) => {
         this.client.db = db;
         this.client.run("ETCD", "KEEP", "");
         this.client.db = 0;

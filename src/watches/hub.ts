@@ -13,7 +13,7 @@ export interface HubParts {
    * called repeatedly until the history exists. Returns an error text if the request is rejected, otherwise
    * "".
    */
-  readonly keep: (db: number) => string;
+  readonly enableHistory: (db: number) => string;
   /** Whether this member is or knows the leader, and therefore receives new entries. */
   readonly hasLeader: () => boolean;
   /** Whether the data is being replaced by a snapshot from the leader, so that nothing can be read. */
@@ -56,7 +56,7 @@ export class WatchHub implements Watches {
       feed = new Feed(range.db, this.#parts);
       this.#feeds.set(range.db, feed);
     }
-    const watching = new Watching(feed, range, fromRevision, watcher, () => this.#runSoon());
+    const watching = new ActiveWatch(feed, range, fromRevision, watcher, () => this.#runSoon());
     feed.watches.add(watching);
     feed.starting.add(watching);
     this.#runSoon();
@@ -92,7 +92,7 @@ export class WatchHub implements Watches {
       let isBehind = false;
       for (const [db, feed] of this.#feeds) {
         if (feed.watches.size === 0) this.#feeds.delete(db);
-        else if (feed.goOn()) isBehind = true;
+        else if (feed.deliverNext()) isBehind = true;
       }
       if (isBehind) this.#runSoon();
     });
@@ -103,7 +103,7 @@ export class WatchHub implements Watches {
 class WatchGroup {
   readonly range: KeyRange;
   next: number;
-  readonly watches = new Set<Watching>();
+  readonly watches = new Set<ActiveWatch>();
   /** Changes that have been read but not yet delivered. */
   pending: KeyChange[] = [];
 
@@ -123,9 +123,9 @@ class WatchGroup {
 
 /** The watches of one database. */
 class Feed {
-  readonly watches = new Set<Watching>();
+  readonly watches = new Set<ActiveWatch>();
   /** New watches, waiting for the database's change history to be available. */
-  starting = new Set<Watching>();
+  starting = new Set<ActiveWatch>();
   readonly #db: number;
   readonly #parts: HubParts;
   /** Up-to-date groups, which have received all changes before `#next`. */
@@ -141,10 +141,10 @@ class Feed {
   }
 
   /** Delivers the next changes. Returns whether more remain. */
-  goOn(): boolean {
+  deliverNext(): boolean {
     const { reader } = this.#parts;
     if (reader.firstKnown(this.#db) === 0) {
-      const refusal = this.#parts.keep(this.#db);
+      const refusal = this.#parts.enableHistory(this.#db);
       if (refusal === "") return false;
       for (const watching of [...this.watches])
         watching.end({ reason: "refused", next: watching.next, message: refusal });
@@ -162,7 +162,7 @@ class Feed {
   }
 
   /** Adds a watch to the group with the same range and next revision, creating the group if needed. */
-  join(watching: Watching, mayBeLive: boolean = true): void {
+  join(watching: ActiveWatch, mayBeLive: boolean = true): void {
     const { range, next } = watching;
     const isLive = mayBeLive && next === this.#next;
     const name = isLive ? "" : `${next} ${nameOf(range)}`;
@@ -221,19 +221,19 @@ class Feed {
     // A watch may begin with a revision that has not come yet.
     if (group.next > this.#next) return 0;
     this.#behind.delete(name);
-    let looked = 0;
+    let scanned = 0;
     if (group.next < this.#next) {
       const isWanted = (key: Buffer): boolean => isWithin(key, group.range);
       const { reader } = this.#parts;
       const { changes, next, passed } = reader.read(this.#db, group.next, changesPerTurn, isWanted);
-      looked = passed;
+      scanned = passed;
       group.deliver(
         changes.filter(({ revision }) => revision < this.#next),
         Math.min(next, this.#next),
       );
     }
     for (const watching of group.watches) this.join(watching);
-    return looked;
+    return scanned;
   }
 
   #isAnyBehind(): boolean {
@@ -257,7 +257,7 @@ class Feed {
   }
 }
 
-class Watching implements Watch {
+class ActiveWatch implements Watch {
   readonly range: KeyRange;
   group: WatchGroup | undefined;
   readonly #feed: Feed;

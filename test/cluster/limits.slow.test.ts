@@ -208,11 +208,12 @@ excess("a stranger at the port for Sentinel", async () => {
 excess("a stranger at the port for etcd, with long requests and many calls", async () => {
   const host = cluster.hostOf(leader);
   await using stranger = await GrpcClient.connect(ports.etcd, host);
-  const long = { name: "root", password: "x".repeat(2 * limits.strangerRequestBytesMax) };
+  const long = { name: "root", password: "x".repeat(2 * limits.unauthenticatedRequestBytesMax) };
   const logIn = (login: typeof long) =>
     stranger.call("Auth/Authenticate", ["AuthenticateRequest", login], "AuthenticateResponse");
   await assert.rejects(logIn(long), { code: 8 });
-  for (let i = 0; i < limits.strangerCallsMax; i++) stranger.open("Auth/Authenticate", "Nothing", "Nothing");
+  for (let i = 0; i < limits.unauthenticatedCallsMax; i++)
+    stranger.open("Auth/Authenticate", "Nothing", "Nothing");
   await assert.rejects(logIn({ name: "root", password }), /REFUSED_STREAM/);
   const request = { method: "POST", body: JSON.stringify(long) };
   assert.equal((await fetch(`http://${host}:${ports.etcd}/v3/auth/authenticate`, request)).status, 413);

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { REPLY, ReplyDecoder } from "../../src/protocol/reply-decoder.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { Crc64 } from "../../src/rdb/crc64.ts";
-import { dumpFootBytes } from "../../src/rdb/dump.ts";
+import { dumpFooterBytes } from "../../src/rdb/dump.ts";
 import { redis, startRedis } from "../support/redis-server.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
@@ -51,7 +51,7 @@ test("streams with groups go from kvorum to Redis and back", redis, async () => 
 /** A payload with wrong bytes and a right checksum is refused, or taken as another stream; the server goes on. */
 async function refuseDamaged(client: RawClient, payload: Buffer): Promise<void> {
   let refused = 0;
-  for (let at = 1; at < payload.length - dumpFootBytes; at += 23) {
+  for (let at = 1; at < payload.length - dumpFooterBytes; at += 23) {
     const damaged = Buffer.from(payload);
     damaged[at]! ^= 1 << (at & 7);
     const checksum = new Crc64();

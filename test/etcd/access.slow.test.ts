@@ -188,13 +188,14 @@ test("of an operation with two puts, the one that was checked is carried out", a
 test("a stranger's requests are short and few", async () => {
   await using guarded = await Front.start({ requirepass: password });
   await using stranger = await GrpcClient.connect(guarded.port);
-  const long = "x".repeat(2 * limits.strangerRequestBytesMax);
+  const long = "x".repeat(2 * limits.unauthenticatedRequestBytesMax);
   await rejects(logIn(stranger, "root", long), { code: 8 });
   const body = JSON.stringify({ name: "root", password: long });
   equal(
     (await fetch(`http://127.0.0.1:${guarded.port}/v3/auth/authenticate`, { method: "POST", body })).status,
     413,
   );
-  for (let i = 0; i < limits.strangerCallsMax; i++) stranger.open("Auth/Authenticate", "Nothing", "Nothing");
+  for (let i = 0; i < limits.unauthenticatedCallsMax; i++)
+    stranger.open("Auth/Authenticate", "Nothing", "Nothing");
   await rejects(logIn(stranger, "root", password), /REFUSED_STREAM/);
 });

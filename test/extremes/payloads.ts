@@ -1,6 +1,6 @@
 import type { Prng } from "../../sim/prng.ts";
 import { denseBytes, headerBytes } from "../../src/engine/structures/hyperloglog/registers.ts";
-import { dumpFootBytes } from "../../src/rdb/dump.ts";
+import { dumpFooterBytes } from "../../src/rdb/dump.ts";
 import { newestClient } from "../support/engine/harness.ts";
 import { payload } from "../support/rdb/old-forms.ts";
 import { otherForms } from "../support/rdb/old-values.ts";
@@ -25,7 +25,7 @@ export function hyperLogLog(random: Prng): string {
 
 /** Valid payloads without their version and checksum. */
 const samples: readonly Buffer[] = [...otherForms.map(({ dump }) => dump), ...ownDumps()].map((dump) =>
-  dump.subarray(0, -dumpFootBytes),
+  dump.subarray(0, -dumpFooterBytes),
 );
 
 function ownDumps(): Buffer[] {

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import type { Redis } from "ioredis";
 import { limits } from "../../src/base/limits.ts";
-import type { Ask } from "../../src/cli/migrate/cluster-keys.ts";
+import type { SendCommand } from "../../src/cli/migrate/cluster-keys.ts";
 import { ClusterKeys } from "../../src/cli/migrate/cluster-keys.ts";
 import { readStreamInPages } from "../../src/cli/migrate/stream-pages.ts";
 import type { StreamState } from "../../src/rdb/value.ts";
@@ -143,7 +143,7 @@ test("a stream is read to an end while consumers work, and never half of one tha
   for (const group of ["busy", "doomed"]) await client.xgroup("CREATE", "events", group, "$");
   /** Reads the stream, while `meddle` does something before each question. */
   async function read(meddle: (words: string) => Promise<unknown>): Promise<StreamState> {
-    const ask: Ask = async (words) => {
+    const ask: SendCommand = async (words) => {
       await meddle(words.join(" "));
       return keys.ask(0, words);
     };

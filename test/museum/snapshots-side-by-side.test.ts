@@ -46,7 +46,7 @@ function open(disk: SimDisk): Promise<SnapshotStore> {
 
 async function begun(store: SnapshotStore, index: number) {
   const writer = await store.create(metaAt(index));
-  writer.hurries = true;
+  writer.isUnthrottled = true;
   return writer;
 }
 

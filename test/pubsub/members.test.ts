@@ -4,7 +4,7 @@ import { Changes } from "../../src/engine/state/changes.ts";
 import type { Relay, RelayListener } from "../../src/peers/contract.ts";
 import type { PushMessage } from "../../src/protocol/push-message.ts";
 import type { TopicKind } from "../../src/pubsub/contract.ts";
-import { MessageHub } from "../../src/pubsub/hub.ts";
+import { PubSubHub } from "../../src/pubsub/hub.ts";
 import { Subscriptions } from "../../src/pubsub/subscriptions.ts";
 import { LegacyBridge } from "../../src/server/settings/legacy-bridge.ts";
 import { Chance } from "../support/chance.ts";
@@ -57,7 +57,7 @@ class Listener {
   readonly subscriptions: Subscriptions;
   readonly member: number;
 
-  constructor(hub: MessageHub, member: number) {
+  constructor(hub: PubSubHub, member: number) {
     this.subscriptions = new Subscriptions(hub, this);
     this.member = member;
   }
@@ -82,12 +82,12 @@ class Setting {
   readonly clock = new TurnClock();
   readonly chance: Chance;
   readonly relays = ["n1", "n2", "n3"].map((id) => new RelayTwin(id));
-  readonly hubs: readonly MessageHub[];
+  readonly hubs: readonly PubSubHub[];
 
   constructor(seed: number) {
     this.chance = new Chance(seed);
     this.hubs = this.relays.map(
-      (relay) => new MessageHub({ clock: this.clock, relay, events: new Changes(), isLoading: () => false }),
+      (relay) => new PubSubHub({ clock: this.clock, relay, events: new Changes(), isLoading: () => false }),
     );
     this.connectAll();
   }

@@ -13,8 +13,8 @@ const password = "sesame";
 const noAuth = "-NOAUTH Authentication required.";
 const tooMany = "-ERR Protocol error: unauthenticated multibulk length";
 const tooLong = "-ERR Protocol error: unauthenticated bulk length";
-const argumentsMax = limits.strangerArgumentsMax;
-const bytesMax = limits.strangerBulkBytesMax;
+const argumentsMax = limits.unauthenticatedArgumentsMax;
+const bytesMax = limits.unauthenticatedBulkBytesMax;
 
 interface Attempt {
   readonly what: string;

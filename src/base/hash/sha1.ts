@@ -29,7 +29,7 @@ export class Sha1 {
     const words = this.#words;
     for (let i = 0; i < 16; i++) words[i] = view.getInt32(at + 4 * i);
     for (let i = 16; i < 80; i++) {
-      words[i] = turned(words[i - 3]! ^ words[i - 8]! ^ words[i - 14]! ^ words[i - 16]!, 1);
+      words[i] = rotateLeft(words[i - 3]! ^ words[i - 8]! ^ words[i - 14]! ^ words[i - 16]!, 1);
     }
     const state = this.#state;
     let a = state[0]!;
@@ -43,10 +43,10 @@ export class Sha1 {
       else if (i < 40) mixed = (b ^ c ^ d) + 0x6ed9eba1;
       else if (i < 60) mixed = ((b & c) | (b & d) | (c & d)) + 0x8f1bbcdc;
       else mixed = (b ^ c ^ d) + 0xca62c1d6;
-      const next = (turned(a, 5) + mixed + e + words[i]!) | 0;
+      const next = (rotateLeft(a, 5) + mixed + e + words[i]!) | 0;
       e = d;
       d = c;
-      c = turned(b, 30);
+      c = rotateLeft(b, 30);
       b = a;
       a = next;
     }
@@ -58,7 +58,7 @@ export class Sha1 {
   }
 }
 
-function turned(word: number, bits: number): number {
+function rotateLeft(word: number, bits: number): number {
   return (word << bits) | (word >>> (32 - bits));
 }
 

@@ -51,7 +51,7 @@ export const commandLimits = {
    * Parts of one split argument that may be in flight, so that the next is ready when the disk has written
    * the previous one.
    */
-  partsUnderWay: 4,
+  partsInFlight: 4,
   /** Split arguments that a node sends concurrently. Others wait in their connections' buffers. */
   longWritesMax: 2,
   /**
@@ -144,8 +144,8 @@ export const commandLimits = {
    * Argument count and size for an unauthenticated client, as in Redis: enough for AUTH and HELLO, but too
    * little to exhaust memory.
    */
-  strangerArgumentsMax: 10,
-  strangerBulkBytesMax: 16_384, // 16 KiB
+  unauthenticatedArgumentsMax: 10,
+  unauthenticatedBulkBytesMax: 16_384, // 16 KiB
   /** One line of the inline and of the text protocol, as Redis' PROTO_INLINE_MAX_SIZE. */
   textLineBytesMax: 65_536, // 64 KiB
   /** Bytes buffered from a new connection until its protocol is detected: far more than anyone types. */

@@ -5,7 +5,7 @@ export const lockLimits = {
    * which takes about 20 ms at this limit. Enforced while applying log entries, so a change needs a new
    * engine version.
    */
-  lockPlacesMax: 10_000,
+  lockQueueLengthMax: 10_000,
   /**
    * Length of a lock name. It is part of every key in the lock's queue, and every LOCK subcommand copies them
    * all. A change needs a new engine version.

@@ -62,12 +62,12 @@ export const programLimits = {
    * Total size of the partially received gRPC or HTTP requests on an unauthenticated connection: enough for a
    * user name and password.
    */
-  strangerRequestBytesMax: 16_384, // 16 KiB
+  unauthenticatedRequestBytesMax: 16_384, // 16 KiB
   /**
    * Open calls on an unauthenticated etcd connection. Logging in needs one, and each holds up to
    * `http2HeaderBytesMax` of headers.
    */
-  strangerCallsMax: 16,
+  unauthenticatedCallsMax: 16,
   /** Concurrent etcd requests to hash the store. Each uses a large share of the CPU. */
   etcdHashesMax: 4,
   /** Watches in one call: a proxy has one for each of its clients. */

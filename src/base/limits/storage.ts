@@ -103,7 +103,7 @@ export const storageLimits = {
    * Remaining log capacity below which even writes that shrink the data are rejected, because startup also
    * needs some.
    */
-  logLastRoomBytes: 2_097_152, // 2 MiB
+  logMinFreeBytes: 2_097_152, // 2 MiB
   /**
    * The sync interval with `fsync: interval`, and so the most that a machine crash can lose. Like everysec in
    * Redis.
@@ -123,7 +123,7 @@ export const storageLimits = {
    * How long a disk call is retried after failing for lack of file descriptors or memory: as long as a client
    * waits for a write. Log writes are retried indefinitely.
    */
-  diskPatienceMsMax: 5_000,
+  diskRetryMsMax: 5_000,
   /** Size of a metadata file (identity, term and vote, snapshot manifest): far more than they need. */
   smallFileBytesMax: 65_536, // 64 KiB
 

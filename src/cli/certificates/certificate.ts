@@ -10,14 +10,14 @@ import {
 import { bits, der, integer, objectId, octets, sequence, set, text, time, yes } from "./der.ts";
 
 /** A certificate with its private key, both in PEM. */
-export interface Certified {
+export interface CertificateWithKey {
   readonly name: string;
   readonly certificate: string;
   readonly key: string;
 }
 
 /** A certificate authority (CA), with the keys needed to sign certificates. */
-export interface Authority extends Certified {
+export interface Authority extends CertificateWithKey {
   readonly privateKey: KeyObject;
   readonly publicKey: KeyObject;
 }
@@ -31,11 +31,11 @@ const forClients = "1.3.6.1.5.5.7.3.2";
 export function makeAuthority(name: string, days: number): Authority {
   const { privateKey, publicKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
   const own = { name, privateKey, publicKey };
-  const mayOnlySign = [
+  const caExtensions = [
     extension("2.5.29.19", sequence(yes), true),
     extension("2.5.29.15", bits(Buffer.from([0b0000_0110]), 1), true),
   ];
-  return { ...own, certificate: certify(own, own, days, mayOnlySign), key: pemOf(privateKey) };
+  return { ...own, certificate: certify(own, own, days, caExtensions), key: pemOf(privateKey) };
 }
 
 /**
@@ -64,7 +64,7 @@ export function makeCertificate(
   name: string,
   hosts: readonly string[],
   days: number,
-): Certified {
+): CertificateWithKey {
   const { privateKey, publicKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
   const extensions = [
     extension("2.5.29.19", sequence(), true),

@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { textOfLine } from "../logger.ts";
 
 /** How a node's process exited. */
-export interface ChildEnd {
+export interface ChildExit {
   /** The exit code, signal or spawn error as text. Undefined after a clean exit. */
   readonly problem: string | undefined;
 }
@@ -13,7 +13,7 @@ export interface ChildOptions {
   readonly args: readonly string[];
   readonly environment: NodeJS.ProcessEnv;
   /** Called with each line of the node's output, without the line end. */
-  readonly say: (line: string) => void;
+  readonly onOutput: (line: string) => void;
   readonly onReady: () => void;
 }
 
@@ -23,11 +23,11 @@ export interface ChildOptions {
  */
 export class ChildNode {
   readonly id: string;
-  readonly ended: Promise<ChildEnd>;
+  readonly ended: Promise<ChildExit>;
   hasEnded = false;
   readonly #process: ChildProcess;
 
-  constructor({ id, args, environment, say, onReady }: ChildOptions) {
+  constructor({ id, args, environment, onOutput: say, onReady }: ChildOptions) {
     this.id = id;
     const child = spawn(process.execPath, [process.argv[1]!, ...args], {
       stdio: ["ignore", "pipe", "pipe", "ipc"],
@@ -53,9 +53,9 @@ export class ChildNode {
   }
 
   /** Sends SIGTERM, then SIGKILL after `timeoutMs`. Resolves when the process has exited. */
-  async stop(patienceMs: number): Promise<ChildEnd> {
+  async stop(timeoutMs: number): Promise<ChildExit> {
     this.#process.kill("SIGTERM");
-    const timer = setTimeout(() => this.kill(), patienceMs);
+    const timer = setTimeout(() => this.kill(), timeoutMs);
     const end = await this.ended;
     clearTimeout(timer);
     return end;
@@ -65,7 +65,7 @@ export class ChildNode {
     this.#process.kill("SIGKILL");
   }
 
-  #end(resolve: (end: ChildEnd) => void, problem: string | undefined): void {
+  #end(resolve: (end: ChildExit) => void, problem: string | undefined): void {
     this.hasEnded = true;
     resolve({ problem });
   }

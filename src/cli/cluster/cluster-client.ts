@@ -4,7 +4,7 @@ import { type ConnectionError, KvClientError } from "../../client/errors.ts";
 import type { ReadPolicy } from "../../client/options/options.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
-import { inWords, noServer } from "../refusals.ts";
+import { explainConnectionError, noServer } from "../connection-errors.ts";
 import type { Target } from "../target.ts";
 
 export interface ClientOptions {
@@ -65,7 +65,9 @@ export async function openClient(target: Target, options: ClientOptions): Promis
  */
 export function failuresOf(client: KvClient, { db }: Target): ReadonlyMap<string, ConnectionError> {
   const failures = new Map<string, ConnectionError>();
-  client.on("unreachable", ({ address, error }) => failures.set(address, inWords(error, address, db)));
+  client.on("unreachable", ({ address, error }) =>
+    failures.set(address, explainConnectionError(error, address, db)),
+  );
   return failures;
 }
 
@@ -74,16 +76,16 @@ export function failuresOf(client: KvClient, { db }: Target): ReadonlyMap<string
  * may be an error.
  */
 export function callCluster(client: KvClient, words: readonly RequestArgument[]): Promise<Reply> {
-  return client.send(words, { as: "bytes" }).catch(answered);
+  return client.send(words, { as: "bytes" }).catch(toErrorReply);
 }
 
 /** Converts an error that came from the server back into an error reply. Rethrows any other error. */
-export function answered(error: unknown): ReplyError {
-  if (error instanceof KvClientError && isAnswer(error)) return new ReplyError(error.message);
+export function toErrorReply(error: unknown): ReplyError {
+  if (error instanceof KvClientError && isServerError(error)) return new ReplyError(error.message);
   throw error;
 }
 
 /** Whether the error is a server reply. Only those have a message that starts with the error code. */
-function isAnswer({ code, message }: KvClientError): boolean {
+function isServerError({ code, message }: KvClientError): boolean {
   return message === code || message.startsWith(`${code} `);
 }

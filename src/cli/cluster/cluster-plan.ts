@@ -2,8 +2,8 @@ import { join } from "node:path";
 import { type Address, formatAddress, parseAddress } from "../../base/address.ts";
 import { KvorumError } from "../../base/errors.ts";
 import { nodeIdPattern } from "../../base/node-id.ts";
-import { isCode, namesIn } from "../../log/calls.ts";
 import { type Identity, readIdentity } from "../../log/directory/identity.ts";
+import { isCode, listIfExists } from "../../log/file-helpers.ts";
 import { decodeAbout, peerPortFor } from "../../peers/about.ts";
 import { systemDisk } from "../../platform/disk/disk-system.ts";
 import { ownCommand } from "../print/banner.ts";
@@ -23,7 +23,7 @@ export interface ClusterPlan {
   readonly isNew: boolean;
 }
 
-export interface ClusterWishes {
+export interface PlanOptions {
   readonly directory: string;
   /** The number of nodes. Defaults to the number found in the directory, or 3 if it is empty. */
   readonly nodes: number | undefined;
@@ -31,20 +31,20 @@ export interface ClusterWishes {
   readonly basePort: number | undefined;
 }
 
-const usualNodes = 3;
-export const usualPort = 6379;
+const defaultNodes = 3;
+export const defaultPort = 6379;
 
 /**
  * Determines which nodes to start: the initial members of the cluster stored in the directory, or new nodes
  * if it is empty. Throws `KvorumError` if the directory conflicts with the options.
  */
-export async function planCluster(wishes: ClusterWishes): Promise<ClusterPlan> {
-  const found = await nodesIn(wishes.directory);
+export async function planCluster(options: PlanOptions): Promise<ClusterPlan> {
+  const found = await nodesIn(options.directory);
   const bound = [...found].filter(([, { isUnbound }]) => !isUnbound);
-  if (bound.length === 0) return { nodes: newNodes(wishes), others: [], isNew: true };
-  const founders = foundersOf(wishes.directory, bound);
-  const nodes = founders.map(({ id, about }) => plannedNode(wishes.directory, id, about));
-  refuseOthers(wishes, nodes);
+  if (bound.length === 0) return { nodes: newNodes(options), others: [], isNew: true };
+  const founders = foundersOf(options.directory, bound);
+  const nodes = founders.map(({ id, about }) => plannedNode(options.directory, id, about));
+  rejectMismatch(options, nodes);
   const others = [...found.keys()].filter((id) => nodes.every((node) => node.id !== id));
   return { nodes, others, isNew: false };
 }
@@ -54,7 +54,7 @@ export function listOf({ nodes }: ClusterPlan): string {
   return nodes.map(({ id, peer }) => `${id}=${formatAddress(peer)}`).join(",");
 }
 
-function newNodes({ directory, nodes = usualNodes, basePort = usualPort }: ClusterWishes): PlannedNode[] {
+function newNodes({ directory, nodes = defaultNodes, basePort = defaultPort }: PlanOptions): PlannedNode[] {
   return Array.from({ length: nodes }, (_, i) => {
     const client = { host: "127.0.0.1", port: basePort + i };
     const id = `n${i + 1}`;
@@ -65,7 +65,7 @@ function newNodes({ directory, nodes = usualNodes, basePort = usualPort }: Clust
 /** The nodes that have a data directory in `directory`, by id. */
 async function nodesIn(directory: string): Promise<Map<string, Identity>> {
   const nodes = new Map<string, Identity>();
-  for (const name of (await namesIn(systemDisk, directory)).sort()) {
+  for (const name of (await listIfExists(systemDisk, directory)).sort()) {
     const identity = nodeIdPattern.test(name) ? await identityIn(join(directory, name)) : undefined;
     if (identity !== undefined) nodes.set(name, identity);
   }
@@ -87,11 +87,11 @@ function foundersOf(
   bound: readonly (readonly [string, Identity])[],
 ): NonNullable<Identity["founders"]> {
   const [[name, first]] = bound as [[string, Identity]];
-  const stranger = bound.find(([, { clusterId }]) => clusterId !== first.clusterId);
-  if (stranger !== undefined)
+  const foreign = bound.find(([, { clusterId }]) => clusterId !== first.clusterId);
+  if (foreign !== undefined)
     throw new KvorumError(
       "ERR",
-      `${directory} holds nodes of different clusters (${name}, ${stranger[0]}): choose another --dir`,
+      `${directory} holds nodes of different clusters (${name}, ${foreign[0]}): choose another --dir`,
     );
   for (const [, { founders = [] }] of bound) if (founders.length > 0) return founders;
   const own = `${ownCommand(process.argv[1], process.cwd())} start`;
@@ -109,7 +109,7 @@ function plannedNode(directory: string, id: string, about: string): PlannedNode 
   return { id, client, peer, data: join(directory, id) };
 }
 
-function refuseOthers({ directory, nodes, basePort }: ClusterWishes, found: readonly PlannedNode[]): void {
+function rejectMismatch({ directory, nodes, basePort }: PlanOptions, found: readonly PlannedNode[]): void {
   const holds = `${directory} holds a cluster of ${found.length} nodes (${found.map(({ id }) => id).join(", ")})`;
   if (nodes !== undefined && nodes !== found.length)
     throw new KvorumError(

@@ -3,7 +3,7 @@ import { KvorumError } from "../../base/errors.ts";
 import { type Alarm, refusalAlarm } from "../../base/health.ts";
 import type { KvClient } from "../../client/api/client.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
-import { dial, type Line } from "../shell/line.ts";
+import { dial, type ServerConnection } from "../shell/server-connection.ts";
 import type { Target } from "../target.ts";
 
 /** A member's replication lag relative to the leader's log. */
@@ -61,7 +61,7 @@ export interface ClusterStatus {
   readonly members: readonly MemberStatus[];
 }
 
-interface Answer extends NodeReport {
+interface StatusReply extends NodeReport {
   readonly id: string;
   readonly client: string;
   readonly leader: string;
@@ -84,7 +84,7 @@ export async function clusterStatus(target: Target): Promise<ClusterStatus> {
   const line = await dial(target, { callMs: firstMs });
   try {
     const first = answerTo(await line.call(status), line.address);
-    const survey = new Survey(line, first);
+    const survey = new StatusCollector(line, first);
     // With NAT, a member may be reachable only at an address that the user supplied.
     await Promise.all(target.addresses.map((address) => survey.askAt(formatAddress(address))));
     return await survey.result();
@@ -96,18 +96,18 @@ export async function clusterStatus(target: Target): Promise<ClusterStatus> {
 const status = ["KVORUM", "STATUS"];
 
 /** Queries each member once and collects the status replies. */
-class Survey {
+class StatusCollector {
   readonly #client: KvClient;
   readonly #failures: ReadonlyMap<string, Error>;
-  readonly #first: Answer;
+  readonly #first: StatusReply;
   /** Status replies by member ID. */
-  readonly #known: Map<string, Answer>;
+  readonly #known: Map<string, StatusReply>;
   /** The address at which each member answered, by its id. */
   readonly #addresses: Map<string, string>;
   /** Queries by address, so that no address is queried twice. */
-  readonly #asked = new Map<string, Promise<Answer | string>>();
+  readonly #asked = new Map<string, Promise<StatusReply | string>>();
 
-  constructor({ client, failures, address }: Line, first: Answer) {
+  constructor({ client, failures, address }: ServerConnection, first: StatusReply) {
     this.#client = client;
     this.#failures = failures;
     this.#first = first;
@@ -139,7 +139,7 @@ class Survey {
     };
   }
 
-  #members({ id, members }: Answer): Promise<MemberStatus[]> {
+  #members({ id, members }: StatusReply): Promise<MemberStatus[]> {
     const rows = members.length > 0 ? members : [{ id, kind: "voter" }];
     return Promise.all(rows.map((row) => this.#member(row)));
   }
@@ -166,13 +166,13 @@ class Survey {
   }
 
   /** Resolves with the status of the node at an address, or with an error message. */
-  askAt(node: string): Promise<Answer | string> {
+  askAt(node: string): Promise<StatusReply | string> {
     const asked = this.#asked.get(node) ?? this.#ask(node);
     this.#asked.set(node, asked);
     return asked;
   }
 
-  async #ask(node: string): Promise<Answer | string> {
+  async #ask(node: string): Promise<StatusReply | string> {
     if (parseAddress(node) === undefined) return "its address is not known";
     try {
       using lease = await this.#client.acquire({ node, timeout: memberMs });
@@ -187,13 +187,13 @@ class Survey {
   }
 }
 
-function answerTo(reply: Reply, address: string): Answer {
+function answerTo(reply: Reply, address: string): StatusReply {
   if (!(reply instanceof ReplyError)) return answerOf(plain(reply) as Fields);
   if (!/^ERR unknown command/i.test(reply.message)) throw new KvorumError("ERR", reply.message);
   throw new KvorumError("ERR", `${address} is not kvorum, or an older release`);
 }
 
-function answerOf(fields: Fields): Answer {
+function answerOf(fields: Fields): StatusReply {
   const text = (name: string): string => String(fields[name] ?? "");
   const number = (name: string): number => Number(fields[name] ?? 0);
   return {
@@ -219,7 +219,7 @@ function answerOf(fields: Fields): Answer {
   };
 }
 
-function reportOf(answer: Answer): NodeReport {
+function reportOf(answer: StatusReply): NodeReport {
   const { role, state, version, term, commit, applied, last, disk, fsync, logBytes, dataBytes } = answer;
   return { role, state, version, term, commit, applied, last, disk, fsync, logBytes, dataBytes };
 }

@@ -8,7 +8,7 @@ import { download } from "../download.ts";
 import { write } from "../print/output.ts";
 import { progressBar, progressNote } from "../print/progress.ts";
 import { Interruption } from "../shell/interruption.ts";
-import { dial } from "../shell/line.ts";
+import { dial } from "../shell/server-connection.ts";
 import { addServerOptions, targetOf } from "../target.ts";
 
 export function addBackupCommand(program: Command): void {

@@ -6,7 +6,7 @@ import { limits } from "../../base/limits.ts";
 import { systemDisk } from "../../platform/disk/disk-system.ts";
 import { systemFiles } from "../../platform/disk/files.ts";
 import {
-  type Certified,
+  type CertificateWithKey,
   makeAuthority,
   makeCertificate,
   readAuthority,
@@ -24,7 +24,7 @@ interface CertOptions {
 /** The common name by which members recognize each other's certificates. */
 const memberName = "kvorum node";
 const authorityName = "kvorum authority";
-const usualHosts = "localhost,127.0.0.1,::1";
+const defaultHosts = "localhost,127.0.0.1,::1";
 /** The size limit for a PEM file, far above that of a certificate with many hosts. */
 const pemBytesMax = 1_048_576;
 
@@ -34,7 +34,7 @@ export function addCertCommand(program: Command): void {
     .description("Create TLS certificates: a CA, one shared by all nodes, and one for a user")
     .option(
       "--host <HOSTS>",
-      `names and addresses of the nodes, separated by commas (default: ${usualHosts})`,
+      `names and addresses of the nodes, separated by commas (default: ${defaultHosts})`,
     )
     .option("--user <NAME>", 'the user named in the client certificate (default: "default")')
     .option("--days <NUMBER>", "validity period; the CA is valid for ten years", "365")
@@ -53,7 +53,7 @@ Examples:
 }
 
 async function makeCertificates(directory: string, options: CertOptions): Promise<void> {
-  const { host = usualHosts, user = "default", days: written, renew } = options;
+  const { host = defaultHosts, user = "default", days: written, renew } = options;
   const days = Number(written);
   if (!/^\d+$/.test(written) || days < 1 || days > limits.certificateDaysMax)
     throw new UsageError(
@@ -63,7 +63,7 @@ async function makeCertificates(directory: string, options: CertOptions): Promis
     throw new UsageError(`--user: "${user}" is reserved for cluster members; choose another one`);
   if (!renew) await systemDisk.makeDirectory(directory);
   if (renew || (await hasAny(directory, "ca", "node", "client"))) {
-    await write(process.stdout, await makeOneMore(directory, options, days));
+    await write(process.stdout, await issueCertificate(directory, options, days));
     return;
   }
   const authority = makeAuthority(authorityName, limits.certificateDaysMax);
@@ -77,7 +77,7 @@ async function makeCertificates(directory: string, options: CertOptions): Promis
  * Issues a user certificate, or renews the node certificate, with the directory's existing CA. Returns the
  * text to print.
  */
-async function makeOneMore(
+async function issueCertificate(
   directory: string,
   { host, user, renew }: CertOptions,
   days: number,
@@ -112,7 +112,7 @@ async function makeOneMore(
 
 /** Returns a certificate's subject alternative names in the format of --host. */
 function hostsOf(certificate: string): string {
-  return (new X509Certificate(certificate).subjectAltName ?? usualHosts).replace(/DNS:|IP Address:/g, "");
+  return (new X509Certificate(certificate).subjectAltName ?? defaultHosts).replace(/DNS:|IP Address:/g, "");
 }
 
 function hostsIn(list: string): string[] {
@@ -126,7 +126,7 @@ async function hasAny(directory: string, ...names: readonly string[]): Promise<b
 }
 
 /** Writes `base`.crt and `base`.key, readable only by the owner. */
-function save(base: string, { certificate, key }: Certified): void {
+function save(base: string, { certificate, key }: CertificateWithKey): void {
   systemFiles.writePrivate(`${base}.crt`, certificate);
   systemFiles.writePrivate(`${base}.key`, key);
 }

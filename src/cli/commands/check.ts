@@ -4,9 +4,9 @@ import {
   type DirectoryReport,
   type FileReport,
   type FileState,
-  isOutvotedMark,
+  isStateMismatchMark,
 } from "../../log/check/check.ts";
-import { cutTail } from "../../log/wal/recover.ts";
+import { zeroTornTail } from "../../log/wal/recover.ts";
 import { systemDisk } from "../../platform/disk/disk-system.ts";
 import { withDirectory } from "../data-directory.ts";
 import { ReportedError } from "../failure.ts";
@@ -35,12 +35,12 @@ interface CheckCommandOptions {
 async function check(directory: string, options: CheckCommandOptions): Promise<void> {
   const isRepair = options.repair === true;
   const report = await withDirectory(directory, isRepair, async () => {
-    const before = await look(directory);
+    const before = await scan(directory);
     const { torn } = before.log;
     if (!isRepair || torn === undefined || before.log.isDamaged) return before;
-    await cutTail(systemDisk, torn);
+    await zeroTornTail(systemDisk, torn);
     await write(process.stderr, `kvorum: cut ${torn.endOffset - torn.offset} bytes of ${torn.file}\n`);
-    return look(directory);
+    return scan(directory);
   });
   const text =
     options.json === true
@@ -50,7 +50,7 @@ async function check(directory: string, options: CheckCommandOptions): Promise<v
   if (isBad(report)) throw new ReportedError(report.state);
 }
 
-async function look(directory: string): Promise<DirectoryReport> {
+async function scan(directory: string): Promise<DirectoryReport> {
   const bar = await progressBar("reading");
   try {
     return await checkDirectory({
@@ -109,7 +109,7 @@ function summaryOf({ files, state }: DirectoryReport): string {
     case "newer":
       return "a newer kvorum wrote it: use that version";
     case "corrupt":
-      if (count === 1 && files.some(isOutvotedMark))
+      if (count === 1 && files.some(isStateMismatchMark))
         return "its data differs from the majority's: start the member, and it repairs itself from the leader";
       return `corrupt (${count} of ${files.length}): restore a backup, or join the cluster again with an empty directory`;
   }

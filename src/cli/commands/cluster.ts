@@ -12,16 +12,16 @@ import { ChildNode } from "../cluster/child-node.ts";
 import { clusterBanner, type ServicePorts } from "../cluster/cluster-banner.ts";
 import {
   type ClusterPlan,
+  defaultPort,
   listOf,
   type PlannedNode,
   planCluster,
-  usualPort,
 } from "../cluster/cluster-plan.ts";
 import { clusterStatus } from "../cluster/cluster-status.ts";
 import { exitCodes, ReportedError, UsageError } from "../failure.ts";
 import { lossText } from "../logger.ts";
 import { ownCommand } from "../print/banner.ts";
-import { colorsFor, outlivePrinting } from "../print/output.ts";
+import { colorsFor, ignoreOutputErrors } from "../print/output.ts";
 import type { Target } from "../target.ts";
 
 export function addClusterCommand(program: Command): void {
@@ -88,7 +88,7 @@ interface ClusterOptions {
 
 /** A node that takes longer than this to stop is killed. That loses no acknowledged write. */
 const stopMsMax = 20_000;
-const lookEveryMs = 200;
+const pollIntervalMs = 200;
 /** How long shutdown waits to learn which node is the leader. */
 const leaderMsMax = 1_000;
 const nodesMax = 9;
@@ -96,9 +96,9 @@ const nodesMax = 9;
 const basePortMax = 55_527;
 /** The optional services. Each node gets one port per service, counting up from the default port. */
 const services = {
-  etcd: { flag: "--etcd-port", setting: "--etcd-listen", usual: 2379 },
-  sentinel: { flag: "--sentinel-port", setting: "--sentinel-listen", usual: 26379 },
-  http: { flag: "--http-port", setting: "--http-listen", usual: 8379 },
+  etcd: { flag: "--etcd-port", setting: "--etcd-listen", defaultFirstPort: 2379 },
+  sentinel: { flag: "--sentinel-port", setting: "--sentinel-listen", defaultFirstPort: 26379 },
+  http: { flag: "--http-port", setting: "--http-listen", defaultFirstPort: 8379 },
 } as const;
 
 async function runCluster(options: ClusterOptions): Promise<void> {
@@ -115,7 +115,7 @@ async function runCluster(options: ClusterOptions): Promise<void> {
     http: await portsFor("http", plan, httpPort),
   };
   await systemDisk.makeDirectory(dir);
-  outlivePrinting();
+  ignoreOutputErrors();
   const running = new RunningCluster(
     dir,
     plan,
@@ -156,15 +156,15 @@ async function portsFor(
   wanted: string | undefined,
 ): Promise<readonly number[]> {
   if (wanted === "0") return [];
-  const { flag, usual } = services[service];
-  const isUsual = wanted === undefined && nodes[0]!.client.port === usualPort;
-  const first = isUsual ? usual : numberOf(flag, wanted, basePortMax);
+  const { flag, defaultFirstPort: usual } = services[service];
+  const isDefault = wanted === undefined && nodes[0]!.client.port === defaultPort;
+  const first = isDefault ? usual : numberOf(flag, wanted, basePortMax);
   if (first === undefined) return [];
   const ports = nodes.map((_, i) => first + i);
   try {
     for (const port of ports) await refuseIfInUse({ host: "127.0.0.1", port }, flag);
   } catch (error) {
-    if (!isUsual) throw error;
+    if (!isDefault) throw error;
     return [];
   }
   return ports;
@@ -180,7 +180,7 @@ class RunningCluster {
   readonly #password: string | undefined = process.env.KVORUM_REQUIREPASS || undefined;
   readonly #err: Colors = colorsFor(process.stderr);
   readonly #output: LossyOutput = new LossyOutput(process.stderr, (lines, code) =>
-    this.#say(lossText(lines, code)),
+    this.#print(lossText(lines, code)),
   );
   #isStopping = false;
   #hasFailed = false;
@@ -194,7 +194,7 @@ class RunningCluster {
     let ready = 0;
     this.#children = plan.nodes.map((node, i) => {
       const child = this.#start(node, i, environment, () => {
-        if (++ready === plan.nodes.length) void this.#greet();
+        if (++ready === plan.nodes.length) void this.#printBanner();
       });
       void child.ended.then(({ problem }) => this.#ended(node, problem));
       return child;
@@ -202,7 +202,7 @@ class RunningCluster {
     for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const)
       process.on(signal, () => void this.#stop(signal));
     for (const id of plan.others)
-      this.#say(`${id} in ${directory} joined the cluster later: start it with kvorum start`);
+      this.#print(`${id} in ${directory} joined the cluster later: start it with kvorum start`);
   }
 
   async untilEnd(): Promise<void> {
@@ -210,7 +210,7 @@ class RunningCluster {
     if (!this.#isStopping)
       throw new KvorumError("ERR", "all nodes exited unexpectedly: see their messages above");
     if (this.#hasFailed) throw new ReportedError("a node did not stop cleanly");
-    this.#say("all nodes have stopped");
+    this.#print("all nodes have stopped");
   }
 
   #start(node: PlannedNode, at: number, env: NodeJS.ProcessEnv, onReady: () => void): ChildNode {
@@ -229,7 +229,7 @@ class RunningCluster {
         }),
       ],
       environment: env,
-      say: (line) => this.#output.write(`${prefix} ${line}\n`),
+      onOutput: (line) => this.#output.write(`${prefix} ${line}\n`),
       onReady,
     });
   }
@@ -281,14 +281,14 @@ class RunningCluster {
   }
 
   /** Prints the banner once a leader is known, or without the leader if the nodes do not accept the password. */
-  async #greet(): Promise<void> {
+  async #printBanner(): Promise<void> {
     let leader = "";
-    let isLet = true;
-    while (leader === "" && isLet && !this.#isStopping) {
+    let isAuthorized = true;
+    while (leader === "" && isAuthorized && !this.#isStopping) {
       const status = await clusterStatus(this.#target).catch((error: Error) => error);
-      if (status instanceof Error) isLet = !/NOAUTH|WRONGPASS|NOPERM|password/.test(status.message);
+      if (status instanceof Error) isAuthorized = !/NOAUTH|WRONGPASS|NOPERM|password/.test(status.message);
       else leader = status.leader;
-      if (leader === "") await new Promise((resolve) => setTimeout(resolve, lookEveryMs));
+      if (leader === "") await new Promise((resolve) => setTimeout(resolve, pollIntervalMs));
     }
     if (this.#isStopping) return;
     const nodes = this.#plan.nodes.map((node, i) => ({ ...node, pid: this.#children[i]!.pid }));
@@ -302,11 +302,11 @@ class RunningCluster {
     if (this.#isStopping) {
       if (problem === undefined) return;
       this.#hasFailed = true;
-      this.#say(`${id} did not stop cleanly (${problem})`);
+      this.#print(`${id} did not stop cleanly (${problem})`);
       return;
     }
     const command = `${ownCommand()} start --id ${id} --listen ${formatAddress(client)} --data ${data}`;
-    this.#say(
+    this.#print(
       `${id} exited (${problem ?? "exit code 0"}): the others keep running; start it again with: ${command}`,
     );
   }
@@ -321,7 +321,7 @@ class RunningCluster {
       process.exit(exitCodes.failed);
     }
     this.#isStopping = true;
-    this.#say(`${signal}: stopping the nodes one at a time; a second signal kills them all`);
+    this.#print(`${signal}: stopping the nodes one at a time; a second signal kills them all`);
     const leader = await this.#leader();
     const alive = this.#children.filter(({ hasEnded }) => !hasEnded);
     const followers = alive.filter(({ id }) => id !== leader);
@@ -340,7 +340,7 @@ class RunningCluster {
     return Promise.race([asked, tooLate]);
   }
 
-  #say(text: string): void {
+  #print(text: string): void {
     this.#output.write(`${this.#err.bold("kvorum")}: ${text}\n`);
   }
 }

@@ -1,7 +1,7 @@
 import type { Command } from "commander";
 import { KvorumError } from "../../base/errors.ts";
 import { entryKinds } from "../../log/entry.ts";
-import { refusal } from "../../log/fault.ts";
+import { startupError } from "../../log/fault.ts";
 import { describeTail } from "../../log/wal/recover.ts";
 import { type ScannedLog, scanLog, walDirectory } from "../../log/wal/scan.ts";
 import { systemDisk } from "../../platform/disk/disk-system.ts";
@@ -35,14 +35,14 @@ interface DumpOptions {
 }
 
 /** Output is flushed in chunks of about this many characters. */
-const pieceLength = 65_536;
+const chunkLength = 65_536;
 
 async function dumpLog(directory: string, options: DumpOptions): Promise<void> {
   const from = indexOf("--from", options.from);
   const to = options.to === undefined ? Number.POSITIVE_INFINITY : indexOf("--to", options.to);
   const lines = options.json === true ? jsonLines : textLines;
   const log = await withDirectory(directory, false, () => dump(directory, from, to, lines));
-  if (log.fault !== undefined) throw refusal(log.fault, directory);
+  if (log.fault !== undefined) throw startupError(log.fault, directory);
   if (log.segments.length === 0)
     throw new KvorumError(
       "ERR",
@@ -57,7 +57,7 @@ async function dumpLog(directory: string, options: DumpOptions): Promise<void> {
  * record.
  */
 async function dump(directory: string, from: number, to: number, lines: LogLines): Promise<ScannedLog> {
-  const out = new Pieces();
+  const out = new BufferedOutput();
   let last = 0;
   const log = await scanLog({
     disk: systemDisk,
@@ -80,12 +80,12 @@ async function dump(directory: string, from: number, to: number, lines: LogLines
 }
 
 /** Buffers lines and writes them to standard output in large chunks. */
-class Pieces {
+class BufferedOutput {
   #piece = "";
 
   async add(line: string): Promise<void> {
     this.#piece += `${line}\n`;
-    if (this.#piece.length >= pieceLength) await this.flush();
+    if (this.#piece.length >= chunkLength) await this.flush();
   }
 
   async flush(): Promise<void> {

@@ -7,7 +7,7 @@ import type { Target } from "../target.ts";
  * The default timeout. It allows for an election, another membership change, or a member catching up before
  * it takes over.
  */
-const patienceMs = 15_000;
+const defaultTimeoutMs = 15_000;
 
 /**
  * Sends a command that only the leader can execute, following redirects from any node. Retries while there is
@@ -16,9 +16,9 @@ const patienceMs = 15_000;
 export async function callLeader(
   target: Target,
   words: readonly string[],
-  waitMs: number = patienceMs,
+  waitMs: number = defaultTimeoutMs,
 ): Promise<void> {
-  const client = await openClient(target, { timeoutMs: Math.max(1, waitMs), silenceMs: patienceMs });
+  const client = await openClient(target, { timeoutMs: Math.max(1, waitMs), silenceMs: defaultTimeoutMs });
   try {
     await client.send(words);
   } catch (error) {

@@ -141,11 +141,11 @@ async function showLag(target: Target, id: string, bar: Progress, isOver: AbortS
     const behind = (await lagOf(target, id))?.entries ?? 0;
     behindMax = Math.max(behindMax, behind);
     if (behindMax > 0) bar.update(behindMax - behind, behindMax);
-    await setTimeout(lookMs, undefined, { signal: isOver }).catch(() => {});
+    await setTimeout(pollIntervalMs, undefined, { signal: isOver }).catch(() => {});
   }
 }
 
-const lookMs = 200;
+const pollIntervalMs = 200;
 
 async function lagOf(target: Target, id: string): Promise<MemberStatus["lag"]> {
   const cluster = await clusterStatus(target).catch(() => undefined);

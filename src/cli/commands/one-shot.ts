@@ -6,7 +6,7 @@ import { callCluster, openClient } from "../cluster/cluster-client.ts";
 import { ReportedError, UsageError } from "../failure.ts";
 import { printer, write } from "../print/output.ts";
 import { visible } from "../print/print-pretty.ts";
-import { dial } from "../shell/line.ts";
+import { dial } from "../shell/server-connection.ts";
 import { refuseStreams } from "../streams.ts";
 import { addTargetOptions, type Target, targetOf } from "../target.ts";
 

@@ -4,10 +4,10 @@ import { KvorumError } from "../../base/errors.ts";
 import type { SnapshotMeta } from "../../log/snapshots/snapshot-file.ts";
 import { systemClock } from "../../platform/clock.ts";
 import { systemDisk } from "../../platform/disk/disk-system.ts";
-import { pathMeant } from "../../platform/disk/files.ts";
+import { expandPath } from "../../platform/disk/files.ts";
 import { systemRandom } from "../../platform/random.ts";
 import { Survivor, type SurvivorFacts } from "../../replica/snapshots/survivor.ts";
-import { mustBeThere } from "../data-directory.ts";
+import { assertDirectoryExists } from "../data-directory.ts";
 import { UsageError } from "../failure.ts";
 import { ownCommand } from "../print/banner.ts";
 import { write } from "../print/output.ts";
@@ -20,7 +20,7 @@ export function addRecoverCommand(program: Command): void {
     .addOption(
       new Option("--data <DIR>", "the data directory of the survivor, which must be stopped")
         .env("KVORUM_DATA")
-        .argParser((path) => pathMeant(path))
+        .argParser((path) => expandPath(path))
         .makeOptionMandatory(),
     )
     .option("--force-new-cluster", "confirm that the new cluster excludes all other old members")
@@ -48,7 +48,7 @@ async function recover({ data, forceNewCluster, yes, json }: RecoverOptions): Pr
     throw new UsageError(
       "recover creates a new cluster that excludes all other old members: confirm with --force-new-cluster",
     );
-  await mustBeThere(data);
+  await assertDirectoryExists(data);
   const survivor = await open(data);
   try {
     if (survivor.facts.knownLoss !== undefined) await write(process.stderr, warningText(survivor.facts));

@@ -4,10 +4,10 @@ import { restoreBackup } from "../../log/check/restore.ts";
 import { systemClock } from "../../platform/clock.ts";
 import type { FileSource } from "../../platform/disk/disk.ts";
 import { systemDisk } from "../../platform/disk/disk-system.ts";
-import { pathMeant } from "../../platform/disk/files.ts";
+import { expandPath } from "../../platform/disk/files.ts";
 import { systemRandom } from "../../platform/random.ts";
 import { S3Bucket } from "../../platform/s3/bucket.ts";
-import { isS3, s3AccessOf, s3KeysMissing, s3PlaceOf } from "../../platform/s3/place.ts";
+import { isS3, parseS3Location, s3AccessOf, s3KeysMissing } from "../../platform/s3/location.ts";
 import { UsageError } from "../failure.ts";
 import { ownCommand } from "../print/banner.ts";
 import { write } from "../print/output.ts";
@@ -20,7 +20,7 @@ export function addRestoreCommand(program: Command): void {
     .addOption(
       new Option("--data <DIR>", "the data directory, which must be empty or not exist")
         .env("KVORUM_DATA")
-        .argParser((path) => pathMeant(path))
+        .argParser((path) => expandPath(path))
         .makeOptionMandatory(),
     )
     .addOption(new Option("--id <ID>", "name of the node").env("KVORUM_ID").default("n1", "n1"))
@@ -67,7 +67,7 @@ async function restore(file: string, { data, id, json }: RestoreCommandOptions):
  * needed for a local copy.
  */
 function sourceOf(written: string): FileSource {
-  const place = s3PlaceOf(written);
+  const place = parseS3Location(written);
   if (place === undefined || place.key === "")
     throw new UsageError(`expected a backup such as s3://BUCKET/FOLDER/NAME.kvorum, got ${written}`);
   const access = s3AccessOf(process.env);

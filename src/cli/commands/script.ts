@@ -2,8 +2,8 @@ import { limits } from "../../base/limits.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import { ReportedError } from "../failure.ts";
 import { type Printer, write } from "../print/output.ts";
-import { dial, type Line } from "../shell/line.ts";
 import { linesOf } from "../shell/lines.ts";
+import { dial, type ServerConnection } from "../shell/server-connection.ts";
 import { splitLine, upper } from "../shell/words.ts";
 import { refuseStreams } from "../streams.ts";
 import type { Target } from "../target.ts";
@@ -34,7 +34,7 @@ export async function runScript(target: Target, print: Printer): Promise<void> {
 }
 
 class ScriptRun {
-  readonly #server: Line;
+  readonly #server: ServerConnection;
   readonly #print: Printer;
   #lineNumber = 0;
   #errors = 0;
@@ -42,7 +42,7 @@ class ScriptRun {
   /** Settles when all replies so far are printed. */
   #printed: Promise<void> = Promise.resolve();
 
-  constructor(server: Line, print: Printer) {
+  constructor(server: ServerConnection, print: Printer) {
     this.#server = server;
     this.#print = print;
   }

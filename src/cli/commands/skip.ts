@@ -6,12 +6,12 @@ import { loggedName } from "../../engine/executor/skipped-command.ts";
 import { readIdentity } from "../../log/directory/identity.ts";
 import { addSkipped, readSkipped, type SkippedCommand } from "../../log/directory/skipped-commands.ts";
 import { entryKinds } from "../../log/entry.ts";
-import { refusal } from "../../log/fault.ts";
+import { startupError } from "../../log/fault.ts";
 import { readSnapshotMeta } from "../../log/snapshots/snapshot-file.ts";
 import { snapshotNames } from "../../log/snapshots/snapshots.ts";
 import { scanLog } from "../../log/wal/scan.ts";
 import { systemDisk as disk } from "../../platform/disk/disk-system.ts";
-import { pathMeant } from "../../platform/disk/files.ts";
+import { expandPath } from "../../platform/disk/files.ts";
 import { withDirectory } from "../data-directory.ts";
 import { UsageError } from "../failure.ts";
 import { write } from "../print/output.ts";
@@ -23,7 +23,7 @@ export function addSkipCommand(program: Command): void {
     .addOption(
       new Option("--data <DIR>", "the data directory of the member, which must be stopped")
         .env("KVORUM_DATA")
-        .argParser((path) => pathMeant(path))
+        .argParser((path) => expandPath(path))
         .makeOptionMandatory(),
     )
     .requiredOption("--entry <INDEX>", "the index of the log entry")
@@ -95,7 +95,7 @@ async function nameInLog(
       return undefined;
     },
   });
-  if (log.fault !== undefined) throw refusal(log.fault, directory);
+  if (log.fault !== undefined) throw startupError(log.fault, directory);
   if (names !== undefined && position > names.length)
     throw new KvorumError(
       "ERR",

@@ -8,7 +8,7 @@ import { LossyOutput } from "../../platform/lossy-output.ts";
 import { ConfigError } from "../../settings/config-error.ts";
 import { exitCodeOf, exitCodes } from "../failure.ts";
 import { banner, ownCommand } from "../print/banner.ts";
-import { colorsFor, outlivePrinting } from "../print/output.ts";
+import { colorsFor, ignoreOutputErrors } from "../print/output.ts";
 
 /**
  * Registers `kvorum start`. `addOptions` adds a flag for each setting, but only when this command is being
@@ -47,7 +47,7 @@ async function start(command: Command): Promise<void> {
   // Imported only here, so that the other commands start faster.
   const { createLogger } = await import("../logger.ts");
   const { startNode } = await import("../../node/node.ts");
-  outlivePrinting();
+  ignoreOutputErrors();
   const logger = createLogger(config.loglevel, config.id);
   // Log warnings at error level, because the operator believes that the setting is in effect.
   for (const warning of warnings) logger.error(warning);
@@ -59,13 +59,13 @@ async function start(command: Command): Promise<void> {
   if (await current.node.ready) {
     // With a callback, send does not throw if the parent has just died. The node stops then, see stopWithParent.
     if (isSupervised) process.send?.("ready", () => {});
-    else greet(current.node, config);
+    else printBanner(current.node, config);
   }
   for (let ending = await current.node.stopped; ending !== undefined; ending = await current.node.stopped) {
     if (!ending.startsAgain) throw new KvorumError("ERR", ending.reason);
-    if (current.isUnwanted) break;
+    if (current.isStopRequested) break;
     current.node = await startNode(config, logger);
-    if (current.isUnwanted) await current.node.stop();
+    if (current.isStopRequested) await current.node.stop();
     await current.node.ready;
   }
   logger.info("stopped");
@@ -75,19 +75,19 @@ async function start(command: Command): Promise<void> {
 class Current {
   node: Node;
   /** The process was asked to stop, so no new node is started. */
-  isUnwanted = false;
+  isStopRequested = false;
 
   constructor(node: Node) {
     this.node = node;
   }
 
   stop(): Promise<void> {
-    this.isUnwanted = true;
+    this.isStopRequested = true;
     return this.node.stop();
   }
 }
 
-function greet(node: Node, config: NodeConfig): void {
+function printBanner(node: Node, config: NodeConfig): void {
   const program = ownCommand();
   const greeting = { config, address: node.address, pid: process.pid, program };
   new LossyOutput(process.stdout).write(banner(greeting, colorsFor(process.stdout)));

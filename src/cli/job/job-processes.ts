@@ -28,7 +28,7 @@ export class JobProcesses {
   async end(graceMs: number): Promise<void> {
     const killAtMs = performance.now() + graceMs;
     this.signal("SIGTERM");
-    while (this.signal(performance.now() < killAtMs ? 0 : "SIGKILL")) await setTimeout(lookEveryMs);
+    while (this.signal(performance.now() < killAtMs ? 0 : "SIGKILL")) await setTimeout(pollIntervalMs);
   }
 
   #find(): Set<number> {
@@ -61,4 +61,4 @@ function send(id: number, signal: NodeJS.Signals | 0): boolean {
   }
 }
 
-const lookEveryMs = 50;
+const pollIntervalMs = 50;

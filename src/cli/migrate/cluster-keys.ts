@@ -8,7 +8,7 @@ import { callCluster, openClient } from "../cluster/cluster-client.ts";
 import type { Target } from "../target.ts";
 
 /** Sends one command. Resolves with the reply, which may be an error. */
-export type Ask = (words: readonly RequestArgument[]) => Promise<Reply>;
+export type SendCommand = (words: readonly RequestArgument[]) => Promise<Reply>;
 
 /** Sends one command to database `db`. Resolves with the reply, which may be an error. */
 export type Call = (db: number, words: readonly RequestArgument[]) => Promise<Reply>;
@@ -42,7 +42,7 @@ export class ClusterKeys {
    */
   async ask(db: number, words: readonly RequestArgument[]): Promise<Reply> {
     const reply = await this.call(db, words);
-    if (reply instanceof ReplyError && refusesAll.test(reply.message))
+    if (reply instanceof ReplyError && fatalErrors.test(reply.message))
       throw new KvorumError("ERR", `${this.#name} refuses ${words[0]}: ${reply.message}`);
     return reply;
   }
@@ -87,7 +87,7 @@ export class ClusterKeys {
 }
 
 /** Matches errors that affect all keys, not just the one in the command. */
-const refusesAll =
+const fatalErrors =
   /^(?:OOM|MISCONF|NO(?!GROUP)[A-Z]+|LOADING|BUSY|READONLY|CLUSTERDOWN|ERR unknown command|ERR '[^']+' needs a newer release)/;
 /**
  * The command timeout. It allows for an election, or for a cluster that is still busy with earlier writes.

@@ -1,7 +1,7 @@
 import { KvorumError } from "../../base/errors.ts";
 import type { Reply } from "../../protocol/reply.ts";
-import { dumpFootBytes } from "../../rdb/dump.ts";
-import type { Ask } from "./cluster-keys.ts";
+import { dumpFooterBytes } from "../../rdb/dump.ts";
+import type { SendCommand } from "./cluster-keys.ts";
 import { Fingerprint } from "./fingerprint.ts";
 import type { Group } from "./key-pages.ts";
 import { readValue, tooLarge } from "./read-value.ts";
@@ -10,17 +10,17 @@ import { readValue, tooLarge } from "./read-value.ts";
  * The tolerance when comparing expiry times. Older servers report only a relative TTL, so network latency
  * adds an error.
  */
-const deadlineOffMsMax = 2_000;
+const expiryToleranceMs = 2_000;
 
 /** A key's serialized value and expiry time, as read from a server. */
-export interface Found {
+export interface DumpedKey {
   /** The payload of DUMP, or an error. */
   readonly dump: Reply;
   /** The expiry time in Unix milliseconds, -1 if the key has no TTL, or -2 if it does not exist. */
   readonly deadline: number;
 }
 
-export function findKeys(ask: Ask, { keys, isLarge }: Group): Promise<Found[]> {
+export function findKeys(ask: SendCommand, { keys, isLarge }: Group): Promise<DumpedKey[]> {
   return Promise.all(
     keys.map(async (key) => {
       const calls = [isLarge ? tooLarge : ask(["DUMP", key]), ask(["PEXPIRETIME", key])] as const;
@@ -30,17 +30,17 @@ export function findKeys(ask: Ask, { keys, isLarge }: Group): Promise<Found[]> {
   );
 }
 
-export function isAbsent({ dump, deadline }: Found): boolean {
+export function isAbsent({ dump, deadline }: DumpedKey): boolean {
   return dump === null || deadline === -2;
 }
 
 /** A key as found in the source (`here`) and in the cluster (`there`). */
 export interface Pair {
   readonly key: Buffer;
-  readonly here: Found;
-  readonly there: Found;
-  readonly askSource: Ask;
-  readonly askCluster: Ask;
+  readonly here: DumpedKey;
+  readonly there: DumpedKey;
+  readonly askSource: SendCommand;
+  readonly askCluster: SendCommand;
 }
 
 /**
@@ -65,8 +65,8 @@ export async function differenceOf({ key, here, there, askSource, askCluster }: 
  */
 export async function differenceFrom(
   wanted: { readonly value: string; readonly deadline: number },
-  there: Found,
-  askCluster: Ask,
+  there: DumpedKey,
+  askCluster: SendCommand,
   key: Buffer,
 ): Promise<string> {
   if (isAbsent(there)) return missing;
@@ -79,8 +79,8 @@ export const onlyThere = "only in the cluster";
 export const otherValue = "another value in the cluster";
 
 function deadlineDifference(wanted: number, found: number): string {
-  const isMortal = wanted >= 0 && found >= 0;
-  const isSame = isMortal ? Math.abs(wanted - found) <= deadlineOffMsMax : wanted === found;
+  const bothExpire = wanted >= 0 && found >= 0;
+  const isSame = bothExpire ? Math.abs(wanted - found) <= expiryToleranceMs : wanted === found;
   return isSame ? "" : "another time to live in the cluster";
 }
 
@@ -91,11 +91,11 @@ function deadlineDifference(wanted: number, found: number): string {
 function haveSameBytes(a: Reply, b: Reply): boolean {
   if (!Buffer.isBuffer(a) || !Buffer.isBuffer(b)) return false;
   return (
-    a.length === b.length && a.compare(b, 0, b.length - dumpFootBytes, 0, a.length - dumpFootBytes) === 0
+    a.length === b.length && a.compare(b, 0, b.length - dumpFooterBytes, 0, a.length - dumpFooterBytes) === 0
   );
 }
 
-async function fingerprintOf({ dump }: Found, ask: Ask, key: Buffer): Promise<string> {
+async function fingerprintOf({ dump }: DumpedKey, ask: SendCommand, key: Buffer): Promise<string> {
   const fingerprint = new Fingerprint();
   await readValue(dump, ask, key, fingerprint);
   if (fingerprint.unknownKind !== "") throw new KvorumError("ERR", cannotHold(fingerprint.unknownKind));

@@ -1,7 +1,7 @@
 import { KvorumError } from "../../base/errors.ts";
 import { ReplyError } from "../../protocol/reply.ts";
 import { visible } from "../print/print-pretty.ts";
-import type { Ask } from "./cluster-keys.ts";
+import type { SendCommand } from "./cluster-keys.ts";
 
 /** The COUNT argument of each SCAN. */
 const scanCount = 1_000;
@@ -17,7 +17,7 @@ export const valueBytesMax = 1_048_576; // 1 MiB
 const unknownBytes = 16_384; // 16 KiB
 
 /** The keys of a database, page by page. */
-export async function* pagesOf(ask: Ask): AsyncGenerator<readonly Buffer[], void, undefined> {
+export async function* pagesOf(ask: SendCommand): AsyncGenerator<readonly Buffer[], void, undefined> {
   let cursor = "0";
   do {
     const reply = await ask(["SCAN", cursor, "COUNT", scanCount]);
@@ -37,7 +37,7 @@ export interface Group {
 }
 
 /** Splits a page of keys by the memory that their values take. */
-export async function groupsOf(ask: Ask, page: readonly Buffer[]): Promise<readonly Group[]> {
+export async function groupsOf(ask: SendCommand, page: readonly Buffer[]): Promise<readonly Group[]> {
   const sizes = await Promise.all(page.map((key) => ask(["MEMORY", "USAGE", key])));
   const groups: Group[] = [];
   let keys: Buffer[] = [];

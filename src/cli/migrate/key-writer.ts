@@ -1,14 +1,14 @@
 import { ReplyError } from "../../protocol/reply.ts";
 import { encodeDump } from "../../rdb/dump.ts";
 import type { StreamSink, ValueKind, ValueSink } from "../../rdb/value.ts";
-import type { Ask } from "./cluster-keys.ts";
+import type { SendCommand } from "./cluster-keys.ts";
 import { cannotHold } from "./compare.ts";
+import type { InFlightWrites } from "./in-flight-writes.ts";
 import { StreamParts } from "./stream-parts.ts";
-import type { Underway } from "./underway.ts";
 
 /** The key to which a value is written. */
 export interface Destination {
-  readonly ask: Ask;
+  readonly ask: SendCommand;
   readonly key: Buffer;
   /** The expiry time in Unix milliseconds, or 0 for no TTL. */
   readonly deadline: number;
@@ -27,7 +27,7 @@ const bytesPerText = 200;
  * large collection is written in sequential parts, so that it never has to fit in memory.
  */
 export class KeyWriter implements ValueSink {
-  readonly #underway: Underway;
+  readonly #inFlight: InFlightWrites;
   #to!: Destination;
   #kind: ValueKind = "string";
   /** The elements that have not been sent yet. For a hash, fields and values alternate. */
@@ -42,12 +42,12 @@ export class KeyWriter implements ValueSink {
    * Writes are tracked in `inFlight`. The caller must wait for capacity there before passing in much more
    * data.
    */
-  constructor(underway: Underway) {
-    this.#underway = underway;
+  constructor(inFlight: InFlightWrites) {
+    this.#inFlight = inFlight;
   }
 
   /** Sets the key that the next value is written to. */
-  begins(to: Destination): void {
+  setDestination(to: Destination): void {
     this.#to = to;
     this.#parts = undefined;
     this.#clear();
@@ -84,13 +84,13 @@ export class KeyWriter implements ValueSink {
       const words = this.#kind === "string" ? this.#set() : this.#restore();
       // A collection that is read in pages may have been emptied before the first page was read.
       const isEmpty = this.#texts.length === 0;
-      this.#underway.add(this.#memory, this.#send(isEmpty ? [] : [words]).then(done));
+      this.#inFlight.add(this.#memory, this.#send(isEmpty ? [] : [words]).then(done));
       return;
     }
     this.#sendPart();
     const { key, deadline } = this.#to;
     if (deadline !== 0) this.#then([["PEXPIREAT", key, deadline]]);
-    this.#underway.add(0, this.#parts.then(done));
+    this.#inFlight.add(0, this.#parts.then(done));
   }
 
   stream(): StreamSink {
@@ -99,13 +99,13 @@ export class KeyWriter implements ValueSink {
       const isFirst = this.#parts === undefined;
       // Set the TTL only with the last part. A key that expired between two parts would be reported as a
       // failure.
-      const life = isLast && deadline !== 0 ? [deadline, payload, "ABSTTL"] : [0, payload];
+      const ttlArguments = isLast && deadline !== 0 ? [deadline, payload, "ABSTTL"] : [0, payload];
       this.#bytes = payload.length;
-      this.#then([isFirst ? ["RESTORE", key, ...life, "REPLACE"] : ["XRESTORE", key, payload]]);
+      this.#then([isFirst ? ["RESTORE", key, ...ttlArguments, "REPLACE"] : ["XRESTORE", key, payload]]);
       this.#clear();
       if (!isLast) return;
       if (!isFirst && deadline !== 0) this.#then([["PEXPIREAT", key, deadline]]);
-      this.#underway.add(0, this.#parts!.then(done));
+      this.#inFlight.add(0, this.#parts!.then(done));
     });
   }
 
@@ -146,7 +146,7 @@ export class KeyWriter implements ValueSink {
     const to = this.#to;
     const before = this.#parts ?? Promise.resolve("");
     this.#parts = before.then((problem) => (problem === "" ? send(commands, to) : problem));
-    this.#underway.add(
+    this.#inFlight.add(
       this.#memory,
       this.#parts.then(() => {}),
     );
@@ -174,10 +174,10 @@ export class KeyWriter implements ValueSink {
     if (this.#kind === "set") return [["SADD", key, ...texts]];
     if (this.#kind === "zset")
       return [["ZADD", key, ...texts.flatMap((member, i) => [scoreText(numbers[i]!), member])]];
-    const mortal = numbers.flatMap((deadline, i) => (deadline === 0 ? [] : [i]));
+    const expiring = numbers.flatMap((deadline, i) => (deadline === 0 ? [] : [i]));
     return [
       ["HSET", key, ...texts],
-      ...mortal.map((i) => ["HPEXPIREAT", key, numbers[i]!, "FIELDS", 1, texts[i * 2]!]),
+      ...expiring.map((i) => ["HPEXPIREAT", key, numbers[i]!, "FIELDS", 1, texts[i * 2]!]),
     ];
   }
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LiveServer } from "../../../test/support/server/live-server.ts";
-import { dumpFootBytes } from "../../rdb/dump.ts";
-import { type Ask, ClusterKeys } from "./cluster-keys.ts";
+import { dumpFooterBytes } from "../../rdb/dump.ts";
+import { ClusterKeys, type SendCommand } from "./cluster-keys.ts";
 import { Fingerprint } from "./fingerprint.ts";
 import { readValue, tooLarge } from "./read-value.ts";
 
@@ -10,7 +10,7 @@ test("a value whose payload is too large or too new is read by commands", async 
   await using server = await LiveServer.start();
   const address = { host: "127.0.0.1", port: server.port };
   const cluster = new ClusterKeys({ addresses: [address], username: undefined, password: undefined, db: 0 });
-  const ask: Ask = (words) => cluster.ask(0, words);
+  const ask: SendCommand = (words) => cluster.ask(0, words);
   const numbers = Array.from({ length: 3_000 }, (_, i) => i);
   await ask(["SET", "string", "text"]);
   await ask(["RPUSH", "list", ...numbers]);
@@ -22,7 +22,7 @@ test("a value whose payload is too large or too new is read by commands", async 
     const key = Buffer.from(name);
     const dump = (await ask(["DUMP", key])) as Buffer;
     const newer = Buffer.from(dump);
-    newer.writeUInt16LE(80, newer.length - dumpFootBytes);
+    newer.writeUInt16LE(80, newer.length - dumpFooterBytes);
     const found = [];
     for (const payload of [dump, newer, tooLarge]) {
       const value = new Fingerprint();

@@ -1,9 +1,9 @@
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
-import { decodeDump, dumpFootBytes } from "../../rdb/dump.ts";
+import { decodeDump, dumpFooterBytes } from "../../rdb/dump.ts";
 import { newestVersion, type ValueSink } from "../../rdb/value.ts";
-import { type Ask, isUnsupported } from "./cluster-keys.ts";
+import { isUnsupported, type SendCommand } from "./cluster-keys.ts";
 import { isTooLarge, PageSize, valid } from "./pages.ts";
 import { readStreamInPages } from "./stream-pages.ts";
 
@@ -16,7 +16,7 @@ export const tooLarge: ReplyError = new ReplyError("TOO_LARGE");
  */
 export async function readValue(
   dump: Reply,
-  ask: Ask,
+  ask: SendCommand,
   key: Buffer,
   sink: ValueSink,
   onPage: () => Promise<void> = async () => {},
@@ -31,11 +31,11 @@ export async function readValue(
  * versions.
  */
 export function isKnown(dump: Buffer): boolean {
-  return dump.readUInt16LE(dump.length - dumpFootBytes) <= newestVersion;
+  return dump.readUInt16LE(dump.length - dumpFooterBytes) <= newestVersion;
 }
 
 async function readInParts(
-  ask: Ask,
+  ask: SendCommand,
   key: Buffer,
   sink: ValueSink,
   onPage: () => Promise<void>,
@@ -50,7 +50,7 @@ async function readInParts(
   else if (type !== "none") sink.unknown(`a value of the type ${type}`);
 }
 
-async function readString(ask: Ask, key: Buffer, sink: ValueSink): Promise<void> {
+async function readString(ask: SendCommand, key: Buffer, sink: ValueSink): Promise<void> {
   const { valueBytesMax } = limits;
   if (Number(await ask(["STRLEN", key])) > valueBytesMax)
     return sink.unknown(`a string of more than ${valueBytesMax} bytes`);
@@ -66,7 +66,7 @@ async function readString(ask: Ask, key: Buffer, sink: ValueSink): Promise<void>
  * pages.
  */
 export async function readList(
-  ask: Ask,
+  ask: SendCommand,
   key: Buffer,
   sink: ValueSink,
   onPage: () => Promise<void>,
@@ -86,7 +86,7 @@ export async function readList(
 
 async function readByCursor(
   type: "set" | "hash" | "zset",
-  ask: Ask,
+  ask: SendCommand,
   key: Buffer,
   sink: ValueSink,
   onPage: () => Promise<void>,
@@ -117,7 +117,12 @@ const scans = { set: "SSCAN", hash: "HSCAN", zset: "ZSCAN" } as const;
  * Passes hash fields and values to the sink, with their expiry times if the server supports them (Redis 7.4
  * and later).
  */
-async function giveFields(ask: Ask, key: Buffer, texts: readonly Buffer[], sink: ValueSink): Promise<void> {
+async function giveFields(
+  ask: SendCommand,
+  key: Buffer,
+  texts: readonly Buffer[],
+  sink: ValueSink,
+): Promise<void> {
   const fields = texts.filter((_, i) => i % 2 === 0);
   const deadlines = await ask(["HPEXPIRETIME", key, "FIELDS", fields.length, ...fields]);
   if (deadlines instanceof ReplyError && !isUnsupported(deadlines))

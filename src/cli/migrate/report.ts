@@ -10,7 +10,7 @@ const shownMax = 24;
 const plurals = { key: "keys", library: "libraries", user: "users", role: "roles", lease: "leases" } as const;
 
 /** Items of one kind that have the same problem. */
-interface Trouble {
+interface Problem {
   readonly what: keyof typeof plurals;
   count: number;
   readonly names: Set<string>;
@@ -36,7 +36,7 @@ export class ImportReport {
   readonly notes: string[] = [];
   /** Descriptions of what was not copied and is not a key, such as module data. Each one fails the import. */
   readonly skipped: string[] = [];
-  readonly #troubles = new Map<string, Trouble>();
+  readonly #troubles = new Map<string, Problem>();
 
   /** Records a key that was not copied or that differs, with the reason. */
   add(message: string, db: number, key: Buffer): void {
@@ -50,23 +50,23 @@ export class ImportReport {
   }
 
   /** Records an item other than a key that was not copied, or that differs, and why. */
-  addNamed(what: Trouble["what"], reason: string, name: string): void {
+  addNamed(what: Problem["what"], reason: string, name: string): void {
     this.#add(what, reason, visible(name));
   }
 
-  #add(what: Trouble["what"], reason: string, name: string): void {
+  #add(what: Problem["what"], reason: string, name: string): void {
     const trouble = this.#troubles.get(reason) ?? { what, count: 0, names: new Set() };
     this.#troubles.set(reason, trouble);
     if (!trouble.names.has(name) && trouble.count++ < namesMax) trouble.names.add(name);
   }
 
   /** Clears the recorded problems before another pass, which will find them again if they persist. */
-  forgetTroubles(): void {
+  clearProblems(): void {
     this.#troubles.clear();
   }
 
   /** Number of keys and other items that have a problem. */
-  get troubled(): number {
+  get problemCount(): number {
     let sum = 0;
     for (const { count } of this.#troubles.values()) sum += count;
     return sum;

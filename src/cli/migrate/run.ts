@@ -47,10 +47,10 @@ export async function runImport(name: string, options: ImportOptions): Promise<v
     source.close("the import is over");
     await cluster.close();
   }
-  await tell(report, options, (performance.now() - startMs) / 1_000);
+  await printReport(report, options, (performance.now() - startMs) / 1_000);
 }
 
-async function tell(report: ImportReport, options: ImportOptions, seconds: number): Promise<void> {
+async function printReport(report: ImportReport, options: ImportOptions, seconds: number): Promise<void> {
   const {
     copied,
     again,
@@ -63,7 +63,7 @@ async function tell(report: ImportReport, options: ImportOptions, seconds: numbe
     notes,
     skipped,
     troubles,
-    troubled,
+    problemCount: troubled,
   } = report;
   const { isVerifying, asJson } = options;
   if (asJson) {
@@ -84,13 +84,13 @@ async function tell(report: ImportReport, options: ImportOptions, seconds: numbe
   if (troubled + skipped.length > 0) throw new ReportedError("the import is incomplete");
 }
 
-function compared({ same, troubled, skipped }: ImportReport): string {
+function compared({ same, problemCount: troubled, skipped }: ImportReport): string {
   const different = troubled + skipped.length;
   return different === 0 ? `${same} keys are the same` : `${same} keys are the same, ${different} differ`;
 }
 
 function summary(report: ImportReport, seconds: number): string {
-  const { copied, again, same, removed, expired, troubled, skipped } = report;
+  const { copied, again, same, removed, expired, problemCount: troubled, skipped } = report;
   const parts = [`copied ${copied} keys in ${seconds.toFixed(1)} s`];
   if (same > 0) parts.push(`${same} were there already`);
   if (again > 0) parts.push(`${again} copied again after they changed`);

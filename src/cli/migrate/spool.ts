@@ -1,6 +1,6 @@
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { removeIfThere, writeTo } from "../../log/calls.ts";
+import { removeIfExists, writeTo } from "../../log/file-helpers.ts";
 import type { DiskFile } from "../../platform/disk/disk.ts";
 import { systemDisk } from "../../platform/disk/disk-system.ts";
 import { systemRandom } from "../../platform/random.ts";
@@ -61,7 +61,7 @@ export class Spool {
 
   async remove(): Promise<void> {
     await this.#file.close();
-    await removeIfThere(systemDisk, this.#file.path);
+    await removeIfExists(systemDisk, this.#file.path);
   }
 
   async #read(at: number, bytes: number): Promise<Buffer> {

@@ -3,7 +3,7 @@ import { StreamId } from "../../base/stream-id.ts";
 import { systemClock } from "../../platform/clock.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import type { ConsumerValue, GroupValue, StreamSink } from "../../rdb/value.ts";
-import type { Ask } from "./cluster-keys.ts";
+import type { SendCommand } from "./cluster-keys.ts";
 import { type Facts, factsOf, PageSize, valid } from "./pages.ts";
 
 /**
@@ -11,7 +11,7 @@ import { type Facts, factsOf, PageSize, valid } from "./pages.ts";
  * this order, active consumers may see some entries redelivered in the copy, but never miss one.
  */
 export async function readStreamInPages(
-  ask: Ask,
+  ask: SendCommand,
   key: Buffer,
   sink: StreamSink,
   onPage: () => Promise<void>,
@@ -19,7 +19,7 @@ export async function readStreamInPages(
   const groups: GroupValue[] = [];
   for (const facts of listOf(await ask(["XINFO", "GROUPS", key]))) {
     let isGone = false;
-    const askGroup: Ask = async (words) => {
+    const askGroup: SendCommand = async (words) => {
       const reply = await ask(words);
       isGone ||= reply instanceof ReplyError && reply.code === "NOGROUP";
       return isGone ? [] : reply;
@@ -50,7 +50,7 @@ export async function readStreamInPages(
   sink.end({ lastId, deletedId: idOf(facts["max-deleted-entry-id"]), added, groups });
 }
 
-async function readGroup(ask: Ask, key: Buffer, facts: Facts): Promise<GroupValue> {
+async function readGroup(ask: SendCommand, key: Buffer, facts: Facts): Promise<GroupValue> {
   const name = facts.name as Buffer;
   const lastId = idOf(facts["last-delivered-id"]);
   const consumers = new Map<string, ConsumerValue>();

@@ -19,7 +19,7 @@ export function write(stream: NodeJS.WriteStream, bytes: string | Buffer): Promi
  * Ignores write errors on standard output and standard error from now on, so that they do not stop a running
  * node. By default, main.ts exits on such errors.
  */
-export function outlivePrinting(): void {
+export function ignoreOutputErrors(): void {
   for (const stream of [process.stdout, process.stderr])
     stream.removeAllListeners("error").on("error", () => {});
 }

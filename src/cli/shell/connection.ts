@@ -4,7 +4,7 @@ import { KvClientError } from "../../client/errors.ts";
 import type { Reply } from "../../protocol/reply.ts";
 import { refuseStreams } from "../streams.ts";
 import type { Target } from "../target.ts";
-import { dial, type Line } from "./line.ts";
+import { dial, type ServerConnection } from "./server-connection.ts";
 import { upper } from "./words.ts";
 
 /** Receives notices that are not command replies, such as a lost connection. */
@@ -19,7 +19,7 @@ export interface ShellEvents {
 export class ShellConnection {
   #target: Target;
   readonly #events: ShellEvents;
-  #line: Line | undefined;
+  #line: ServerConnection | undefined;
   #connecting = new AbortController();
   /** Whether MULTI has begun a transaction on this connection. */
   #inTransaction = false;
@@ -50,7 +50,7 @@ export class ShellConnection {
     return this.#line.address;
   }
 
-  async #dial(): Promise<Line> {
+  async #dial(): Promise<ServerConnection> {
     this.#connecting = new AbortController();
     const { signal } = this.#connecting;
     const target = { ...this.#target, addresses: this.#addresses };

@@ -4,9 +4,9 @@ import type { Colors } from "picocolors/types.js";
 import { limits } from "../../base/limits.ts";
 import { version } from "../../base/version.ts";
 import { systemClock } from "../../platform/clock.ts";
+import { requiresPassword } from "../connection-errors.ts";
 import { describe } from "../failure.ts";
 import { colorsFor, type Printer } from "../print/output.ts";
-import { wantsPassword } from "../refusals.ts";
 import type { Target } from "../target.ts";
 import { complete } from "./completion.ts";
 import { ShellConnection } from "./connection.ts";
@@ -82,8 +82,8 @@ class Shell {
   }
 
   async #connectWithPassword(error: unknown): Promise<string> {
-    if (!wantsPassword(error) || this.#options.target.password !== undefined) throw error;
-    const password = await askSecretly("Password: ");
+    if (!requiresPassword(error) || this.#options.target.password !== undefined) throw error;
+    const password = await promptHidden("Password: ");
     if (password === undefined) throw error;
     this.#connection.usePassword(password);
     return this.#connection.connect();
@@ -110,13 +110,13 @@ class Shell {
     if (this.#isWorking) return;
     this.#isWorking = true;
     for (let line = this.#lines.shift(); line !== undefined; line = this.#lines.shift()) {
-      if (!this.#isLeaving) await this.#carryOut(line).catch((error: unknown) => this.#complain(error));
+      if (!this.#isLeaving) await this.#execute(line).catch((error: unknown) => this.#printError(error));
     }
     this.#isWorking = false;
     this.#prompt();
   }
 
-  async #carryOut(line: string): Promise<void> {
+  async #execute(line: string): Promise<void> {
     const words = splitLine(line);
     if (words === undefined) {
       this.#say(this.#colors.red("unbalanced quotes"));
@@ -181,7 +181,7 @@ class Shell {
     this.#readline.prompt(true);
   }
 
-  #complain(error: unknown): void {
+  #printError(error: unknown): void {
     this.#say(this.#colors.red(describe(error, this.#options.verbose).trimEnd()));
   }
 
@@ -191,7 +191,7 @@ class Shell {
 }
 
 /** Prompts for a line without echoing it. Resolves with undefined if the user cancels. */
-function askSecretly(question: string): Promise<string | undefined> {
+function promptHidden(question: string): Promise<string | undefined> {
   const nowhere = new Writable({ write: (_chunk, _encoding, done) => done() });
   const readline = createInterface({ input: process.stdin, output: nowhere, terminal: true, historySize: 0 });
   process.stdout.write(question);

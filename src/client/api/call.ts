@@ -22,7 +22,7 @@ export function anyCommand(words: readonly RequestArgument[], bulkForm: BulkForm
     const name = String(words[0]).toUpperCase();
     throw new KvClientError("ERR", `${name} holds up its connection, which others share: see acquire()`);
   }
-  const revisionIn = tellers.get(lower(words[0]));
+  const revisionIn = revisionReaders.get(lower(words[0]));
   return {
     kind: kindOf(words),
     words,
@@ -36,7 +36,7 @@ export function anyCommand(words: readonly RequestArgument[], bulkForm: BulkForm
  * Functions that extract the revision from a reply, by command name. SET returns a revision only with IFREV,
  * and that is its only numeric reply.
  */
-const tellers: ReadonlyMap<string, (reply: Reply) => number> = new Map([
+const revisionReaders: ReadonlyMap<string, (reply: Reply) => number> = new Map([
   ["getrev", revisionSeen],
   ["set", numberOr0],
 ]);
@@ -53,7 +53,7 @@ export function isRead(words: readonly RequestArgument[]): boolean {
 
 /** Classifies a command. An unknown command may write, so it is never retried after an unknown outcome. */
 function kindOf(words: readonly RequestArgument[]): OperationKind {
-  const row = rowOf(words);
+  const row = definitionOf(words);
   if (row?.route === "read") return "read";
   return row?.route === "write" && mayBeNumbered(row) ? "write" : "plain";
 }
@@ -63,7 +63,7 @@ const redisOnly: readonly string[] = ["asking", "sync", "psync"];
 
 /** Whether a command can block its connection, which would delay all commands pipelined after it. */
 export function blocks(words: readonly RequestArgument[]): boolean {
-  const row = rowOf(words);
+  const row = definitionOf(words);
   if (row === undefined) return false;
   const { blocksConnection, flags, waitsWith, keysBehind, carriesAt } = row;
   if (carriesAt !== undefined) return blocks(words.slice(carriesAt));
@@ -77,14 +77,14 @@ export function blocks(words: readonly RequestArgument[]): boolean {
   return false;
 }
 
-function rowOf(words: readonly RequestArgument[]): Row | undefined {
+function definitionOf(words: readonly RequestArgument[]): Row | undefined {
   const top = commandNamed(lower(words[0]));
   if (top === undefined || top.children.length === 0) return top;
   return commandNamed(`${top.name}|${lower(words[1])}`) ?? top;
 }
 
 export function changesConnection(words: readonly RequestArgument[]): boolean {
-  return rowOf(words)?.changesConnection === true || redisOnly.includes(lower(words[0]));
+  return definitionOf(words)?.changesConnection === true || redisOnly.includes(lower(words[0]));
 }
 
 function lower(word: RequestArgument | undefined): string {

@@ -81,7 +81,7 @@ export class ConditionalTransaction<
   /** IF followed by the `do` commands, then optionally ELSE followed by the `else` commands. */
   readonly #commands: Command<unknown>[];
   /** The index of ELSE in `#commands`. */
-  readonly #turn: number;
+  readonly #elseIndex: number;
 
   constructor(
     runner: Runner,
@@ -93,14 +93,14 @@ export class ConditionalTransaction<
     this.#begin = begin;
     this.#commands = commands;
     this.#add(operations, "do");
-    this.#turn = commands.length;
+    this.#elseIndex = commands.length;
   }
 
   /** Specifies the commands to execute if a condition does not hold. By default, there are none. */
   else<Other extends readonly unknown[]>(
     operations: (tx: Transaction) => Transaction<Other>,
   ): ConditionalTransaction<Then, Other> {
-    this.#commands.length = this.#turn;
+    this.#commands.length = this.#elseIndex;
     this.#commands.push({ kind: "read", words: ["ELSE"], convert: () => undefined });
     this.#add(operations, "else");
     return this as unknown as ConditionalTransaction<Then, Other>;
@@ -113,7 +113,7 @@ export class ConditionalTransaction<
   async commit(options?: OperationOptions): Promise<Decision<Then, Else>> {
     const all = await this.#runner.runAll([...this.#commands], options);
     const held = all[0] as boolean;
-    const taken = held ? all.slice(1, this.#turn) : all.slice(this.#turn + 1);
+    const taken = held ? all.slice(1, this.#elseIndex) : all.slice(this.#elseIndex + 1);
     const results = (taken as readonly (() => unknown)[]).map((result) => result());
     return { held, results } as unknown as Decision<Then, Else>;
   }

@@ -2,7 +2,7 @@ import { stayAwake } from "../../platform/awake.ts";
 import { pause } from "../../platform/clock.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import { ClientCluster } from "../cluster/cluster.ts";
-import { type ClientNode, isPassing } from "../cluster/node.ts";
+import { type ClientNode, isTransient } from "../cluster/node.ts";
 import type { ClientEnvironment, Connection } from "../connection/connection.ts";
 import type { Coordinator } from "../coordination/keys.ts";
 import { SharedWatches } from "../coordination/shared-watches.ts";
@@ -11,9 +11,9 @@ import { aborts } from "../operations/aborts.ts";
 import { ask } from "../operations/ask.ts";
 import { Dispatcher } from "../operations/dispatcher.ts";
 import { Operation, type OperationKind, TransactionOperation } from "../operations/operation.ts";
-import { aborted, inTime } from "../operations/patience.ts";
 import { type Opening, sessionTtlMs } from "../operations/session.ts";
 import { type KvClientStats, Telemetry } from "../operations/telemetry.ts";
+import { aborted, withTimeout } from "../operations/timeout.ts";
 import {
   asConfigured,
   type Consistency,
@@ -31,18 +31,18 @@ import type { OperationOptions } from "./keyspace.ts";
 import { type AcquireOptions, Lease } from "./lease.ts";
 
 /** How long `close` waits for the server to confirm the end of the session. */
-const goodbyeMs = 500;
+const closeSessionMs = 500;
 /** The minimum and maximum time that `connect` waits to learn which members are reachable. */
-const meetMsMin = 100;
-const meetMsMax = 1_000;
+const discoveryMsMin = 100;
+const discoveryMsMax = 1_000;
 
 /** Builds the parts of a client, and turns commands into operations. */
 export class ClientCore implements Coordinator, Listening {
   readonly events: Events = new Events();
   readonly watches: SharedWatches = new SharedWatches(this);
   readonly #settings: Settings;
-  readonly #outside: ClientEnvironment;
-  readonly #chance: () => number;
+  readonly #environment: ClientEnvironment;
+  readonly #random: () => number;
   /** The client-side read cache, or undefined if caching is disabled. */
   readonly #cache: ReadCache | undefined;
   readonly #cluster: ClientCluster;
@@ -54,23 +54,23 @@ export class ClientCore implements Coordinator, Listening {
   #isClosed = false;
   readonly #end = new AbortController();
 
-  constructor(settings: Settings, outside: ClientEnvironment, chance: () => number) {
+  constructor(settings: Settings, environment: ClientEnvironment, random: () => number) {
     this.#settings = settings;
-    this.#outside = outside;
-    this.#chance = chance;
-    this.#telemetry = new Telemetry(outside.clock, settings.database);
-    this.#cluster = new ClientCluster(settings, outside, chance, this.events);
+    this.#environment = environment;
+    this.#random = random;
+    this.#telemetry = new Telemetry(environment.clock, settings.database);
+    this.#cluster = new ClientCluster(settings, environment, random, this.events);
     this.#readConsistency = readConsistency(settings.consistency);
     this.#writeConsistency = writeConsistency(settings.consistency);
     this.#dispatcher = new Dispatcher({
       settings,
-      outside,
-      chance,
+      environment,
+      random,
       cluster: this.#cluster,
       telemetry: this.#telemetry,
       openSession: () => this.#openSession(),
     });
-    if (settings.caches) this.#cache = new ReadCache(this, this.signal, outside.clock);
+    if (settings.caches) this.#cache = new ReadCache(this, this.signal, environment.clock);
     if (!settings.isLazy) void this.#cluster.refresh();
   }
 
@@ -153,11 +153,11 @@ export class ClientCore implements Coordinator, Listening {
 
   async connect(): Promise<void> {
     this.#refuseIfClosed();
-    await this.#meet();
+    await this.#discover();
     const { healthy, leader } = this.#cluster;
     const node = healthy.find((one) => one === leader) ?? healthy[0] ?? leader;
-    if (node === undefined) throw this.#nobody();
-    await this.#enter(node);
+    if (node === undefined) throw this.#unreachableError();
+    await this.#verifyAccess(node);
     await Promise.all(healthy.map((one) => one.pool.warmUp())).catch(rethrown);
   }
 
@@ -168,7 +168,9 @@ export class ClientCore implements Coordinator, Listening {
     const { node, timeout: timeoutMs = 0, signal } = options;
     if (signal?.aborted) throw aborted(signal);
     const lease = this.#lend(node === undefined ? undefined : nameOf(addressIn("node", node)));
-    return inTime(lease, { clock: this.#outside.clock, timeoutMs, signal }, (late) => late.release());
+    return withTimeout(lease, { clock: this.#environment.clock, timeoutMs, signal }, (late) =>
+      late.release(),
+    );
   }
 
   async #lend(name: string | undefined): Promise<Lease> {
@@ -181,10 +183,10 @@ export class ClientCore implements Coordinator, Listening {
   }
 
   async #leaderOrOther(): Promise<ClientNode> {
-    if (this.#cluster.isLeaderless || this.#cluster.isMeetingLeader) await this.#meet();
+    if (this.#cluster.isLeaderless || this.#cluster.isLeaderUntested) await this.#discover();
     const { healthy, leader } = this.#cluster;
     const node = healthy.find((one) => one === leader) ?? healthy[0] ?? this.#cluster.triable[0];
-    if (node === undefined) throw this.#nobody();
+    if (node === undefined) throw this.#unreachableError();
     return node;
   }
 
@@ -192,24 +194,24 @@ export class ClientCore implements Coordinator, Listening {
    * Discovers the members and which of them are reachable. Waits at most four times as long as the first
    * reply took, because behind NAT the addresses that servers report may never respond.
    */
-  async #meet(): Promise<void> {
-    const { clock } = this.#outside;
+  async #discover(): Promise<void> {
+    const { clock } = this.#environment;
     const startMs = clock.monotonicMs();
     await this.#cluster.refresh();
     this.#refuseIfClosed();
     const tookMs = clock.monotonicMs() - startMs;
-    const patienceMs = Math.min(meetMsMax, Math.max(meetMsMin, 4 * tookMs));
-    await Promise.race([this.#cluster.seek(), pause(clock, patienceMs)]);
+    const waitMs = Math.min(discoveryMsMax, Math.max(discoveryMsMin, 4 * tookMs));
+    await Promise.race([this.#cluster.probeMembers(), pause(clock, waitMs)]);
     this.#refuseIfClosed();
   }
 
   /** Opens a connection for push messages to a randomly chosen member. */
   async listen(listener: Listener, closed: (error?: ConnectionError) => void): Promise<Connection> {
     this.#refuseIfClosed();
-    if (this.#cluster.healthy.length === 0) await this.#meet();
+    if (this.#cluster.healthy.length === 0) await this.#discover();
     const { healthy } = this.#cluster;
-    const node = healthy[Math.floor(this.#chance() * healthy.length)] ?? this.#cluster.triable[0];
-    if (node === undefined) throw this.#nobody();
+    const node = healthy[Math.floor(this.#random() * healthy.length)] ?? this.#cluster.triable[0];
+    if (node === undefined) throw this.#unreachableError();
     return node.listen(listener, closed).catch(rethrown);
   }
 
@@ -226,7 +228,7 @@ export class ClientCore implements Coordinator, Listening {
   until(timeMs: number, signal: AbortSignal): Promise<void> {
     return new Promise((resolve) => {
       if (signal.aborted) return resolve();
-      const timer = this.#outside.clock.after(Math.max(0, timeMs - this.monotonicMs()), done);
+      const timer = this.#environment.clock.after(Math.max(0, timeMs - this.monotonicMs()), done);
       const waiting = { abort: done };
       aborts.add(waiting, signal);
       function done(): void {
@@ -238,7 +240,7 @@ export class ClientCore implements Coordinator, Listening {
   }
 
   monotonicMs(): number {
-    return this.#outside.clock.monotonicMs();
+    return this.#environment.clock.monotonicMs();
   }
 
   close(): Promise<void> {
@@ -259,12 +261,12 @@ export class ClientCore implements Coordinator, Listening {
    * Throws if the node rejects this client. Also sends a PING, because a server without HELLO does not reject
    * a client until its first command.
    */
-  async #enter(node: ClientNode): Promise<void> {
+  async #verifyAccess(node: ClientNode): Promise<void> {
     const lane = node.lane(asConfigured);
     const error = await lane.open();
     this.#refuseIfClosed();
-    if (error?.code === "REFUSED" && !isPassing(error.message)) throw refusedError(error, false);
-    if (error !== undefined) throw this.#nobody(error);
+    if (error?.code === "REFUSED" && !isTransient(error.message)) throw refusedError(error, false);
+    if (error !== undefined) throw this.#unreachableError(error);
     const reply = await ask(lane, ["PING"]).catch(rethrown);
     if (reply instanceof ReplyError && reply.code === "NOAUTH") throw answeredError(reply, false);
   }
@@ -275,19 +277,19 @@ export class ClientCore implements Coordinator, Listening {
 
   async #close(): Promise<void> {
     await this.#dispatcher.close();
-    await this.#sayGoodbye();
+    await this.#closeSession();
     await this.#cluster.close();
   }
 
   /** Closes the write session on the server, which would otherwise keep it until it expires. */
-  async #sayGoodbye(): Promise<void> {
+  async #closeSession(): Promise<void> {
     const id = this.#dispatcher.sessionId;
     const node = this.#cluster.leader;
     if (id === undefined || !node?.breaker.isClosed || !node.lane(asConfigured).isOpen) return;
     const told = ask(node.lane(asConfigured), ["SESSION", "CLOSE", id]).catch(() => {});
     let timer: ReturnType<ClientEnvironment["clock"]["after"]> | undefined;
     const late = new Promise<void>((resolve) => {
-      timer = this.#outside.clock.after(goodbyeMs, resolve);
+      timer = this.#environment.clock.after(closeSessionMs, resolve);
     });
     await Promise.race([told, late]);
     timer?.cancel();
@@ -330,7 +332,7 @@ export class ClientCore implements Coordinator, Listening {
     };
   }
 
-  #nobody(cause?: ConnectionError): KvClientError {
+  #unreachableError(cause?: ConnectionError): KvClientError {
     const names = this.nodes.join(", ");
     return new KvClientError("UNREACHABLE", `none of ${names} can be reached`, "no", { cause });
   }
@@ -339,7 +341,7 @@ export class ClientCore implements Coordinator, Listening {
 /** Rethrows a `ConnectionError` as the `KvClientError` that callers expect. */
 function rethrown(error: unknown): never {
   if (!(error instanceof ConnectionError)) throw error;
-  if (error.code === "REFUSED" && !isPassing(error.message)) throw refusedError(error, false);
+  if (error.code === "REFUSED" && !isTransient(error.message)) throw refusedError(error, false);
   throw new KvClientError(error.code, error.message, error.applied, { cause: error });
 }
 

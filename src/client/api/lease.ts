@@ -3,7 +3,7 @@ import type { RequestArgument } from "../../protocol/request-encoder.ts";
 import type { Connection } from "../connection/connection.ts";
 import type { ConnectionPool } from "../connection/pool.ts";
 import { answeredError, ConnectionError, KvClientError } from "../errors.ts";
-import { aborted } from "../operations/patience.ts";
+import { aborted } from "../operations/timeout.ts";
 import { optionsOfLease } from "../options/operation-options.ts";
 import { changesConnection, isRead } from "./call.ts";
 import type { ReadOptions } from "./keyspace.ts";
@@ -33,7 +33,7 @@ export class Lease {
   readonly #connection: Connection;
   readonly #timeoutMs: number;
   readonly #wrote: () => void;
-  #isSpoilt = false;
+  #isDirty = false;
   #isReleased = false;
 
   /**
@@ -73,12 +73,12 @@ export class Lease {
     const { as, timeout = this.#timeoutMs, signal } = options;
     if (this.#isReleased) throw new KvClientError("CLOSED", "the connection was released");
     if (signal?.aborted) throw aborted(signal);
-    if (changesConnection(words)) this.#isSpoilt = true;
+    if (changesConnection(words)) this.#isDirty = true;
     const reply = await this.#connection
       .call(words, { deadlineMs: timeout, bulkForm: as, signal })
       .catch((error: unknown) => {
         // A reply is still outstanding, so the connection cannot be reused.
-        this.#isSpoilt = true;
+        this.#isDirty = true;
         if (!(error instanceof ConnectionError)) throw error;
         throw new KvClientError(error.code, error.message, error.applied, { cause: error });
       });
@@ -96,7 +96,7 @@ export class Lease {
   release(): void {
     if (this.#isReleased) return;
     this.#isReleased = true;
-    this.#pool.release(this.#connection, this.#isSpoilt);
+    this.#pool.release(this.#connection, this.#isDirty);
   }
 
   [Symbol.dispose](): void {

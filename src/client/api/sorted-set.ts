@@ -131,22 +131,22 @@ export class SortedSet<T extends Value> extends Collection {
     options: FormOptions<A> & RangeOptions<ScoreBound>,
   ): AsyncGenerator<Scored<T, A>[], void, undefined> {
     const { min = Number.NEGATIVE_INFINITY, max = Number.POSITIVE_INFINITY, reverse = false } = options;
-    const isBehind = ([member, score]: Place, [other, otherScore]: Place): boolean =>
+    const isAfter = ([member, score]: ScoredMember, [other, otherScore]: ScoredMember): boolean =>
       (score - otherScore || Buffer.compare(member, other)) * (reverse ? -1 : 1) > 0;
     let from = reverse ? max : min;
     let { offset = 0, limit: left = Number.POSITIVE_INFINITY } = options;
-    let last: Place | undefined;
+    let last: ScoredMember | undefined;
     for (;;) {
       const count = Math.min(left, pageSize) + (last === undefined ? 0 : 1);
       const words = [from, reverse ? min : max, "BYSCORE", "WITHSCORES", "LIMIT", offset, count];
-      const found: readonly Place[] = await this.#range(words, scored, options);
-      const isTooFar = found.length === 0 || (last !== undefined && isBehind(found[0]!, last));
+      const found: readonly ScoredMember[] = await this.#range(words, scored, options);
+      const isTooFar = found.length === 0 || (last !== undefined && isAfter(found[0]!, last));
       if (last !== undefined && isTooFar && offset > 0) {
         // Earlier members were removed, so this offset skips unread members. Step back and retry.
         offset = Math.max(0, offset - pageSize);
         continue;
       }
-      const page = found.filter((place) => last === undefined || isBehind(place, last));
+      const page = found.filter((entry) => last === undefined || isAfter(entry, last));
       // If the overlapping member was removed, the page has one extra member. Trim it to the limit.
       if (left >= 0) page.splice(left);
       yield page.map(([member, score]) => [inForm(member, options), score]);
@@ -155,7 +155,7 @@ export class SortedSet<T extends Value> extends Collection {
       if (found.length < count || left <= 0) return;
       last = page.at(-1) ?? last;
       const score = found.at(-1)![1];
-      const first = found.findIndex((place) => place[1] === score);
+      const first = found.findIndex((entry) => entry[1] === score);
       // Resume from the last score. Among members with equal scores, only the offset can advance.
       if (first > 0) from = score;
       offset = found.length - 1 - first + (first > 0 ? 0 : offset);
@@ -196,7 +196,7 @@ export class SortedSet<T extends Value> extends Collection {
   }
 }
 
-type Place = readonly [member: Buffer, score: number];
+type ScoredMember = readonly [member: Buffer, score: number];
 
 function inForm<V, A extends Form>(member: Buffer, { as }: FormOptions<A>): Stored<V, A> {
   return (as === "bytes" ? member : member.toString()) as Stored<V, A>;

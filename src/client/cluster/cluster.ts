@@ -8,13 +8,13 @@ import { ask } from "../operations/ask.ts";
 import { asConfigured, type Consistency } from "../options/consistency.ts";
 import { nameOf, type Settings } from "../options/options.ts";
 import { ClientNode, type NodeParts } from "./node.ts";
-import { isStranger, reportIn, Topology } from "./topology.ts";
+import { lacksStatusCommand, reportIn, Topology } from "./topology.ts";
 
 /**
  * The interval of the maintenance tick, which retries failed nodes, looks for a missing leader and closes
  * idle connections.
  */
-const lookMs = 200;
+const tickMs = 200;
 /**
  * The minimum time between two topology refreshes, with ±50% jitter. It doubles after each refresh that finds
  * no leader.
@@ -22,13 +22,13 @@ const lookMs = 200;
 const refreshGapMsMin = 100;
 const refreshGapMsMax = 1_600;
 /** Idle connections are closed every 300 ticks, which is once a minute. */
-const sweepLooks = 300;
+const sweepTicks = 300;
 /** The number of nodes queried concurrently if the leader does not respond. */
 const askedMax = 8;
 /**
  * A separate connection for the client's internal queries, so that they do not queue behind user operations.
  */
-const questions: Consistency = { key: "questions", isStale: false, setup: [] };
+const internalQueries: Consistency = { key: "questions", isStale: false, setup: [] };
 
 /**
  * The client's view of the cluster and its nodes. Topology refreshes keep it up to date; they run one at a
@@ -36,8 +36,8 @@ const questions: Consistency = { key: "questions", isStale: false, setup: [] };
  */
 export class ClientCluster {
   readonly #settings: Settings;
-  readonly #outside: ClientEnvironment;
-  readonly #chance: () => number;
+  readonly #environment: ClientEnvironment;
+  readonly #random: () => number;
   readonly #events: Events;
   readonly #topology: Topology;
   readonly #seeds: readonly string[];
@@ -47,23 +47,23 @@ export class ClientCluster {
   #refreshGapMs = refreshGapMsMin;
   #refreshedMs = Number.NEGATIVE_INFINITY;
   #nextRefreshMs: number;
-  #looks = 0;
-  readonly #look: Timer;
+  #ticks = 0;
+  readonly #tickTimer: Timer;
   #isClosed = false;
   /** Cached result of `healthy`; undefined: compute it again. */
   #healthy: readonly ClientNode[] | undefined;
   /** Resolves when all connection attempts of `probeMembers` have finished. */
-  #sought: Promise<unknown> | undefined;
+  #probing: Promise<unknown> | undefined;
 
-  constructor(settings: Settings, outside: ClientEnvironment, chance: () => number, events: Events) {
+  constructor(settings: Settings, environment: ClientEnvironment, random: () => number, events: Events) {
     this.#settings = settings;
-    this.#outside = outside;
-    this.#chance = chance;
+    this.#environment = environment;
+    this.#random = random;
     this.#events = events;
     this.#nodeParts = {
       settings,
-      outside,
-      chance,
+      environment,
+      random,
       onConnected: (node) => this.#connected(node),
       onUnreachable: (node, error) => this.#unreachable(node, error),
       onLost: (node, error) => this.#lost(node, error),
@@ -72,7 +72,7 @@ export class ClientCluster {
     this.#topology = new Topology(this.#seeds, settings.translate);
     for (const seed of settings.seeds) this.node(nameOf(seed));
     this.#nextRefreshMs = 0;
-    this.#look = outside.clock.every(lookMs, () => this.#lookAround());
+    this.#tickTimer = environment.clock.every(tickMs, () => this.#tick());
   }
 
   get term(): number {
@@ -102,7 +102,7 @@ export class ClientCluster {
   }
 
   /** Whether a leader is known but its reachability from this client has not been tested yet. */
-  get isMeetingLeader(): boolean {
+  get isLeaderUntested(): boolean {
     const { leader } = this;
     return leader?.breaker.isClosed === true && !this.#isReached(leader);
   }
@@ -117,12 +117,12 @@ export class ClientCluster {
    * Finds out which members are reachable by connecting to those that have never responded. Resolves when all
    * attempts have finished.
    */
-  seek(): Promise<unknown> {
-    this.#sought ??= this.#seek();
-    return this.#sought;
+  probeMembers(): Promise<unknown> {
+    this.#probing ??= this.#probeMembers();
+    return this.#probing;
   }
 
-  #seek(): Promise<unknown> {
+  #probeMembers(): Promise<unknown> {
     const wanted = this.#settings.readFrom === "leader" ? [this.leader] : this.nodes;
     const unknown = wanted.filter((node) => node !== undefined && !this.#isReached(node)) as ClientNode[];
     return Promise.all(unknown.map((node) => this.#probe(node)));
@@ -130,7 +130,7 @@ export class ClientCluster {
 
   /** The nodes to try if none is healthy: those that are not backing off after a failure. */
   get triable(): readonly ClientNode[] {
-    return this.#all().filter(({ isResting }) => !isResting);
+    return this.#all().filter(({ isBackingOff: isResting }) => !isResting);
   }
 
   node(name: string): ClientNode {
@@ -165,13 +165,13 @@ export class ClientCluster {
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    this.#look.cancel();
+    this.#tickTimer.cancel();
     await Promise.all([...this.#nodes.values()].map((node) => node.close()));
   }
 
   destroy(error: ConnectionError): void {
     this.#isClosed = true;
-    this.#look.cancel();
+    this.#tickTimer.cancel();
     for (const node of this.#nodes.values()) node.destroy(error);
   }
 
@@ -181,19 +181,20 @@ export class ClientCluster {
   }
 
   async #refresh(): Promise<void> {
-    const { clock } = this.#outside;
-    const gapMs = this.#refreshGapMs * (0.5 + this.#chance());
+    const { clock } = this.#environment;
+    const gapMs = this.#refreshGapMs * (0.5 + this.#random());
     const waitMs = this.#refreshedMs + gapMs - clock.monotonicMs();
     if (waitMs > 0) await pause(clock, waitMs);
     if (this.#isClosed) return;
     this.#refreshedMs = clock.monotonicMs();
-    this.#nextRefreshMs = this.#refreshedMs + this.#settings.refreshMs * (0.75 + this.#chance() / 2);
+    this.#nextRefreshMs = this.#refreshedMs + this.#settings.refreshMs * (0.75 + this.#random() / 2);
     const { leader } = this;
-    const knows = leader !== undefined && this.healthy.includes(leader) && (await this.#question(leader));
+    const knows =
+      leader !== undefined && this.healthy.includes(leader) && (await this.#queryTopology(leader));
     if (this.#isClosed) return;
     const others = this.#all().filter((node) => node !== leader);
     const asked = (): Promise<boolean>[] =>
-      some(others, askedMax, this.#chance).map((node) => this.#question(node));
+      some(others, askedMax, this.#random).map((node) => this.#queryTopology(node));
     if (!knows) await firstTrue(asked());
     // With readFrom "nearest", ask all nodes to measure how fast they answer.
     else if (this.#settings.readFrom === "nearest") await Promise.all(asked());
@@ -205,16 +206,16 @@ export class ClientCluster {
    * Queries one node for the topology. Resolves with true if a leader is then known whose circuit breaker is
    * closed.
    */
-  async #question(node: ClientNode): Promise<boolean> {
-    const { clock } = this.#outside;
-    const lane = node.lane(node.inFlight === 0 ? asConfigured : questions);
+  async #queryTopology(node: ClientNode): Promise<boolean> {
+    const { clock } = this.#environment;
+    const lane = node.lane(node.inFlight === 0 ? asConfigured : internalQueries);
     try {
       if ((await lane.open()) !== undefined) return false;
       const askedMs = clock.monotonicMs();
       const reply = await ask(lane, ["KVORUM", "STATUS"]);
       if (this.#isClosed) return false;
       node.answeredIn(clock.monotonicMs() - askedMs);
-      const report = isStranger(reply)
+      const report = lacksStatusCommand(reply)
         ? aloneAt(node)
         : reply instanceof ReplyError
           ? undefined
@@ -231,8 +232,8 @@ export class ClientCluster {
 
   #changed(): void {
     this.#healthy = undefined;
-    this.#sought = undefined;
-    this.#dropStrangers();
+    this.#probing = undefined;
+    this.#dropUnknownNodes();
     // Connect to a new leader immediately, since writes go there. Other members are connected on the first
     // read.
     if (this.leader !== undefined && !this.#isReached(this.leader)) void this.#probe(this.leader);
@@ -241,7 +242,7 @@ export class ClientCluster {
   }
 
   /** Closes nodes that are neither members nor seeds, once they are no longer in use. */
-  #dropStrangers(): void {
+  #dropUnknownNodes(): void {
     const known = new Set(this.#all());
     for (const [name, node] of this.#nodes) {
       if (known.has(node) || node.inFlight > 0 || node.pool.inUse > 0) continue;
@@ -265,20 +266,20 @@ export class ClientCluster {
     this.#events.emit("disconnect", { address: node.name, error });
     if (error === undefined || this.#isClosed) return;
     // Back off only after a timeout. A node that closed the connection may accept a new one immediately.
-    if (error.code === "TIMEOUT") node.breaker.failed(this.#outside.clock.monotonicMs());
+    if (error.code === "TIMEOUT") node.breaker.failed(this.#environment.clock.monotonicMs());
     this.#healthy = undefined;
     if (node === this.leader) void this.refresh();
   }
 
-  #lookAround(): void {
+  #tick(): void {
     for (const node of this.#all()) {
-      if (!node.breaker.isClosed && !node.isResting) void this.#probe(node);
+      if (!node.breaker.isClosed && !node.isBackingOff) void this.#probe(node);
     }
-    if (this.#outside.clock.monotonicMs() >= this.#nextRefreshMs && this.#refreshedMs >= 0)
+    if (this.#environment.clock.monotonicMs() >= this.#nextRefreshMs && this.#refreshedMs >= 0)
       void this.refresh();
     else if (this.#refreshedMs >= 0 && this.isLeaderless) void this.refresh();
-    if (++this.#looks % sweepLooks !== 0) return;
-    this.#dropStrangers();
+    if (++this.#ticks % sweepTicks !== 0) return;
+    this.#dropUnknownNodes();
     for (const node of this.#nodes.values()) node.sweep();
   }
 
@@ -288,7 +289,7 @@ export class ClientCluster {
 
   /** Tries to connect to a node whose backoff has elapsed, or that has never been connected. */
   async #probe(node: ClientNode): Promise<void> {
-    await node.probe(node.hasAnswered ? questions : asConfigured);
+    await node.probe(node.hasAnswered ? internalQueries : asConfigured);
     this.#healthy = undefined;
   }
 }

@@ -8,7 +8,7 @@ const awaitMsMax = 1_000;
 /**
  * A separate connection for the blocking CONSISTENCY AWAIT command, so that no operation queues behind it.
  */
-const waitingRoom: Consistency = { key: "await", isStale: false, setup: [] };
+const awaitConnection: Consistency = { key: "await", isStale: false, setup: [] };
 
 /**
  * Provides read-your-writes consistency for stale reads. It tracks which nodes have applied all of this
@@ -30,11 +30,11 @@ export class Freshness {
    * The nodes that acknowledged writes not yet covered by `#floor`, each with the sequence number of its last
    * such write.
    */
-  readonly #tellers = new Map<ClientNode, number>();
+  readonly #acknowledgers = new Map<ClientNode, number>();
   #learning: Promise<void> | undefined;
   readonly #catchingUp = new Set<ClientNode>();
   /** The highest revision seen while `#checkRevisionReset` is running; undefined otherwise. */
-  #toldInDoubt: number | undefined;
+  #seenDuringCheck: number | undefined;
 
   /**
    * A connection is closed after `silenceMs` without data, so the time that a node is asked to wait must be
@@ -50,7 +50,7 @@ export class Freshness {
 
   /** Records that a node has acknowledged, and therefore applied, a write. */
   wrote(node: ClientNode): void {
-    this.#tellers.set(node, ++this.#writes);
+    this.#acknowledgers.set(node, ++this.#writes);
   }
 
   /**
@@ -58,13 +58,13 @@ export class Freshness {
    * no longer need to be queried.
    */
   sawAll(node: ClientNode, writes: number): void {
-    for (const [teller, last] of this.#tellers) if (last <= writes) this.#tellers.delete(teller);
-    this.#tellers.set(node, Math.max(writes, this.#tellers.get(node) ?? 0));
+    for (const [other, last] of this.#acknowledgers) if (last <= writes) this.#acknowledgers.delete(other);
+    this.#acknowledgers.set(node, Math.max(writes, this.#acknowledgers.get(node) ?? 0));
   }
 
   /** Records a revision seen in a reply. */
   saw(revision: number): void {
-    this.#told(revision);
+    this.#raiseFloor(revision);
   }
 
   /** Whether the revision of the first `writes` writes is known. */
@@ -95,15 +95,15 @@ export class Freshness {
 
   async #learn(): Promise<void> {
     const writes = this.#writes;
-    await Promise.all([...this.#tellers].map(([node, last]) => this.#ask(node, last)));
+    await Promise.all([...this.#acknowledgers].map(([node, last]) => this.#ask(node, last)));
     this.#covered = writes;
   }
 
   async #ask(node: ClientNode, last: number): Promise<void> {
     const revision = await this.#revisionAt(node, 0);
     node.appliedRevision = Math.max(node.appliedRevision, revision);
-    this.#told(revision);
-    if (this.#tellers.get(node) === last) this.#tellers.delete(node);
+    this.#raiseFloor(revision);
+    if (this.#acknowledgers.get(node) === last) this.#acknowledgers.delete(node);
   }
 
   async #catchUp(node: ClientNode): Promise<void> {
@@ -112,7 +112,7 @@ export class Freshness {
       const floor = this.#floor;
       const revision = await this.#revisionAt(node, floor);
       node.appliedRevision = Math.max(node.appliedRevision, revision);
-      if (revision < floor) await this.#doubt(node, floor);
+      if (revision < floor) await this.#checkRevisionReset(node, floor);
     } catch {
       // The node cannot be reached, so it gets no stale reads.
     } finally {
@@ -125,9 +125,9 @@ export class Freshness {
    * because the cluster was replaced or kept its data only in memory. A linearizable read reveals the current
    * revision; if that is lower, `#floor` is lowered to it.
    */
-  async #doubt(node: ClientNode, floor: number): Promise<void> {
-    if (this.#toldInDoubt !== undefined) return;
-    this.#toldInDoubt = 0;
+  async #checkRevisionReset(node: ClientNode, floor: number): Promise<void> {
+    if (this.#seenDuringCheck !== undefined) return;
+    this.#seenDuringCheck = 0;
     try {
       const lane = node.lane(linearizable);
       // The commands are pipelined, so the second executes right after the first.
@@ -137,19 +137,25 @@ export class Freshness {
       ]);
       if (read instanceof ReplyError || typeof revision !== "number") return;
       node.appliedRevision = Math.max(node.appliedRevision, revision);
-      if (revision < floor) this.#floor = Math.max(revision, this.#toldInDoubt);
+      if (revision < floor) this.#floor = Math.max(revision, this.#seenDuringCheck);
     } finally {
-      this.#toldInDoubt = undefined;
+      this.#seenDuringCheck = undefined;
     }
   }
 
-  #told(revision: number): void {
+  #raiseFloor(revision: number): void {
     this.#floor = Math.max(this.#floor, revision);
-    if (this.#toldInDoubt !== undefined) this.#toldInDoubt = Math.max(this.#toldInDoubt, revision);
+    if (this.#seenDuringCheck !== undefined)
+      this.#seenDuringCheck = Math.max(this.#seenDuringCheck, revision);
   }
 
   async #revisionAt(node: ClientNode, wanted: number): Promise<number> {
-    const reply: Reply = await ask(node.lane(waitingRoom), ["CONSISTENCY", "AWAIT", wanted, this.#awaitMs]);
+    const reply: Reply = await ask(node.lane(awaitConnection), [
+      "CONSISTENCY",
+      "AWAIT",
+      wanted,
+      this.#awaitMs,
+    ]);
     if (typeof reply === "number") return reply;
     throw reply instanceof ReplyError ? new Error(reply.message) : new Error("no revision");
   }

@@ -13,8 +13,8 @@ import type { Listener } from "../pubsub/listening.ts";
 
 export interface NodeParts {
   readonly settings: Settings;
-  readonly outside: ClientEnvironment;
-  readonly chance: () => number;
+  readonly environment: ClientEnvironment;
+  readonly random: () => number;
   /** Called when a connection was opened, could not be opened, or was closed (`error` is undefined if the client closed it). */
   readonly onConnected: (node: ClientNode) => void;
   readonly onUnreachable: (node: ClientNode, error: ConnectionError) => void;
@@ -40,7 +40,7 @@ export class ClientNode {
    * Incremented whenever the node may have restarted. A restarted node may have applied fewer writes than
    * before.
    */
-  lives = 0;
+  incarnation = 0;
   readonly #parts: NodeParts;
   /** Number of open connections. */
   #connections = 0;
@@ -56,16 +56,16 @@ export class ClientNode {
     this.address = address;
     this.name = formatAddress(address);
     this.#parts = parts;
-    this.breaker = new Breaker(parts.chance);
+    this.breaker = new Breaker(parts.random);
     this.pool = new ConnectionPool(
       this.#opener(asConfigured, true),
-      parts.outside.clock,
+      parts.environment.clock,
       parts.settings.pool,
     );
   }
 
-  get isResting(): boolean {
-    return this.breaker.isResting(this.#parts.outside.clock.monotonicMs());
+  get isBackingOff(): boolean {
+    return this.breaker.isBackingOff(this.#parts.environment.clock.monotonicMs());
   }
 
   /** The shared connection with this consistency. */
@@ -88,8 +88,8 @@ export class ClientNode {
 
   /** Tries to connect to the node, unless it is backing off after a failure. */
   async probe(consistency: Consistency): Promise<void> {
-    const { clock } = this.#parts.outside;
-    if (!this.breaker.tries(clock.monotonicMs())) return;
+    const { clock } = this.#parts.environment;
+    if (!this.breaker.tryAcquire(clock.monotonicMs())) return;
     this.#isProbing = true;
     try {
       const lane = this.lane(consistency);
@@ -132,13 +132,13 @@ export class ClientNode {
 
   /** Returns a function that opens connections with this consistency, unless the circuit breaker is open. */
   #opener(consistency: Consistency, isPatient: boolean, listener?: Listener): Open {
-    const { settings, outside, onConnected, onUnreachable, onLost } = this.#parts;
+    const { settings, environment: outside, onConnected, onUnreachable, onLost } = this.#parts;
     const { username, password, name, database, tls, connectMs, silenceMs, heartbeatMs } = settings;
     const setup = [...(database === 0 ? [] : [["SELECT", database]]), ...consistency.setup];
     return async (onClosed): Promise<Connection> => {
       const nowMs = (): number => outside.clock.monotonicMs();
       if (this.#isClosed) throw this.#closed();
-      if (!this.#isProbing && !this.breaker.tries(nowMs())) throw this.#resting();
+      if (!this.#isProbing && !this.breaker.tryAcquire(nowMs())) throw this.#backoffError();
       const options = {
         ...this.address,
         username,
@@ -192,7 +192,7 @@ export class ClientNode {
     for (const connection of this.#opening) connection.destroy(error);
   }
 
-  #resting(): ConnectionError {
+  #backoffError(): ConnectionError {
     const cause = this.#failure;
     const reason = cause === undefined ? "" : `: ${cause.message}`;
     return new ConnectionError(
@@ -211,7 +211,7 @@ export class ClientNode {
     this.#connections--;
     if (error === undefined && this.#connections > 0) return;
     this.appliedRevision = 0;
-    this.lives++;
+    this.incarnation++;
   }
 
   #closed(): ConnectionError {
@@ -224,7 +224,7 @@ export class ClientNode {
    */
   #failed(error: ConnectionError, nowMs: number): void {
     this.#failure = error;
-    if (error.code === "REFUSED" && !isPassing(error.message)) this.breaker.succeeded();
+    if (error.code === "REFUSED" && !isTransient(error.message)) this.breaker.succeeded();
     else this.breaker.failed(nowMs);
   }
 }
@@ -233,6 +233,6 @@ export class ClientNode {
 const listenerTestMs = 1_000;
 
 /** Whether a server's rejection is transient, so that a retry may succeed soon. */
-export function isPassing(message: string): boolean {
+export function isTransient(message: string): boolean {
   return /^(?:LOADING|BUSY|CLUSTERDOWN|MASTERDOWN|ERR max number of clients)/.test(message);
 }

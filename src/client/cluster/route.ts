@@ -9,14 +9,14 @@ export class Router {
   readonly #cluster: ClientCluster;
   readonly #freshness: Freshness;
   readonly #policy: ReadPolicy;
-  readonly #chance: () => number;
-  #turn = 0;
+  readonly #random: () => number;
+  #rotation = 0;
 
-  constructor(cluster: ClientCluster, freshness: Freshness, policy: ReadPolicy, chance: () => number) {
+  constructor(cluster: ClientCluster, freshness: Freshness, policy: ReadPolicy, random: () => number) {
     this.#cluster = cluster;
     this.#freshness = freshness;
     this.#policy = policy;
-    this.#chance = chance;
+    this.#random = random;
   }
 
   /**
@@ -42,7 +42,7 @@ export class Router {
     if (leader !== undefined && (kind !== "read" || this.#policy === "leader")) {
       if (leader.breaker.isClosed && leader !== avoided && nodes.includes(leader)) return leader;
     }
-    if (kind === "read") void this.#cluster.seek();
+    if (kind === "read") void this.#cluster.probeMembers();
     return this.#choose(nodes, avoided);
   }
 
@@ -64,8 +64,8 @@ export class Router {
    * Returns the index of the first candidate. It rotates, so that equally good nodes share the load evenly.
    */
   #first(count: number): number {
-    this.#turn = (this.#turn + 1) | 0;
-    return this.#policy === "random" ? Math.floor(this.#chance() * count) : (this.#turn >>> 0) % count;
+    this.#rotation = (this.#rotation + 1) | 0;
+    return this.#policy === "random" ? Math.floor(this.#random() * count) : (this.#rotation >>> 0) % count;
   }
 }
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseAddress } from "../../base/address.ts";
 import { ReplyError } from "../../protocol/reply.ts";
-import { isStranger, type Report, reportIn, Topology } from "./topology.ts";
+import { lacksStatusCommand, type Report, reportIn, Topology } from "./topology.ts";
 
 const same = (address: string): string => address;
 
@@ -113,6 +113,8 @@ test("KVORUM STATUS is read, of a member and of a node in memory; what is none o
     members: [{ id: "n1", client: undefined }],
   });
   assert.equal(reportIn("OK"), undefined);
-  assert.ok(isStranger(new ReplyError("ERR unknown command 'KVORUM', with args beginning with: 'STATUS'")));
-  assert.ok(!isStranger(new ReplyError("LOADING")) && !isStranger(status));
+  assert.ok(
+    lacksStatusCommand(new ReplyError("ERR unknown command 'KVORUM', with args beginning with: 'STATUS'")),
+  );
+  assert.ok(!lacksStatusCommand(new ReplyError("LOADING")) && !lacksStatusCommand(status));
 });

@@ -36,7 +36,7 @@ export function reportIn(reply: Reply): Report | undefined {
  * Whether the server does not support or does not permit KVORUM STATUS. It is then treated as a standalone
  * server.
  */
-export function isStranger(reply: Reply): boolean {
+export function lacksStatusCommand(reply: Reply): boolean {
   return reply instanceof ReplyError && /^(?:ERR unknown|NOPERM)/i.test(reply.message);
 }
 
@@ -70,7 +70,7 @@ export class Topology {
   readonly #given = new Map<string, string>();
   readonly #seeds: ReadonlySet<string>;
   /** Ids of the members, by the addresses that servers report. */
-  #told: ReadonlyMap<string, string> = new Map();
+  #idsByAddress: ReadonlyMap<string, string> = new Map();
 
   constructor(seeds: readonly string[], translate: (address: string) => string) {
     this.#seeds = new Set(seeds);
@@ -82,9 +82,9 @@ export class Topology {
    * `isLeaderReachable` means that a report about a different cluster is ignored, unless it comes from the
    * known leader's address.
    */
-  learn(report: Report, from: string, isLed: boolean = false): boolean {
+  learn(report: Report, from: string, isLeaderReachable: boolean = false): boolean {
     const isOther = report.cluster !== "" && this.view.cluster !== "" && report.cluster !== this.view.cluster;
-    if (isOther && isLed && from !== this.view.leader) return false;
+    if (isOther && isLeaderReachable && from !== this.view.leader) return false;
     if (isOther) this.#given.clear();
     if (this.#seeds.has(from) && report.id !== "") this.#given.set(report.id, from);
     const { view } = this;
@@ -96,7 +96,7 @@ export class Topology {
       const address = this.#given.get(id) ?? (id === report.id ? from : this.#reached(client));
       if (address !== undefined) members.set(id, address);
     }
-    this.#told = new Map(
+    this.#idsByAddress = new Map(
       report.members.flatMap(({ id, client }) => (client ? [[formatAddress(client), id]] : [])),
     );
     const leader = report.leaderId === undefined ? undefined : members.get(report.leaderId);
@@ -107,7 +107,7 @@ export class Topology {
 
   /** Translates a leader's address from MOVED or NOT_LEADER to one that can be reached from here; undefined if there is none. */
   hinted(address: Address): string | undefined {
-    return this.#given.get(this.#told.get(formatAddress(address)) ?? "") ?? this.#reached(address);
+    return this.#given.get(this.#idsByAddress.get(formatAddress(address)) ?? "") ?? this.#reached(address);
   }
 
   #reached(address: Address | undefined): string | undefined {

@@ -127,7 +127,7 @@ class Connection {
    * The number of liveness checks since the connection last made progress: it received or sent bytes, or its
    * queue became non-empty.
    */
-  #quietLooks = 0;
+  #quietChecks = 0;
   #queuedBytes = 0;
   /** Extra time allowed beyond `silenceMs` while the replies to very large commands are pending. */
   #longMs = 0;
@@ -155,7 +155,7 @@ class Connection {
       // The server may have closed the connection right after its last reply.
       if (!this.isOpen) throw this.#reason ?? new ConnectionError("CLOSED", `${this.address} closed`);
       this.#isIntroduced = true;
-      this.#watch = this.#clock.every(watchMs, () => this.#look());
+      this.#watch = this.#clock.every(watchMs, () => this.#checkLiveness());
     } catch (error) {
       // Only the handshake was sent, so no caller's command can have been executed.
       const failure = withApplied(error as ConnectionError, "no");
@@ -197,7 +197,7 @@ class Connection {
       return new ConnectionError("BUSY", `too many calls wait for ${this.address}: call again later`);
     }
     if (before === 0) queueMicrotask(() => this.#flush());
-    if (this.#waiting.size === 0) this.#quietLooks = 0;
+    if (this.#waiting.size === 0) this.#quietChecks = 0;
     this.#unsent += count;
     for (let i = 0; i < count; i++) this.#waiting.push(waiter);
     return undefined;
@@ -214,7 +214,7 @@ class Connection {
         reject(refusal);
         return;
       }
-      if (signal !== undefined) call.heeds(signal);
+      if (signal !== undefined) call.abortOn(signal);
       if (deadlineMs > 0)
         call.expiresAfter(deadlineMs, this.#deadlines, () => this.#timeout(deadlineMs, "maybe"));
     });
@@ -229,7 +229,7 @@ class Connection {
 
   /** Closes at once. All waiters get the error. */
   destroy(error: ConnectionError): void {
-    this.#leave(error);
+    this.#enterClosed(error);
     this.#stream.destroy();
   }
 
@@ -261,7 +261,7 @@ class Connection {
   }
 
   #receive(buffer: Buffer, length: number): boolean {
-    this.#quietLooks = 0;
+    this.#quietChecks = 0;
     this.#decoder.push(buffer, length);
     while (this.#state !== "closed") {
       const first = this.#waiting.peek();
@@ -292,14 +292,14 @@ class Connection {
   }
 
   /** Detects a dead server: closes the connection after a long silence, and sends PING if it is idle. */
-  #look(): void {
+  #checkLiveness(): void {
     this.#endWhenIdle();
     // Progress in sending a large value over a slow link counts as activity.
     const { queuedBytes } = this.#stream;
-    if (queuedBytes < this.#queuedBytes) this.#quietLooks = 0;
+    if (queuedBytes < this.#queuedBytes) this.#quietChecks = 0;
     this.#queuedBytes = queuedBytes;
-    this.#quietLooks++;
-    const quietMs = (this.#quietLooks - 1) * watchMs;
+    this.#quietChecks++;
+    const quietMs = (this.#quietChecks - 1) * watchMs;
     const { silenceMs = Number.POSITIVE_INFINITY, heartbeatMs = Number.POSITIVE_INFINITY } = this.#options;
     if (this.#waiting.size > 0) {
       if (this.#options.isPatient === true && !this.#waiting.peek()!.isOver) return;
@@ -319,15 +319,16 @@ class Connection {
   }
 
   #streamClosed(error: Error | undefined): void {
-    if (error !== undefined) this.#leave(socketFailure(this.address, error, this.#state !== "connecting"));
+    if (error !== undefined)
+      this.#enterClosed(socketFailure(this.address, error, this.#state !== "connecting"));
     else
-      this.#leave(
+      this.#enterClosed(
         this.#waiting.size > 0 ? new ConnectionError("CLOSED", `${this.address} closed`) : undefined,
       );
   }
 
   /** Enters the "closed" state. Every way of closing goes through here. */
-  #leave(error: ConnectionError | undefined): void {
+  #enterClosed(error: ConnectionError | undefined): void {
     if (this.#state === "closed") return;
     this.#state = "closed";
     this.#reason = error;

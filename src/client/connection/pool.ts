@@ -32,7 +32,7 @@ export const poolDefaults: Required<PoolOptions> = {
   acquireTimeout: 5_000,
 };
 
-interface Asker {
+interface PoolWaiter {
   readonly resolve: (connection: Connection) => void;
   readonly reject: (error: Error) => void;
   timer: Timer | undefined;
@@ -57,7 +57,7 @@ export class ConnectionPool {
   readonly #idle: { readonly connection: Connection; readonly sinceMs: number }[] = [];
   readonly #lent = new Set<Connection>();
   #opening = 0;
-  readonly #askers = new Fifo<Asker>();
+  readonly #waiters = new Fifo<PoolWaiter>();
   /** Number of #askers that are still waiting. */
   #waiting = 0;
   #sweep: Timer | undefined;
@@ -118,8 +118,8 @@ export class ConnectionPool {
       this.#serveWithNew();
       return;
     }
-    const asker = this.#nextAsker();
-    if (asker !== undefined) asker.resolve(this.#lend(connection));
+    const waiter = this.#nextWaiter();
+    if (waiter !== undefined) waiter.resolve(this.#lend(connection));
     else if (this.#idle.length < this.#options.max) this.#keep(connection);
     else void connection.close();
   }
@@ -128,8 +128,8 @@ export class ConnectionPool {
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#sweep?.cancel();
-    for (let asker = this.#nextAsker(); asker !== undefined; asker = this.#nextAsker())
-      asker.reject(closed());
+    for (let waiter = this.#nextWaiter(); waiter !== undefined; waiter = this.#nextWaiter())
+      waiter.reject(closed());
     await Promise.all(this.#idle.splice(0).map(({ connection }) => connection.close()));
   }
 
@@ -198,14 +198,14 @@ export class ConnectionPool {
       throw new KvClientError("BUSY", `${maxWaiting} callers wait for a connection already`);
     }
     return new Promise((resolve, reject) => {
-      const asker: Asker = { resolve, reject, timer: undefined, isOver: false };
-      asker.timer = this.#clock.after(acquireTimeout, () => {
-        this.#settled(asker);
+      const waiter: PoolWaiter = { resolve, reject, timer: undefined, isOver: false };
+      waiter.timer = this.#clock.after(acquireTimeout, () => {
+        this.#settled(waiter);
         // All callers have the same timeout, so those that have timed out are at the front of the queue.
-        while (this.#askers.peek()?.isOver) this.#askers.shift();
+        while (this.#waiters.peek()?.isOver) this.#waiters.shift();
         reject(new KvClientError("BUSY", `all ${maxOpen} connections were in use for ${acquireTimeout} ms`));
       });
-      this.#askers.push(asker);
+      this.#waiters.push(waiter);
       this.#waiting++;
     });
   }
@@ -213,20 +213,20 @@ export class ConnectionPool {
   /** After a connection was closed, opens a new one for the next waiting caller. */
   #serveWithNew(): void {
     if (this.#isClosed || this.size >= this.#options.maxOpen) return;
-    const asker = this.#nextAsker();
-    if (asker !== undefined) this.#connect().then(asker.resolve, asker.reject);
+    const waiter = this.#nextWaiter();
+    if (waiter !== undefined) this.#connect().then(waiter.resolve, waiter.reject);
   }
 
-  #nextAsker(): Asker | undefined {
-    for (let asker = this.#askers.shift(); asker !== undefined; asker = this.#askers.shift()) {
-      if (asker.isOver) continue;
-      this.#settled(asker);
-      return asker;
+  #nextWaiter(): PoolWaiter | undefined {
+    for (let waiter = this.#waiters.shift(); waiter !== undefined; waiter = this.#waiters.shift()) {
+      if (waiter.isOver) continue;
+      this.#settled(waiter);
+      return waiter;
     }
     return undefined;
   }
 
-  #settled(asker: Asker): void {
+  #settled(asker: PoolWaiter): void {
     asker.isOver = true;
     asker.timer?.cancel();
     this.#waiting--;

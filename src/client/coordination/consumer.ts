@@ -42,7 +42,7 @@ export class Consumer<T> {
   /**
    * When to next scan for other consumers' overdue entries. `#cursor` is the ID at which that scan resumes.
    */
-  #nextLookMs = 0;
+  #nextClaimMs = 0;
   #cursor = "0-0";
 
   /** `name` must be unique among the group's consumers. */
@@ -74,13 +74,13 @@ export class Consumer<T> {
     for (let failures = 0; !this.#signal.aborted; failures++) {
       try {
         if (this.#lacksGroup) await this.#makeGroup();
-        const late = this.#client.monotonicMs() < this.#nextLookMs ? [] : await this.#lateEntries();
+        const late = this.#client.monotonicMs() < this.#nextClaimMs ? [] : await this.#lateEntries();
         return late.length > 0 ? late : await this.#newEntries();
       } catch (error) {
         const { code } = error as KvClientError;
         if (this.#signal.aborted) break;
         if (code === "NOGROUP") this.#lacksGroup = true;
-        else if (!passing.has(code)) throw error;
+        else if (!transientCodes.has(code)) throw error;
         await this.#client.pause(Math.min(50 * 2 ** failures, 2_000), this.#signal);
       }
     }
@@ -106,7 +106,7 @@ export class Consumer<T> {
     );
     this.#cursor = String(cursor);
     // The scan is complete. Schedule the next one.
-    if (this.#cursor === "0-0") this.#nextLookMs = this.#client.monotonicMs() + this.#takeOverMs / 2;
+    if (this.#cursor === "0-0") this.#nextClaimMs = this.#client.monotonicMs() + this.#takeOverMs / 2;
     return readEntries<T, "text">(entries!);
   }
 
@@ -115,11 +115,11 @@ export class Consumer<T> {
     const signal = this.#signal;
     const connection = await this.#client.acquire({ signal });
     try {
-      const untilLook = Math.ceil(this.#nextLookMs - this.#client.monotonicMs());
-      const waitMs = Math.max(1, Math.min(quietMs, untilLook));
+      const untilClaim = Math.ceil(this.#nextClaimMs - this.#client.monotonicMs());
+      const waitMs = Math.max(1, Math.min(blockMs, untilClaim));
       const wait = ["COUNT", this.#count, "BLOCK", waitMs, "STREAMS", this.#stream, ">"];
       const words = ["XREADGROUP", "GROUP", this.#group, this.#name, ...wait];
-      const reply = await connection.send(words, { timeout: waitMs + patienceMs, signal });
+      const reply = await connection.send(words, { timeout: waitMs + graceMs, signal });
       return reply === null ? [] : readEntries<T, "text">(pairs(reply)[0]![1]!);
     } finally {
       connection.release();
@@ -145,9 +145,9 @@ if #redis.call('XPENDING', KEYS[1], ARGV[1], '-', '+', 1, ARGV[2]) > 0 then retu
 return redis.call('XGROUP', 'DELCONSUMER', KEYS[1], ARGV[1], ARGV[2])`;
 
 /** The BLOCK timeout of each read. It bounds how long an unresponsive member goes unnoticed. */
-const quietMs = 5_000;
-const patienceMs = 2_000;
+const blockMs = 5_000;
+const graceMs = 2_000;
 /** Transient error codes: a retry on another member, or later on the same one, may succeed. */
-const passing: ReadonlySet<string> = new Set(
+const transientCodes: ReadonlySet<string> = new Set(
   "UNREACHABLE CLOSED TIMEOUT BROKEN BUSY REFUSED CLUSTERDOWN LOADING MASTERDOWN TRYAGAIN".split(" "),
 );

@@ -35,12 +35,12 @@ export class Election {
     const prefix = `${this.#name}/`;
     if (!(await awaitHistoryUnlessEnded(this.#client, prefix, signal))) return;
     const begin = await readQueue(this.#client, prefix);
-    let told = begin.entries[0]?.value ?? null;
-    yield told;
+    let reported = begin.entries[0]?.value ?? null;
+    yield reported;
     for await (const _ of new KeyWatch(this.#client, prefix, { initial: true, signal }, begin)) {
       const leader = await this.leader();
-      if (leader !== told) yield leader;
-      told = leader;
+      if (leader !== reported) yield leader;
+      reported = leader;
     }
   }
 }

@@ -1,5 +1,5 @@
 import { type Coordinator, either } from "./keys.ts";
-import { isPassing } from "./shared-watches.ts";
+import { isTransientError } from "./shared-watches.ts";
 
 /**
  * Makes the database start recording its change history, which it does from its first watch onward. Call this
@@ -26,7 +26,7 @@ export async function awaitHistory(client: Coordinator, prefix: string, ended?: 
       await beginHistory(client, prefix, signal);
       return;
     } catch (error) {
-      if (!isPassing(error) || failures === failuresMax) throw error;
+      if (!isTransientError(error) || failures === failuresMax) throw error;
       await pauseAfter(client, failures, signal);
     }
   }

@@ -33,7 +33,7 @@ export class KeyLease implements AsyncDisposable {
     this.#client = client;
     this.id = id;
     this.ttl = ttl;
-    this.#safeUntilMs = grantedMs + surely(ttl);
+    this.#safeUntilMs = grantedMs + guaranteedMs(ttl);
     aborts.add(this.#closing, client.signal);
     void this.#renew(grantedMs);
     void this.#guard();
@@ -86,7 +86,7 @@ export class KeyLease implements AsyncDisposable {
         .run({ kind: "write", words, convert: Number }, { timeout, signal })
         .catch(() => undefined);
       if (answer === 0) this.#lose("the lease has ended on the server, and its keys are deleted");
-      else if (answer !== undefined) this.#safeUntilMs = sentMs + surely(this.ttl);
+      else if (answer !== undefined) this.#safeUntilMs = sentMs + guaranteedMs(this.ttl);
       nextMs = sentMs + this.ttl / (answer === undefined ? 20 : 3);
     }
   }
@@ -110,7 +110,7 @@ export class KeyLease implements AsyncDisposable {
  * Returns the part of a TTL that is guaranteed by the local clock, since cluster time may run slightly
  * faster.
  */
-function surely(ttl: number): number {
+function guaranteedMs(ttl: number): number {
   return ttl / (1 + limits.clusterTimeSlew);
 }
 

@@ -74,11 +74,11 @@ export class LiveConfig<T> implements AsyncDisposable {
 
   /** Yields each new configuration. A slow consumer skips to the latest one. */
   async *changes(): AsyncGenerator<T, void, undefined> {
-    let told = this.current;
+    let reported = this.current;
     while (!this.#end.signal.aborted) {
-      if (told !== this.current) {
-        told = this.current;
-        yield told;
+      if (reported !== this.current) {
+        reported = this.current;
+        yield reported;
       } else if (this.#failure !== undefined) throw this.#failure;
       else await new Promise<void>((resolve) => this.#waiting.add(resolve));
     }

@@ -168,12 +168,12 @@ async function comesFirst(
 ): Promise<boolean> {
   while (!signal.aborted) {
     const { entries, revision } = await readQueue(client, prefix);
-    const place = entries.findIndex((entry) => entry.key === key);
-    if (place < 0) throw new KvClientError("NOLEASE", "the lease ended while it waited for its turn");
-    if (place === 0) return true;
+    const position = entries.findIndex((entry) => entry.key === key);
+    if (position < 0) throw new KvClientError("NOLEASE", "the lease ended while it waited for its turn");
+    if (position === 0) return true;
     const leftMs = untilMs - client.monotonicMs();
     if (leftMs <= 0) return false;
-    if (!(await isDeleted(client, entries[place - 1]!.key, revision, leftMs, signal))) return false;
+    if (!(await isDeleted(client, entries[position - 1]!.key, revision, leftMs, signal))) return false;
   }
   return false;
 }
@@ -189,11 +189,11 @@ async function isDeleted(
   leftMs: number,
   signal: AbortSignal,
 ): Promise<boolean> {
-  const patience = new AbortController();
+  const timeout = new AbortController();
   if (leftMs < Number.POSITIVE_INFINITY)
-    void client.pause(leftMs, patience.signal).then(() => patience.abort());
+    void client.pause(leftMs, timeout.signal).then(() => timeout.abort());
   try {
-    for await (const change of new KeyWatch(client, key, { since, signal: either(signal, patience.signal) }))
+    for await (const change of new KeyWatch(client, key, { since, signal: either(signal, timeout.signal) }))
       if (change.type === "delete" && change.key === key) return true;
     return false;
   } catch (error) {
@@ -201,6 +201,6 @@ async function isDeleted(
     if ((error as KvClientError).code === "COMPACTED") return true;
     throw error;
   } finally {
-    patience.abort();
+    timeout.abort();
   }
 }

@@ -215,7 +215,7 @@ class WatchLine implements Listener {
    */
   #refused(feed: ChangeFeed, reply: ReplyError): void {
     const error = answeredError(reply, false);
-    if (isPassing(error)) this.#close(error);
+    if (isTransientError(error)) this.#close(error);
     else feed.end(error);
   }
 
@@ -241,11 +241,11 @@ class WatchLine implements Listener {
 }
 
 /** Whether an error is transient: a retry on another member, or later on the same one, may succeed. */
-export function isPassing(error: unknown): boolean {
-  return passing.has((error as KvClientError).code);
+export function isTransientError(error: unknown): boolean {
+  return transientCodes.has((error as KvClientError).code);
 }
 
-const passing: ReadonlySet<string> = new Set(
+const transientCodes: ReadonlySet<string> = new Set(
   "UNREACHABLE CLOSED TIMEOUT BROKEN BUSY REFUSED CLUSTERDOWN LOADING MASTERDOWN TRYAGAIN".split(" "),
 );
 

@@ -17,7 +17,7 @@ import {
   valueIn,
 } from "./keys.ts";
 import { readAllKeys } from "./listing.ts";
-import { isPassing, type RawChange } from "./shared-watches.ts";
+import { isTransientError, type RawChange } from "./shared-watches.ts";
 
 export interface WatchOptions extends As {
   /**
@@ -158,19 +158,22 @@ async function* batchesOf<V extends Bulk>(
       // ends the current interruption.
       if (client.monotonicMs() - openedMs > 2 * limits.watchAloneMsMax) failures = 0;
       if (initial && (error as KvClientError).code === "COMPACTED") since = undefined;
-      else if (!isPassing(error)) throw error;
+      else if (!isTransientError(error)) throw error;
       else if (failures === 0) onInterrupted?.(error as KvClientError);
       await pauseAfter(client, failures++, signal);
     }
   }
 }
 
-interface Told<V> {
+interface DecodedChange<V> {
   readonly told: KeyChange<V>;
   readonly entry: KeyEntry<V> | undefined;
 }
 
-function changeOf<V extends Bulk>([revision, key, state, before]: RawChange, as: "text" | "bytes"): Told<V> {
+function changeOf<V extends Bulk>(
+  [revision, key, state, before]: RawChange,
+  as: "text" | "bytes",
+): DecodedChange<V> {
   const previous = before === null ? null : valueIn<V>(before, as);
   if (state === null) return { told: deletionOf(namedKey(key), previous, revision), entry: undefined };
   const entry = entryOf<V>(key, state, as);
@@ -189,7 +192,7 @@ function deletionOf<V>({ key, keyBytes }: NamedKey, previous: V | null, revision
 }
 
 /** Marks the last change of each revision. The server sends only whole revisions. */
-function withBookmarks<V>(changes: readonly Told<V>[]): KeyChange<V>[] {
+function withBookmarks<V>(changes: readonly DecodedChange<V>[]): KeyChange<V>[] {
   return changes.map(({ told }, i) =>
     changes[i + 1]?.told.revision === told.revision ? told : Object.assign(told, { bookmark: told.revision }),
   );
@@ -200,7 +203,7 @@ function endingAt<V>(bookmark: number, changes: readonly KeyChange<V>[]): KeyCha
   return changes.map((change, i) => (i === changes.length - 1 ? { ...change, bookmark } : change));
 }
 
-function remember<V>(known: Map<string, KeyEntry<V>>, changes: readonly Told<V>[]): void {
+function remember<V>(known: Map<string, KeyEntry<V>>, changes: readonly DecodedChange<V>[]): void {
   for (const { told, entry } of changes) {
     if (entry === undefined) known.delete(identityOf(told));
     else known.set(identityOf(told), entry);

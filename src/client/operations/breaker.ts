@@ -1,6 +1,6 @@
 /** The initial and maximum backoff. Each consecutive failure doubles it. */
-const restMsMin = 50;
-const restMsMax = 4_000;
+const backoffMsMin = 50;
+const backoffMsMax = 4_000;
 
 /**
  * A circuit breaker for one node. After a failure, the node is not tried for a backoff period that grows
@@ -11,14 +11,14 @@ const restMsMax = 4_000;
  *                           ▲─────── failed ───────┘
  */
 export class Breaker {
-  readonly #chance: () => number;
+  readonly #random: () => number;
   #failures = 0;
-  #restsUntilMs = 0;
+  #retryAtMs = 0;
   #isProbing = false;
 
   /** `random` returns numbers in [0, 1). */
-  constructor(chance: () => number) {
-    this.#chance = chance;
+  constructor(random: () => number) {
+    this.#random = random;
   }
 
   /** Whether the last attempt succeeded, as far as the client knows. */
@@ -27,13 +27,13 @@ export class Breaker {
   }
 
   /** Whether the node must not be used now. */
-  isResting(nowMs: number): boolean {
-    return this.#failures > 0 && (this.#isProbing || nowMs < this.#restsUntilMs);
+  isBackingOff(nowMs: number): boolean {
+    return this.#failures > 0 && (this.#isProbing || nowMs < this.#retryAtMs);
   }
 
   /** Whether a connection may be tried now. If true, the caller has to report the result with `succeeded` or `failed`. */
-  tries(nowMs: number): boolean {
-    if (this.isResting(nowMs)) return false;
+  tryAcquire(nowMs: number): boolean {
+    if (this.isBackingOff(nowMs)) return false;
     this.#isProbing = this.#failures > 0;
     return true;
   }
@@ -44,9 +44,9 @@ export class Breaker {
   }
 
   failed(nowMs: number): void {
-    const restMs = Math.min(restMsMax, restMsMin * 2 ** Math.min(this.#failures, 16));
+    const backoffMs = Math.min(backoffMsMax, backoffMsMin * 2 ** Math.min(this.#failures, 16));
     this.#failures++;
     this.#isProbing = false;
-    this.#restsUntilMs = nowMs + restMs * (0.5 + this.#chance());
+    this.#retryAtMs = nowMs + backoffMs * (0.5 + this.#random());
   }
 }

@@ -4,7 +4,7 @@ import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
 import type { ClientCluster } from "../cluster/cluster.ts";
 import { Freshness } from "../cluster/freshness.ts";
-import { type ClientNode, isPassing } from "../cluster/node.ts";
+import { type ClientNode, isTransient } from "../cluster/node.ts";
 import { Router } from "../cluster/route.ts";
 import type { ClientEnvironment } from "../connection/connection.ts";
 import { answeredError, type ConnectionError, KvClientError, refusedError } from "../errors.ts";
@@ -20,8 +20,8 @@ import type { Telemetry } from "./telemetry.ts";
 
 export interface DispatcherParts {
   readonly settings: Settings;
-  readonly outside: ClientEnvironment;
-  readonly chance: () => number;
+  readonly environment: ClientEnvironment;
+  readonly random: () => number;
   readonly cluster: ClientCluster;
   readonly telemetry: Telemetry;
   readonly openSession: OpenSession;
@@ -54,7 +54,7 @@ export class Dispatcher implements Owner {
   #whenIdle: (() => void) | undefined;
 
   constructor(parts: DispatcherParts) {
-    const { settings, outside, chance, cluster, openSession } = parts;
+    const { settings, environment: outside, random: chance, cluster, openSession } = parts;
     const { clock } = outside;
     this.#parts = parts;
     this.#freshness = new Freshness(settings.silenceMs);
@@ -131,9 +131,9 @@ export class Dispatcher implements Owner {
       this.#refused(operation, reply);
       return;
     }
-    if (operation.sentUnder.isStale && operation.life !== operation.node!.lives) {
+    if (operation.sentUnder.isStale && operation.nodeIncarnation !== operation.node!.incarnation) {
       // The node may have restarted since it was chosen, and may lack writes that this read must see.
-      this.#again(operation);
+      this.#retry(operation);
       return;
     }
     this.#noteSeen(operation);
@@ -145,17 +145,17 @@ export class Dispatcher implements Owner {
     this.#left(operation);
     if (operation.isOver) return;
     operation.lastError = new KvClientError(error.code, error.message, error.applied, { cause: error });
-    if (error.code === "REFUSED" && !isPassing(error.message)) {
+    if (error.code === "REFUSED" && !isTransient(error.message)) {
       operation.fail(refusedError(error, operation.isInDoubt));
       return;
     }
     if (error.applied !== "no") operation.isInDoubt = true;
     if (operation.isInDoubt && !operation.isRepeatable) this.#unknown(operation, error.message);
-    else this.#again(operation);
+    else this.#retry(operation);
   }
 
   expired(operation: Operation): void {
-    const lastError = operation.isInLine ? this.#sessions.trouble : operation.lastError;
+    const lastError = operation.isQueued ? this.#sessions.lastError : operation.lastError;
     const reason = lastError === undefined ? "" : `; last: ${lastError.message}`;
     const message = `${operation.name} was not over in time${reason}`;
     if (appliedTo(operation) === "maybe") this.#unknown(operation, message);
@@ -232,11 +232,11 @@ export class Dispatcher implements Owner {
     operation.sentUnder = consistency;
     if (node === undefined) {
       operation.lastError ??= new KvClientError("UNREACHABLE", "no node can be reached at the moment");
-      this.#again(operation);
+      this.#retry(operation);
       return;
     }
     operation.node = node;
-    operation.life = node.lives;
+    operation.nodeIncarnation = node.incarnation;
     operation.isAssigned = true;
     node.inFlight++;
     node.lane(consistency).send(operation);
@@ -264,11 +264,11 @@ export class Dispatcher implements Owner {
         break;
       case "refused":
         // Another node may be ready or know the leader. BUSY and NOREPLICAS concern the whole cluster, so wait first.
-        this.#again(operation, reply.code !== "BUSY" && reply.code !== "NOREPLICAS");
+        this.#retry(operation, reply.code !== "BUSY" && reply.code !== "NOREPLICAS");
         break;
       case "unknown":
         operation.isInDoubt = true;
-        if (operation.isRepeatable) this.#again(operation);
+        if (operation.isRepeatable) this.#retry(operation);
         else operation.fail(operation.lastError);
         break;
       case "noSession":
@@ -282,7 +282,7 @@ export class Dispatcher implements Owner {
   #redirect(operation: Operation, node: ClientNode | undefined): void {
     // Do not follow a redirect for a stale read: the target may not have all of this client's writes.
     const isOpen = !operation.sentUnder.isStale && operation.attempts <= promptTries;
-    if (node === undefined || !isOpen || node.isResting) this.#again(operation);
+    if (node === undefined || !isOpen || node.isBackingOff) this.#retry(operation);
     else this.#sendTo(operation, node, operation.sentUnder);
   }
 
@@ -302,7 +302,7 @@ export class Dispatcher implements Owner {
   }
 
   /** Retries an operation: immediately for the first attempts, then with backoff. */
-  #again(operation: Operation, mayBePrompt: boolean = true): void {
+  #retry(operation: Operation, mayBePrompt: boolean = true): void {
     if (operation.isOver) return;
     const { attempts } = operation;
     this.#parts.telemetry.retried();
@@ -313,7 +313,7 @@ export class Dispatcher implements Owner {
       queueMicrotask(() => this.#try(operation));
       return;
     }
-    this.#retries.after(delayMs * (0.5 + this.#parts.chance()), operation);
+    this.#retries.after(delayMs * (0.5 + this.#parts.random()), operation);
     if (!operation.isInDoubt) this.#giveNumberBack(operation);
   }
 

@@ -35,7 +35,7 @@ export class Operation extends Expirable implements Waiter, NumberedWrite {
   readonly consistency: Consistency;
   isOver = false;
   number: WriteNumber | undefined;
-  isInLine = false;
+  isQueued = false;
   /** The node of the most recent attempt. */
   node: ClientNode | undefined;
   /**
@@ -46,7 +46,7 @@ export class Operation extends Expirable implements Waiter, NumberedWrite {
    * The value of `node.incarnation` when the operation was sent. If that has changed, the node may have
    * restarted with older data.
    */
-  life = 0;
+  nodeIncarnation = 0;
   /** The consistency of the most recent attempt: `consistency` or a stronger one. */
   sentUnder: Consistency;
   /** Number of tries. */

@@ -4,7 +4,7 @@ import { type NumberedWrite, sessionTtlMs, type WriteNumber, WriteNumbering } fr
 
 class TestWriter implements NumberedWrite {
   number: WriteNumber | undefined;
-  isInLine = false;
+  isQueued = false;
 }
 
 /** Sessions 1, 2, … that open at once, by a clock that the test moves. */
@@ -63,5 +63,5 @@ test("the lowest that is outstanding bounds those behind it until it is over", a
   assert.equal(a.session.low, 3);
   desk.sessions.release(c);
   assert.equal(a.session.low, 4);
-  assert.ok(a.session.isAtRest);
+  assert.ok(a.session.isIdle);
 });

@@ -42,13 +42,13 @@ export class WriteSession {
     return this.#low;
   }
 
-  get isAtRest(): boolean {
+  get isIdle(): boolean {
     return this.#low === this.#next;
   }
 
   /** Whether the session has been idle for so long that it could expire before a new write finishes. */
   isOld(nowMs: number): boolean {
-    return this.isAtRest && nowMs - this.#lastUseMs > sessionTtlMs / 2;
+    return this.isIdle && nowMs - this.#lastUseMs > sessionTtlMs / 2;
   }
 
   /**
@@ -90,7 +90,7 @@ export type OpenSession = () => Opening;
 export interface NumberedWrite {
   number: WriteNumber | undefined;
   /** Whether the write is queued for a sequence number. */
-  isInLine: boolean;
+  isQueued: boolean;
 }
 
 /**
@@ -109,13 +109,13 @@ export class WriteNumbering<W extends NumberedWrite> {
    * The writes waiting for a number. Cancelled writes are removed lazily, and never outnumber the waiting
    * ones.
    */
-  #line = new Fifo<W>();
+  #queue = new Fifo<W>();
   /** Number of writes in the queue that are still waiting. */
   #waiting = 0;
   #session: WriteSession | undefined;
   #opening: Opening | undefined;
   /** The server does not support sessions, so writes get no numbers. */
-  #areUnknown = false;
+  #isUnsupported = false;
 
   constructor(
     open: OpenSession,
@@ -139,28 +139,28 @@ export class WriteNumbering<W extends NumberedWrite> {
       this.#ready(write);
       return;
     }
-    write.isInLine = true;
+    write.isQueued = true;
     this.#waiting++;
-    this.#line.push(write);
+    this.#queue.push(write);
   }
 
   /** Why the writes in the queue have to wait, if that is known. */
-  get trouble(): Error | undefined {
+  get lastError(): Error | undefined {
     return this.#opening?.lastError;
   }
 
   /** Takes a write out of the queue, if it is there. */
   leave(write: W): void {
-    if (!write.isInLine) return;
+    if (!write.isQueued) return;
     this.#left(write);
     if (this.#waiting === 0) this.#giveUp();
-    if (this.#line.size > 2 * this.#waiting) this.#closeUp();
+    if (this.#queue.size > 2 * this.#waiting) this.#compact();
   }
 
   /** Marks the write with this number as finished, and serves any queued writes. */
   release({ session, sequence }: WriteNumber): void {
     session.release(sequence);
-    if (this.#line.size > 0) this.#serve();
+    if (this.#queue.size > 0) this.#serve();
   }
 
   /** Discards a session that the server no longer knows. */
@@ -170,7 +170,7 @@ export class WriteNumbering<W extends NumberedWrite> {
 
   /** Tries to assign a sequence number. Returns false if the write has to wait. */
   #assign(write: W): boolean {
-    if (this.#areUnknown) return true;
+    if (this.#isUnsupported) return true;
     const nowMs = this.#nowMs();
     if (this.#session?.isOld(nowMs)) this.#session = undefined;
     if (this.#session === undefined) this.#openOne();
@@ -194,7 +194,7 @@ export class WriteNumbering<W extends NumberedWrite> {
 
   #opened(id: number | bigint | undefined): void {
     this.#opening = undefined;
-    if (id === undefined) this.#areUnknown = true;
+    if (id === undefined) this.#isUnsupported = true;
     else this.#session = new WriteSession(id, this.#nowMs());
     this.#serve();
   }
@@ -207,20 +207,20 @@ export class WriteNumbering<W extends NumberedWrite> {
 
   #failAll(error: Error): void {
     this.#opening = undefined;
-    const line = this.#line;
-    this.#line = new Fifo();
-    for (let write = line.shift(); write !== undefined; write = line.shift()) {
-      if (!write.isInLine) continue;
+    const queue = this.#queue;
+    this.#queue = new Fifo();
+    for (let write = queue.shift(); write !== undefined; write = queue.shift()) {
+      if (!write.isQueued) continue;
       this.#left(write);
       this.#failed(write, error);
     }
   }
 
   #serve(): void {
-    for (let write = this.#line.peek(); write !== undefined; write = this.#line.peek()) {
-      if (write.isInLine && !this.#assign(write)) return;
-      this.#line.shift();
-      if (!write.isInLine) continue;
+    for (let write = this.#queue.peek(); write !== undefined; write = this.#queue.peek()) {
+      if (write.isQueued && !this.#assign(write)) return;
+      this.#queue.shift();
+      if (!write.isQueued) continue;
       this.#left(write);
       // The write may finish within this call and release its number, which re-enters #serve.
       this.#ready(write);
@@ -228,15 +228,15 @@ export class WriteNumbering<W extends NumberedWrite> {
   }
 
   #left(write: W): void {
-    write.isInLine = false;
+    write.isQueued = false;
     this.#waiting--;
   }
 
   /** Removes cancelled writes from the queue. */
-  #closeUp(): void {
-    const line = this.#line;
-    this.#line = new Fifo();
-    for (let write = line.shift(); write !== undefined; write = line.shift())
-      if (write.isInLine) this.#line.push(write);
+  #compact(): void {
+    const queue = this.#queue;
+    this.#queue = new Fifo();
+    for (let write = queue.shift(); write !== undefined; write = queue.shift())
+      if (write.isQueued) this.#queue.push(write);
   }
 }

@@ -73,11 +73,11 @@ export class Telemetry {
     const { name: command, node, attempts, error } = operation;
     const durationMs = this.#clock.monotonicMs() - operation.startMs;
     const message: OperationMessage = { command, address: node?.name, durationMs, attempts, error };
-    this.#tell(message, node?.address);
+    this.#recordMetrics(message, node?.address);
     operations.publish(message);
   }
 
-  #tell(message: OperationMessage, address: Address | undefined): void {
+  #recordMetrics(message: OperationMessage, address: Address | undefined): void {
     try {
       this.#record?.(message, address);
     } catch {
@@ -118,7 +118,7 @@ function meterRecord(database: number): Record | undefined {
         ...(address !== undefined && { "server.address": address.host }),
         ...(address !== undefined && address.port !== defaultPort && { "server.port": address.port }),
         ...(error !== undefined && { "error.type": error.code }),
-        ...(isAnswer(error) && { "db.response.status_code": error.code }),
+        ...(isServerError(error) && { "db.response.status_code": error.code }),
       };
       duration.record(durationMs / 1000, attributes);
       if (attempts > 1) retries.add(attempts - 1, attributes);
@@ -132,7 +132,7 @@ function meterRecord(database: number): Record | undefined {
  * Whether an error is a server reply, whose message starts with its code. A transaction error has such an
  * error as its cause.
  */
-function isAnswer(error: unknown): error is KvClientError {
+function isServerError(error: unknown): error is KvClientError {
   if (!(error instanceof KvClientError)) return false;
-  return error.message.startsWith(`${error.code} `) || isAnswer(error.cause);
+  return error.message.startsWith(`${error.code} `) || isServerError(error.cause);
 }

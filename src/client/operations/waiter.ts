@@ -51,7 +51,7 @@ export class Call extends Expirable implements Waiter {
   }
 
   /** Makes `signal` abort the call. */
-  heeds(signal: AbortSignal): void {
+  abortOn(signal: AbortSignal): void {
     this.#signal = signal;
     aborts.add(this, signal);
   }

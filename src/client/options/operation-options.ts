@@ -49,8 +49,8 @@ const ofAcquire: NamesOf<AcquireOptions> = { timeout: 0, signal: 0, node: 0 };
  * Builds the validator for the options in `own`. Names in `ignored` are accepted but have no effect in this
  * call.
  */
-export function options(own: object, idle: Iterable<string> = []): OptionNames {
-  return new OptionNames(Object.keys(own), idle);
+export function options(own: object, ignored: Iterable<string> = []): OptionNames {
+  return new OptionNames(Object.keys(own), ignored);
 }
 
 /**

@@ -38,7 +38,7 @@ export async function keepListening(
         failures = 0;
       });
     } catch (error) {
-      if (!passing.has((error as KvClientError).code)) throw error;
+      if (!transientCodes.has((error as KvClientError).code)) throw error;
     }
     listener.broken?.();
     await client.pause(Math.min(20 * 2 ** failures++, 1_000), signal);
@@ -95,6 +95,6 @@ export function subscribe(
 }
 
 /** Transient error codes: a retry on another member, or later on the same one, may succeed. */
-const passing: ReadonlySet<string> = new Set(
+const transientCodes: ReadonlySet<string> = new Set(
   "UNREACHABLE CLOSED TIMEOUT BROKEN BUSY CLUSTERDOWN LOADING MASTERDOWN TRYAGAIN".split(" "),
 );

@@ -9,7 +9,7 @@ import { ConnectionError } from "../errors.ts";
 import { keepListening, type Listening } from "./listening.ts";
 
 /** The cached replies for one key, indexed by command name and remaining arguments. */
-type Copies = Map<string, string | number | null>;
+type CachedReplies = Map<string, string | number | null>;
 
 /**
  * A client-side read cache that the server invalidates (CLIENT TRACKING). All cached reads use the connection
@@ -23,13 +23,13 @@ export class ReadCache {
   readonly #client: Listening;
   readonly #signal: AbortSignal;
   /** The cached replies by key, oldest first. */
-  readonly #keys: Map<string, Copies> = new Map();
+  readonly #keys: Map<string, CachedReplies> = new Map();
   #bytes = 0;
   #connection: Connection | undefined;
   #isRunning = false;
   readonly #clock: Pick<Clock, "nextTurn">;
   /** The number of cache hits in this event loop iteration. */
-  #answered = 0;
+  #hitsThisIteration = 0;
 
   constructor(client: Listening, signal: AbortSignal, clock: Pick<Clock, "nextTurn">) {
     this.#client = client;
@@ -50,7 +50,7 @@ export class ReadCache {
     // Do not cache keys that are not valid Unicode: their invalidations would decode to a different string.
     const isText = typeof key === "string" && !/\p{Surrogate}/u.test(key) && bulkForm !== "bytes";
     const connection = this.#connection;
-    if (connection === undefined || !isPlain || !isText || !kept.has(String(name).toUpperCase()))
+    if (connection === undefined || !isPlain || !isText || !cacheable.has(String(name).toUpperCase()))
       return undefined;
     if (others.some((word) => typeof word === "object")) return undefined;
     const asked = [name, ...others].join("\0");
@@ -59,11 +59,11 @@ export class ReadCache {
     if (copy !== undefined) {
       // A loop that polls a cached value would starve the event loop and never receive the invalidation. So
       // after many hits in one iteration, reads wait for the next one.
-      if (this.#answered++ === 0)
+      if (this.#hitsThisIteration++ === 0)
         this.#clock.nextTurn(() => {
-          this.#answered = 0;
+          this.#hitsThisIteration = 0;
         });
-      if (this.#answered < limits.clientCopiesPerTurn) return copy;
+      if (this.#hitsThisIteration < limits.clientCopiesPerTurn) return copy;
       await new Promise<void>((resolve) => this.#clock.nextTurn(resolve));
       return this.read(command, options);
     }
@@ -124,16 +124,16 @@ export class ReadCache {
     });
   }
 
-  #copiesOf(key: string): Copies {
+  #copiesOf(key: string): CachedReplies {
     const known = this.#keys.get(key);
     if (known !== undefined) return known;
-    const copies: Copies = new Map();
+    const copies: CachedReplies = new Map();
     this.#keys.set(key, copies);
     this.#bytes += copyBytes + key.length;
     return copies;
   }
 
-  #keep(copies: Copies, asked: string, reply: string | number | null): void {
+  #keep(copies: CachedReplies, asked: string, reply: string | number | null): void {
     if (!copies.has(asked)) this.#bytes += sizeOf(asked, reply);
     copies.set(asked, reply);
     for (const oldest of this.#keys.keys()) {
@@ -152,7 +152,7 @@ export class ReadCache {
 }
 
 /** The cacheable commands: single-key reads with short replies that change only when the key does. */
-const kept: ReadonlySet<string> = new Set(
+const cacheable: ReadonlySet<string> = new Set(
   "GET EXISTS STRLEN HGET HEXISTS HLEN LLEN LINDEX SCARD SISMEMBER ZCARD ZSCORE ZRANK".split(" "),
 );
 

@@ -5,7 +5,7 @@ import { fail } from "../../lua/error.ts";
 import { library, makeGlobals, makeOnlyGlobals } from "../../lua/libraries.ts";
 import type { Rules } from "../../lua/rules.ts";
 import { run } from "../../lua/run/current.ts";
-import { keepsNothing } from "../../lua/syntax/keeps-nothing.ts";
+import { isStateless } from "../../lua/syntax/stateless.ts";
 import type { LuaFunction, Values } from "../../lua/value.ts";
 import type { CompiledLibrary, Functions, Library } from "../state/scripts/functions.ts";
 import { functionApi, loadApi } from "./redis-library.ts";
@@ -41,7 +41,7 @@ export class LibraryProgram implements CompiledLibrary {
     // The first line names the library. The lines of the rest keep their numbers.
     const text = code.slice(code.indexOf("\n"));
     this.#load = outsideBudget(() => compile({ text, source, globals, rules }));
-    this.#keepsNothing = outsideBudget(() => keepsNothing(text, source, rules));
+    this.#keepsNothing = outsideBudget(() => isStateless(text, source, rules));
   }
 
   /** Runs the code and returns its functions by lowercase name. May throw a LuaError. */

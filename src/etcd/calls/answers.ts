@@ -14,10 +14,10 @@ export interface Identity {
  * Encodes responses as gRPC frames whose message starts with etcd's header. All responses share one buffer,
  * so each must be sent before the next is encoded.
  */
-export class Answers {
+export class ResponseEncoder {
   identity: Identity = { clusterId: 0n, memberId: 0n, term: 0 };
   #out = new ProtobufWriter(65_536);
-  #who = none;
+  #encodedIds = none;
   #term = none;
 
   /** Sets the identity and term for subsequent headers. */
@@ -25,7 +25,7 @@ export class Answers {
     const { clusterId, memberId, term } = this.identity;
     if (identity.clusterId === clusterId && identity.memberId === memberId && identity.term === term) return;
     this.identity = identity;
-    this.#who = bytesOf({ cluster_id: identity.clusterId, member_id: identity.memberId });
+    this.#encodedIds = bytesOf({ cluster_id: identity.clusterId, member_id: identity.memberId });
     this.#term = bytesOf({ raft_term: BigInt(identity.term) });
   }
 
@@ -58,7 +58,7 @@ export class Answers {
   #header(revision: number): void {
     const out = this.#out;
     const begin = out.begin(1);
-    out.raw(this.#who);
+    out.raw(this.#encodedIds);
     out.number(3, revision);
     out.raw(this.#term);
     out.end(begin);

@@ -1,9 +1,9 @@
 import type { Clock } from "../../platform/clock.ts";
 import type { MessageName } from "../messages/schema.ts";
-import type { Answers } from "./answers.ts";
+import type { ResponseEncoder } from "./answers.ts";
 import type { Client } from "./client.ts";
-import type { Asker } from "./lane.ts";
-import type { Pass } from "./pass.ts";
+import type { CallCredentials } from "./credentials.ts";
+import type { ReplyReceiver } from "./lane.ts";
 import type { EtcdError } from "./status.ts";
 
 /**
@@ -12,9 +12,9 @@ import type { EtcdError } from "./status.ts";
  *
  * Messages to the client are framed as in gRPC: a zero byte, a four-byte length, then the message.
  */
-export interface Call extends Asker {
+export interface Call extends ReplyReceiver {
   readonly client: Client;
-  readonly pass: Pass;
+  readonly pass: CallCredentials;
   /** The client requires the member to have a leader. */
   readonly needsLeader: boolean;
   /** Whether the call has finished or the client has canceled it. */
@@ -23,7 +23,7 @@ export interface Call extends Asker {
    * Sends the framed messages in frames[from, to). `isLasting` promises that the bytes will not change.
    * Returns false if output is buffered for the client.
    */
-  send(frames: Buffer, from: number, to: number, isLasting: boolean): boolean;
+  send(frames: Buffer, from: number, to: number, isImmutable: boolean): boolean;
   /** Ends the call after the messages sent so far. */
   end(): void;
   refused(error: EtcdError): void;
@@ -35,23 +35,23 @@ export interface Call extends Asker {
 
 /** What the calls of a node share. */
 export interface CallHost {
-  readonly answers: Answers;
+  readonly answers: ResponseEncoder;
   /** Calls that do not end by themselves. The node ends them when it stops. */
   readonly longCalls: Set<Call>;
   /**
    * Looks up the method in `pass` and stores the caller's permissions there. Throws EtcdError if the method
    * is unknown or not allowed.
    */
-  admit(client: Client, pass: Pass, needsLeader: boolean): Method;
+  admit(client: Client, pass: CallCredentials, needsLeader: boolean): Method;
   /** Ends a call whose user has lost permissions since it was admitted. */
   review(call: Call): void;
   readonly clock: Clock;
   /** Records a finished call in the metrics. `method` is undefined if the call was not admitted. */
-  answered(pass: Pass, method: Method | undefined, startMs: number, isFailed: boolean): void;
+  answered(pass: CallCredentials, method: Method | undefined, startMs: number, isFailed: boolean): void;
 }
 
 /** Receives the messages of a client-streaming call. */
-export interface Inbox {
+export interface RequestStream {
   /** Handles the message in bytes[from, to), which are valid only until this returns. */
   message(bytes: Buffer, from: number, to: number): void;
   /** The client has closed its side of the stream. */
@@ -62,7 +62,7 @@ export interface Method {
   readonly request: MessageName;
   readonly response: MessageName;
   /** The method streams responses. */
-  readonly isMany?: true;
+  readonly streamsResponses?: true;
   /** The method may block for as long as the client waits. */
   readonly isLong?: true;
   /** Any user may call the method, without a role. */
@@ -72,5 +72,5 @@ export interface Method {
    * client-streaming methods, which have `open`.
    */
   readonly answer?: (call: Call, bytes: Buffer, from: number, to: number) => void;
-  readonly open?: (call: Call) => Inbox;
+  readonly open?: (call: Call) => RequestStream;
 }

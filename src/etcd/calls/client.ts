@@ -5,7 +5,7 @@ import { commandNamed } from "../../protocol/commands/table.ts";
 import type { OutputPool } from "../../protocol/reply-writer.ts";
 import { decode, encode } from "../messages/codec.ts";
 import type { Draft, Message } from "../messages/schema.ts";
-import { type Asker, RequestLane, type Store } from "./lane.ts";
+import { type ReplyReceiver, RequestLane, type Store } from "./lane.ts";
 import type { EtcdError } from "./status.ts";
 
 /** The ETCD subcommands, each with its request and response type. */
@@ -24,12 +24,12 @@ const commandsOfEtcd = {
   leases: ["Nothing", "LeaseLeasesResponse"],
 } as const;
 
-export type Word = keyof typeof commandsOfEtcd;
-type RequestOf<W extends Word> = Draft<(typeof commandsOfEtcd)[W][0]>;
-type ResponseOf<W extends Word> = Message<(typeof commandsOfEtcd)[W][1]>;
+export type Subcommand = keyof typeof commandsOfEtcd;
+type RequestOf<W extends Subcommand> = Draft<(typeof commandsOfEtcd)[W][0]>;
+type ResponseOf<W extends Subcommand> = Message<(typeof commandsOfEtcd)[W][1]>;
 
 /** A response of the store, with its revision. */
-export interface Replied<W extends Word> {
+export interface Replied<W extends Subcommand> {
   readonly revision: number;
   readonly response: ResponseOf<W>;
 }
@@ -39,16 +39,16 @@ export class Client {
   /** Undefined for the node's own requests. */
   readonly stream: Stream | undefined;
   /** No call on this connection has authenticated yet. */
-  isStranger = true;
+  isUnauthenticated = true;
   /** The connection speaks HTTP/1.1. */
   usesGateway = false;
   /** The number of pending logins. `lastLogin` settles when the last one ends. */
   loginsWaiting = 0;
   lastLogin: Promise<unknown> = Promise.resolve();
   /** The last verified token together with `requirepass`, cached so that it is not verified on every call. */
-  proven = "";
+  verifiedToken = "";
   /** The user table against which the cached token was verified. */
-  provenBy: unknown;
+  verifiedUsers: unknown;
   /** Bytes of partially received requests. */
   partBytes = 0;
   readonly #writes: RequestLane;
@@ -69,25 +69,36 @@ export class Client {
    * Submits the encoded request in bytes[from, to) to the store. With `isStale`, a read may use this member's
    * local state.
    */
-  ask(word: Word, bytes: Buffer, from: number, to: number, asker: Asker, isStale: boolean = false): void {
+  submit(
+    word: Subcommand,
+    bytes: Buffer,
+    from: number,
+    to: number,
+    asker: ReplyReceiver,
+    isStale: boolean = false,
+  ): void {
     const command = commandOf(word);
     const writes = command.ignoresPause ? this.#keepAlives : this.#writes;
     const lane = command.isWrite ? writes : isStale ? this.#staleReads : this.#reads;
-    lane.ask(command, bytes, from, to, asker);
+    lane.submit(command, bytes, from, to, asker);
   }
 
   /** Encodes a request, submits it and decodes the response. Rejects with EtcdError. */
-  request<W extends Word>(word: W, request: RequestOf<W>, isStale: boolean = false): Promise<Replied<W>> {
+  request<W extends Subcommand>(
+    word: W,
+    request: RequestOf<W>,
+    isStale: boolean = false,
+  ): Promise<Replied<W>> {
     const [requestName, responseName] = commandsOfEtcd[word];
     encode(requestName, request as Draft<typeof requestName>, drafts);
     const bytes = drafts.take();
     return new Promise((resolve, reject) => {
-      const asker: Asker = {
+      const asker: ReplyReceiver = {
         replied: (revision, reply, from, to) =>
           resolve({ revision, response: decode(responseName, reply, from, to) as ResponseOf<W> }),
         refused: (error: EtcdError) => reject(error),
       };
-      this.ask(word, bytes, 0, bytes.length, asker, isStale);
+      this.submit(word, bytes, 0, bytes.length, asker, isStale);
     });
   }
 
@@ -99,9 +110,9 @@ export class Client {
 
 const drafts = new ProtobufWriter();
 
-const found = new Map<Word, Command>();
+const found = new Map<Subcommand, Command>();
 
-function commandOf(word: Word): Command {
+function commandOf(word: Subcommand): Command {
   let command = found.get(word);
   if (command === undefined) {
     command = commandNamed(`etcd|${word}`)!;

@@ -11,7 +11,7 @@ import type { ServerContext } from "../../server/context.ts";
 import { type EtcdError, etcdError, stopped, tooManyRequests } from "./status.ts";
 
 /** Receives the reply to a request. Its methods must not submit another request synchronously. */
-export interface Asker {
+export interface ReplyReceiver {
   /** The client has canceled the call: a request that is still held is dropped. */
   readonly isOver?: boolean;
   /**
@@ -29,7 +29,7 @@ export type Store = Pick<ServerContext, "replica" | "admission" | "pause">;
 interface Held {
   readonly command: Command;
   readonly body: Buffer;
-  readonly asker: Asker;
+  readonly receiver: ReplyReceiver;
 }
 
 /**
@@ -43,7 +43,7 @@ export class RequestLane implements Origin {
   isGone = false;
   readonly #store: Store;
   readonly #request: Request;
-  readonly #taken = new Fifo<Asker>();
+  readonly #taken = new Fifo<ReplyReceiver>();
   readonly #held = new Fifo<Held>();
   #heldBytes = 0;
 
@@ -63,13 +63,13 @@ export class RequestLane implements Origin {
   }
 
   /** Submits a command whose only argument is bytes[from, to). */
-  ask(command: Command, bytes: Buffer, from: number, to: number, asker: Asker): void {
+  submit(command: Command, bytes: Buffer, from: number, to: number, asker: ReplyReceiver): void {
     if (this.#held.size > 0 || !this.#offer(command, bytes, from, to, asker)) {
       if (this.#heldBytes > limits.etcdHeldBytesMax) {
         asker.refused(tooManyRequests);
         return;
       }
-      this.#held.push({ command, body: Buffer.from(bytes.subarray(from, to)), asker });
+      this.#held.push({ command, body: Buffer.from(bytes.subarray(from, to)), receiver: asker });
       this.#heldBytes += to - from + heldOverhead;
     }
   }
@@ -79,14 +79,14 @@ export class RequestLane implements Origin {
   }
 
   answered(): void {
-    const asker = this.#taken.shift();
-    assert(asker !== undefined || this.isGone, "the replica answers only requests that it has taken");
-    if (asker !== undefined) this.#deliver(asker);
+    const receiver = this.#taken.shift();
+    assert(receiver !== undefined || this.isGone, "the replica answers only requests that it has taken");
+    if (receiver !== undefined) this.#deliver(receiver);
   }
 
   drain(): void {
     for (let held = this.#held.peek(); held !== undefined; held = this.#held.peek()) {
-      const { command, body, asker } = held;
+      const { command, body, receiver: asker } = held;
       if (asker.isOver !== true && !this.#offer(command, body, 0, body.length, asker)) return;
       this.#held.shift();
       this.#heldBytes -= body.length + heldOverhead;
@@ -100,17 +100,17 @@ export class RequestLane implements Origin {
   close(): void {
     this.isGone = true;
     this.#store.pause.forget(this);
-    for (let asker = this.#taken.shift(); asker !== undefined; asker = this.#taken.shift())
-      asker.refused(stopped);
+    for (let receiver = this.#taken.shift(); receiver !== undefined; receiver = this.#taken.shift())
+      receiver.refused(stopped);
     for (let held = this.#held.shift(); held !== undefined; held = this.#held.shift())
-      held.asker.refused(stopped);
+      held.receiver.refused(stopped);
   }
 
   perform(): void {}
 
   progressed(): void {}
 
-  #offer(command: Command, bytes: Buffer, from: number, to: number, asker: Asker): boolean {
+  #offer(command: Command, bytes: Buffer, from: number, to: number, asker: ReplyReceiver): boolean {
     encode(command, bytes, from, to);
     const decision = this.#store.admission.decide(this, command, args);
     if (decision !== ADMIT) {
@@ -127,7 +127,7 @@ export class RequestLane implements Origin {
   }
 
   /** Passes the reply in `out` to its receiver. */
-  #deliver(asker: Asker): void {
+  #deliver(asker: ReplyReceiver): void {
     const { buffer, length, overflowed } = this.out;
     if (overflowed || length === 0) asker.refused(stopped);
     else if (buffer[0] === bulk) {
@@ -163,8 +163,8 @@ function encode(command: Command, bytes: Buffer, from: number, to: number): void
   out[at++] = carriageReturn;
   out[at++] = lineFeed;
   args.to = at;
-  args.start[0] = wordsAt;
-  args.end[0] = wordsAt + command.fullName.indexOf("|");
+  args.start[0] = nameOffset;
+  args.end[0] = nameOffset + command.fullName.indexOf("|");
   args.end[1] = head.length - 3;
   args.start[1] = args.end[1] - command.name.length;
 }
@@ -191,7 +191,7 @@ const lineFeed = 10;
 /** The size of the revision at the start of a reply. */
 const revisionBytes = 6;
 /** The offset of the command name, after "*3\r\n$4\r\n". */
-const wordsAt = 8;
+const nameOffset = 8;
 /** The memory of a held request, besides its body. */
 const heldOverhead = 200;
 const isDone = (): boolean => true;

@@ -5,7 +5,7 @@ import { Bridge } from "../../platform/net/bridge.ts";
 import type { Stream, StreamHandler } from "../../platform/net/net.ts";
 import type { CallHost, Method } from "../calls/call.ts";
 import type { Client } from "../calls/client.ts";
-import { Pass } from "../calls/pass.ts";
+import { CallCredentials } from "../calls/credentials.ts";
 import { errorOf } from "../calls/status.ts";
 import { JsonCall } from "./json-call.ts";
 import { methodPaths } from "./paths.ts";
@@ -72,7 +72,7 @@ export class Gateway {
 
   #call(request: IncomingMessage, response: ServerResponse, path: string): void {
     const client = this.#clients.get(request.socket)!;
-    const pass = new Pass();
+    const pass = new CallCredentials();
     pass.path = path;
     pass.token = request.headers.authorization ?? "";
     let method: Method;
@@ -83,7 +83,9 @@ export class Gateway {
       JsonCall.refuse(response, errorOf(error));
       return;
     }
-    const bytesMax = client.isStranger ? limits.strangerRequestBytesMax : limits.etcdJsonBytesMax;
+    const bytesMax = client.isUnauthenticated
+      ? limits.unauthenticatedRequestBytesMax
+      : limits.etcdJsonBytesMax;
     const body = new ByteCollector();
     let bytes = 0;
     request.on("data", (part: Buffer) => {

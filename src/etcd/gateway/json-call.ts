@@ -2,7 +2,7 @@ import type { ServerResponse } from "node:http";
 import { ProtobufWriter } from "../../base/protobuf.ts";
 import type { Call, CallHost, Method } from "../calls/call.ts";
 import type { Client } from "../calls/client.ts";
-import type { Pass } from "../calls/pass.ts";
+import type { CallCredentials } from "../calls/credentials.ts";
 import { codes, EtcdError, errorOf } from "../calls/status.ts";
 import { decode, encode } from "../messages/codec.ts";
 import { fromJson, JsonError, toJson } from "../messages/json.ts";
@@ -18,7 +18,7 @@ export class JsonCall implements Call {
   isOver = false;
   /** The response body of a unary method. */
   #only = "";
-  readonly pass: Pass;
+  readonly pass: CallCredentials;
   onDrained: () => void = ignore;
   onOver: () => void = ignore;
   readonly #response: ServerResponse;
@@ -26,14 +26,20 @@ export class JsonCall implements Call {
   readonly #host: CallHost;
   readonly #startMs: number;
 
-  constructor(client: Client, pass: Pass, response: ServerResponse, method: Method, host: CallHost) {
+  constructor(
+    client: Client,
+    pass: CallCredentials,
+    response: ServerResponse,
+    method: Method,
+    host: CallHost,
+  ) {
     this.client = client;
     this.pass = pass;
     this.#response = response;
     this.#method = method;
     this.#host = host;
     this.#startMs = host.clock.monotonicMs();
-    if (method.isMany || method.isLong) host.longCalls.add(this);
+    if (method.streamsResponses || method.isLong) host.longCalls.add(this);
     response.on("drain", () => this.onDrained());
     response.on("close", () => this.#close());
   }
@@ -65,7 +71,7 @@ export class JsonCall implements Call {
   }
 
   send(frames: Buffer, from: number, to: number): boolean {
-    if (this.#method.isMany) this.#host.review(this);
+    if (this.#method.streamsResponses) this.#host.review(this);
     if (this.isOver) return true;
     let text: string;
     try {
@@ -78,13 +84,13 @@ export class JsonCall implements Call {
       return true;
     }
     if (!this.#response.headersSent) this.#response.setHeader("content-type", "application/json");
-    if (this.#method.isMany) return this.#response.write(text);
+    if (this.#method.streamsResponses) return this.#response.write(text);
     this.#only = text;
     return true;
   }
 
   #textOf(frames: Buffer, from: number, to: number): string {
-    const { response, isMany } = this.#method;
+    const { response, streamsResponses: isMany } = this.#method;
     let text = "";
     for (let at = from; at < to; ) {
       const end = at + headBytes + frames.readUInt32BE(at + 1);

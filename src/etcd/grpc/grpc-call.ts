@@ -1,7 +1,7 @@
 import { limits } from "../../base/limits.ts";
-import type { Call, CallHost, Inbox, Method } from "../calls/call.ts";
+import type { Call, CallHost, Method, RequestStream } from "../calls/call.ts";
 import type { Client } from "../calls/client.ts";
-import { Pass } from "../calls/pass.ts";
+import { CallCredentials } from "../calls/credentials.ts";
 import { codes, EtcdError, errorOf } from "../calls/status.ts";
 import type { Header } from "../http2/known-fields.ts";
 import type { Http2Stream, StreamHandler } from "../http2/stream.ts";
@@ -18,14 +18,14 @@ export class GrpcCall implements StreamHandler, Call {
   readonly client: Client;
   needsLeader = false;
   isOver = false;
-  readonly pass: Pass = new Pass();
+  readonly pass: CallCredentials = new CallCredentials();
   onDrained: () => void = ignore;
   onOver: () => void = ignore;
 
   readonly #host: CallHost;
   readonly #stream: Http2Stream;
   #method: Method | undefined;
-  #inbox: Inbox | undefined;
+  #inbox: RequestStream | undefined;
   /** The buffered bytes of an incomplete message or request. */
   readonly #parts: Parts;
   /**
@@ -52,7 +52,7 @@ export class GrpcCall implements StreamHandler, Call {
   opened(): void {
     try {
       this.#method = this.#host.admit(this.client, this.pass, this.needsLeader);
-      if (this.#method.isMany || this.#method.isLong) this.#host.longCalls.add(this);
+      if (this.#method.streamsResponses || this.#method.isLong) this.#host.longCalls.add(this);
       this.#inbox = this.#method.open?.(this);
     } catch (error) {
       this.refused(errorOf(error));
@@ -90,7 +90,7 @@ export class GrpcCall implements StreamHandler, Call {
   }
 
   send(frames: Buffer, from: number, to: number, isLasting: boolean): boolean {
-    if (this.#method?.isMany) this.#host.review(this);
+    if (this.#method?.streamsResponses) this.#host.review(this);
     if (this.isOver) return true;
     if (!this.#hasBegun) {
       this.#hasBegun = true;
@@ -117,7 +117,7 @@ export class GrpcCall implements StreamHandler, Call {
   #close(): void {
     this.isOver = true;
     this.#parts.drop();
-    if (this.#method?.isMany || this.#method?.isLong) this.#host.longCalls.delete(this);
+    if (this.#method?.streamsResponses || this.#method?.isLong) this.#host.longCalls.delete(this);
     this.onOver();
   }
 
@@ -132,7 +132,7 @@ export class GrpcCall implements StreamHandler, Call {
     }
   }
 
-  #readMany(inbox: Inbox, bytes: Buffer, from: number, to: number): void {
+  #readMany(inbox: RequestStream, bytes: Buffer, from: number, to: number): void {
     let at = from;
     for (let size = 0; at < to && !this.isOver; at += headBytes + size) {
       size = to - at < headBytes ? 0 : sizeAt(bytes, at, to);

@@ -22,8 +22,8 @@ export class Parts {
     this.#collected.add(bytes, from, to);
     this.bytes += to - from;
     this.#client.partBytes += to - from;
-    const { partBytes, isStranger } = this.#client;
-    return partBytes <= (isStranger ? limits.strangerRequestBytesMax : limits.etcdPartBytesMax);
+    const { partBytes, isUnauthenticated } = this.#client;
+    return partBytes <= (isUnauthenticated ? limits.unauthenticatedRequestBytesMax : limits.etcdPartBytesMax);
   }
 
   /** Returns the concatenated fragments and resets the buffer. */

@@ -25,7 +25,7 @@ function text(value: string): Buffer {
  */
 const messageBytesMax = 1_024;
 const none: Buffer = Buffer.alloc(0);
-const notKept: Buffer = Buffer.alloc(1);
+const withoutIndexing: Buffer = Buffer.alloc(1);
 
 /** The response header sent before the first message. */
 export const firstHeader: Header = {
@@ -44,7 +44,12 @@ export function errorTrailer(code: number, message: string, isOnly: boolean): He
   const escaped = encodeURI(Buffer.from(message).toString("utf8", 0, messageBytesMax)).replaceAll("%20", " ");
   // A zero byte before each field marks it as a literal without indexing, so it stays out of the client's
   // dynamic table.
-  const parts = [notKept, field("grpc-status", String(code)), notKept, field("grpc-message", escaped)];
-  const first = isOnly ? [firstHeader.start, notKept, firstHeader.field] : [];
+  const parts = [
+    withoutIndexing,
+    field("grpc-status", String(code)),
+    withoutIndexing,
+    field("grpc-message", escaped),
+  ];
+  const first = isOnly ? [firstHeader.start, withoutIndexing, firstHeader.field] : [];
   return { start: Buffer.concat([...first, ...parts]), field: none };
 }

@@ -1,19 +1,19 @@
 import { limits } from "../../base/limits.ts";
 import type { StreamHandler as SocketHandler, Stream } from "../../platform/net/net.ts";
 import type { OutputPool } from "../../protocol/reply-writer.ts";
-import { FrameError, FrameReader, type FrameTaker } from "./frame-reader.ts";
+import { FrameError, type FrameHandler, FrameReader } from "./frame-reader.ts";
 import { errorCodes, flags, frameTypes, settingIds } from "./frames.ts";
 import { HeaderBlock } from "./header-block.ts";
 import { HpackDecoder, tableBytesMax } from "./hpack.ts";
 import { HpackError } from "./huffman.ts";
 import { initialWindow, Outlet, windowMax } from "./outlet.ts";
-import { Http2Stream, nobody, type StreamHandler } from "./stream.ts";
+import { Http2Stream, nullHandler, type StreamHandler } from "./stream.ts";
 
 /** The services that an HTTP/2 connection needs from its server. */
 export interface Http2Host {
   readonly outputPool: OutputPool;
   /** Whether the client is still unauthenticated, in which case lower limits apply. Defaults to false. */
-  isStranger?(): boolean;
+  isUnauthenticated?(): boolean;
   /** Returns the handler for a new stream. */
   accept(stream: Http2Stream): StreamHandler;
   /** Schedules a call to the connection's `flush` after the current event. */
@@ -32,7 +32,7 @@ export interface Http2Host {
  * bodies and trailers, flow control, pings and graceful shutdown. Server push and priorities are not
  * supported.
  */
-export class Http2Connection implements SocketHandler, FrameTaker {
+export class Http2Connection implements SocketHandler, FrameHandler {
   readonly #socket: Stream;
   readonly #host: Http2Host;
   readonly #frames = new FrameReader();
@@ -64,7 +64,7 @@ export class Http2Connection implements SocketHandler, FrameTaker {
       () => host.flushSoon(this),
       () => this.#fail(new FrameError(errorCodes.calm, "answers are not read")),
     );
-    this.#greet();
+    this.#sendInitialSettings();
   }
 
   received(buffer: Buffer, length: number): boolean {
@@ -118,7 +118,9 @@ export class Http2Connection implements SocketHandler, FrameTaker {
     if (this.#isGone) return;
     this.#outlet.flush();
     const { unsentBytes } = this.#outlet;
-    const unsentMax = this.#host.isStranger?.() ? limits.outputHighWaterBytes : limits.http2UnsentBytesMax;
+    const unsentMax = this.#host.isUnauthenticated?.()
+      ? limits.outputHighWaterBytes
+      : limits.http2UnsentBytesMax;
     // DATA frames respect backpressure, so any excess consists of replies to pings, settings and refused
     // streams that the client is not reading.
     if (unsentBytes > unsentMax) this.destroy();
@@ -137,10 +139,10 @@ export class Http2Connection implements SocketHandler, FrameTaker {
     if (type === frameTypes.data) this.#body(flagBits, id, bytes, from, to);
     else if (type === frameTypes.headers) {
       header.begin(flagBits, id, bytes, from, to);
-      if (header.isWhole) this.#headed();
+      if (header.isWhole) this.#onHeaderBlock();
     } else if (type === frameTypes.continuation) {
-      header.goOn(flagBits, bytes, from, to);
-      if (header.isWhole) this.#headed();
+      header.addContinuation(flagBits, bytes, from, to);
+      if (header.isWhole) this.#onHeaderBlock();
     } else if (type === frameTypes.windowUpdate) this.#allow(id, numberIn(bytes, from, to) & 0x7fffffff);
     else if (type === frameTypes.reset) this.#aborted(id, numberIn(bytes, from, to));
     else if (type === frameTypes.settings) this.#settings(flagBits, bytes, from, to);
@@ -150,10 +152,10 @@ export class Http2Connection implements SocketHandler, FrameTaker {
   }
 
   /** Handles a complete header block, which either opens a stream or ends it as a trailer. */
-  #headed(): void {
+  #onHeaderBlock(): void {
     const { stream: id, isLast, bytes, from, to } = this.#header;
     if (id <= this.#lastId) {
-      this.#fields.decode(bytes, from, to, nobody);
+      this.#fields.decode(bytes, from, to, nullHandler);
       const stream = this.#streams.get(id);
       if (stream === undefined || stream.hasClientEnded) return;
       if (!isLast) throw new FrameError(errorCodes.protocol, "a second header");
@@ -162,9 +164,11 @@ export class Http2Connection implements SocketHandler, FrameTaker {
     }
     if (id % 2 === 0) throw new FrameError(errorCodes.protocol, "a stream with a number of the server");
     this.#lastId = id;
-    const streamsMax = this.#host.isStranger?.() ? limits.strangerCallsMax : limits.http2StreamsMax;
+    const streamsMax = this.#host.isUnauthenticated?.()
+      ? limits.unauthenticatedCallsMax
+      : limits.http2StreamsMax;
     if (this.#isClosing || this.#streams.size >= streamsMax) {
-      this.#fields.decode(bytes, from, to, nobody);
+      this.#fields.decode(bytes, from, to, nullHandler);
       this.#outlet.number(frameTypes.reset, id, errorCodes.refused);
       return;
     }
@@ -180,10 +184,10 @@ export class Http2Connection implements SocketHandler, FrameTaker {
     if (id === 0 || id > this.#lastId) throw new FrameError(errorCodes.protocol, "a body without a header");
     const stream = this.#streams.get(id);
     const isLast = (flagBits & flags.endStream) !== 0;
-    this.#receivedBytes = this.#allowMore(0, this.#receivedBytes + to - from);
+    this.#receivedBytes = this.#replenishWindow(0, this.#receivedBytes + to - from);
     // Ignore data for a closed stream: the client may have sent it before it learned of the close.
     if (stream === undefined || stream.hasClientEnded) return;
-    if (!isLast) stream.receivedBytes = this.#allowMore(id, stream.receivedBytes + to - from);
+    if (!isLast) stream.receivedBytes = this.#replenishWindow(id, stream.receivedBytes + to - from);
     const padding = flagBits & flags.padded ? (bytes[from] ?? 0) + 1 : 0;
     if (padding > to - from) throw new FrameError(errorCodes.protocol, "a padding that is too long");
     const start = padding > 0 ? from + 1 : from;
@@ -201,7 +205,7 @@ export class Http2Connection implements SocketHandler, FrameTaker {
    * Sends a WINDOW_UPDATE once half of a window is used, which is safe because bodies are processed on
    * arrival. Returns the number of received bytes not yet credited.
    */
-  #allowMore(id: number, receivedBytes: number): number {
+  #replenishWindow(id: number, receivedBytes: number): number {
     if (receivedBytes < limits.http2WindowBytes / 2) return receivedBytes;
     this.#outlet.number(frameTypes.windowUpdate, id, receivedBytes);
     return 0;
@@ -243,7 +247,7 @@ export class Http2Connection implements SocketHandler, FrameTaker {
     this.#outlet.frame(frameTypes.ping, flags.ack, 0, 8).bytes(bytes, from, to);
   }
 
-  #greet(): void {
+  #sendInitialSettings(): void {
     const out = this.#outlet.frame(frameTypes.settings, 0, 0, 18);
     for (const [id, value] of [
       [settingIds.streams, limits.http2StreamsMax],

@@ -13,7 +13,7 @@ export class FrameError extends Error {
 }
 
 /** Receives complete frames. The payload is bytes[from, to) and is valid only during the call. */
-export interface FrameTaker {
+export interface FrameHandler {
   frame(type: number, flagBits: number, stream: number, bytes: Buffer, from: number, to: number): void;
 }
 
@@ -28,15 +28,15 @@ export class FrameReader {
   #hasBegun = false;
 
   /** Reads bytes[0, length). Throws FrameError. */
-  read(bytes: Buffer, length: number, taker: FrameTaker): void {
-    let at = this.#length > 0 ? this.#complete(bytes, length, taker) : 0;
+  read(bytes: Buffer, length: number, handler: FrameHandler): void {
+    let at = this.#length > 0 ? this.#complete(bytes, length, handler) : 0;
     while (at < length) {
       const size = this.#sizeOf(bytes, at, length);
       if (size > length - at) {
         this.#keep(bytes, at, length, size);
         return;
       }
-      this.#take(bytes, at, size, taker);
+      this.#take(bytes, at, size, handler);
       at += size;
     }
   }
@@ -53,7 +53,7 @@ export class FrameReader {
     return frameHeaderBytes + payload;
   }
 
-  #take(bytes: Buffer, at: number, size: number, taker: FrameTaker): void {
+  #take(bytes: Buffer, at: number, size: number, handler: FrameHandler): void {
     if (!this.#hasBegun) {
       if (bytes.toString("latin1", at, at + size) !== preface)
         throw new FrameError(errorCodes.protocol, "no HTTP/2");
@@ -61,14 +61,14 @@ export class FrameReader {
       return;
     }
     const stream = bytes.readUInt32BE(at + 5) & 0x7fffffff;
-    taker.frame(bytes[at + 3]!, bytes[at + 4]!, stream, bytes, at + frameHeaderBytes, at + size);
+    handler.frame(bytes[at + 3]!, bytes[at + 4]!, stream, bytes, at + frameHeaderBytes, at + size);
   }
 
   /**
    * Appends bytes to the partial frame and dispatches it once it is complete. Returns the number of bytes
    * consumed.
    */
-  #complete(bytes: Buffer, length: number, taker: FrameTaker): number {
+  #complete(bytes: Buffer, length: number, handler: FrameHandler): number {
     let at = 0;
     for (;;) {
       const size = this.#sizeOf(this.#partial, 0, this.#length);
@@ -76,7 +76,7 @@ export class FrameReader {
         const partial = this.#partial;
         this.#partial = none;
         this.#length = 0;
-        this.#take(partial, 0, size, taker);
+        this.#take(partial, 0, size, handler);
         return at;
       }
       if (at === length) return at;

@@ -55,7 +55,7 @@ export class FrameWriter {
 
   /** Writes a frame header. The caller must then write `size` bytes of payload. */
   frame(type: number, flagBits: number, stream: number, size: number): void {
-    this.#room(frameHeaderBytes + size);
+    this.#reserve(frameHeaderBytes + size);
     const { buffer } = this;
     let at = this.length;
     buffer[at++] = size >>> 16;
@@ -104,7 +104,7 @@ export class FrameWriter {
     if (send(waiting)) this.#pool.give(output);
   }
 
-  #room(bytes: number): void {
+  #reserve(bytes: number): void {
     const wanted = this.length + bytes;
     if (wanted <= this.buffer.length) return;
     const grown = this.#pool.take(Math.max(wanted, this.buffer.length * 2));

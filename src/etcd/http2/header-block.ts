@@ -35,7 +35,7 @@ export class HeaderBlock {
   }
 
   /** Adds a CONTINUATION frame. */
-  goOn(flagBits: number, bytes: Buffer, from: number, to: number): void {
+  addContinuation(flagBits: number, bytes: Buffer, from: number, to: number): void {
     if (this.isWhole) throw new FrameError(errorCodes.protocol, "a continuation of nothing");
     // Charge 64 extra bytes per frame, so that a flood of empty frames also reaches the limit.
     this.#size += to - from + 64;

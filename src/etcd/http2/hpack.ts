@@ -37,16 +37,16 @@ export class HpackDecoder {
       let name: string;
       let value: string;
       if (first >= 0x80) {
-        const place = this.#number(0x7f);
-        if (place === 0) throw new HpackError(notThere);
-        name = this.#nameAt(place);
-        value = this.#valueAt(place);
+        const tableIndex = this.#number(0x7f);
+        if (tableIndex === 0) throw new HpackError(notThere);
+        name = this.#nameAt(tableIndex);
+        value = this.#valueAt(tableIndex);
       } else {
-        const isKept = first >= 0x40;
-        const place = this.#number(isKept ? 0x3f : 0x0f);
-        name = place === 0 ? this.#text() : this.#nameAt(place);
+        const isIndexed = first >= 0x40;
+        const tableIndex = this.#number(isIndexed ? 0x3f : 0x0f);
+        name = tableIndex === 0 ? this.#text() : this.#nameAt(tableIndex);
         value = this.#text();
-        if (isKept) this.#keep(name, value);
+        if (isIndexed) this.#keep(name, value);
       }
       // Limit the decoded size, since a single input byte can refer to a 4 KiB table entry.
       listBytes += sizeOf(name, value);
@@ -56,14 +56,14 @@ export class HpackDecoder {
   }
 
   #nameAt(place: number): string {
-    return place <= staticNames.length ? staticNames[place - 1]! : this.#names[this.#own(place)]!;
+    return place <= staticNames.length ? staticNames[place - 1]! : this.#names[this.#dynamicIndex(place)]!;
   }
 
   #valueAt(place: number): string {
-    return place <= staticNames.length ? staticValues[place - 1]! : this.#values[this.#own(place)]!;
+    return place <= staticNames.length ? staticValues[place - 1]! : this.#values[this.#dynamicIndex(place)]!;
   }
 
-  #own(place: number): number {
+  #dynamicIndex(place: number): number {
     const index = this.#names.length - (place - staticNames.length);
     if (index < this.#head) throw new HpackError(notThere);
     return index;
@@ -106,12 +106,12 @@ export class HpackDecoder {
   }
 
   #text(): string {
-    const isPacked = (this.#bytes[this.#at]! & 0x80) !== 0;
+    const isHuffman = (this.#bytes[this.#at]! & 0x80) !== 0;
     const length = this.#number(0x7f);
     const from = this.#at;
     this.#at += length;
     if (this.#at > this.#end) throw new HpackError("a text that ends behind its header");
-    return isPacked
+    return isHuffman
       ? decodeHuffman(this.#bytes, from, this.#at)
       : this.#bytes.toString("latin1", from, this.#at);
   }

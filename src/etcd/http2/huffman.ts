@@ -20,9 +20,9 @@ export function decodeHuffman(bytes: Buffer, from: number, to: number): string {
     const byte = bytes[at]!;
     for (let bit = 7; bit >= 0; bit--) {
       code = (code << 1) | ((byte >> bit) & 1);
-      const place = code - firstCode[++length]!;
-      if (place >= countOf[length]!) continue;
-      const symbol = symbols[firstPlace[length]! + place]!;
+      const offset = code - firstCode[++length]!;
+      if (offset >= countOf[length]!) continue;
+      const symbol = symbols[firstIndex[length]! + offset]!;
       if (symbol === endOfText) throw new HpackError("a text with the symbol for its end");
       text += String.fromCharCode(symbol);
       code = 0;
@@ -62,7 +62,7 @@ const lengthMax = 30;
  * its first code.
  */
 const symbols: number[] = [];
-const firstPlace = new Uint16Array(lengthMax + 1);
+const firstIndex = new Uint16Array(lengthMax + 1);
 const firstCode = new Int32Array(lengthMax + 1);
 const countOf = new Uint16Array(lengthMax + 1);
 
@@ -70,8 +70,8 @@ let nextCode = 0;
 for (let length = 1; length <= lengthMax; length++) {
   nextCode <<= 1;
   firstCode[length] = nextCode;
-  firstPlace[length] = symbols.length;
+  firstIndex[length] = symbols.length;
   for (let symbol = 0; symbol <= endOfText; symbol++) if (lengths[symbol] === length) symbols.push(symbol);
-  countOf[length] = symbols.length - firstPlace[length]!;
+  countOf[length] = symbols.length - firstIndex[length]!;
   nextCode += countOf[length]!;
 }

@@ -23,7 +23,7 @@ export class KnownFields {
   }
 
   /** Returns the one-byte indexed representation of a field, or 0 if it is not in the client's table. */
-  placeOf(field: Buffer): number {
+  indexOf(field: Buffer): number {
     const number = this.#hasTable ? this.#numbers.get(field) : undefined;
     // The newest entry has index 62, directly after the static table.
     return number === undefined ? 0 : 0x80 | (62 + this.#numbers.size - number);

@@ -52,16 +52,16 @@ export class Outlet {
 
   header(stream: number, { start, field }: Header, flagBits: number): void {
     const { known } = this;
-    const place = known.placeOf(field);
-    const fieldBytes = field.length === 0 ? 0 : place === 0 ? 1 + field.length : 1;
+    const indexByte = known.indexOf(field);
+    const fieldBytes = field.length === 0 ? 0 : indexByte === 0 ? 1 + field.length : 1;
     const size = Number(known.mustClear) + start.length + fieldBytes;
     const out = this.frame(frameTypes.headers, flagBits, stream, size);
     if (known.mustClear) out.byte(emptyTable);
     known.mustClear = false;
     out.bytes(start, 0, start.length);
     if (field.length === 0) return;
-    out.byte(place === 0 ? known.introduce(field) : place);
-    if (place === 0) out.bytes(field, 0, field.length);
+    out.byte(indexByte === 0 ? known.introduce(field) : indexByte);
+    if (indexByte === 0) out.bytes(field, 0, field.length);
   }
 
   /** Writes a frame whose payload is one 32-bit number: RST_STREAM or WINDOW_UPDATE. */
@@ -70,7 +70,7 @@ export class Outlet {
   }
 
   /** The number of DATA bytes that can be sent now. */
-  get roomBytes(): number {
+  get sendableBytes(): number {
     return Math.min(this.#window, limits.outputHighWaterBytes - this.unsentBytes);
   }
 
@@ -104,7 +104,7 @@ export class Outlet {
   flush(): void {
     this.#isFlushing = false;
     for (const stream of this.#waiting) {
-      if (this.roomBytes <= 0) break;
+      if (this.sendableBytes <= 0) break;
       this.#waiting.delete(stream);
       // Re-adding moves the stream to the back of the queue.
       if (stream.sendNext()) this.#waiting.add(stream);
@@ -112,7 +112,7 @@ export class Outlet {
     // While the socket has unsent bytes, keep batching frames here. Each separate write would pin a whole
     // pooled buffer.
     if (this.#socket.unsentBytes === 0) this.#out.flush(this.#write);
-    if (this.#waiting.size > 0 && this.roomBytes > 0) this.#wantsFlush();
+    if (this.#waiting.size > 0 && this.sendableBytes > 0) this.#wantsFlush();
   }
 
   #wantsFlush(): void {

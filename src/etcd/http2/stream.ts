@@ -26,7 +26,7 @@ export interface StreamHandler extends Fields {
 export class Http2Stream {
   readonly id: number;
   /** Receives the client's headers and data. */
-  handler: StreamHandler = nobody;
+  handler: StreamHandler = nullHandler;
   /** The DATA bytes received since the last WINDOW_UPDATE was sent for this stream. */
   receivedBytes = 0;
   hasClientEnded = false;
@@ -63,13 +63,13 @@ export class Http2Stream {
    * Sends bytes[from, to) of the body. Returns false if some bytes had to be queued. Queued bytes are copied,
    * unless `isImmutable` promises that they will not change.
    */
-  write(bytes: Buffer, from: number, to: number, isLasting: boolean): boolean {
+  write(bytes: Buffer, from: number, to: number, isImmutable: boolean): boolean {
     if (this.#hasEnded) return true;
     const at = this.waitingBytes === 0 ? this.#send(bytes, from, to) : from;
     if (at === to) return true;
     const rest = bytes.subarray(at, to);
     this.#waiting ??= new Fifo();
-    this.#waiting.push(isLasting ? rest : Buffer.from(rest));
+    this.#waiting.push(isImmutable ? rest : Buffer.from(rest));
     this.#outlet.waits(this);
     this.#wait(to - at, 1);
     return false;
@@ -128,7 +128,7 @@ export class Http2Stream {
   #send(bytes: Buffer, from: number, to: number): number {
     let at = from;
     while (at < to) {
-      const size = Math.min(to - at, framePayloadMax, this.#window, this.#outlet.roomBytes);
+      const size = Math.min(to - at, framePayloadMax, this.#window, this.#outlet.sendableBytes);
       if (size <= 0) break;
       this.#outlet.body(this.id, bytes, at, at + size);
       this.#credit -= size;
@@ -159,7 +159,7 @@ export class Http2Stream {
 const partOverheadBytes = 128;
 
 /** A handler that ignores all events. */
-export const nobody: StreamHandler = {
+export const nullHandler: StreamHandler = {
   field() {},
   opened() {},
   received() {},

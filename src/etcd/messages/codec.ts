@@ -44,7 +44,8 @@ function read(name: MessageName, bytes: Buffer, from: number, to: number, depth:
     const field = fields.find(({ number }) => number === reader.field);
     if (field === undefined) reader.skip();
     else if (!field.isList) values[field.name] = readValue(field, reader, depth);
-    else if (field.words !== undefined && reader.isRange) readPacked(reader, values[field.name] as number[]);
+    else if (field.enumNames !== undefined && reader.isRange)
+      readPacked(reader, values[field.name] as number[]);
     else (values[field.name] as unknown[]).push(readValue(field, reader, depth));
   }
   return values;
@@ -90,7 +91,7 @@ function readPacked(reader: ProtobufReader, numbers: number[]): void {
  * value.
  */
 function writeList(field: Field, items: readonly unknown[], writer: ProtobufWriter): void {
-  if (field.words !== undefined) writer.bytes(field.number, Buffer.from(items as readonly number[]));
+  if (field.enumNames !== undefined) writer.bytes(field.number, Buffer.from(items as readonly number[]));
   else if (field.message !== "") for (const item of items) write(field, item, writer);
   else {
     for (const item of items) {

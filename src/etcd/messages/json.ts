@@ -31,7 +31,7 @@ function listOf(field: Field, items: readonly unknown[]): string {
   return `[${nests ? texts.reduce((all, text) => `${all},${text}`) : texts.join(",")}]`;
 }
 
-function textOf({ message, scalar, words }: Field, value: unknown): string {
+function textOf({ message, scalar, enumNames: words }: Field, value: unknown): string {
   if (message !== "") return toJson(message, value as Message<typeof message>);
   if (scalar === "bytes") return `"${(value as Buffer).toString("base64")}"`;
   if (scalar === "int64" || scalar === "uint64") return `"${value}"`;
@@ -79,7 +79,11 @@ function readObject(name: MessageName, value: unknown, depth: number): Record<st
   return values;
 }
 
-function readValue({ name, message, scalar, words }: Field, given: unknown, depth: number): unknown {
+function readValue(
+  { name, message, scalar, enumNames: words }: Field,
+  given: unknown,
+  depth: number,
+): unknown {
   if (message !== "") return readObject(message, given, depth + 1);
   const expected = scalar ?? "name of a value";
   if (typeof given === "object" && given !== null)

@@ -1,6 +1,6 @@
 import { administrationMessages } from "./administration.ts";
+import { coordinationMessages } from "./coordination.ts";
 import { kvMessages } from "./kv.ts";
-import { waitingMessages } from "./waiting.ts";
 
 /** The names of an enum's values, by number. */
 const enums = {
@@ -16,7 +16,7 @@ const enums = {
   PermissionType: ["READ", "WRITE", "READWRITE"],
 } as const;
 
-type Tables = typeof kvMessages & typeof waitingMessages & typeof administrationMessages;
+type Tables = typeof kvMessages & typeof coordinationMessages & typeof administrationMessages;
 export type MessageName = keyof Tables;
 type EnumName = keyof typeof enums;
 
@@ -78,12 +78,12 @@ export interface Field {
   readonly isList: boolean;
   readonly scalar: keyof Scalars | undefined;
   /** The names of the enum's values, if the field is an enum. */
-  readonly words: readonly string[] | undefined;
+  readonly enumNames: readonly string[] | undefined;
   /** The field's message type, or "" if it is not a message. */
   readonly message: MessageName | "";
 }
 
-const tables: Tables = { ...kvMessages, ...waitingMessages, ...administrationMessages };
+const tables: Tables = { ...kvMessages, ...coordinationMessages, ...administrationMessages };
 
 /** The fields of each message, in the order of their numbers. */
 export const fieldsOf: Readonly<Record<MessageName, readonly Field[]>> = Object.fromEntries(
@@ -102,7 +102,7 @@ function makeField(name: string, number: number, kind: string): Field {
   return {
     name,
     number,
-    words,
+    enumNames: words,
     camelName: name.replace(/_([a-z])/g, (_, letter) => letter.toUpperCase()),
     isList: kind !== item,
     message: isMessage ? (item as MessageName) : "",

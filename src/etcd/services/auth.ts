@@ -6,8 +6,8 @@ import { changeUser, removeUser } from "../../server/commands/acl.ts";
 import type { ServerContext } from "../../server/context.ts";
 import type { Call, Method } from "../calls/call.ts";
 import type { Client } from "../calls/client.ts";
-import type { Pass } from "../calls/pass.ts";
-import { noRights, type Rights } from "../calls/rights.ts";
+import type { CallCredentials } from "../calls/credentials.ts";
+import { type KeyPermissions, noPermissions } from "../calls/permissions.ts";
 import { codes, EtcdError, tooManyRequests } from "../calls/status.ts";
 import { latin1, Roles, root, rootIsNeeded } from "./roles.ts";
 import { Tokens } from "./tokens.ts";
@@ -39,7 +39,7 @@ export class Auth {
         "AuthenticateRequest",
         "AuthenticateResponse",
         async (request, call) => ({
-          response: { token: await this.#logInInTurn(call, request.name, request.password) },
+          response: { token: await this.#logInSerially(call, request.name, request.password) },
           revision: host.revision,
         }),
       ),
@@ -88,37 +88,37 @@ export class Auth {
    * Returns the permissions of the call's user; undefined means unrestricted. Throws EtcdError if the client
    * must authenticate first.
    */
-  check(client: Client, { path, token }: Pass): Rights | undefined {
+  check(client: Client, { path, token }: CallCredentials): KeyPermissions | undefined {
     if (!this.#needsUser(client)) {
-      client.isStranger = false;
+      client.isUnauthenticated = false;
       return undefined;
     }
-    if (path === authenticate) return noRights;
+    if (path === authenticate) return noPermissions;
     const { access, settings } = this.#server;
     const { users } = access;
     // The cache key includes `requirepass` and the user table, so that a change to either verifies the token
     // again.
     const proven = `${token} ${settings.requirepass}`;
-    if (client.proven === proven && client.provenBy === users) return undefined;
+    if (client.verifiedToken === proven && client.verifiedUsers === users) return undefined;
     const user =
       token === "" || !this.#isOn
         ? this.#certified(client)
         : this.#tokens.ownerOf(token, (name) => this.#userNamed(name));
     if (user === undefined) {
       // Patroni asks the gateway for the addresses of members before it logs in.
-      if (path === memberList && client.usesGateway) return noRights;
+      if (path === memberList && client.usesGateway) return noPermissions;
       throw token === "" ? noName : wrongToken;
     }
-    client.isStranger = false;
+    client.isUnauthenticated = false;
     if (!user.isAll) return this.#roles.rightsOf(user);
-    client.proven = proven;
-    client.provenBy = users;
+    client.verifiedToken = proven;
+    client.verifiedUsers = users;
     return undefined;
   }
 
   /** Whether a connection still has to authenticate. */
   isAwaited(client: Client): boolean {
-    return client.isStranger && this.#needsUser(client) && this.#certified(client) === undefined;
+    return client.isUnauthenticated && this.#needsUser(client) && this.#certified(client) === undefined;
   }
 
   /**
@@ -171,11 +171,14 @@ export class Auth {
    * Serializes the logins of a connection. Otherwise the delay after a failure would not slow down concurrent
    * guesses.
    */
-  async #logInInTurn(call: Call, name: string, password: string): Promise<string> {
+  async #logInSerially(call: Call, name: string, password: string): Promise<string> {
     const { client } = call;
     if (!this.#isOn) throw notOn;
-    if (name.length + password.length > limits.strangerRequestBytesMax) throw wrongPassword;
-    if (client.loginsWaiting >= (client.isStranger ? limits.strangerCallsMax : limits.loginsWaitingMax))
+    if (name.length + password.length > limits.unauthenticatedRequestBytesMax) throw wrongPassword;
+    if (
+      client.loginsWaiting >=
+      (client.isUnauthenticated ? limits.unauthenticatedCallsMax : limits.loginsWaitingMax)
+    )
       throw tooManyRequests;
     client.loginsWaiting++;
     const token = client.lastLogin.then(() => (call.isOver ? "" : this.#logIn(client, name, password)));
@@ -193,7 +196,7 @@ export class Auth {
       Buffer.from(password),
     );
     if (user === undefined || !isRight) throw wrongPassword;
-    client.isStranger = false;
+    client.isUnauthenticated = false;
     return this.#tokens.make(name, user);
   }
 }

@@ -4,10 +4,10 @@ import { encodeAbout } from "../../peers/about.ts";
 import { isEncrypted } from "../../platform/net/tls-port.ts";
 import type { Change } from "../../raft/configuration.ts";
 import type { MemberChanges } from "../../replica/contract.ts";
-import { type MemberStanding, standingOf } from "../../server/cluster/standing.ts";
+import { type MemberInfo, topologyOf } from "../../server/cluster/topology.ts";
 import type { ServerContext } from "../../server/context.ts";
 import type { Call, Method } from "../calls/call.ts";
-import { noRights } from "../calls/rights.ts";
+import { noPermissions } from "../calls/permissions.ts";
 import { codes, EtcdError } from "../calls/status.ts";
 import { numberOf } from "../identity.ts";
 import type { Draft } from "../messages/schema.ts";
@@ -25,14 +25,14 @@ export function clusterService(
   ownAddress: () => Address | undefined,
   hasPeerTls: boolean,
 ): Readonly<Record<string, Method>> {
-  const members = (): readonly MemberStanding[] => {
-    const { self, members: all = [] } = standingOf(server) ?? {};
+  const members = (): readonly MemberInfo[] => {
+    const { self, members: all = [] } = topologyOf(server) ?? {};
     // A node that has always been alone has never announced its address.
     return all.map((member) => (member === self ? { ...member, etcd: member.etcd ?? ownAddress() } : member));
   };
   const list = (call: Call): Draft<"Member">[] =>
     members().map((member) => memberOf(member, call, hasPeerTls));
-  const named = (id: bigint): MemberStanding => {
+  const named = (id: bigint): MemberInfo => {
     const member = members().find(({ name }) => numberOf(name) === id);
     if (member === undefined) throw new EtcdError(codes.notFound, "etcdserver: member not found");
     return member;
@@ -65,7 +65,7 @@ export function clusterService(
       "MemberUpdateResponse",
       async ({ ID, peerURLs }, call) => {
         const { peerURLs: own } = memberOf(named(ID), call, hasPeerTls);
-        if (String(own) !== String(peerURLs)) throw tellsItself;
+        if (String(own) !== String(peerURLs)) throw cannotUpdateUrls;
         return { revision: 0, response: { members: list(call) } };
       },
     ),
@@ -82,12 +82,12 @@ export function clusterService(
  * Client URLs use TLS if the caller's own connection does. An unauthenticated caller gets only these URLs.
  */
 function memberOf(
-  { id, name, isVoter, etcd, peer }: MemberStanding,
+  { id, name, isVoter, etcd, peer }: MemberInfo,
   { client, pass }: Call,
   hasPeerTls: boolean,
 ): Draft<"Member"> {
   const clientURLs = urlsOf(etcd, isEncrypted(client.stream!));
-  if (pass.rights === noRights) return { clientURLs };
+  if (pass.rights === noPermissions) return { clientURLs };
   return {
     ID: numberOf(name),
     name: id,
@@ -138,7 +138,7 @@ function freeId(taken: readonly string[]): string {
 }
 
 const peerPortAbove = 10_000;
-const tellsItself = new EtcdError(
+const cannotUpdateUrls = new EtcdError(
   codes.failedPrecondition,
   "etcdserver: members tell their addresses themselves: start this one with --peer-announce",
 );

@@ -3,10 +3,10 @@ import type { Call, Method } from "../calls/call.ts";
 import { codes, EtcdError, errorOf } from "../calls/status.ts";
 import { decode } from "../messages/codec.ts";
 import type { Draft, Message } from "../messages/schema.ts";
-import { compareCreated, type LineHost, leave, WaitingLine } from "./line.ts";
 import { type Answer, type Answering, long, unary } from "./unary.ts";
+import { compareCreated, leave, WaitQueue, type WaitQueueHost } from "./wait-queue.ts";
 
-type Host = Answering & LineHost;
+type Host = Answering & WaitQueueHost;
 
 /**
  * The Election service. The first candidate in the queue is the leader, and its key holds the proclaimed
@@ -15,7 +15,7 @@ type Host = Answering & LineHost;
 export function electionService(host: Host): Readonly<Record<string, Method>> {
   return {
     Campaign: long(host, "CampaignRequest", "CampaignResponse", async ({ name, lease, value }, call) => {
-      const line = new WaitingLine(name, call, host);
+      const line = new WaitQueue(name, call, host);
       const joined = await line.join(lease, value);
       const { key, created: rev, former } = joined;
       if (former !== undefined && !former.value.equals(value))
@@ -28,17 +28,17 @@ export function electionService(host: Host): Readonly<Record<string, Method>> {
       proclaim(call, given(leader), value),
     ),
     Leader: unary(host, "LeaderRequest", "LeaderResponse", async ({ name }, call) => {
-      const { revision, kv } = await new WaitingLine(name, call, host).head();
+      const { revision, kv } = await new WaitQueue(name, call, host).head();
       if (kv === undefined) throw new EtcdError(codes.unknown, "election: no leader");
       return { revision, response: { kv } };
     }),
     Observe: {
       request: "LeaderRequest",
       response: "LeaderResponse",
-      isMany: true,
+      streamsResponses: true,
       answer(call, bytes, from, to) {
         const { name } = decode("LeaderRequest", bytes, from, to);
-        observe(new WaitingLine(name, call, host), call, host).catch((error) => call.refused(errorOf(error)));
+        observe(new WaitQueue(name, call, host), call, host).catch((error) => call.refused(errorOf(error)));
       },
     },
     Resign: unary(host, "ResignRequest", "HeaderOnly", async ({ leader }, { client }) => {
@@ -63,8 +63,8 @@ async function proclaim(
 }
 
 /** Streams the current leader and every value that it proclaims, until the client cancels. */
-async function observe(line: WaitingLine, call: Call, { answers }: Host): Promise<void> {
-  const tell = async (revision: number, kv: Draft<"KeyValue">): Promise<void> => {
+async function observe(line: WaitQueue, call: Call, { answers }: Host): Promise<void> {
+  const send = async (revision: number, kv: Draft<"KeyValue">): Promise<void> => {
     const { buffer, length } = answers.frameOf("LeaderResponse", revision, { kv });
     if (!call.send(buffer, 0, length, false)) await drained(call, line.signal);
   };
@@ -74,7 +74,7 @@ async function observe(line: WaitingLine, call: Call, { answers }: Host): Promis
       await line.next(line.range, revision + 1, ({ state }) => state !== undefined);
       continue;
     }
-    await tell(revision, kv);
+    await send(revision, kv);
     let known = revision;
     for (;;) {
       const change = await line.next(rangeOfKey(0, kv.key), known + 1, () => true);
@@ -82,7 +82,7 @@ async function observe(line: WaitingLine, call: Call, { answers }: Host): Promis
       known = change.revision;
       const { created, modified, version, value } = change.state;
       const revisions = { create_revision: BigInt(created), mod_revision: BigInt(modified) };
-      await tell(known, { ...revisions, key: kv.key, version: BigInt(version), value, lease: kv.lease });
+      await send(known, { ...revisions, key: kv.key, version: BigInt(version), value, lease: kv.lease });
     }
   }
 }

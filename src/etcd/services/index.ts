@@ -3,7 +3,7 @@ import type { Random } from "../../platform/random.ts";
 import type { MemberChanges } from "../../replica/contract.ts";
 import type { ServerContext } from "../../server/context.ts";
 import type { Watches } from "../../watches/contract.ts";
-import type { Answers } from "../calls/answers.ts";
+import type { ResponseEncoder } from "../calls/answers.ts";
 import type { Method } from "../calls/call.ts";
 import type { Client } from "../calls/client.ts";
 import { Auth } from "./auth.ts";
@@ -11,15 +11,15 @@ import { clusterService } from "./cluster.ts";
 import { electionService } from "./election.ts";
 import { kvService } from "./kv.ts";
 import { leaseService, newLease } from "./lease.ts";
-import type { LineHost } from "./line.ts";
 import { lockService } from "./lock.ts";
 import { maintenanceService } from "./maintenance.ts";
 import type { Answering } from "./unary.ts";
+import type { WaitQueueHost } from "./wait-queue.ts";
 import { WatchService } from "./watch.ts";
 
 /** What the services need from the node. */
 export interface ServiceParts {
-  readonly answers: Answers;
+  readonly answers: ResponseEncoder;
   readonly server: ServerContext;
   readonly watches: Watches;
   readonly random: Random;
@@ -36,11 +36,11 @@ export interface ServiceParts {
 }
 
 /** All services of etcd's API. */
-export class Services implements Answering, LineHost {
+export class Services implements Answering, WaitQueueHost {
   /** Methods by their paths in gRPC, such as /etcdserverpb.KV/Put. */
   readonly methods: ReadonlyMap<string, Method>;
   readonly auth: Auth;
-  readonly answers: Answers;
+  readonly answers: ResponseEncoder;
   readonly watches: Watches;
   readonly ownClient: Client;
   readonly #parts: ServiceParts;

@@ -2,18 +2,18 @@ import { limits } from "../../base/limits.ts";
 import { ProtobufReader } from "../../base/protobuf.ts";
 import { putsKeys } from "../../engine/etcd/requests.ts";
 import type { Method } from "../calls/call.ts";
-import type { Word } from "../calls/client.ts";
+import type { Subcommand } from "../calls/client.ts";
 import { codes, EtcdError } from "../calls/status.ts";
 import type { MessageName } from "../messages/schema.ts";
 
 /** Creates a method that passes its requests to the store without decoding them. */
-export function stored(word: Word, request: MessageName, response: MessageName): Method {
+export function stored(word: Subcommand, request: MessageName, response: MessageName): Method {
   return {
     request,
     response,
     answer(call, bytes, from, to) {
       if (to - from > limits.etcdRequestBytesMax) throw tooLarge;
-      call.client.ask(word, bytes, from, to, call);
+      call.client.submit(word, bytes, from, to, call);
     },
   };
 }
@@ -22,7 +22,7 @@ const range: Method = {
   request: "RangeRequest",
   response: "RangeResponse",
   answer(call, bytes, from, to) {
-    call.client.ask("range", bytes, from, to, call, isSerializable(bytes, from, to));
+    call.client.submit("range", bytes, from, to, call, isSerializable(bytes, from, to));
   },
 };
 

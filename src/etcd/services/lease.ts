@@ -1,6 +1,6 @@
 import type { Random } from "../../platform/random.ts";
-import type { Answers } from "../calls/answers.ts";
-import type { Call, Inbox, Method } from "../calls/call.ts";
+import type { ResponseEncoder } from "../calls/answers.ts";
+import type { Call, Method, RequestStream } from "../calls/call.ts";
 import { stored } from "./kv.ts";
 import { type Answering, unary } from "./unary.ts";
 
@@ -15,7 +15,7 @@ export function leaseService(answering: Answering & { newLease(): bigint }): Rec
     LeaseKeepAlive: {
       request: "LeaseKeepAliveRequest",
       response: "LeaseKeepAliveResponse",
-      isMany: true,
+      streamsResponses: true,
       open: (call) => new KeepAlives(call, answering.answers),
     },
     LeaseTimeToLive: stored("leasetimetolive", "LeaseTimeToLiveRequest", "LeaseTimeToLiveResponse"),
@@ -29,20 +29,20 @@ export function newLease(random: Random): bigint {
 }
 
 /** A keep-alive stream. Each request names a lease, and each response contains its new TTL. */
-class KeepAlives implements Inbox {
+class KeepAlives implements RequestStream {
   readonly #call: Call;
-  readonly #answers: Answers;
+  readonly #answers: ResponseEncoder;
   #pending = 0;
   #hasEnded = false;
 
-  constructor(call: Call, answers: Answers) {
+  constructor(call: Call, answers: ResponseEncoder) {
     this.#call = call;
     this.#answers = answers;
   }
 
   message(bytes: Buffer, from: number, to: number): void {
     this.#pending++;
-    this.#call.client.ask("leasekeepalive", bytes, from, to, this);
+    this.#call.client.submit("leasekeepalive", bytes, from, to, this);
   }
 
   ended(): void {

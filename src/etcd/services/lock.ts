@@ -1,14 +1,14 @@
 import type { Method } from "../calls/call.ts";
-import { type LineHost, WaitingLine } from "./line.ts";
 import { type Answering, long, unary } from "./unary.ts";
+import { WaitQueue, type WaitQueueHost } from "./wait-queue.ts";
 
 /**
  * The Lock service, for clients without their own lock implementation. The head of the queue holds the lock.
  */
-export function lockService(host: Answering & LineHost): Readonly<Record<string, Method>> {
+export function lockService(host: Answering & WaitQueueHost): Readonly<Record<string, Method>> {
   return {
     Lock: long(host, "LockRequest", "LockResponse", async ({ name, lease }, call) => {
-      const line = new WaitingLine(name, call, host);
+      const line = new WaitQueue(name, call, host);
       const { place, revision } = await line.reachHead(await line.join(lease, Buffer.alloc(0)));
       return { revision, response: { key: place.key } };
     }),

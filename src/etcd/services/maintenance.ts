@@ -1,4 +1,4 @@
-import { standingOf } from "../../server/cluster/standing.ts";
+import { topologyOf } from "../../server/cluster/topology.ts";
 import type { ServerContext } from "../../server/context.ts";
 import type { Method } from "../calls/call.ts";
 import type { Client } from "../calls/client.ts";
@@ -43,7 +43,7 @@ export function maintenanceService(
       return { revision: host.revision, response: { hash, hash_revision: BigInt(revision) } };
     }),
     MoveLeader: unary(host, "MoveLeaderRequest", "HeaderOnly", async ({ targetID }) => {
-      const target = standingOf(server)?.members.find(({ name }) => numberOf(name) === targetID);
+      const target = topologyOf(server)?.members.find(({ name }) => numberOf(name) === targetID);
       if (target?.isVoter !== true) throw badTransferee;
       await changesOf(host).transferLeadership(target.id);
       return { revision: host.revision, response: {} };
@@ -57,7 +57,7 @@ export function maintenanceService(
     Snapshot: {
       request: "Nothing",
       response: "SnapshotResponse",
-      isMany: true,
+      streamsResponses: true,
       answer: (call) => sendSnapshot(snapshots, call, replica, etcdVersion),
     },
   };
@@ -65,7 +65,7 @@ export function maintenanceService(
 
 function statusOf(server: ServerContext): Draft<"StatusResponse"> {
   const { store, status, persistence, trouble } = server.replica;
-  const standing = standingOf(server);
+  const standing = topologyOf(server);
   const applied = BigInt(status?.applyIndex ?? store.revision);
   const problem = trouble?.everything ?? trouble?.everyWrite ?? trouble?.growth;
   return {
@@ -88,8 +88,8 @@ function alarmsOf(server: ServerContext): Draft<"AlarmMember">[] {
   const { maxmemoryBytes } = server.settings;
   const { evictor, budget } = server;
   const isOver =
-    maxmemoryBytes > 0 && (evictor.isOn ? evictor.isFull : !evictor.awaitsLeader && budget.roomBytes() < 0);
-  const self = standingOf(server)?.self;
+    maxmemoryBytes > 0 && (evictor.isOn ? evictor.isFull : !evictor.awaitsLeader && budget.freeBytes() < 0);
+  const self = topologyOf(server)?.self;
   if (self === undefined) return [];
   const alarms = isFull || isOver || trouble?.growth !== undefined ? [noSpace] : [];
   if ((persistence?.stateCheck.alarm ?? "none") !== "none") alarms.push(corrupt);

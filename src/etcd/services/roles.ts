@@ -4,7 +4,7 @@ import { defaultUser, roleMark } from "../../engine/state/users/users.ts";
 import { changeUser, removeUser } from "../../server/commands/acl.ts";
 import type { ServerContext } from "../../server/context.ts";
 import type { Method } from "../calls/call.ts";
-import { Rights } from "../calls/rights.ts";
+import { KeyPermissions } from "../calls/permissions.ts";
 import { codes, EtcdError } from "../calls/status.ts";
 import type { Draft, Message } from "../messages/schema.ts";
 import { rangeOf } from "../watch/key-watch.ts";
@@ -53,10 +53,10 @@ export class Roles {
       RoleGrantPermission: change(host, "AuthRoleGrantPermissionRequest", async ({ name, perm }) => {
         if (perm === undefined || perm.permType > readWrite) throw noPermission;
         this.#known(name);
-        await changeUser(server, rowOf(name), `${placeOf(perm)}=${rightsOf(perm)}`);
+        await changeUser(server, rowOf(name), `${rangeRuleOf(perm)}=${rightsOf(perm)}`);
       }),
       RoleRevokePermission: change(host, "AuthRoleRevokePermissionRequest", async ({ role, ...range }) => {
-        const place = placeOf(range);
+        const place = rangeRuleOf(range);
         if (!this.#known(role).grants.has(place)) throw notPermitted;
         await changeUser(server, rowOf(role), `-${place}`);
       }),
@@ -69,10 +69,10 @@ export class Roles {
   }
 
   /** The permissions of a user without the role "root". */
-  rightsOf(user: User): Rights {
+  rightsOf(user: User): KeyPermissions {
     const roles = this.of(user);
     const permissions = roles.flatMap((name) => permissionsOf(this.#known(name)));
-    return new Rights(
+    return new KeyPermissions(
       Buffer.from(user.name, "latin1").toString(),
       roles,
       permissions.flatMap((permission) => {
@@ -84,12 +84,12 @@ export class Roles {
 
   async grant(user: User, role: string): Promise<void> {
     if (role !== root) this.#known(role);
-    await changeUser(this.#server, user.name, ...(role === root ? allRights : [grantOf(role)]));
+    await changeUser(this.#server, user.name, ...(role === root ? rootRules : [grantOf(role)]));
   }
 
   async revoke(user: User, role: string): Promise<void> {
     if (!has(user, role)) throw notGranted;
-    await changeUser(this.#server, user.name, ...(role === root ? noRights : [`-${grantOf(role)}`]));
+    await changeUser(this.#server, user.name, ...(role === root ? revokeRootRules : [`-${grantOf(role)}`]));
   }
 
   get #names(): string[] {
@@ -115,8 +115,8 @@ const readWrite = 2;
 const everything: Draft<"Permission"> = { permType: readWrite, range_end: Buffer.from([0]) };
 
 /** The ACL rules that grant the role "root". The list below revokes it. */
-export const allRights: readonly string[] = ["allkeys", "allchannels", "allcommands"];
-const noRights = ["resetkeys", "resetchannels", "nocommands", "clearselectors"];
+export const rootRules: readonly string[] = ["allkeys", "allchannels", "allcommands"];
+const revokeRootRules = ["resetkeys", "resetchannels", "nocommands", "clearselectors"];
 
 function has({ isAll, rules }: User, role: string): boolean {
   return role === root ? isAll : rules.grants.has(grantOf(role));
@@ -128,7 +128,7 @@ export function grantOf(role: string): string {
 }
 
 /** The ACL rule that names a role's key range, without its access mask: "range:KEY:END". */
-export function placeOf({ key, range_end }: Pick<Permission, "key" | "range_end">): string {
+export function rangeRuleOf({ key, range_end }: Pick<Permission, "key" | "range_end">): string {
   return `range:${key.toString("hex")}:${range_end.toString("hex")}`;
 }
 

@@ -1,11 +1,11 @@
 import { createHash } from "node:crypto";
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
-import { digestBytes, zerosBehind } from "../../log/snapshots/etcd-tail.ts";
+import { digestBytes, paddingAfter } from "../../log/snapshots/etcd-tail.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { HeldSnapshot, Replica } from "../../replica/contract.ts";
 import { readBackup, takeBackup, verifyBackup } from "../../server/take-backup.ts";
-import type { Answers } from "../calls/answers.ts";
+import type { ResponseEncoder } from "../calls/answers.ts";
 import type { Call } from "../calls/call.ts";
 import { codes, EtcdError, errorOf } from "../calls/status.ts";
 
@@ -14,11 +14,11 @@ import { codes, EtcdError, errorOf } from "../calls/status.ts";
  * clients expect.
  */
 export class BackupSender {
-  readonly #answers: Answers;
+  readonly #answers: ResponseEncoder;
   readonly #clock: Clock;
   #running = 0;
 
-  constructor(answers: Answers, clock: Clock) {
+  constructor(answers: ResponseEncoder, clock: Clock) {
     this.#answers = answers;
     this.#clock = clock;
   }
@@ -43,7 +43,7 @@ export class BackupSender {
     });
     const digest = createHash("sha256");
     const buffer = Buffer.allocUnsafeSlow(blobBytes);
-    const size = snapshot.bytes + zerosBehind(snapshot.bytes);
+    const size = snapshot.bytes + paddingAfter(snapshot.bytes);
     for (let at = 0; at < size && !call.isOver; ) {
       const blob =
         at < snapshot.bytes ? await readBackup(snapshot, at, buffer) : Buffer.alloc(size - snapshot.bytes);

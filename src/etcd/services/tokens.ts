@@ -26,18 +26,18 @@ export class Tokens {
   /** Creates a token for a user who has authenticated under `name`. */
   make(name: string, user: User): string {
     const nonce = this.#random.bytes(16).toString("hex");
-    return `${Buffer.from(name).toString("base64url")}.${nonce}.${this.#proofOf(user, nonce)}`;
+    return `${Buffer.from(name).toString("base64url")}.${nonce}.${this.#signatureOf(user, nonce)}`;
   }
 
   /** The user of a token; undefined if the token is invalid or outdated. */
   ownerOf(token: string, userNamed: (name: string) => User | undefined): User | undefined {
     const [encoded = "", nonce = "", proof = ""] = token.split(".");
     const user = userNamed(Buffer.from(encoded, "base64url").toString());
-    return user?.rules.isOn && isSameDigest(proof, this.#proofOf(user, nonce)) ? user : undefined;
+    return user?.rules.isOn && isSameDigest(proof, this.#signatureOf(user, nonce)) ? user : undefined;
   }
 
   /** The signature covers the passwords, so changing them invalidates the token. */
-  #proofOf({ name, rules }: User, nonce: string): string {
+  #signatureOf({ name, rules }: User, nonce: string): string {
     const { access, settings } = this.#server;
     const passwords =
       name === defaultUser && !access.isDefaultChanged ? [settings.requirepass] : [...rules.passwords];

@@ -1,4 +1,4 @@
-import type { Answers } from "../calls/answers.ts";
+import type { ResponseEncoder } from "../calls/answers.ts";
 import type { Call, Method } from "../calls/call.ts";
 import { errorOf } from "../calls/status.ts";
 import { decode } from "../messages/codec.ts";
@@ -6,7 +6,7 @@ import type { Draft, Message, MessageName } from "../messages/schema.ts";
 
 /** What services need to build responses. */
 export interface Answering {
-  readonly answers: Answers;
+  readonly answers: ResponseEncoder;
   /** The current revision of this member's state. */
   readonly revision: number;
 }

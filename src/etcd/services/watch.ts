@@ -1,16 +1,16 @@
 import type { Clock, Timer } from "../../platform/clock.ts";
 import type { Watches } from "../../watches/contract.ts";
-import type { Answers } from "../calls/answers.ts";
+import type { ResponseEncoder } from "../calls/answers.ts";
 import type { Method } from "../calls/call.ts";
 import { WatchEvents } from "../watch/events.ts";
 import { type WatchHost, WatchStream } from "../watch/watch-stream.ts";
 
 /** The interval of progress notifications for an idle watch that requested them, as in etcd. */
-const quietMs = 600_000;
+const progressIntervalMs = 600_000;
 
 /** The Watch service: streams key changes to clients. */
 export class WatchService implements WatchHost {
-  readonly answers: Answers;
+  readonly answers: ResponseEncoder;
   readonly events: WatchEvents;
   readonly watches: Watches;
   readonly clock: Clock;
@@ -19,22 +19,22 @@ export class WatchService implements WatchHost {
     Watch: {
       request: "WatchRequest",
       response: "WatchResponse",
-      isMany: true,
+      streamsResponses: true,
       open: (call) => new WatchStream(call, this),
     },
   };
   readonly #revision: () => number;
-  readonly #notes: Timer;
+  readonly #progressTimer: Timer;
 
   /** `revision` returns the revision of this member's state. */
-  constructor(answers: Answers, watches: Watches, clock: Clock, revision: () => number) {
+  constructor(answers: ResponseEncoder, watches: Watches, clock: Clock, revision: () => number) {
     this.answers = answers;
     this.events = new WatchEvents(answers);
     this.watches = watches;
     this.clock = clock;
     this.#revision = revision;
-    this.#notes = clock.every(quietMs, () => {
-      for (const stream of this.streams) stream.tellQuiet();
+    this.#progressTimer = clock.every(progressIntervalMs, () => {
+      for (const stream of this.streams) stream.sendIdleProgress();
     });
   }
 
@@ -43,7 +43,7 @@ export class WatchService implements WatchHost {
   }
 
   close(): void {
-    this.#notes.cancel();
+    this.#progressTimer.cancel();
     for (const stream of this.streams) stream.close();
   }
 }

@@ -2,16 +2,16 @@ import { limits } from "../../base/limits.ts";
 import { ProtobufWriter } from "../../base/protobuf.ts";
 import type { KeyChange, KeyState } from "../../engine/state/history/change-reader.ts";
 import type { ChangeBatch } from "../../watches/contract.ts";
-import type { Answers } from "../calls/answers.ts";
+import type { ResponseEncoder } from "../calls/answers.ts";
 
 /** The options of a watch that determine which events it gets and in what form. */
-export interface Wishes {
+export interface EventOptions {
   readonly wantsPuts: boolean;
   readonly wantsDeletes: boolean;
   /** Whether events include the key's previous state (prev_kv). */
   readonly wantsPrevious: boolean;
   /** Whether a large response may be split into fragments. */
-  readonly takesParts: boolean;
+  readonly allowsFragments: boolean;
 }
 
 /**
@@ -20,28 +20,28 @@ export interface Wishes {
  * watch ID 0, which most clients use.
  */
 export class WatchEvents {
-  readonly #answers: Answers;
-  readonly #made = new WeakMap<ChangeBatch, Made[]>();
+  readonly #answers: ResponseEncoder;
+  readonly #encoded = new WeakMap<ChangeBatch, EncodedBatch[]>();
 
-  constructor(answers: Answers) {
+  constructor(answers: ResponseEncoder) {
     this.#answers = answers;
   }
 
   /**
    * Returns the framed gRPC messages for one watch. The result is empty if the watch filters out all changes.
    */
-  framesOf(batch: ChangeBatch, watchId: bigint, wishes: Wishes): readonly Buffer[] {
-    const kind = kindOf(wishes);
-    let kinds = this.#made.get(batch);
+  framesOf(batch: ChangeBatch, watchId: bigint, options: EventOptions): readonly Buffer[] {
+    const kind = kindOf(options);
+    let kinds = this.#encoded.get(batch);
     if (kinds === undefined) {
       kinds = [];
-      this.#made.set(batch, kinds);
+      this.#encoded.set(batch, kinds);
     }
-    kinds[kind] ??= { parts: eventsIn(batch, wishes), frames: undefined };
-    const made = kinds[kind];
-    if (watchId !== 0n) return this.#frames(batch, made.parts, watchId);
-    made.frames ??= this.#frames(batch, made.parts, 0n);
-    return made.frames;
+    kinds[kind] ??= { parts: eventsIn(batch, options), frames: undefined };
+    const encoded = kinds[kind];
+    if (watchId !== 0n) return this.#frames(batch, encoded.parts, watchId);
+    encoded.frames ??= this.#frames(batch, encoded.parts, 0n);
+    return encoded.frames;
   }
 
   #frames({ changes }: ChangeBatch, parts: readonly Buffer[], watchId: bigint): Buffer[] {
@@ -58,26 +58,31 @@ export class WatchEvents {
   }
 }
 
-interface Made {
+interface EncodedBatch {
   /** The encoded events. There are several parts if they are large and the watch accepts fragments. */
   readonly parts: readonly Buffer[];
   /** The cached frames for watch ID 0. */
   frames: readonly Buffer[] | undefined;
 }
 
-function kindOf({ wantsPuts, wantsDeletes, wantsPrevious, takesParts }: Wishes): number {
+function kindOf({
+  wantsPuts,
+  wantsDeletes,
+  wantsPrevious,
+  allowsFragments: takesParts,
+}: EventOptions): number {
   return (
     Number(wantsPuts) | (Number(wantsDeletes) << 1) | (Number(wantsPrevious) << 2) | (Number(takesParts) << 3)
   );
 }
 
-function eventsIn({ changes }: ChangeBatch, wishes: Wishes): Buffer[] {
+function eventsIn({ changes }: ChangeBatch, options: EventOptions): Buffer[] {
   const parts: Buffer[] = [];
   for (const change of changes) {
-    if (change.state === undefined ? !wishes.wantsDeletes : !wishes.wantsPuts) continue;
+    if (change.state === undefined ? !options.wantsDeletes : !options.wantsPuts) continue;
     const before = events.length;
-    writeEvent(change, wishes.wantsPrevious);
-    if (!wishes.takesParts || before === 0 || events.length <= limits.etcdRequestBytesMax) continue;
+    writeEvent(change, options.wantsPrevious);
+    if (!options.allowsFragments || before === 0 || events.length <= limits.etcdRequestBytesMax) continue;
     // The event that exceeded the size limit starts the next fragment.
     const whole = events.take();
     parts.push(whole.subarray(0, before));

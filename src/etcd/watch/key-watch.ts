@@ -1,16 +1,16 @@
 import type { ChangeBatch, KeyRange, Watch, WatchEnd, Watcher, Watches } from "../../watches/contract.ts";
 import type { Message } from "../messages/schema.ts";
-import type { Wishes } from "./events.ts";
+import type { EventOptions } from "./events.ts";
 import type { WatchStream } from "./watch-stream.ts";
 
 /** One etcd watch within a Watch stream. */
 export class KeyWatch implements Watcher {
   readonly id: bigint;
-  readonly wishes: Wishes;
+  readonly eventOptions: EventOptions;
   /** Whether the "created" response has been sent to the client. */
   hasBegun = false;
   /** Responses to later requests, which are deferred until the "created" response has been sent. */
-  readonly answersBehind: (() => void)[] = [];
+  readonly deferredResponses: (() => void)[] = [];
   readonly #stream: WatchStream;
   readonly #wantsProgress: boolean;
   #watch: Watch | undefined;
@@ -23,11 +23,11 @@ export class KeyWatch implements Watcher {
     this.id = id;
     this.#stream = stream;
     this.#wantsProgress = request.progress_notify;
-    this.wishes = {
+    this.eventOptions = {
       wantsPuts: !request.filters.includes(noPut),
       wantsDeletes: !request.filters.includes(noDelete),
       wantsPrevious: request.prev_kv,
-      takesParts: request.fragment,
+      allowsFragments: request.fragment,
     };
   }
 
@@ -37,8 +37,8 @@ export class KeyWatch implements Watcher {
 
   begun(revision: number): void {
     this.hasBegun = true;
-    this.#stream.tell(revision, { watch_id: this.id, created: true });
-    for (const answer of this.answersBehind.splice(0)) answer();
+    this.#stream.sendResponse(revision, { watch_id: this.id, created: true });
+    for (const answer of this.deferredResponses.splice(0)) answer();
   }
 
   get upTo(): number {

@@ -1,8 +1,8 @@
 import { limits } from "../../base/limits.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { ChangeBatch, WatchEnd, Watches } from "../../watches/contract.ts";
-import type { Answers } from "../calls/answers.ts";
-import type { Call, Inbox } from "../calls/call.ts";
+import type { ResponseEncoder } from "../calls/answers.ts";
+import type { Call, RequestStream } from "../calls/call.ts";
 import { noLeader, stopped } from "../calls/status.ts";
 import { decode } from "../messages/codec.ts";
 import type { Draft, Message } from "../messages/schema.ts";
@@ -11,7 +11,7 @@ import { KeyWatch, rangeOf } from "./key-watch.ts";
 
 /** The dependencies shared by all Watch streams of a node. */
 export interface WatchHost {
-  readonly answers: Answers;
+  readonly answers: ResponseEncoder;
   readonly events: WatchEvents;
   readonly watches: Watches;
   readonly clock: Clock;
@@ -25,7 +25,7 @@ export interface WatchHost {
  * One bidirectional Watch stream. The client's messages create and cancel watches, and the responses carry
  * the events of all of them, each tagged with its watch ID.
  */
-export class WatchStream implements Inbox {
+export class WatchStream implements RequestStream {
   readonly #call: Call;
   readonly #host: WatchHost;
   readonly #watches = new Map<bigint, KeyWatch>();
@@ -65,7 +65,7 @@ export class WatchStream implements Inbox {
     else if (request.cancel_request !== undefined) this.#cancel(request.cancel_request.watch_id);
     else if (request.progress_request !== undefined) {
       this.#owedFrom = this.#host.revision;
-      this.tellProgress();
+      this.sendProgress();
     }
   }
 
@@ -85,7 +85,7 @@ export class WatchStream implements Inbox {
    */
   send(batch: ChangeBatch, watch: KeyWatch): boolean {
     let isTaken = true;
-    for (const frame of this.#host.events.framesOf(batch, watch.id, watch.wishes)) {
+    for (const frame of this.#host.events.framesOf(batch, watch.id, watch.eventOptions)) {
       isTaken = this.#call.send(frame, 0, frame.length, true);
       this.#unreadBytes = isTaken ? 0 : this.#unreadBytes + frame.length;
     }
@@ -116,7 +116,7 @@ export class WatchStream implements Inbox {
   watchEnded({ id }: KeyWatch, end: WatchEnd): void {
     if (end.reason === "compacted") {
       this.#watches.delete(id);
-      this.tell(0, { watch_id: id, canceled: true, compact_revision: BigInt(end.oldest) });
+      this.sendResponse(0, { watch_id: id, canceled: true, compact_revision: BigInt(end.oldest) });
       return;
     }
     this.close();
@@ -125,34 +125,34 @@ export class WatchStream implements Inbox {
     this.#call.refused(this.#call.needsLeader ? noLeader : stopped);
   }
 
-  tell(revision: number, response: Draft<"WatchResponse">): void {
+  sendResponse(revision: number, response: Draft<"WatchResponse">): void {
     const { buffer, length } = this.#host.answers.frameOf("WatchResponse", revision, response);
     this.#call.send(buffer, 0, length, false);
   }
 
   /** Sends the requested progress notification as soon as no watch has older events pending. */
-  tellProgress(): void {
+  sendProgress(): void {
     if (this.#owedFrom === undefined || this.#isWaitingForProgress) return;
     let revision = this.#host.revision;
     if (revision !== this.#sentUpTo)
       for (const { upTo } of this.#watches.values()) revision = Math.min(revision, upTo);
     if (revision < this.#owedFrom) {
       this.#isWaitingForProgress = true;
-      this.#host.clock.after(lookMs, () => {
+      this.#host.clock.after(progressRetryMs, () => {
         this.#isWaitingForProgress = false;
-        this.tellProgress();
+        this.sendProgress();
       });
       return;
     }
     this.#sentUpTo = revision;
     this.#owedFrom = undefined;
-    this.tell(revision, { watch_id: noWatch });
+    this.sendResponse(revision, { watch_id: noWatch });
   }
 
   /** Sends a periodic progress notification to each idle watch that asked for them. */
-  tellQuiet(): void {
+  sendIdleProgress(): void {
     for (const watch of this.#watches.values())
-      if (watch.isQuiet()) this.tell(watch.upTo, { watch_id: watch.id });
+      if (watch.isQuiet()) this.sendResponse(watch.upTo, { watch_id: watch.id });
   }
 
   #create(request: Message<"WatchCreateRequest">): void {
@@ -167,7 +167,7 @@ export class WatchStream implements Inbox {
     else if (this.#watches.size >= limits.etcdWatchesMax) refusal = "etcdserver: too many requests";
     if (refusal !== "" || range === undefined) {
       const answer = { watch_id: noWatch, created: true, canceled: true, cancel_reason: refusal };
-      this.#inTurn(() => this.tell(this.#host.revision, answer));
+      this.#inOrder(() => this.sendResponse(this.#host.revision, answer));
       return;
     }
     const watch = new KeyWatch(request.watch_id === 0n ? this.#newId() : request.watch_id, request, this);
@@ -180,10 +180,10 @@ export class WatchStream implements Inbox {
   #cancel(id: bigint): void {
     const watch = this.#watches.get(id);
     if (watch === undefined) return;
-    this.#inTurn(() => {
+    this.#inOrder(() => {
       watch.close();
       this.#watches.delete(id);
-      this.tell(this.#host.revision, { watch_id: id, canceled: true });
+      this.sendResponse(this.#host.revision, { watch_id: id, canceled: true });
     });
   }
 
@@ -191,9 +191,9 @@ export class WatchStream implements Inbox {
    * Runs `respond` once all previously requested watches have been created, because the client expects
    * responses in request order.
    */
-  #inTurn(respond: () => void): void {
+  #inOrder(respond: () => void): void {
     if (this.#newest === undefined || this.#newest.hasBegun) respond();
-    else this.#newest.answersBehind.push(respond);
+    else this.#newest.deferredResponses.push(respond);
   }
 
   #newId(): bigint {
@@ -208,7 +208,7 @@ const noWatch = -1n;
  * The delay before checking again whether all events have been sent. They normally arrive within
  * milliseconds.
  */
-const lookMs = 10;
+const progressRetryMs = 10;
 /**
  * The limit on unread event bytes. Beyond it, the stream's other watches pause and later catch up from the
  * history.

@@ -30,11 +30,11 @@ export interface CheckLogOptions {
 /** Checks every segment. After a corrupt one, the scan restarts at the next segment. */
 export async function checkLog(options: CheckLogOptions): Promise<LogReport> {
   const files: FileReport[] = [];
-  let log = await look(options, "", files);
+  let log = await scanAfter(options, "", files);
   const isDamaged = log.fault !== undefined;
   const lost = isDamaged ? undefined : lostRecords(log);
   const { firstIndex, isEmpty } = log.runs;
-  while (log.fault !== undefined) log = await look(options, basename(log.fault.file), files);
+  while (log.fault !== undefined) log = await scanAfter(options, basename(log.fault.file), files);
   const { lastIndex, lastTerm } = log.runs;
   return {
     files,
@@ -57,7 +57,7 @@ interface Range {
  * Scans the segments after the one named `behind`, and adds a report for each to `files`, up to the first
  * corrupt one.
  */
-async function look(options: CheckLogOptions, behind: string, files: FileReport[]): Promise<ScannedLog> {
+async function scanAfter(options: CheckLogOptions, behind: string, files: FileReport[]): Promise<ScannedLog> {
   const ranges = new Map<string, Range>();
   const log = await scanLog({
     ...options,

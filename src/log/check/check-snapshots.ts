@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import { KvorumError } from "../../base/errors.ts";
 import type { Disk } from "../../platform/disk/disk.ts";
-import { isCode } from "../calls.ts";
 import { isNewer } from "../fault.ts";
+import { isCode } from "../file-helpers.ts";
 import type { SnapshotMeta } from "../snapshots/snapshot-file.ts";
 import { manifest, snapshotNames } from "../snapshots/snapshots.ts";
 import { verifySnapshot } from "../snapshots/verify-snapshot.ts";
@@ -35,11 +35,11 @@ export async function checkSnapshots(
   const files: FileReport[] = [];
   const whole: SnapshotMeta[] = [];
   const folder = join(options.directory, "snapshots");
-  const kept = await judged(files, manifest, snapshotNames(options.disk, folder));
+  const kept = await valueOrReport(files, manifest, snapshotNames(options.disk, folder));
   if (kept === undefined) return { files, whole };
   files.push({ file: `snapshots/${manifest}`, state: "whole", text: `names ${kept.length}` });
   for (const name of kept) {
-    const meta = await judged(files, name, verified(options, join(folder, name)));
+    const meta = await valueOrReport(files, name, verified(options, join(folder, name)));
     if (meta === undefined) continue;
     const isForeign = options.clusterId !== undefined && meta.clusterId !== options.clusterId;
     if (!isForeign) whole.push(meta);
@@ -62,7 +62,11 @@ async function verified({ disk, onProgress }: CheckSnapshotsOptions, path: strin
  * Awaits `value`. If it rejects with KvorumError, adds a report for the file to `files` and resolves with
  * undefined.
  */
-async function judged<T>(files: FileReport[], name: string, value: Promise<T>): Promise<T | undefined> {
+async function valueOrReport<T>(
+  files: FileReport[],
+  name: string,
+  value: Promise<T>,
+): Promise<T | undefined> {
   try {
     return await value;
   } catch (error) {

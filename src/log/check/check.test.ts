@@ -14,7 +14,7 @@ import { readIdentity, saveIdentity } from "../directory/identity.ts";
 import { PeerBoots } from "../directory/peer-boots.ts";
 import { snapshotFormat } from "../snapshots/snapshot-file.ts";
 import { SnapshotStore } from "../snapshots/snapshots.ts";
-import { cutTail } from "../wal/recover.ts";
+import { zeroTornTail } from "../wal/recover.ts";
 import { checkDirectory, type DirectoryReport, type FileReport } from "./check.ts";
 
 type Files = Map<string, Buffer>;
@@ -99,7 +99,7 @@ test("a torn tail is no corruption: it is named, and cutting it leaves a whole l
     spare,
   ]);
   assert.equal(report.state, "torn");
-  await cutTail(disk, report.log.torn!);
+  await zeroTornTail(disk, report.log.torn!);
   assert.equal((await checkDirectory({ disk, directory: "/data" })).state, "whole");
 });
 
@@ -315,6 +315,6 @@ test("what is known of other members is whole or not", async () => {
   assert.ok((await linesFor(files)).some((text) => text.startsWith("peers.json corrupt: ")));
   const disk = SimDisk.fromFiles(await healthy());
   const boots = await PeerBoots.open(disk, "/data");
-  await boots.judge({ id: "n2", incarnation: "0011223344556677", boot: 3, run: "00" });
+  await boots.checkAndRecord({ id: "n2", incarnation: "0011223344556677", boot: 3, run: "00" });
   assert.ok((await linesFor(disk.snapshotFiles())).includes("peers.json whole: knows 1 other nodes"));
 });

@@ -1,14 +1,14 @@
 import { join } from "node:path";
 import { KvorumError } from "../../base/errors.ts";
 import type { Disk } from "../../platform/disk/disk.ts";
-import { isCode, namesIn } from "../calls.ts";
-import { stateFolders } from "../directory/anew.ts";
 import { corruptionFile, readCorruptionMark } from "../directory/corruption-mark.ts";
 import { readHardState, type StoredHardState, staleness } from "../directory/hard-state.ts";
 import { type Identity, readIdentity, unfinishedWork } from "../directory/identity.ts";
 import { readPeerBoots } from "../directory/peer-boots.ts";
+import { stateFolders } from "../directory/reset-state.ts";
 import { readSkipped, type SkippedCommand, skippedFile } from "../directory/skipped-commands.ts";
 import { isNewer } from "../fault.ts";
+import { isCode, listIfExists } from "../file-helpers.ts";
 import { checkLog, type LogReport } from "./check-log.ts";
 import { checkSnapshots, type SnapshotsReport } from "./check-snapshots.ts";
 
@@ -66,8 +66,8 @@ export async function checkDirectory(options: CheckOptions): Promise<DirectoryRe
   const skipped = await reading(skippedFile, readSkipped(disk, directory));
   const mark = await reading(corruptionFile, readCorruptionMark(disk, directory));
   const clusterId = identity.value?.clusterId;
-  const walNames = await namesIn(disk, join(directory, "wal"));
-  const snapshotFiles = await namesIn(disk, join(directory, "snapshots"));
+  const walNames = await listIfExists(disk, join(directory, "wal"));
+  const snapshotFiles = await listIfExists(disk, join(directory, "snapshots"));
   const log = await checkLog({
     ...options,
     clusterId: clusterId === undefined ? undefined : Buffer.from(clusterId, "hex"),
@@ -166,7 +166,7 @@ function skippedReports(commands: readonly SkippedCommand[] = []): FileReport[] 
  * Whether the report is for an intact corrupt.json, which marks a state that differs from the majority's and
  * is repaired after startup. A damaged marker file prevents startup instead.
  */
-export function isOutvotedMark({ file, index }: FileReport): boolean {
+export function isStateMismatchMark({ file, index }: FileReport): boolean {
   return file === corruptionFile && index !== undefined;
 }
 

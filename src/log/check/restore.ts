@@ -7,11 +7,11 @@ import type { Clock } from "../../platform/clock.ts";
 import type { Disk, FileSource } from "../../platform/disk/disk.ts";
 import { silentLogger } from "../../platform/logger.ts";
 import type { Random } from "../../platform/random.ts";
-import { namesIn, removeIfThere } from "../calls.ts";
-import { beginLog, clearState, stateFolders } from "../directory/anew.ts";
 import { saveHardState } from "../directory/hard-state.ts";
 import { type Identity, newIdentity, readIdentity, saveIdentity } from "../directory/identity.ts";
+import { beginLog, clearState, stateFolders } from "../directory/reset-state.ts";
 import { skippedFile } from "../directory/skipped-commands.ts";
+import { listIfExists, removeIfExists } from "../file-helpers.ts";
 import { readSnapshotFile, type SnapshotMeta } from "../snapshots/snapshot-file.ts";
 import { SnapshotStore } from "../snapshots/snapshots.ts";
 import { verifySnapshot } from "../snapshots/verify-snapshot.ts";
@@ -47,8 +47,10 @@ export async function restoreBackup(options: RestoreOptions): Promise<SnapshotMe
   await disk.makeDirectory(directory);
   const lock = await disk.lock(directory);
   try {
-    await makeSureOfRoom(disk, directory);
-    return await refill(options, backup, { isRestoring: true }, (part) => onProgress((1 + part) / 2));
+    await requireEmptyDirectory(disk, directory);
+    return await replaceWithBackup(options, backup, { isRestoring: true }, (part) =>
+      onProgress((1 + part) / 2),
+    );
   } finally {
     await lock.release();
   }
@@ -58,7 +60,7 @@ export async function restoreBackup(options: RestoreOptions): Promise<SnapshotMe
  * Replaces the contents of a directory with a verified backup. The caller must hold the directory lock. Until
  * everything is written, identity.json carries the flag `mark`, which prevents nodes from starting.
  */
-export async function refill(
+export async function replaceWithBackup(
   options: RestoreOptions,
   backup: SnapshotMeta,
   mark: Pick<Identity, "isRestoring" | "isRecovering">,
@@ -93,11 +95,12 @@ function revisionBump({ revision, createdWallMs }: SnapshotMeta, nowMs: number):
  * Rejects if the directory contains other files. Files of an unfinished restore may be overwritten. Empty folders for log and
  * snapshots are allowed, since volumes may be mounted there.
  */
-async function makeSureOfRoom(disk: Disk, directory: string): Promise<void> {
+async function requireEmptyDirectory(disk: Disk, directory: string): Promise<void> {
   const names: string[] = [];
   for (const name of await disk.list(directory)) {
-    const isRoom = stateFolders.includes(name) && (await namesIn(disk, join(directory, name))).length === 0;
-    if (!isRoom && name !== "identity.json.new") names.push(name);
+    const isEmptyStateFolder =
+      stateFolders.includes(name) && (await listIfExists(disk, join(directory, name))).length === 0;
+    if (!isEmptyStateFolder && name !== "identity.json.new") names.push(name);
   }
   if (names.length === 0) return;
   if (names.includes("identity.json") && (await readIdentity(disk, directory))?.isRestoring) return;
@@ -110,7 +113,7 @@ async function makeSureOfRoom(disk: Disk, directory: string): Promise<void> {
 /** Removes the files of the old cluster. identity.json must already mark them as disposable. */
 async function clear(disk: Disk, directory: string): Promise<void> {
   for (const name of ["hard-state", "peers.json", skippedFile])
-    await removeIfThere(disk, join(directory, name));
+    await removeIfExists(disk, join(directory, name));
   await clearState(disk, directory);
 }
 
@@ -130,7 +133,7 @@ async function copySnapshot(
 ): Promise<void> {
   const store = await SnapshotStore.open(disk, snapshotDirectory(directory), clock, silentLogger);
   const writer = await store.create(meta);
-  writer.hurries = true;
+  writer.isUnthrottled = true;
   try {
     const copy = (chunk: Buffer): Promise<void> => {
       compactHistory(chunk, meta.revision);

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import type { Disk } from "../../platform/disk/disk.ts";
-import { removeIfThere } from "../calls.ts";
+import { removeIfExists } from "../file-helpers.ts";
 import { readSmallFile, replaceSmallFile } from "./small-file.ts";
 
 /**
@@ -23,6 +23,6 @@ export async function saveCorruptionMark(
   index: number | undefined,
 ): Promise<void> {
   if (index !== undefined) return replaceSmallFile(disk, directory, corruptionFile, { format, index });
-  await removeIfThere(disk, join(directory, corruptionFile));
+  await removeIfExists(disk, join(directory, corruptionFile));
   await disk.syncDirectory(directory);
 }

@@ -5,18 +5,18 @@ import { limits } from "../../base/limits.ts";
 import { reached } from "../../base/reached.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Disk, DiskLock } from "../../platform/disk/disk.ts";
-import { PatientDisk } from "../../platform/disk/patient-disk.ts";
+import { RetryingDisk } from "../../platform/disk/retrying-disk.ts";
 import type { Logger } from "../../platform/logger.ts";
 import type { Random } from "../../platform/random.ts";
 import type { EntryId } from "../../raft/types.ts";
-import { isCode, isOutOfRoom } from "../calls.ts";
+import { isCode, isOutOfSpace } from "../file-helpers.ts";
 import { SnapshotStore } from "../snapshots/snapshots.ts";
-import { releaseRoom } from "../wal/ballast.ts";
+import { releaseSpace } from "../wal/ballast.ts";
 import { Wal, type WalOptions } from "../wal/wal.ts";
-import { beginLog, clearState } from "./anew.ts";
 import { readCorruptionMark, saveCorruptionMark } from "./corruption-mark.ts";
 import { readHardState, refuseStaleHardState, type StoredHardState, saveHardState } from "./hard-state.ts";
 import { type Binding, type ClusterIdentity, type Identity, openIdentity, saveIdentity } from "./identity.ts";
+import { beginLog, clearState } from "./reset-state.ts";
 import { readSkipped, type SkippedCommand } from "./skipped-commands.ts";
 
 export interface DataDirectoryParts {
@@ -56,11 +56,11 @@ export class DataDirectory {
    * Disk used for the log, term and vote. The node cannot work without them, so transient errors are retried
    * indefinitely.
    */
-  readonly #logDisk: PatientDisk;
+  readonly #logDisk: RetryingDisk;
 
   private constructor(
     parts: DataDirectoryParts,
-    logDisk: PatientDisk,
+    logDisk: RetryingDisk,
     lock: DiskLock,
     identity: Identity,
     snapshots: SnapshotStore,
@@ -89,8 +89,8 @@ export class DataDirectory {
    */
   static async open(given: DataDirectoryParts): Promise<DataDirectory> {
     const { directory, clock, logger } = given;
-    const disk = new PatientDisk(given.disk, clock, logger);
-    const logDisk = new PatientDisk(given.disk, clock, logger, Number.POSITIVE_INFINITY);
+    const disk = new RetryingDisk(given.disk, clock, logger);
+    const logDisk = new RetryingDisk(given.disk, clock, logger, Number.POSITIVE_INFINITY);
     const parts = { ...given, disk };
     await disk.makeDirectory(directory);
     const lock = await disk.lock(directory);
@@ -99,10 +99,10 @@ export class DataDirectory {
         `${directory} is not locked against nodes in other containers: ${lock.weakness}; never start two on it`,
       );
     try {
-      const opened = await withRoom(disk, directory, () =>
+      const opened = await retryOnNoSpace(disk, directory, () =>
         openIdentity(disk, directory, parts.nodeId, parts.random, parts.cluster),
       );
-      const identity = opened.isVoid ? await beginAnew(parts, opened) : opened;
+      const identity = opened.isVoid ? await resetVoidState(parts, opened) : opened;
       const snapshots = await SnapshotStore.open(
         disk,
         join(directory, "snapshots"),
@@ -152,7 +152,7 @@ export class DataDirectory {
     const { directory, clock, random, logger } = this.#parts;
     const disk = this.#logDisk;
     const hardState = (await readHardState(disk, directory)) ?? "none";
-    return withRoom(disk, directory, () =>
+    return retryOnNoSpace(disk, directory, () =>
       Wal.open({
         ...options,
         disk,
@@ -192,8 +192,8 @@ export class DataDirectory {
   }
 
   /** Puts a time limit on disk retries, because the node is shutting down. */
-  hurry(): void {
-    this.#logDisk.limitPatience();
+  limitRetries(): void {
+    this.#logDisk.limitRetries();
   }
 
   /** A disk wrapper that retries calls after transient errors. */
@@ -215,12 +215,12 @@ export class DataDirectory {
 }
 
 /** Runs a startup step. If it runs out of disk space, frees some and retries. */
-async function withRoom<T>(disk: Disk, directory: string, work: () => Promise<T>): Promise<T> {
+async function retryOnNoSpace<T>(disk: Disk, directory: string, work: () => Promise<T>): Promise<T> {
   for (let bytes = limits.logBallastStepBytes; ; bytes *= 2) {
     try {
       return await work();
     } catch (error) {
-      if (!isOutOfRoom(error) || !(await isSomeFreed(disk, directory, bytes))) throw error;
+      if (!isOutOfSpace(error) || !(await tryFreeSpace(disk, directory, bytes))) throw error;
       reached("room-freed-at-start");
     }
   }
@@ -230,11 +230,11 @@ async function withRoom<T>(disk: Disk, directory: string, work: () => Promise<T>
  * Frees disk space that startup does not need: partial snapshots first, then the WAL's reserved files
  * (ballast and spare). Resolves with true if anything was freed.
  */
-async function isSomeFreed(disk: Disk, directory: string, bytes: number): Promise<boolean> {
+async function tryFreeSpace(disk: Disk, directory: string, bytes: number): Promise<boolean> {
   for (const file of ["snapshots/new.partial", "snapshots/received.partial", "wal/ballast", "wal/spare"]) {
     const freedBytes = file.startsWith("wal/") ? bytes : Number.MAX_SAFE_INTEGER;
     try {
-      if (await releaseRoom(disk, join(directory, file), freedBytes)) return true;
+      if (await releaseSpace(disk, join(directory, file), freedBytes)) return true;
     } catch (error) {
       if (!isCode(error, "ENOENT")) throw error;
     }
@@ -246,7 +246,7 @@ async function isSomeFreed(disk: Disk, directory: string, bytes: number): Promis
  * Removes an obsolete log and its snapshots, and resets the directory to that of a newly joined member, but
  * keeps term and vote. The `isVoid` flag is cleared last, so that the reset is repeated after a crash.
  */
-async function beginAnew(parts: DataDirectoryParts, { isVoid: _, ...own }: Identity): Promise<Identity> {
+async function resetVoidState(parts: DataDirectoryParts, { isVoid: _, ...own }: Identity): Promise<Identity> {
   const { disk, directory } = parts;
   await clearState(disk, directory);
   await beginLog(parts, own.clusterId, { term: 0, index: 0 });

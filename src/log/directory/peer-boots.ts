@@ -3,7 +3,7 @@ import type { Disk } from "../../platform/disk/disk.ts";
 import { readSmallFile, replaceSmallFile } from "./small-file.ts";
 
 /** Identifies one boot of a member's process. */
-export interface Start {
+export interface BootRecord {
   readonly id: string;
   readonly incarnation: string;
   readonly boot: number;
@@ -14,7 +14,7 @@ export interface Start {
 const fileName = "peers.json";
 const format = 1;
 /** A boot record as stored in the file. Older releases did not write `run`. */
-export type RememberedStart = Omit<Start, "run"> & Partial<Pick<Start, "run">>;
+export type StoredBootRecord = Omit<BootRecord, "run"> & Partial<Pick<BootRecord, "run">>;
 /**
  * Maximum number of members to track, far more than any cluster has. Beyond it, the least recently recorded
  * member is evicted.
@@ -36,12 +36,12 @@ export function outdatedStartText(id: string): string {
 export class PeerBoots {
   readonly #disk: Disk;
   readonly #directory: string;
-  readonly #starts: Map<string, RememberedStart>;
+  readonly #starts: Map<string, StoredBootRecord>;
   #saving: Promise<void> = Promise.resolve();
   /** Whether all boot records in memory have been saved. */
   #isSaved = true;
 
-  private constructor(disk: Disk, directory: string, starts: Map<string, RememberedStart>) {
+  private constructor(disk: Disk, directory: string, starts: Map<string, StoredBootRecord>) {
     this.#disk = disk;
     this.#directory = directory;
     this.#starts = starts;
@@ -56,7 +56,7 @@ export class PeerBoots {
    * Validates and saves a peer's boot record. Resolves with the reason if the peer is rejected, otherwise
    * with undefined.
    */
-  async judge(start: Start): Promise<string | undefined> {
+  async checkAndRecord(start: BootRecord): Promise<string | undefined> {
     const { id, incarnation, boot, run } = start;
     const known = this.#starts.get(id);
     if (known?.incarnation === incarnation && boot <= known.boot) {
@@ -68,7 +68,7 @@ export class PeerBoots {
     return this.#save();
   }
 
-  #remember({ id, incarnation, boot, run }: Start): void {
+  #remember({ id, incarnation, boot, run }: BootRecord): void {
     this.#isSaved = false;
     this.#starts.delete(id);
     this.#starts.set(id, { id, incarnation, boot, run });
@@ -103,7 +103,7 @@ export class PeerBoots {
 export async function readPeerBoots(
   disk: Disk,
   directory: string,
-): Promise<Map<string, RememberedStart> | undefined> {
+): Promise<Map<string, StoredBootRecord> | undefined> {
   const file = await readSmallFile(disk, directory, fileName, format);
   if (file === undefined) return undefined;
   const { members } = file;
@@ -112,7 +112,7 @@ export async function readPeerBoots(
   return new Map(members.map((member) => [member.id, member]));
 }
 
-function isStart(value: unknown): value is RememberedStart {
+function isStart(value: unknown): value is StoredBootRecord {
   if (typeof value !== "object" || value === null) return false;
   const { id, incarnation, boot, run } = value as Record<string, unknown>;
   const isRun = run === undefined || typeof run === "string";

@@ -5,8 +5,8 @@ import { limits } from "../../base/limits.ts";
 import { reached } from "../../base/reached.ts";
 import { crc32 } from "../../platform/crc32.ts";
 import type { Disk, DiskError, DiskFile } from "../../platform/disk/disk.ts";
-import { isCode, isOutOfRoom, removeIfThere, syncFile, withFile, writeTo } from "../calls.ts";
 import { newerKvorumWrote } from "../fault.ts";
+import { isCode, isOutOfSpace, removeIfExists, syncFile, withFile, writeTo } from "../file-helpers.ts";
 
 /**
  * Contents of a small, checksummed JSON file. `format` lets a release detect files written by newer releases.
@@ -33,7 +33,7 @@ export async function readSmallFile(
   await disk.syncDirectory(directory);
   const text = await readText(disk, path);
   if (text === undefined) return undefined;
-  const fields = fieldsOf(textInForce(text));
+  const fields = fieldsOf(currentText(text));
   if (fields === undefined) {
     reached("small-file-damaged");
     throw new KvorumError("ERR", `${path} is damaged: its checksum is wrong; restore a backup`);
@@ -60,16 +60,16 @@ export async function replaceSmallFile(
   const bytes = encode(value);
   assert(bytes.length <= limits.smallFileBytesMax, "the file must not exceed smallFileBytesMax");
   try {
-    await removeIfThere(disk, temporary(path));
+    await removeIfExists(disk, temporary(path));
     await withFile(disk, temporary(path), { mode: "create" }, async (file) => {
       await writeTo(file, [bytes], 0);
       await syncFile(file);
     });
     await disk.rename(temporary(path), path);
   } catch (error) {
-    if (!isOutOfRoom(error)) throw error;
-    await removeIfThere(disk, temporary(path));
-    await writeOver(disk, path, bytes, error);
+    if (!isOutOfSpace(error)) throw error;
+    await removeIfExists(disk, temporary(path));
+    await overwriteInPlace(disk, path, bytes, error);
     return;
   }
   await disk.syncDirectory(directory);
@@ -79,7 +79,7 @@ export async function replaceSmallFile(
  * Candidate offsets for the temporary copy during an in-place overwrite. The first offset past both the old
  * and the new content is used, so that both fit in the file's existing 1 KiB or 4 KiB block.
  */
-const secondTextPlaces = [512, 2_048] as const;
+const secondCopyOffsets = [512, 2_048] as const;
 
 /**
  * Overwrites a file in place, without allocating a block, inode or directory entry. A crash at any step
@@ -89,16 +89,16 @@ const secondTextPlaces = [512, 2_048] as const;
  *
  * Rejects with `shortage` if the file does not exist yet or the content is too long.
  */
-async function writeOver(disk: Disk, path: string, bytes: Buffer, shortage: DiskError): Promise<void> {
+async function overwriteInPlace(disk: Disk, path: string, bytes: Buffer, shortage: DiskError): Promise<void> {
   try {
     await withFile(disk, path, { mode: "write" }, async (file) => {
-      await endWritingOver(file);
+      await finishOverwrite(file);
       const longest = Math.max(bytes.length, await file.size());
-      const place = secondTextPlaces.find((at) => at >= longest);
+      const place = secondCopyOffsets.find((at) => at >= longest);
       if (place === undefined) throw shortage;
       await writeTo(file, [bytes], place);
       await syncFile(file);
-      await endWritingOver(file);
+      await finishOverwrite(file);
     });
     reached("small-file-written-over");
   } catch (error) {
@@ -107,9 +107,9 @@ async function writeOver(disk: Disk, path: string, bytes: Buffer, shortage: Disk
 }
 
 /** Completes a partial in-place overwrite, so that the file contains only the valid copy. */
-async function endWritingOver(file: DiskFile): Promise<void> {
+async function finishOverwrite(file: DiskFile): Promise<void> {
   const text = await textOf(file);
-  const inForce = textInForce(text);
+  const inForce = currentText(text);
   if (inForce === text) return;
   const bytes = Buffer.from(inForce, "latin1");
   await writeTo(file, [bytes], 0);
@@ -122,9 +122,9 @@ async function endWritingOver(file: DiskFile): Promise<void> {
  * Extracts the current content from a file that may be partly overwritten: the second copy if it is valid,
  * otherwise the first, otherwise the whole text.
  */
-function textInForce(text: string): string {
-  const seconds = secondTextPlaces.map((place) => text.slice(place));
-  const firsts = secondTextPlaces.map((place) => text.slice(0, place).replace(/\0+$/, ""));
+function currentText(text: string): string {
+  const seconds = secondCopyOffsets.map((place) => text.slice(place));
+  const firsts = secondCopyOffsets.map((place) => text.slice(0, place).replace(/\0+$/, ""));
   return [text, ...seconds, ...firsts].find((one) => fieldsOf(one) !== undefined) ?? text;
 }
 

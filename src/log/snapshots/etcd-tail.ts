@@ -9,11 +9,11 @@ const sectorBytes = 512;
 export const digestBytes = 32;
 
 /** Number of padding bytes between a backup of size `bytes` and its digest. */
-export function zerosBehind(bytes: number): number {
+export function paddingAfter(bytes: number): number {
   return (sectorBytes - (bytes % sectorBytes)) % sectorBytes;
 }
 
 /** File size of a backup of size `bytes` as saved by an etcd client, including padding and digest. */
 export function bytesWithDigest(bytes: number): number {
-  return bytes + zerosBehind(bytes) + digestBytes;
+  return bytes + paddingAfter(bytes) + digestBytes;
 }

@@ -19,7 +19,7 @@ async function begin(store: SnapshotStore, index: number): Promise<SnapshotWrite
   const facts = { ...ids, keys, sessions: 0, engineVersion: 1 };
   const meta: SnapshotMeta = { ...facts, index, term: 1, revision: index, timeMs: 1, createdWallMs: 1 };
   const writer = await store.create(meta);
-  writer.hurries = true;
+  writer.isUnthrottled = true;
   await writer.write([Buffer.from(`state ${index}`)]);
   return writer;
 }

@@ -6,8 +6,8 @@ import type { Clock } from "../../platform/clock.ts";
 import { crc32 } from "../../platform/crc32.ts";
 import type { Disk, DiskFile, FileSource, ReadableFile } from "../../platform/disk/disk.ts";
 import type { Configuration } from "../../raft/configuration.ts";
-import { syncFile, withFile, writeTo } from "../calls.ts";
 import { newerKvorumWrote } from "../fault.ts";
+import { syncFile, withFile, writeTo } from "../file-helpers.ts";
 import { bytesWithDigest } from "./etcd-tail.ts";
 import {
   beginFrameHead,
@@ -16,7 +16,7 @@ import {
   frameKinds,
   frameProblem,
   payloadLengthOf,
-  snapshotRefusal,
+  snapshotCorruptError,
 } from "./snapshot-frame.ts";
 
 /** The header of a snapshot: describes the state in it. */
@@ -72,7 +72,7 @@ export function snapshotFormatOf(engineVersion: number): number {
 /** Writes a snapshot file with rate limiting and incremental fsync. */
 export class SnapshotFileWriter {
   /** Set to true to disable rate limiting. */
-  hurries = false;
+  isUnthrottled = false;
   #position = 0;
   #number = 0;
   #salt = 0;
@@ -133,14 +133,14 @@ export class SnapshotFileWriter {
       this.#syncedTo = this.#position;
       await syncFile(this.#file);
     }
-    await this.#keepPace();
+    await this.#throttle();
   }
 
   /** Waits if more was written than the rate allows. */
-  async #keepPace(): Promise<void> {
+  async #throttle(): Promise<void> {
     const dueMs = this.#startMs + (this.#position * 1000) / limits.snapshotBytesPerSecond;
     const aheadMs = dueMs - this.#clock.monotonicMs();
-    if (this.hurries || aheadMs < paceStepMs) return;
+    if (this.isUnthrottled || aheadMs < minDelayMs) return;
     await new Promise<void>((resolve) => this.#clock.after(aheadMs, resolve));
   }
 }
@@ -152,7 +152,7 @@ function* piecesOf(parts: readonly Buffer[]): Iterable<Buffer> {
 }
 
 /** Rate-limit delays shorter than this are skipped, because timers are not more precise. */
-const paceStepMs = 2;
+const minDelayMs = 2;
 
 /** Receives a snapshot chunk. The buffer is reused once the callback returns or its promise resolves. */
 export type ChunkVisitor = (chunk: Buffer, meta: SnapshotMeta) => Promise<void> | undefined | void;
@@ -194,7 +194,7 @@ export function readSnapshotMeta(disk: Disk, path: string): Promise<SnapshotMeta
 }
 
 function parseMeta(path: string, frame: Buffer): SnapshotMeta {
-  if (frame[16] !== frameKinds.header) throw snapshotRefusal(path, 0, "it does not begin with a header");
+  if (frame[16] !== frameKinds.header) throw snapshotCorruptError(path, 0, "it does not begin with a header");
   const written = JSON.parse(frame.toString("utf8", frameHeadBytes)) as SnapshotMeta;
   const meta = { ...written, sessions: written.sessions ?? 0, engineVersion: written.engineVersion ?? 1 };
   refuseNewer(path, "format", meta.format, snapshotFormat);
@@ -234,7 +234,7 @@ class SnapshotFrames {
   }
 
   refusal(why: string): Error {
-    return snapshotRefusal(this.#file.path, this.#offset, why);
+    return snapshotCorruptError(this.#file.path, this.#offset, why);
   }
 
   /** Reads and checks the next frame. Its bytes are valid until the next call. */
@@ -284,7 +284,7 @@ class SnapshotFrames {
 
   /** Reads one more piece of the next frame, which has at least `length` bytes. */
   async #load(length: number): Promise<void> {
-    if (this.#at + length > this.#window.length) this.#makeRoom(length);
+    if (this.#at + length > this.#window.length) this.#ensureCapacity(length);
     const bytes = Math.min(this.#window.length - this.#filled, limits.snapshotReadBytes);
     const read = await this.#file.read(this.#window, this.#filled, bytes, this.#base + this.#filled);
     if (read === 0) throw this.refusal("it is truncated");
@@ -292,7 +292,7 @@ class SnapshotFrames {
   }
 
   /** Moves the next frame to the beginning of the window, and makes the window long enough for it. */
-  #makeRoom(length: number): void {
+  #ensureCapacity(length: number): void {
     const room = Math.max(limits.snapshotReadBytes, length);
     const window = this.#window.length >= room ? this.#window : Buffer.allocUnsafeSlow(room);
     this.#window.copy(window, 0, this.#at, this.#filled);

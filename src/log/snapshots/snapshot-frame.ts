@@ -57,6 +57,6 @@ export function frameProblem(head: Buffer, crc: number, number: number, salt: nu
   return "";
 }
 
-export function snapshotRefusal(path: string, offset: number, why: string): KvorumError {
+export function snapshotCorruptError(path: string, offset: number, why: string): KvorumError {
   return new KvorumError("ERR", `snapshot ${path} is damaged at byte ${offset}: ${why}`);
 }

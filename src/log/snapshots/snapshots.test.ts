@@ -33,7 +33,7 @@ function open(disk: SimDisk): Promise<SnapshotStore> {
 
 async function add(store: SnapshotStore, index: number, chunks: readonly Buffer[][]): Promise<void> {
   const writer = await store.create(metaAt(index));
-  writer.hurries = true;
+  writer.isUnthrottled = true;
   for (const chunk of chunks) await writer.write(chunk);
   await writer.finish();
 }

@@ -5,9 +5,9 @@ import type { Clock } from "../../platform/clock.ts";
 import { type Disk, DiskError, type DiskFile } from "../../platform/disk/disk.ts";
 import type { Logger } from "../../platform/logger.ts";
 import type { EntryId } from "../../raft/types.ts";
-import { isOutOfRoom, removeIfThere } from "../calls.ts";
 import { readSmallFile, replaceSmallFile } from "../directory/small-file.ts";
 import { isNewer } from "../fault.ts";
+import { isOutOfSpace, removeIfExists } from "../file-helpers.ts";
 import { HeldSnapshot } from "./held-snapshot.ts";
 import {
   type ChunkVisitor,
@@ -16,7 +16,7 @@ import {
   SnapshotFileWriter,
   type SnapshotMeta,
 } from "./snapshot-file.ts";
-import { type Ending, ReceivedSnapshot, SnapshotWriter } from "./unfinished-snapshot.ts";
+import { ReceivedSnapshot, type SnapshotFinalizer, SnapshotWriter } from "./unfinished-snapshot.ts";
 import { verifySnapshot } from "./verify-snapshot.ts";
 
 export const manifest = "manifest.json";
@@ -48,7 +48,7 @@ export class SnapshotStore {
   /** Set after a failed rename or sync, when the directory's on-disk contents are unknown. */
   #hasFailed = false;
   /** Tail of the promise chain that serializes changes to the directory and the manifest. */
-  #naming: Promise<unknown> = Promise.resolve();
+  #pendingChanges: Promise<unknown> = Promise.resolve();
 
   private constructor(disk: Disk, directory: string, clock: Clock, kept: readonly Kept[]) {
     this.#disk = disk;
@@ -110,7 +110,7 @@ export class SnapshotStore {
     // The folder may have been deleted with its snapshots.
     if (this.isDamaged(this.newest())) await this.#disk.makeDirectory(this.directory);
     const file = await this.#beginFile(partial);
-    const ending = this.#endingOf(partial, (path, kept) => this.#keep(path, kept));
+    const ending = this.#finalizerOf(partial, (path, kept) => this.#keep(path, kept));
     const writer = new SnapshotWriter(file, ending, new SnapshotFileWriter(file, this.#clock));
     await writer.begin(meta);
     return writer;
@@ -119,21 +119,21 @@ export class SnapshotStore {
   /** Begins to receive a snapshot from another member. One at a time: a second call overwrites the first one's file. */
   async receive(): Promise<ReceivedSnapshot> {
     const file = await this.#beginFile(received);
-    const ending = this.#endingOf(received, (path, meta) => this.#keepReceived(path, meta));
+    const ending = this.#finalizerOf(received, (path, meta) => this.#keepReceived(path, meta));
     return new ReceivedSnapshot(file, ending, this.#disk);
   }
 
   /** Creates the callbacks that commit (using `keep`) or discard the temporary file `name`. */
-  #endingOf(name: string, keep: (path: string, meta: SnapshotMeta) => Promise<void>): Ending {
+  #finalizerOf(name: string, keep: (path: string, meta: SnapshotMeta) => Promise<void>): SnapshotFinalizer {
     const path = join(this.directory, name);
     return {
       keep: async (meta) => {
-        await this.#inTurn(() => keep(path, meta));
+        await this.#serialize(() => keep(path, meta));
         this.#pins.delete(name);
       },
       drop: async () => {
         this.#pins.delete(name);
-        await removeIfThere(this.#disk, path);
+        await removeIfExists(this.#disk, path);
       },
     };
   }
@@ -169,7 +169,7 @@ export class SnapshotStore {
 
   /** Removes the snapshots newer than this entry, which the caller has found to be corrupt. */
   async fallBackTo({ index }: EntryId): Promise<void> {
-    await this.#inTurn(async () => {
+    await this.#serialize(async () => {
       if (this.#kept.every(({ meta }) => meta.index <= index)) return;
       await this.#write(this.#kept.filter(({ meta }) => meta.index <= index));
     });
@@ -186,7 +186,7 @@ export class SnapshotStore {
       if (!(error instanceof DiskError && error.isPassing)) this.markDamaged(newest.meta);
       throw error;
     });
-    await this.#inTurn(async () => {
+    await this.#serialize(async () => {
       if (this.#kept[0] === newest && this.#kept.length > 1) await this.#write([newest]);
     });
     return newest.meta.index;
@@ -204,9 +204,9 @@ export class SnapshotStore {
       if (this.#pins.get(file)! > 0) return;
       this.#pins.delete(file);
       // Only this file is removed: the files of a snapshot being written are not in the manifest yet.
-      await this.#inTurn(async () => {
+      await this.#serialize(async () => {
         if (this.#kept.some((kept) => kept.file === file) || this.#pins.has(file)) return;
-        await removeIfThere(this.#disk, join(this.directory, file));
+        await removeIfExists(this.#disk, join(this.directory, file));
       });
     };
   }
@@ -223,9 +223,9 @@ export class SnapshotStore {
     }
   }
 
-  #inTurn(change: () => Promise<void>): Promise<void> {
-    const turn = this.#naming.then(change);
-    this.#naming = turn.catch(() => {});
+  #serialize(change: () => Promise<void>): Promise<void> {
+    const turn = this.#pendingChanges.then(change);
+    this.#pendingChanges = turn.catch(() => {});
     return turn;
   }
 
@@ -258,7 +258,7 @@ export class SnapshotStore {
     } catch (error) {
       // Lack of space and transient errors can be retried. After any other error the directory's on-disk
       // contents are unknown.
-      this.#hasFailed = !isOutOfRoom(error) && !(error instanceof DiskError && error.isPassing);
+      this.#hasFailed = !isOutOfSpace(error) && !(error instanceof DiskError && error.isPassing);
       throw error;
     }
   }
@@ -278,8 +278,8 @@ export class SnapshotStore {
     const path = join(this.directory, name);
     const files: DiskFile[] = [];
     this.#pins.set(name, 1);
-    await this.#inTurn(async () => {
-      await removeIfThere(this.#disk, path);
+    await this.#serialize(async () => {
+      await removeIfExists(this.#disk, path);
       files.push(await this.#disk.open(path, { mode: "create" }));
     });
     return files[0]!;
@@ -290,7 +290,7 @@ export class SnapshotStore {
       // Check each file just before removing it, because a new snapshot may have started in the meantime.
       const isWanted =
         name === manifest || this.#pins.has(name) || this.#kept.some(({ file }) => file === name);
-      if (!isWanted) await removeIfThere(this.#disk, join(this.directory, name));
+      if (!isWanted) await removeIfExists(this.#disk, join(this.directory, name));
     }
   }
 }

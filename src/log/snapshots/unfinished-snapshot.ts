@@ -1,5 +1,5 @@
 import type { Disk, DiskFile } from "../../platform/disk/disk.ts";
-import { syncFile, writeTo } from "../calls.ts";
+import { syncFile, writeTo } from "../file-helpers.ts";
 import type { SnapshotFileWriter, SnapshotMeta } from "./snapshot-file.ts";
 import { verifySnapshot } from "./verify-snapshot.ts";
 
@@ -7,7 +7,7 @@ import { verifySnapshot } from "./verify-snapshot.ts";
  * Callbacks that finalize a temporary snapshot file: `keep` commits it to the snapshot store, and `drop`
  * removes it.
  */
-export interface Ending {
+export interface SnapshotFinalizer {
   readonly keep: (meta: SnapshotMeta) => Promise<void>;
   readonly drop: () => Promise<void>;
 }
@@ -15,10 +15,10 @@ export interface Ending {
 /** A temporary file that becomes a snapshot once it is complete. */
 class UnfinishedSnapshot {
   protected readonly file: DiskFile;
-  protected readonly ending: Ending;
+  protected readonly ending: SnapshotFinalizer;
   #isOpen = true;
 
-  constructor(file: DiskFile, ending: Ending) {
+  constructor(file: DiskFile, ending: SnapshotFinalizer) {
     this.file = file;
     this.ending = ending;
   }
@@ -41,7 +41,7 @@ export class SnapshotWriter extends UnfinishedSnapshot {
   readonly #writer: SnapshotFileWriter;
   #meta: SnapshotMeta | undefined;
 
-  constructor(file: DiskFile, ending: Ending, writer: SnapshotFileWriter) {
+  constructor(file: DiskFile, ending: SnapshotFinalizer, writer: SnapshotFileWriter) {
     super(file, ending);
     this.#writer = writer;
   }
@@ -56,8 +56,8 @@ export class SnapshotWriter extends UnfinishedSnapshot {
     }
   }
 
-  set hurries(hurries: boolean) {
-    this.#writer.hurries = hurries;
+  set isUnthrottled(hurries: boolean) {
+    this.#writer.isUnthrottled = hurries;
   }
 
   write(chunk: readonly Buffer[]): Promise<void> {
@@ -78,7 +78,7 @@ export class ReceivedSnapshot extends UnfinishedSnapshot {
   bytes = 0;
   readonly #disk: Disk;
 
-  constructor(file: DiskFile, ending: Ending, disk: Disk) {
+  constructor(file: DiskFile, ending: SnapshotFinalizer, disk: Disk) {
     super(file, ending);
     this.#disk = disk;
   }

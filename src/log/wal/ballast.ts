@@ -2,7 +2,7 @@ import { dirname } from "node:path";
 import { limits } from "../../base/limits.ts";
 import { reached } from "../../base/reached.ts";
 import { type Disk, DiskError, type DiskFile } from "../../platform/disk/disk.ts";
-import { isOutOfRoom, openOrCreate, syncFile, withFile, writeTo } from "../calls.ts";
+import { isOutOfSpace, openOrCreate, syncFile, withFile, writeTo } from "../file-helpers.ts";
 
 /**
  * A file that reserves disk space for when the volume is full, at which point it becomes the next WAL
@@ -52,11 +52,11 @@ export class Ballast {
    */
   release(bytes: number, forLog: boolean): Promise<boolean> {
     const keptBytes = forLog ? Math.floor(this.#fileBytes / 5) : 0;
-    return this.#change(() => releaseRoom(this.#disk, this.#path, bytes, keptBytes));
+    return this.#change(() => releaseSpace(this.#disk, this.#path, bytes, keptBytes));
   }
 
   /** Renames the file to `path` if it has its full size. Resolves with true if it was renamed. */
-  become(path: string): Promise<boolean> {
+  renameIfFull(path: string): Promise<boolean> {
     return this.#change(async () => {
       const size = await withFile(this.#disk, this.#path, { mode: "read" }, (file) => file.size());
       if (size !== this.#fileBytes) return false;
@@ -103,7 +103,7 @@ export class Ballast {
  * Truncates a file by at least `bytes` bytes, but not below `keptBytes`. Resolves with false if it is no
  * larger than `keptBytes`.
  */
-export async function releaseRoom(disk: Disk, path: string, bytes: number, keptBytes = 0): Promise<boolean> {
+export async function releaseSpace(disk: Disk, path: string, bytes: number, keptBytes = 0): Promise<boolean> {
   try {
     return await withFile(disk, path, { mode: "write" }, async (file) => {
       const size = await file.size();
@@ -114,7 +114,7 @@ export async function releaseRoom(disk: Disk, path: string, bytes: number, keptB
       return true;
     });
   } catch (error) {
-    if (!isOutOfRoom(error)) throw error;
+    if (!isOutOfSpace(error)) throw error;
     // On a full btrfs volume truncation can fail, but removing a file always works.
     await disk.remove(path);
     return true;

@@ -38,12 +38,12 @@ export function hasBlankSector(bytes: Uint8Array, from: number, length: number, 
 export function maskFor(payload: Uint8Array, position: number): number {
   const end = innerEnd(payload.length, position);
   const start = innerStart(position);
-  return spoils(payload, start, end, 0) ? otherMask(payload, start, end) : 0;
+  return makesBlankSector(payload, start, end, 0) ? otherMask(payload, start, end) : 0;
 }
 
 function otherMask(payload: Uint8Array, start: number, end: number): number {
   // Fast path: the first non-zero candidate almost always works.
-  if (!spoils(payload, start, end, maskStep)) return maskStep;
+  if (!makesBlankSector(payload, start, end, maskStep)) return maskStep;
   const spoiled = new Set<number>();
   for (let at = start; at < end; at += sectorBytes) {
     const word = majorityWord(payload, at);
@@ -55,7 +55,7 @@ function otherMask(payload: Uint8Array, start: number, end: number): number {
 }
 
 /** Whether any sector would look blank after being XORed with `word`. */
-function spoils(payload: Uint8Array, start: number, end: number, word: number): boolean {
+function makesBlankSector(payload: Uint8Array, start: number, end: number, word: number): boolean {
   for (let at = start; at < end; at += sectorBytes) if (repeats(payload, at, word)) return true;
   return false;
 }

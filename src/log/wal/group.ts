@@ -38,7 +38,7 @@ export class RecordGroup {
   }
 
   /** Whether a record with a payload of this length fits into this write. The first record always does. */
-  hasRoom(payloadLength: number): boolean {
+  canFit(payloadLength: number): boolean {
     if (this.records === 0) return true;
     const bytes = recordBytes(payloadLength);
     const staged = payloadLength <= limits.logCopyBytesMax ? bytes : bytes - payloadLength;

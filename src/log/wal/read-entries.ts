@@ -2,10 +2,10 @@ import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import type { Disk } from "../../platform/disk/disk.ts";
 import type { Entry } from "../../raft/types.ts";
-import { withFile } from "../calls.ts";
 import { describeFault } from "../fault.ts";
-import { WHOLE } from "./record.ts";
-import { MORE, RecordWalk } from "./record-walk.ts";
+import { withFile } from "../file-helpers.ts";
+import { VALID } from "./record.ts";
+import { MORE, RecordCursor } from "./record-cursor.ts";
 import type { Segment } from "./segment.ts";
 import { Window } from "./window.ts";
 
@@ -28,7 +28,7 @@ export function readEntries(
       limits.logMarkBytes + bytesMax,
       segment.header.fileBytes,
     );
-    const walk = new RecordWalk(
+    const walk = new RecordCursor(
       new Window(file, pieceBytes, true),
       segment.header,
       mark.offset,
@@ -37,25 +37,25 @@ export function readEntries(
     const entries: Entry[] = [];
     let bytes = 0;
     while (walk.sequence <= to) {
-      const found = walk.look(walk.sequence >= from);
+      const found = walk.inspect(walk.sequence >= from);
       if (found === MORE && (await walk.load())) continue;
-      if (found !== WHOLE) throw damage(segment, walk);
+      if (found !== VALID) throw damage(segment, walk);
       if (walk.sequence >= from) {
         bytes += walk.view.bytes;
         if (entries.length > 0 && bytes > bytesMax) break;
         entries.push(entryOf(walk));
       }
-      walk.pass();
+      walk.advance();
     }
     return entries;
   });
 }
 
-function entryOf({ view, window, at }: RecordWalk): Entry {
+function entryOf({ view, window, at }: RecordCursor): Entry {
   return { term: view.term, index: view.index, kind: view.kind, payload: view.payload(window.bytes, at) };
 }
 
-function damage(segment: Segment, { position: offset, sequence, index, view }: RecordWalk): KvorumError {
+function damage(segment: Segment, { position: offset, sequence, index, view }: RecordCursor): KvorumError {
   const reason = view.reason === "" ? "it is not there any more" : view.reason;
   const fault = { file: segment.path, offset, sequence, index, reason, isForeign: false };
   return new KvorumError("ERR", `the log is corrupt: ${describeFault(fault)}`);

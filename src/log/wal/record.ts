@@ -69,12 +69,12 @@ export function isHeader(bytes: Uint8Array, at: number, salt: number): boolean {
 }
 
 /** Record status: complete and valid. */
-export const WHOLE = 0;
+export const VALID = 0;
 /** Record status: a torn write (README.md has the exact criteria). */
-export const UNFINISHED = 1;
+export const TORN = 1;
 /** Record status: corrupt. */
 export const CORRUPT = 2;
-export type Judgement = typeof WHOLE | typeof UNFINISHED | typeof CORRUPT;
+export type RecordStatus = typeof VALID | typeof TORN | typeof CORRUPT;
 
 /** The fields of a record. One object is used for many records, so that a scan creates no garbage. */
 export class RecordView {
@@ -95,21 +95,21 @@ export class RecordView {
   }
 
   /** Validates the header at offset `at` and, if it is intact, loads its fields into this view. */
-  readHeader(bytes: Uint8Array, at: number, salt: number): Judgement {
-    if (bytes[at + recordHeaderBytes - 1] === 0) return UNFINISHED;
+  readHeader(bytes: Uint8Array, at: number, salt: number): RecordStatus {
+    if (bytes[at + recordHeaderBytes - 1] === 0) return TORN;
     if (!isHeader(bytes, at, salt)) {
       this.reason = "its header has a wrong checksum";
-      return isBlank(bytes, at, at + recordHeaderBytes) ? UNFINISHED : CORRUPT;
+      return isBlank(bytes, at, at + recordHeaderBytes) ? TORN : CORRUPT;
     }
-    this.take(bytes, at);
+    this.loadHeader(bytes, at);
     if (this.length > limits.logPayloadBytesMax)
       return this.#corrupt(`its length of ${this.length} is too large`);
     if (!isKind(this.kind)) return this.#corrupt(`kind ${this.kind} is unknown: ${newerKvorumWrote("it")}`);
-    return WHOLE;
+    return VALID;
   }
 
   /** Loads the fields of a header that `isHeader` has accepted. */
-  take(bytes: Uint8Array, at: number): void {
+  loadHeader(bytes: Uint8Array, at: number): void {
     this.#payloadCrc = readU32(bytes, at + 4);
     this.length = readU32(bytes, at + 8);
     this.sequence = readU48(bytes, at + 12);
@@ -124,14 +124,14 @@ export class RecordView {
    * Validates the payload that follows a valid header. `crc` is the computed payload checksum, and `position`
    * is the record's file offset.
    */
-  judgePayload(bytes: Uint8Array, at: number, crc: number, position: number): Judgement {
+  checkPayload(bytes: Uint8Array, at: number, crc: number, position: number): RecordStatus {
     const from = at + recordHeaderBytes;
     const last = bytes[from + this.length];
-    if (last === 0) return UNFINISHED;
+    if (last === 0) return TORN;
     if (crc === this.#payloadCrc) {
-      return last === recordMark ? WHOLE : this.#corrupt("its last byte is wrong");
+      return last === recordMark ? VALID : this.#corrupt("its last byte is wrong");
     }
-    if (hasBlankSector(bytes, from, this.length, position + recordHeaderBytes)) return UNFINISHED;
+    if (hasBlankSector(bytes, from, this.length, position + recordHeaderBytes)) return TORN;
     return this.#corrupt("its payload has a wrong checksum");
   }
 
@@ -142,7 +142,7 @@ export class RecordView {
     return this.mask === 0 ? stored : masked(stored, this.mask);
   }
 
-  #corrupt(reason: string): Judgement {
+  #corrupt(reason: string): RecordStatus {
     this.reason = reason;
     return CORRUPT;
   }

@@ -7,7 +7,7 @@ import { KvorumError } from "../../base/errors.ts";
 import type { Entry } from "../../raft/types.ts";
 import { entryKinds } from "../entry.ts";
 import { recordBytes, writeHeader } from "./record.ts";
-import { cutTail } from "./recover.ts";
+import { zeroTornTail } from "./recover.ts";
 import { decodeSegmentHeader, encodeSegmentHeader, segmentHeaderBytes } from "./segment-header.ts";
 import type { WalOptions } from "./wal.ts";
 
@@ -279,7 +279,7 @@ test("a cut is on the disk when it is done", async () => {
   const files = await filesOf(2);
   const torn = record(entry(3), 3, files, first).subarray(0, 70);
   const disk = SimDisk.fromFiles(spoiled(files, first, segmentHeaderBytes + 512, torn));
-  await cutTail(disk, (await scanned(disk)).torn!);
+  await zeroTornTail(disk, (await scanned(disk)).torn!);
   assert.deepEqual(disk.crash("all-lost").snapshotFiles(), files);
 });
 

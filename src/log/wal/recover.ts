@@ -3,9 +3,9 @@ import { reached } from "../../base/reached.ts";
 import type { Disk } from "../../platform/disk/disk.ts";
 import type { Logger } from "../../platform/logger.ts";
 import type { EntryId } from "../../raft/types.ts";
-import { syncFile, withFile, writeTo } from "../calls.ts";
 import { refuseStaleHardState, type StoredHardState } from "../directory/hard-state.ts";
-import { refusal } from "../fault.ts";
+import { startupError } from "../fault.ts";
+import { syncFile, withFile, writeTo } from "../file-helpers.ts";
 import { recordHeaderBytes } from "./record.ts";
 import { lostRecords, type ScannedLog, scanLog, type TornTail, walDirectory } from "./scan.ts";
 
@@ -29,14 +29,14 @@ export async function recoverLog(options: RecoverOptions): Promise<ScannedLog> {
   const log = await scanLog(options);
   if (log.fault !== undefined) {
     reached("damaged-log-refused");
-    throw refusal(log.fault, directory);
+    throw startupError(log.fault, directory);
   }
   refuseGap(log, options);
   if (hardState !== undefined) refuseContradiction(log, hardState, directory);
   if (log.torn !== undefined) {
     reached("torn-tail-cut");
     logger.info(`log: ${describeTail(log.torn)}: cut`);
-    await cutTail(disk, log.torn);
+    await zeroTornTail(disk, log.torn);
   }
   return log;
 }
@@ -75,7 +75,7 @@ export function describeTail({ file, offset, endOffset, index }: TornTail): stri
  * Overwrites a torn write with zeros; durable when this resolves. The header's marker byte is zeroed first,
  * so that the record still looks torn if a crash interrupts this.
  */
-export async function cutTail(disk: Disk, { file: path, offset, endOffset }: TornTail): Promise<void> {
+export async function zeroTornTail(disk: Disk, { file: path, offset, endOffset }: TornTail): Promise<void> {
   await withFile(disk, path, { mode: "write" }, async (file) => {
     await writeTo(file, [Buffer.alloc(1)], offset + recordHeaderBytes - 1);
     await syncFile(file);

@@ -93,11 +93,11 @@ test("runs know what a list of all entries knows", () => {
 test("a log of which nothing is known takes any first entry", () => {
   const runs = new Runs();
   assert.equal(runs.nextIndex, undefined);
-  assert.equal(runs.objection({ term: 3, index: 70 }), undefined);
+  assert.equal(runs.appendError({ term: 3, index: 70 }), undefined);
   runs.add(3, 70, 900);
   assert.deepEqual([runs.firstIndex, runs.lastIndex, runs.termOf(69)], [70, 70, undefined]);
   // The log may have been compacted after an entry that this one replaced.
-  assert.equal(runs.objection({ term: 4, index: 65 }), undefined);
+  assert.equal(runs.appendError({ term: 4, index: 65 }), undefined);
   runs.add(4, 65, 901);
   assert.deepEqual([runs.firstIndex, runs.lastIndex, runs.sequenceOf(65)], [65, 65, 901]);
 });
@@ -105,13 +105,13 @@ test("a log of which nothing is known takes any first entry", () => {
 test("an entry that leaves a gap, or whose term goes back, is objected to", () => {
   const runs = new Runs();
   runs.reset({ term: 2, index: 10 }, 1);
-  assert.equal(runs.objection({ term: 2, index: 12 }), "entry 12 follows entry 10");
-  assert.equal(runs.objection({ term: 1, index: 11 }), "term 1 follows term 2");
-  assert.equal(runs.objection({ term: 2, index: 0 }), "an entry before the first one");
+  assert.equal(runs.appendError({ term: 2, index: 12 }), "entry 12 follows entry 10");
+  assert.equal(runs.appendError({ term: 1, index: 11 }), "term 1 follows term 2");
+  assert.equal(runs.appendError({ term: 2, index: 0 }), "an entry before the first one");
   runs.add(2, 11, 1);
   runs.add(3, 12, 2);
-  assert.equal(runs.objection({ term: 2, index: 13 }), "term 2 follows term 3");
-  assert.equal(runs.objection({ term: 2, index: 12 }), undefined);
+  assert.equal(runs.appendError({ term: 2, index: 13 }), "term 2 follows term 3");
+  assert.equal(runs.appendError({ term: 2, index: 12 }), undefined);
 });
 
 test("many entries of one term are one run", () => {

@@ -82,7 +82,7 @@ export class Runs {
   }
 
   /** Returns the reason why this entry cannot be appended, or undefined if it can. */
-  objection(id: EntryId): string | undefined {
+  appendError(id: EntryId): string | undefined {
     if (id.index < 1) return "an entry before the first one";
     if (this.#isNew) return undefined;
     if (id.index > this.lastIndex + 1) return `entry ${id.index} follows entry ${this.lastIndex}`;
@@ -117,7 +117,7 @@ export class Runs {
   }
 
   /** Records the term and index of the entry that precedes `firstIndex`. */
-  learnBefore(id: EntryId): void {
+  setPrevious(id: EntryId): void {
     assert(id.index === this.firstIndex - 1, "the entry must directly precede the first index");
     this.#before = { term: id.term, index: id.index };
   }

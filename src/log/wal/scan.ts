@@ -1,14 +1,14 @@
 import { join } from "node:path";
 import { limits } from "../../base/limits.ts";
 import type { Disk, DiskFile } from "../../platform/disk/disk.ts";
-import { withFile } from "../calls.ts";
 import { entryKinds } from "../entry.ts";
 import { LogDamage, type LogFault } from "../fault.ts";
-import { CORRUPT, type Judgement, type RecordView, WHOLE } from "./record.ts";
-import { MORE, RecordWalk } from "./record-walk.ts";
+import { withFile } from "../file-helpers.ts";
+import { CORRUPT, type RecordStatus, type RecordView, VALID } from "./record.ts";
+import { MORE, RecordCursor } from "./record-cursor.ts";
 import { Runs } from "./runs.ts";
 import type { Segment } from "./segment.ts";
-import { SegmentRow } from "./segment-row.ts";
+import { SegmentList } from "./segment-list.ts";
 import { readTail } from "./tail.ts";
 import { Window } from "./window.ts";
 
@@ -36,10 +36,10 @@ export type RecordVisitor = (
   record: RecordView,
   bytes: Buffer,
   at: number,
-  place: RecordPlace,
+  place: RecordLocation,
 ) => Promise<void> | undefined;
 
-export interface RecordPlace {
+export interface RecordLocation {
   readonly file: string;
   readonly offset: number;
 }
@@ -113,7 +113,7 @@ class Scan implements ScannedLog {
 
   readonly #options: ScanOptions;
   /** True if a segment is missing or corrupt, so the last readable segment is not the real end of the log. */
-  #isCut = false;
+  #isIncomplete = false;
   /** Total size of all segments, and size of those scanned so far. */
   #totalBytes = 0;
   #doneBytes = 0;
@@ -129,11 +129,11 @@ class Scan implements ScannedLog {
 
   async run(): Promise<void> {
     const { disk, directory, clusterId, behind = "" } = this.#options;
-    const row = await SegmentRow.read(disk, walDirectory(directory), clusterId, behind);
+    const row = await SegmentList.read(disk, walDirectory(directory), clusterId, behind);
     const { segments, totalBytes, broken } = row;
     this.segments = segments;
     this.#totalBytes = totalBytes;
-    this.#isCut = broken !== undefined;
+    this.#isIncomplete = broken !== undefined;
     // A log that was never compacted starts with entry 1 or a base record (snapshot marker).
     if (behind === "" && (segments[0]?.firstSequence ?? 1) === 1) this.runs.reset({ term: 0, index: 0 }, 0);
     for (const [i, segment] of segments.entries()) await this.#readSegment(segment, segments[i + 1]);
@@ -150,30 +150,30 @@ class Scan implements ScannedLog {
 
   async #records(file: DiskFile, segment: Segment, next: Segment | undefined): Promise<void> {
     const window = new Window(file, Math.min(limits.logReadBytes, segment.header.fileBytes));
-    const walk = new RecordWalk(window, segment.header, segment.end, segment.firstSequence);
+    const walk = new RecordCursor(window, segment.header, segment.end, segment.firstSequence);
     const stop = next?.firstSequence ?? Number.POSITIVE_INFINITY;
     while (walk.sequence < stop) {
-      const found = walk.look();
-      if (found === WHOLE) {
+      const found = walk.inspect();
+      if (found === VALID) {
         const seen = this.#take(walk, segment);
         if (seen !== undefined) await seen;
-        walk.pass();
+        walk.advance();
       } else if (found !== MORE) return this.#ended(found, walk, segment, next);
       else if (await walk.load()) this.#progress(walk);
       else this.#damage(segment, walk, "the file ends here, too early");
     }
   }
 
-  #take(walk: RecordWalk, segment: Segment): Promise<void> | undefined {
+  #take(walk: RecordCursor, segment: Segment): Promise<void> | undefined {
     const { view } = walk;
     if (view.kind === entryKinds.base) {
       this.runs.reset(view, view.sequence);
     } else {
-      const objection = this.runs.objection(view);
+      const objection = this.runs.appendError(view);
       if (objection !== undefined) this.#damage(segment, walk, objection);
       this.runs.add(view.term, view.index, view.sequence);
     }
-    this.#seeConfiguration(walk);
+    this.#trackConfiguration(walk);
     segment.add(view.bytes);
     this.durableSequence = view.durable;
     const place = { file: segment.path, offset: walk.position };
@@ -183,7 +183,7 @@ class Scan implements ScannedLog {
   /**
    * Collects configuration entries, and drops those that were overwritten or are superseded by a base record.
    */
-  #seeConfiguration({ view, window, at }: RecordWalk): void {
+  #trackConfiguration({ view, window, at }: RecordCursor): void {
     const known = this.configurations;
     if (view.kind === entryKinds.base) this.configurations = [];
     while (known.length > 0 && known.at(-1)!.index >= view.index) known.pop();
@@ -193,8 +193,8 @@ class Scan implements ScannedLog {
 
   /** Classifies a position without a valid record as the end of the log, a torn write or corruption. */
   async #ended(
-    found: Judgement,
-    walk: RecordWalk,
+    found: RecordStatus,
+    walk: RecordCursor,
     segment: Segment,
     next: Segment | undefined,
   ): Promise<void> {
@@ -206,7 +206,7 @@ class Scan implements ScannedLog {
         walk,
         `it is not there, though ${next.path} begins with record ${next.firstSequence}`,
       );
-    if (this.#isCut) return;
+    if (this.#isIncomplete) return;
     const { endOffset, witness } = await readTail(walk, segment.header, () => this.#progress(walk));
     if (witness !== undefined) {
       const proof = `record ${witness.sequence} at offset ${witness.offset} was written after it was on the disk`;
@@ -217,11 +217,11 @@ class Scan implements ScannedLog {
     this.torn = { file: segment.path, offset: position, endOffset, sequence, index };
   }
 
-  #progress({ window }: RecordWalk): void {
+  #progress({ window }: RecordCursor): void {
     this.#options.onProgress?.(this.#doneBytes + window.position, this.#totalBytes);
   }
 
-  #damage({ path }: Segment, { position, sequence, index }: RecordWalk, reason: string): never {
+  #damage({ path }: Segment, { position, sequence, index }: RecordCursor, reason: string): never {
     const fault = { file: path, offset: position, sequence, index: index ?? this.runs.nextIndex };
     throw new LogDamage({ ...fault, reason, isForeign: false });
   }

@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { limits } from "../../base/limits.ts";
 import type { Disk, DiskError, DiskFile } from "../../platform/disk/disk.ts";
 import type { Random } from "../../platform/random.ts";
-import { isOutOfRoom, removeIfThere, syncFile, withFile, writeTo } from "../calls.ts";
+import { isOutOfSpace, removeIfExists, syncFile, withFile, writeTo } from "../file-helpers.ts";
 import { ensureLink, link, rewrite, Segment } from "./segment.ts";
 import { encodeSegmentHeader, segmentHeaderBytes, segmentName } from "./segment-header.ts";
 
@@ -22,7 +22,7 @@ export interface SegmentChainOptions {
    * Called after a write of `bytes` bytes has run out of space `times` times. Resolves with true to retry, or
    * false to give up.
    */
-  readonly roomAgain: (bytes: number, times: number) => Promise<boolean>;
+  readonly waitForSpace: (bytes: number, times: number) => Promise<boolean>;
 }
 
 /** The segment files of a log. The last one is open for writing. All methods reject with DiskError. */
@@ -83,15 +83,16 @@ export class SegmentChain {
     const last = this.segments.at(-1);
     const before = this.segments.findLast((segment) => segment.recordBytes > 0);
     const segment = this.#make(fileBytes, firstSequence, before);
-    await this.#withRoom(() =>
+    await this.#retryOnNoSpace(() =>
       withFile(disk, path, { mode: "write" }, async (file) => {
         await writeTo(file, [encodeSegmentHeader(segment.header)], 0);
         await syncFile(file);
       }),
     );
-    await this.#withRoom(() => disk.rename(path, segment.path));
+    await this.#retryOnNoSpace(() => disk.rename(path, segment.path));
     await disk.syncDirectory(directory);
-    if (last !== undefined && last === before) await this.#withRoom(() => link(this.file, last, segment));
+    if (last !== undefined && last === before)
+      await this.#retryOnNoSpace(() => link(this.file, last, segment));
     await this.close();
     this.#file = await this.#open(segment);
     if (last !== before) this.segments.pop();
@@ -116,7 +117,7 @@ export class SegmentChain {
       const segment = this.segments.shift()!;
       onDrop(this.segments[0]!.firstSequence);
       try {
-        await removeIfThere(disk, segment.path);
+        await removeIfExists(disk, segment.path);
         await this.#syncDirectory();
       } catch (error) {
         // The file may still exist, and later segments must not be removed before it.
@@ -127,12 +128,13 @@ export class SegmentChain {
   }
 
   /** Runs `work`, and retries it from the start whenever it runs out of disk space. */
-  async #withRoom(work: () => Promise<void>): Promise<void> {
+  async #retryOnNoSpace(work: () => Promise<void>): Promise<void> {
     for (let times = 1; ; times++) {
       try {
         return await work();
       } catch (error) {
-        if (!isOutOfRoom(error) || !(await this.#options.roomAgain(segmentHeaderBytes, times))) throw error;
+        if (!isOutOfSpace(error) || !(await this.#options.waitForSpace(segmentHeaderBytes, times)))
+          throw error;
       }
     }
   }

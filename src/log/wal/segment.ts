@@ -1,6 +1,6 @@
 import { limits } from "../../base/limits.ts";
 import type { Disk, DiskFile } from "../../platform/disk/disk.ts";
-import { syncFile, withFile, writeTo } from "../calls.ts";
+import { syncFile, withFile, writeTo } from "../file-helpers.ts";
 import { sectorBytes } from "./blank.ts";
 import {
   decodeSuccessor,

@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import { limits } from "../../base/limits.ts";
 import { type Disk, DiskError } from "../../platform/disk/disk.ts";
-import { isOutOfRoom, openOrCreate, removeIfThere, syncFile, writeTo } from "../calls.ts";
-import { Ballast, releaseRoom } from "./ballast.ts";
+import { isOutOfSpace, openOrCreate, removeIfExists, syncFile, writeTo } from "../file-helpers.ts";
+import { Ballast, releaseSpace } from "./ballast.ts";
 
 export interface SpareOptions {
   readonly disk: Disk;
@@ -46,7 +46,7 @@ export class Spare {
   #making: Promise<void> = Promise.resolve();
   /** The ballast is being filled. */
   #isFilling = false;
-  #questions = 0;
+  #spaceChecks = 0;
   /** Wakes up a pending `take` so that it rechecks the state. */
   #wake: () => void = () => {};
 
@@ -83,10 +83,10 @@ export class Spare {
   async retry(): Promise<void> {
     if (!this.#isShort || this.#isFilling || this.#isClosed || !(await this.#fill())) return;
     if (this.#state !== "lacking") {
-      this.#tellEnough();
+      this.#reportShortageOver();
       return;
     }
-    if (!this.#options.isNeeded() && !(await this.#mayHaveRoom())) return;
+    if (!this.#options.isNeeded() && !(await this.#mayHaveSpace())) return;
     // A truncation of the file may be in progress.
     await this.#making;
     if (this.#state === "lacking") this.#making = this.#make();
@@ -121,19 +121,19 @@ export class Spare {
    * Frees reserved space for a write of `bytes` bytes, to the WAL (`forLog`) or another file. Resolves with
    * false if no reserve is left.
    */
-  async giveWay(bytes: number, forLog: boolean): Promise<boolean> {
-    this.#tellShort();
+  async releaseReserve(bytes: number, forLog: boolean): Promise<boolean> {
+    this.#reportShortage();
     await this.#making;
     if (await this.#ballast.release(bytes, forLog)) return true;
     if (this.#state !== "ready" && this.#state !== "lacking") return false;
     this.#state = "lacking";
-    const release = releaseRoom(this.#options.disk, this.path, bytes).catch(falseOnDiskError);
+    const release = releaseSpace(this.#options.disk, this.path, bytes).catch(falseOnDiskError);
     this.#making = release.then(() => {});
     return release;
   }
 
   /** Frees `bytes` bytes of the ballast for a snapshot. The space is not reserved again until `endLoan`. */
-  async lendRoom(bytes: number): Promise<void> {
+  async lendSpace(bytes: number): Promise<void> {
     this.#ballast.isLent = true;
     await this.#making;
     await this.#ballast.release(bytes, false);
@@ -158,7 +158,7 @@ export class Spare {
       await makeZeroed(this.#options.disk, this.path, this.#fileBytes, () => this.#isClosed);
       if (this.#isClosed) return;
       this.#state = "ready";
-      void this.#fill().then((isWhole) => isWhole && this.#tellEnough());
+      void this.#fill().then((isWhole) => isWhole && this.#reportShortageOver());
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
       await this.#failed(error);
@@ -171,17 +171,17 @@ export class Spare {
     if (error.isPassing && !this.#options.isNeeded()) {
       // The last segment still has free space, and the next write to it triggers a retry.
       this.#state = "none";
-    } else if (isOutOfRoom(error)) {
+    } else if (isOutOfSpace(error)) {
       if (this.#fileBytes > this.#leastBytes) {
         this.#fileBytes = Math.max(this.#leastBytes, this.#fileBytes >>> 1);
         return this.#make();
       }
       // Remove the partial file, since other files may need the space.
-      await removeIfThere(this.#options.disk, this.path).catch(falseOnDiskError);
+      await removeIfExists(this.#options.disk, this.path).catch(falseOnDiskError);
       if (this.#isClosed) return;
-      if (await this.#isBallastTaken()) return this.#make();
+      if (await this.#tryUseBallast()) return this.#make();
       this.#state = "lacking";
-      this.#tellShort();
+      this.#reportShortage();
     } else {
       this.#state = "closed";
       this.#options.onFailed(error);
@@ -192,9 +192,9 @@ export class Spare {
    * Tries to use the ballast as the next segment: on most volumes, overwriting it allocates no new blocks.
    * Resolves with true on success.
    */
-  async #isBallastTaken(): Promise<boolean> {
+  async #tryUseBallast(): Promise<boolean> {
     const { ballastBytes, isNeeded } = this.#options;
-    return this.#leastBytes <= ballastBytes && isNeeded() && this.#ballast.become(this.path);
+    return this.#leastBytes <= ballastBytes && isNeeded() && this.#ballast.renameIfFull(this.path);
   }
 
   async #fill(): Promise<boolean> {
@@ -208,19 +208,19 @@ export class Spare {
    * Checks the volume's free space, to avoid writing to a full disk repeatedly. Every few calls it returns
    * true without checking, because btrfs only reclaims the space of removed files when a write needs it.
    */
-  async #mayHaveRoom(): Promise<boolean> {
+  async #mayHaveSpace(): Promise<boolean> {
     const { disk, directory } = this.#options;
-    if (++this.#questions % questionsPerTry === 0) return true;
+    if (++this.#spaceChecks % checksPerForcedWrite === 0) return true;
     const freeBytes = await disk.freeBytes(directory).catch(() => Number.POSITIVE_INFINITY);
     return freeBytes >= this.#leastBytes && this.#state === "lacking";
   }
 
-  #tellShort(): void {
+  #reportShortage(): void {
     this.#isShort = true;
     this.#options.onSpace(false);
   }
 
-  #tellEnough(): void {
+  #reportShortageOver(): void {
     if (!this.#isShort || this.#state === "lacking" || this.#isClosed) return;
     this.#isShort = false;
     this.#options.onSpace(true);
@@ -260,5 +260,5 @@ function falseOnDiskError(error: unknown): false {
   throw error;
 }
 
-const questionsPerTry = 4;
+const checksPerForcedWrite = 4;
 const zeros = Buffer.alloc(limits.logZeroBytes);

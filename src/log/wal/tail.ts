@@ -1,5 +1,5 @@
 import { isHeader, RecordView, recordAlignment, recordHeaderBytes } from "./record.ts";
-import type { RecordWalk } from "./record-walk.ts";
+import type { RecordCursor } from "./record-cursor.ts";
 import type { SegmentHeader } from "./segment-header.ts";
 import type { Window } from "./window.ts";
 
@@ -17,7 +17,7 @@ export interface Tail {
 }
 
 /** Scans from a torn record to the end of its segment file. */
-export async function readTail(walk: RecordWalk, header: SegmentHeader, onLoad: () => void): Promise<Tail> {
+export async function readTail(walk: RecordCursor, header: SegmentHeader, onLoad: () => void): Promise<Tail> {
   const { window } = walk;
   let endOffset = walk.position;
   for (
@@ -64,7 +64,7 @@ function witnessIn(
   const view = new RecordView();
   for (let at = from; at + recordHeaderBytes <= end; at += recordAlignment) {
     if (!isHeader(window.bytes, at, salt)) continue;
-    view.take(window.bytes, at);
+    view.loadHeader(window.bytes, at);
     if (view.sequence > lost && view.durable >= lost)
       return { offset: window.position + at, sequence: view.sequence };
   }

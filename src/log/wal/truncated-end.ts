@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import type { Disk } from "../../platform/disk/disk.ts";
-import { namesIn, syncFile, withFile, writeTo } from "../calls.ts";
+import { listIfExists, syncFile, withFile, writeTo } from "../file-helpers.ts";
 import { sectorBytes } from "./blank.ts";
 import { walDirectory } from "./scan.ts";
 import {
@@ -24,7 +24,9 @@ export interface TruncatedEnd {
 /** Checks the last segment of a data directory. Changes nothing. Any other damage is left to the scan. */
 export async function findTruncatedEnd(disk: Disk, directory: string): Promise<TruncatedEnd | undefined> {
   const folder = walDirectory(directory);
-  const names = (await namesIn(disk, folder)).filter((name) => sequenceInName(name) !== undefined).sort();
+  const names = (await listIfExists(disk, folder))
+    .filter((name) => sequenceInName(name) !== undefined)
+    .sort();
   if (names.length === 0) return { description: `there is no segment in ${folder}` };
   const path = join(folder, names.at(-1)!);
   const bytes = Buffer.alloc(segmentHeaderBytes);

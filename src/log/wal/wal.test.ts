@@ -636,11 +636,11 @@ test("entries that are no longer asked for leave the memory once they are on the
   log.append(...row(1, 10));
   await log.settled();
   log.append(...row(11, 20));
-  log.wal.forget(15);
+  log.wal.evict(15);
   assert.equal(log.wal.cached(10, 0), undefined);
   assert.deepEqual(log.wal.cached(11, 0), row(11, 11), "not written yet");
   await log.settled();
-  log.wal.forget(15);
+  log.wal.evict(15);
   assert.equal(log.wal.cached(15, 0), undefined);
   assert.deepEqual(log.wal.cached(16, 0), row(16, 16));
   assert.deepEqual(await allEntries(log.wal), row(1, 20), "from the disk");

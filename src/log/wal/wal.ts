@@ -7,9 +7,9 @@ import type { Disk, DiskError } from "../../platform/disk/disk.ts";
 import type { Logger } from "../../platform/logger.ts";
 import type { Random } from "../../platform/random.ts";
 import type { Entry, EntryId } from "../../raft/types.ts";
-import { isCode } from "../calls.ts";
 import type { StoredHardState } from "../directory/hard-state.ts";
 import { entryKinds } from "../entry.ts";
+import { isCode } from "../file-helpers.ts";
 import { EntryCache } from "./entry-cache.ts";
 import { readEntries } from "./read-entries.ts";
 import { recoverLog } from "./recover.ts";
@@ -192,7 +192,7 @@ export class Wal {
     assert(entry.kind !== entryKinds.base, "a base record must be written with reset()");
     assert(entry.payload.length <= limits.logPayloadBytesMax, "the payload must fit into a record");
     assert(entry.index >= this.firstIndex, "the entry must not be one that a snapshot covers");
-    const objection = this.#runs.objection(entry);
+    const objection = this.#runs.appendError(entry);
     assert(objection === undefined, `the log must continue without a gap: ${objection}`);
     this.#runs.add(entry.term, entry.index, this.#writer.lastSequence + 1);
     this.#stableIndex = Math.min(this.#stableIndex, entry.index - 1);
@@ -226,7 +226,7 @@ export class Wal {
    * Evicts stable entries up to `index` from the cache. Used when this node has applied them and has no peers
    * to send them to. Short-lived objects are cheap for the garbage collector.
    */
-  forget(index: number): void {
+  evict(index: number): void {
     this.#cache.shrink(Math.min(index, this.#stableIndex), 0);
   }
 
@@ -258,8 +258,8 @@ export class Wal {
    * Releases `bytes` bytes of reserved disk space for a snapshot, which will free more through compaction.
    * The log allocates no new space until `endLoan`.
    */
-  lendRoom(bytes: number): Promise<void> {
-    return this.#writer.lendRoom(bytes);
+  lendSpace(bytes: number): Promise<void> {
+    return this.#writer.lendSpace(bytes);
   }
 
   endLoan(): void {
@@ -270,8 +270,8 @@ export class Wal {
    * Releases `bytes` bytes of reserved disk space for saving term and vote. Resolves with false if no reserve
    * is left.
    */
-  giveWay(bytes: number): Promise<boolean> {
-    return this.#writer.giveWay(bytes);
+  releaseReserve(bytes: number): Promise<boolean> {
+    return this.#writer.releaseReserve(bytes);
   }
 
   /** Retries allocating the next segment after `onSpace(false)`. */
@@ -283,8 +283,8 @@ export class Wal {
    * Bytes that can still be written on a full disk: the rest of the current segment, plus the next one if it
    * is preallocated. A copy-on-write volume may accept less, so this is 0 while a write is waiting for space.
    */
-  get roomBytes(): number {
-    return this.#writer.roomBytes;
+  get availableBytes(): number {
+    return this.#writer.availableBytes;
   }
 
   /** Resolves when all appended entries are on the disk, or never will be. */
@@ -313,7 +313,7 @@ export class Wal {
     const term = this.termOf(base.index);
     const isForgotten = this.#runs.nextIndex !== undefined && base.index === this.firstIndex - 1;
     if (term === undefined && isForgotten) {
-      this.#runs.learnBefore(base);
+      this.#runs.setPrevious(base);
     } else if (term !== base.term) {
       reached("snapshot-ahead-of-log");
       logger.info(`log: restarting after entry ${base.index}, the last of the snapshot`);

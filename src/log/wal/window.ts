@@ -15,7 +15,7 @@ export class Window {
   /** Number of bytes that are loaded. */
   length = 0;
   readonly #file: DiskFile;
-  readonly #pieceBytes: number;
+  readonly #chunkBytes: number;
   readonly #isShared: boolean;
 
   /**
@@ -24,7 +24,7 @@ export class Window {
    */
   constructor(file: DiskFile, pieceBytes: number = limits.logReadBytes, isShared = false) {
     this.#file = file;
-    this.#pieceBytes = pieceBytes;
+    this.#chunkBytes = pieceBytes;
     this.#isShared = isShared;
   }
 
@@ -37,10 +37,10 @@ export class Window {
    * range needs several calls. Stops at the end of the file.
    */
   async load(position: number, length: number): Promise<void> {
-    const isRoom = position >= this.position && position + length <= this.position + this.bytes.length;
-    if (!isRoom) this.#move(position, Math.max(length, this.#pieceBytes));
+    const fits = position >= this.position && position + length <= this.position + this.bytes.length;
+    if (!fits) this.#move(position, Math.max(length, this.#chunkBytes));
     const at = this.length;
-    const bytes = Math.min(this.bytes.length - at, this.#pieceBytes);
+    const bytes = Math.min(this.bytes.length - at, this.#chunkBytes);
     this.length += await this.#file.read(this.bytes, at, bytes, this.position + at);
   }
 

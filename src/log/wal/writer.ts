@@ -6,7 +6,7 @@ import type { Clock } from "../../platform/clock.ts";
 import { type Disk, DiskError } from "../../platform/disk/disk.ts";
 import type { Random } from "../../platform/random.ts";
 import type { Entry } from "../../raft/types.ts";
-import { isOutOfRoom } from "../calls.ts";
+import { isOutOfSpace } from "../file-helpers.ts";
 import { RecordGroup } from "./group.ts";
 import { recordBytes } from "./record.ts";
 import type { Segment } from "./segment.ts";
@@ -74,9 +74,9 @@ export class Writer {
   /** Offset of the write in flight. */
   #position = 0;
   /** How many times the write in flight has run out of disk space. */
-  #refusals = 0;
+  #noSpaceCount = 0;
   /** Resumes the write that is waiting for disk space; undefined if none is waiting. */
-  #goOn: (() => void) | undefined;
+  #resumeWrite: (() => void) | undefined;
   #error: DiskError | undefined;
   /** The value last passed to `onSpace`. */
   #hasSpace = true;
@@ -88,8 +88,9 @@ export class Writer {
     this.#isSynchronous = options.fsync === "always";
     const isSynchronous = this.#isSynchronous;
     const onSyncFailed = (error: DiskError): void => this.#fail(error);
-    const roomAgain: SegmentChainOptions["roomAgain"] = (bytes, times) => this.#roomAgain(bytes, times);
-    this.#chain = new SegmentChain({ ...options, isSynchronous, onSyncFailed, roomAgain }, segments);
+    const waitForSpace: SegmentChainOptions["waitForSpace"] = (bytes, times) =>
+      this.#waitForSpace(bytes, times);
+    this.#chain = new SegmentChain({ ...options, isSynchronous, onSyncFailed, waitForSpace }, segments);
     this.lastSequence = segments.at(-1)?.lastSequence ?? 0;
     this.writtenSequence = this.lastSequence;
     this.durableSequence = durableSequence;
@@ -97,7 +98,7 @@ export class Writer {
       disk: options.disk,
       directory: options.directory,
       ballastBytes: Math.min(options.ballastBytes, options.segmentBytesMax),
-      isNeeded: () => this.#isRolling || this.roomBytes < limits.logLastRoomBytes,
+      isNeeded: () => this.#isRolling || this.availableBytes < limits.logMinFreeBytes,
       onSpace: (isEnough) => this.#spaceChanged(isEnough),
       onFailed: (error) => this.#fail(error),
     });
@@ -118,8 +119,8 @@ export class Writer {
    * Bytes available for more records: the rest of the last segment, plus the next one if it is preallocated.
    * 0 while a write is waiting for disk space.
    */
-  get roomBytes(): number {
-    if (this.#goOn !== undefined) return 0;
+  get availableBytes(): number {
+    if (this.#resumeWrite !== undefined) return 0;
     const { end, header } = this.#chain.last;
     return Math.max(0, header.fileBytes - end - this.waitingBytes + this.#spare.readyBytes);
   }
@@ -163,21 +164,21 @@ export class Writer {
     this.#next();
   }
 
-  lendRoom(bytes: number): Promise<void> {
-    return this.#spare.lendRoom(bytes);
+  lendSpace(bytes: number): Promise<void> {
+    return this.#spare.lendSpace(bytes);
   }
 
   endLoan(): void {
     this.#spare.endLoan();
   }
 
-  giveWay(bytes: number): Promise<boolean> {
-    return this.#spare.giveWay(bytes, false);
+  releaseReserve(bytes: number): Promise<boolean> {
+    return this.#spare.releaseReserve(bytes, false);
   }
 
   /** Retries the work that ran out of disk space. */
   retrySpare(): void {
-    this.#goOn?.();
+    this.#resumeWrite?.();
     void this.#spare.retry();
   }
 
@@ -230,7 +231,7 @@ export class Writer {
     this.#isClosing = true;
     await this.flush();
     this.#isClosed = true;
-    this.#goOn?.();
+    this.#resumeWrite?.();
     await this.#spare.close();
     await this.#until(() => !this.#isWriting && !this.#isSyncing && !this.#isRolling && !this.#isReopening);
     await this.#chain.close();
@@ -259,7 +260,7 @@ export class Writer {
 
   #write(segment: Segment): void {
     this.#isWriting = true;
-    this.#refusals = 0;
+    this.#noSpaceCount = 0;
     this.#sinceMs = this.#options.clock.monotonicMs();
     this.#position = segment.end;
     this.#group.begin(this.#position, this.durableSequence, segment.header.salt);
@@ -275,7 +276,7 @@ export class Writer {
       if (entry === undefined) return;
       const { length } = entry.payload;
       const bytes = recordBytes(length);
-      if (segment.end + bytes > segment.header.fileBytes || !this.#group.hasRoom(length)) return;
+      if (segment.end + bytes > segment.header.fileBytes || !this.#group.canFit(length)) return;
       segment.add(bytes);
       this.#group.add(entry, segment.lastSequence);
       this.#queue.shift();
@@ -283,7 +284,7 @@ export class Writer {
   }
 
   readonly #onWriteDone = (error: DiskError | undefined): void => {
-    if (isOutOfRoom(error)) {
+    if (isOutOfSpace(error)) {
       void this.#writeAgain();
       return;
     }
@@ -301,7 +302,7 @@ export class Writer {
    * was acknowledged.
    */
   async #writeAgain(): Promise<void> {
-    if (await this.#roomAgain(this.#group.bytes, ++this.#refusals)) {
+    if (await this.#waitForSpace(this.#group.bytes, ++this.#noSpaceCount)) {
       this.#chain.file.write(this.#group.finish(), this.#position, this.#onWriteDone);
       return;
     }
@@ -315,16 +316,16 @@ export class Writer {
    * failed. If several releases in a row have not helped, the volume is short of something else, so the
    * remaining reserve is kept.
    */
-  async #roomAgain(bytes: number, times: number): Promise<boolean> {
+  async #waitForSpace(bytes: number, times: number): Promise<boolean> {
     reached("log-write-without-room");
-    const isFreed = times % releasesInRow !== 0 && (await this.#spare.giveWay(bytes, true));
+    const isFreed = times % releasesInRow !== 0 && (await this.#spare.releaseReserve(bytes, true));
     // Even without a reserve, the first retry is immediate, in case the shortage is already over.
     if (!isFreed && times !== 1 && !this.#isClosed && this.#error === undefined) {
       await new Promise<void>((resolve) => {
-        this.#goOn = resolve;
+        this.#resumeWrite = resolve;
         this.#wake();
       });
-      this.#goOn = undefined;
+      this.#resumeWrite = undefined;
     }
     return !this.#isClosed && this.#error === undefined;
   }
@@ -366,7 +367,7 @@ export class Writer {
 
   /** Resolves when the record with this sequence number is durable, or can no longer become durable. */
   #untilDurable(sequence: number): Promise<void> {
-    const isDone = (): boolean => sequence <= this.durableSequence || this.#isHopeless;
+    const isDone = (): boolean => sequence <= this.durableSequence || this.#isAbandoned;
     const durable = this.#until(isDone);
     if (!this.#isSynchronous && !isDone()) this.#sync();
     return durable;
@@ -376,11 +377,11 @@ export class Writer {
    * Whether the queued records will never be written: the disk failed, or the log is closing while they wait
    * for disk space.
    */
-  get #isHopeless(): boolean {
+  get #isAbandoned(): boolean {
     if (this.#error !== undefined) return true;
     const isAllDone = this.durableSequence === this.writtenSequence;
-    const lacksRoom = this.#goOn !== undefined || (this.#isRolling && this.#spare.isLacking);
-    return this.#isClosing && lacksRoom && isAllDone;
+    const lacksSpace = this.#resumeWrite !== undefined || (this.#isRolling && this.#spare.isLacking);
+    return this.#isClosing && lacksSpace && isAllDone;
   }
 
   #until(isDone: () => boolean): Promise<void> {
@@ -410,7 +411,7 @@ export class Writer {
     reached("log-failed");
     this.#error = error;
     this.#queue = new Fifo();
-    this.#goOn?.();
+    this.#resumeWrite?.();
     void this.#spare.close();
     this.#wake();
     this.#options.onFailed(error);
@@ -429,7 +430,7 @@ export class Writer {
       if (!(error instanceof DiskError)) throw error;
       // Running out of space while closing is not a failure, because the waiting records were never
       // acknowledged.
-      if (!this.#isClosed || !isOutOfRoom(error)) this.#fail(error);
+      if (!this.#isClosed || !isOutOfSpace(error)) this.#fail(error);
     }
     this.#isRolling = false;
     this.#wake();

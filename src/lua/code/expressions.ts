@@ -146,7 +146,7 @@ function writeGlobal(writer: FunctionWriter, name: string, line: number): Code {
   const globals = script.globals[tree.line === 0 ? 0 : 1];
   const value = globals.get(name);
   if (value === undefined)
-    return { text: writer.slowly(`unknownGlobal(${quoted(name)})`, line), name: called };
+    return { text: writer.slowPath(`unknownGlobal(${quoted(name)})`, line), name: called };
   if (name === "KEYS" || name === "ARGV") return { text: `run.${name}`, isPlain: true, name: called };
   if (value === globals) return { text: `globalTable(${script.nameOf(value)})`, name: called };
   return writeConstant(writer, value, called);
@@ -171,9 +171,9 @@ function writeIndex(writer: FunctionWriter, table: Code, key: Expression, line: 
   // Long keys use the runtime's `index`, which unlike `field` charges for the bytes that it compares.
   if (field === undefined || (field.length > fieldLengthMax && !writer.script.rules.isLegacy)) {
     const { text } = writeExpression(writer, key);
-    return { text: writer.slowly(`index(${table.text},${text}${nameArgument(table)})`, line), name };
+    return { text: writer.slowPath(`index(${table.text},${text}${nameArgument(table)})`, line), name };
   }
-  return { text: writer.slowly(writeField(table.text, field, table), line), name };
+  return { text: writer.slowPath(writeField(table.text, field, table), line), name };
 }
 
 function writeField(text: string, field: string, table: Code): string {
@@ -206,7 +206,7 @@ export function writeCallee(writer: FunctionWriter, call: Call, object: Code): C
   writer.cost.items += call.method.length >>> 3;
   const [self, before] = writer.hold(object);
   const name = writer.temporary();
-  const found = `${before}${name}=${writer.slowly(writeField(self, call.method, object), call.line)}`;
+  const found = `${before}${name}=${writer.slowPath(writeField(self, call.method, object), call.line)}`;
   const called = quoted(`method '${call.method}'`);
   const text = `(${found},typeof ${name}==="function"?${name}:callable(${name},${called}))`;
   return { text, self, isKnown: false };
@@ -296,7 +296,7 @@ function writeTable(writer: FunctionWriter, { list, entries, line }: TableTree):
   const table = `new Table(${sized}${entries.length === 0 ? "" : `,${roundedSize(entries.length)}`})`;
   if (entries.length === 0) return { text: table };
   const parts = entries.flatMap((pair) => pair.map((part) => writeExpression(writer, part).text));
-  return { text: writer.slowly(`filled(${table},[${parts}])`, line) };
+  return { text: writer.slowPath(`filled(${table},[${parts}])`, line) };
 }
 
 /** Rounds a table size up as Lua does, which encodes it as a 3-bit mantissa and an exponent. */

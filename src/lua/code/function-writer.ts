@@ -158,7 +158,7 @@ export class FunctionWriter {
    * Wraps slow-path code so that it sets the current line first. Afterward the line depends on the path
    * taken.
    */
-  slowly(text: string, line: number): string {
+  slowPath(text: string, line: number): string {
     if (Math.abs(this.line) === line) return text;
     this.line = 0;
     return `(L=${line},${text})`;

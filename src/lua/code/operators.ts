@@ -28,7 +28,7 @@ export function writeBinary(
     const second = write(right);
     writer.cost.steps += costs.index;
     const text = `concat(${first.text},${second.text}${names(first, second)})`;
-    return { text: writer.slowly(text, line), kind: "string" };
+    return { text: writer.slowPath(text, line), kind: "string" };
   }
   if (operator === "==" || operator === "~=")
     return writeEqual(writer, operator === "~=", first, write(right));
@@ -42,7 +42,7 @@ export function writeBinary(
   ) {
     const second = write(right);
     return {
-      text: writer.slowly(
+      text: writer.slowPath(
         `arithmetic("${operator}",${first.text},${second.text}${names(first, second)})`,
         line,
       ),
@@ -57,7 +57,7 @@ export function writeBinary(
   const areNumbers = unknown.map(([, name]) => `typeof ${name}==="number"`).join("&&");
   const choose = (fast: string, slow: string) => {
     if (areNumbers === "") return `(${beforeA}${beforeB}${fast})`;
-    return `(${beforeA}${beforeB}${areNumbers}?${fast}:${writer.slowly(slow, line)})`;
+    return `(${beforeA}${beforeB}${areNumbers}?${fast}:${writer.slowPath(slow, line)})`;
   };
   if (operator[0] === "<" || operator[0] === ">") {
     const compare = operator.length === 1 ? "less" : "lessOrEqual";
@@ -102,10 +102,10 @@ export function writeUnary(writer: FunctionWriter, operator: string, operand: Co
   if (operator === "not") return boolean(`!${writer.test(operand)}`);
   if (operator === "#") {
     writer.cost.steps += costs.index;
-    return { text: writer.slowly(`length(${operand.text}${nameArgument(operand)})`, line), kind: "number" };
+    return { text: writer.slowPath(`length(${operand.text}${nameArgument(operand)})`, line), kind: "number" };
   }
   if (operand.kind === "number") return { text: `(-${operand.text})`, kind: "number" };
   const [name, before] = writer.hold(operand);
-  const slow = writer.slowly(`negate(${name}${nameArgument(operand)})`, line);
+  const slow = writer.slowPath(`negate(${name}${nameArgument(operand)})`, line);
   return { text: `(${before}typeof ${name}==="number"?-${name}:${slow})` };
 }

@@ -35,7 +35,7 @@ export function writeBlock(
  * Generates a loop body. Each iteration first charges its own cost, plus `items` for work outside the block,
  * such as the condition.
  */
-function writeRound(
+function writeLoopBody(
   writer: FunctionWriter,
   block: Block,
   items: number,
@@ -78,7 +78,7 @@ function writeStatement(writer: FunctionWriter, statement: Statement): string {
         writer.held = 0;
         return `${mark}if(${writer.test(writeExpression(writer, statement.test))})break;`;
       };
-      return `for(;;)${writeRound(writer, statement.block, 0, undefined, end)}`;
+      return `for(;;)${writeLoopBody(writer, statement.block, 0, undefined, end)}`;
     }
     case "for":
       return writeNumericFor(writer, statement);
@@ -104,7 +104,7 @@ function writeWhile(
     writer.cost.bytes += cost.bytes - bytes;
     return "";
   };
-  return `while(L=${line},${condition})${writeRound(writer, block, again, begin)}`;
+  return `while(L=${line},${condition})${writeLoopBody(writer, block, again, begin)}`;
 }
 
 function writeLocal(
@@ -153,7 +153,7 @@ function writeAssignment(
   values: readonly Expression[],
 ): string {
   if (targets.length === 1 && values.length === 1) {
-    const place = writePlace(writer, targets[0]!);
+    const place = writeTarget(writer, targets[0]!);
     return place(writeExpression(writer, values[0]!).text);
   }
   // First the tables and keys are computed, then all values. They are assigned from the last to the first.
@@ -163,7 +163,7 @@ function writeAssignment(
     text += `${name}=${value};`;
     return name;
   };
-  const places = targets.map((target) => writePlace(writer, target, hold));
+  const places = targets.map((target) => writeTarget(writer, target, hold));
   const codes = values.map((value) => writeExpression(writer, value));
   const [before, texts] = adjust(writer, values, codes, targets.length);
   text += before;
@@ -181,7 +181,7 @@ function writeAssignment(
  * Returns a function that generates an assignment of the given value code to `target`, a variable or table
  * field.
  */
-function writePlace(
+function writeTarget(
   writer: FunctionWriter,
   target: Expression,
   hold: (value: string) => string = (value) => value,
@@ -227,7 +227,7 @@ function writeNumericFor(
   const bounds = `${declareI}=${bound(first, "initial value")};${declareLimit}=${bound(last, "limit")};${declareBy}=${bound(step, "step")}`;
   // Lua subtracts the step and adds it back before the first iteration, which may round the value.
   const begun = `${bounds};${i}=${i}-${by}+${by};`;
-  const round = writeRound(writer, block, 0, () => `${writer.declare(variable)}=${i};`);
+  const round = writeLoopBody(writer, block, 0, () => `${writer.declare(variable)}=${i};`);
   if (step === undefined) return `${begun}for(;${i}<=${limit};${i}++)${round}`;
   return `${begun}for(;${by}>0?${i}<=${limit}:${i}>=${limit};${i}+=${by})${round}`;
 }
@@ -241,7 +241,7 @@ function writeForIn(
   const source = (i: number) => `${walk}.${["key", "value"][i] ?? `all[${i}]`}`;
   const begin = () => variables.map((variable, i) => `${writer.declare(variable)}=${source(i)};`).join("");
   writer.cost.steps += costs.call;
-  return `${text}while(L=${line},${walk}.next())${writeRound(writer, block, 0, begin)}`;
+  return `${text}while(L=${line},${walk}.next())${writeLoopBody(writer, block, 0, begin)}`;
 }
 
 function writeReturn(writer: FunctionWriter, values: readonly Expression[]): string {

@@ -57,9 +57,9 @@ function textOfError(error: Value): Value {
 
 function select(...args: Value[]): Values {
   if (args[0] === "#") return args.length - 1;
-  const place = integerAt(args, 0, "select");
-  if (place === 0 || place <= -args.length) badArgument(1, "select", "index out of range");
-  return args.slice(place > 0 ? place : args.length + place);
+  const position = integerAt(args, 0, "select");
+  if (position === 0 || position <= -args.length) badArgument(1, "select", "index out of range");
+  return args.slice(position > 0 ? position : args.length + position);
 }
 
 /** Maximum number of arguments plus results of `unpack`, which is the Lua stack limit in Redis. */

@@ -79,12 +79,12 @@ export class JsonReader {
     const { entries } = container;
     if (entries instanceof Table) {
       entries.set(container.key, value);
-      if (!this.#goesOn("T_OBJ_END", "comma or object end")) return this.#close();
+      if (!this.#hasMoreEntries("T_OBJ_END", "comma or object end")) return this.#close();
       this.#tokens.next();
       this.#readKey(container);
     } else {
       entries.push(value);
-      if (!this.#goesOn("T_ARR_END", "comma or array end")) return this.#close();
+      if (!this.#hasMoreEntries("T_ARR_END", "comma or array end")) return this.#close();
       this.#tokens.next();
     }
     return undefined;
@@ -105,7 +105,7 @@ export class JsonReader {
   }
 
   /** Reads the next token. Returns true for a comma and false for the closing token `end`. */
-  #goesOn(end: string, expected: string): boolean {
+  #hasMoreEntries(end: string, expected: string): boolean {
     const type = this.#tokens.next();
     if (type !== "T_COMMA" && type !== end) this.#fail(expected);
     return type === "T_COMMA";

@@ -40,7 +40,7 @@ interface OpenTable {
   /** Number of entries written or in progress. */
   count: number;
   /** Table slot at which the search for an object's next entry starts. */
-  place: number;
+  slot: number;
 }
 
 /** cjson.encode. Nested tables are kept in a list, so their depth does not depend on the native stack. */
@@ -80,7 +80,7 @@ export class JsonWriter {
       fail(`Cannot serialise, excessive nesting (${depth + 1})`);
     const size = this.#arraySize(table);
     this.#text.add(size > 0 ? "[" : "{");
-    this.#open.push({ table, size, count: 0, place: 0 });
+    this.#open.push({ table, size, count: 0, slot: 0 });
   }
 
   /** Begins the next item of an array. Returns false if there is none. */
@@ -94,9 +94,9 @@ export class JsonWriter {
   /** Begins the next field of an object. Returns false if there is none. */
   #beginField(open: OpenTable): boolean {
     const { table } = open;
-    const at = table.entryFrom(open.place);
+    const at = table.entryFrom(open.slot);
     if (at < 0) return false;
-    open.place = at + 1;
+    open.slot = at + 1;
     if (open.count++ > 0) this.#text.add(",");
     const key = table.keyAt(at);
     if (typeof key === "string") this.#addQuoted(key);

@@ -8,9 +8,9 @@ import { JsonWriter } from "./json-encode.ts";
 import { JsonSettings, settingFunctions } from "./json-settings.ts";
 
 /** `cjson.null`, which represents JSON null in Lua. */
-const nothing = new Userdata("userdata: (nil)");
+const jsonNull = new Userdata("userdata: (nil)");
 
-const usual = new JsonSettings();
+const defaultSettings = new JsonSettings();
 /** The current script's copy of the global `cjson` settings, created when it first accesses them. */
 let changed: JsonSettings | undefined;
 
@@ -34,7 +34,7 @@ function functions(settings: (mayChange: boolean) => JsonSettings): Readonly<Rec
     },
     decode: (...args) => {
       onlyOne(args, "decode");
-      return new JsonReader(textAt(args, 0, "decode"), settings(false), nothing).read();
+      return new JsonReader(textAt(args, 0, "decode"), settings(false), jsonNull).read();
     },
     ...settingFunctions(() => settings(true)),
     new: () => {
@@ -43,7 +43,7 @@ function functions(settings: (mayChange: boolean) => JsonSettings): Readonly<Rec
       const own = new JsonSettings();
       return Table.of(functions(() => own));
     },
-    null: nothing,
+    null: jsonNull,
     _NAME: "cjson",
     _VERSION: "2.1.0",
   };
@@ -51,5 +51,5 @@ function functions(settings: (mayChange: boolean) => JsonSettings): Readonly<Rec
 
 export const jsonLibrary: Readonly<Record<string, Value>> = functions((mayChange) => {
   if (mayChange) changed ??= new JsonSettings();
-  return changed ?? usual;
+  return changed ?? defaultSettings;
 });

@@ -23,8 +23,8 @@ function extreme(name: string, isBetter: (x: number, best: number) => boolean): 
   };
 }
 
-const chanceBits = 0xffff_ffff_ffffn;
-const chanceMax = 0x7fff_ffff;
+const randomStateMask = 0xffff_ffff_ffffn;
+const randomMax = 0x7fff_ffff;
 
 /**
  * Returns a random number in [0, 1) from the rand48 generator, as Redis does. The seed is the same on every
@@ -32,22 +32,22 @@ const chanceMax = 0x7fff_ffff;
  */
 function draw(): number {
   budget.steps -= 300;
-  const next = (BigInt(run.chance) * 0x5deece66dn + 11n) & chanceBits;
-  run.chance = Number(next);
-  return (Number(next >> 17n) % chanceMax) / chanceMax;
+  const next = (BigInt(run.randomState) * 0x5deece66dn + 11n) & randomStateMask;
+  run.randomState = Number(next);
+  return (Number(next >> 17n) % randomMax) / randomMax;
 }
 
 function random(...args: Value[]): number {
-  const chance = draw();
-  if (args.length === 0) return chance;
+  const fraction = draw();
+  if (args.length === 0) return fraction;
   const low = args.length === 1 ? 1 : integerAt(args, 0, "random");
   const high = integerAt(args, args.length === 1 ? 0 : 1, "random");
   if (low > high) badArgument(args.length === 1 ? 1 : 2, "random", "interval is empty");
-  return Math.floor(chance * (high - low + 1)) + low;
+  return Math.floor(fraction * (high - low + 1)) + low;
 }
 
 /** The state of drand48 after srand48(seed). */
-export function chanceFrom(seed: number): number {
+export function randomStateFrom(seed: number): number {
   return (seed >>> 0) * 0x10000 + 0x330e;
 }
 
@@ -120,7 +120,7 @@ export const mathLibrary: Readonly<Record<string, Value>> = {
   rad: unary("rad", (x) => x * (Math.PI / 180)),
   random,
   randomseed: (...args) => {
-    run.chance = chanceFrom(integerAt(args, 0, "randomseed"));
+    run.randomState = randomStateFrom(integerAt(args, 0, "randomseed"));
     return none;
   },
   sin: unary("sin", sine),

@@ -66,8 +66,8 @@ function packTable(text: StringBuilder, table: Table, depth: number): void {
   let [most, count] = [0, 0];
   for (let at = table.entryFrom(0); at >= 0; at = table.entryFrom(at + 1), count++) {
     const key = table.keyAt(at);
-    const isPlace = typeof key === "number" && Number.isInteger(key) && key > 0;
-    most = isPlace ? Math.max(most, key) : Number.POSITIVE_INFINITY;
+    const isArrayIndex = typeof key === "number" && Number.isInteger(key) && key > 0;
+    most = isArrayIndex ? Math.max(most, key) : Number.POSITIVE_INFINITY;
   }
   const isArray = most === count;
   if (count < 16) text.add(String.fromCharCode((isArray ? 0x90 : 0x80) | count));

@@ -1,5 +1,5 @@
 import { spend, spendBytes } from "../budget.ts";
-import { badArgument, fail, makeRoom } from "../error.ts";
+import { badArgument, chargeForString, fail } from "../error.ts";
 import { formatFixed, formatGeneral, formatScientific } from "../numbers/format.ts";
 import { StringBuilder } from "../string-builder.ts";
 import type { Value } from "../value.ts";
@@ -10,7 +10,7 @@ const directive = /%([-+ #0]*)(\d*)(?:\.(\d*))?(.?)/gs;
 /** string.format */
 export function format(...args: Value[]): string {
   const wanted = textAt(args, 0, "format");
-  makeRoom(wanted.length);
+  chargeForString(wanted.length);
   let index = 0;
   const text = new StringBuilder();
   text.addReplaced(wanted, directive, ([whole, flags = "", width = "", precision, type = ""]) => {

@@ -1,5 +1,5 @@
 import { allocate, allocateString, budget, spend, spendBytes } from "../budget.ts";
-import { badArgument, fail, makeRoom } from "../error.ts";
+import { badArgument, chargeForString, fail } from "../error.ts";
 import { isTrue, one, typeOf } from "../kinds.ts";
 import { textOfNumber } from "../numbers/format.ts";
 import { index } from "../run/access.ts";
@@ -30,8 +30,8 @@ const bytesMax = 7998;
 
 function byte(...args: Value[]): Value[] {
   const text = textAt(args, 0, "byte");
-  const place = integerAt(args, 1, "byte", 1);
-  const [first, last] = range(place, integerAt(args, 2, "byte", place), text.length);
+  const position = integerAt(args, 1, "byte", 1);
+  const [first, last] = range(position, integerAt(args, 2, "byte", position), text.length);
   if (last - first >= bytesMax) fail("string slice too long");
   spend(10 * Math.max(last - first, 0));
   const codes: number[] = [];
@@ -53,14 +53,14 @@ function repeat(...args: Value[]): string {
   const text = textAt(args, 0, "rep");
   const count = Math.max(integerAt(args, 1, "rep"), 0);
   if (text === "") return "";
-  makeRoom(text.length * count);
+  chargeForString(text.length * count);
   return text.repeat(count);
 }
 
 function changeCase(name: string, letters: RegExp, change: (text: string) => string): LuaFunction {
   return (...args) => {
     const text = textAt(args, 0, name);
-    makeRoom(2 * text.length);
+    chargeForString(2 * text.length);
     const result = new StringBuilder();
     result.addReplaced(text, letters, ([run]) => {
       spend(150);
@@ -85,8 +85,8 @@ function search(name: "find" | "match"): LuaFunction {
   return (...args) => {
     const text = textAt(args, 0, name);
     const source = textAt(args, 1, name);
-    const place = integerAt(args, 2, name, 1);
-    let at = Math.min(Math.max(place < 0 ? text.length + place : place - 1, 0), text.length);
+    const position = integerAt(args, 2, name, 1);
+    let at = Math.min(Math.max(position < 0 ? text.length + position : position - 1, 0), text.length);
     if (name === "find" && (isTrue(args[3]) || !special.test(source))) {
       // Charge for the worst case, in which a long search string almost matches at every position.
       spendBytes((4 + (source.length >>> 7) * 32) * (text.length - at) + 4 * source.length);

@@ -19,21 +19,21 @@ function insert(...args: Value[]): Value[] {
     return none;
   }
   if (args.length !== 3) fail("wrong number of arguments to 'insert'");
-  const place = integerAt(args, 1, "insert");
-  spend(10 * Math.max(end - place, 0));
-  for (let i = Math.max(end, place); i > place; i--) rawSet(table, i, table.get(i - 1), 0);
-  rawSet(table, place, args[2], 0);
+  const position = integerAt(args, 1, "insert");
+  spend(10 * Math.max(end - position, 0));
+  for (let i = Math.max(end, position); i > position; i--) rawSet(table, i, table.get(i - 1), 0);
+  rawSet(table, position, args[2], 0);
   return none;
 }
 
 function remove(...args: Value[]): Values {
   const table = tableAt(args, 0, "remove");
   const size = table.length;
-  const place = integerAt(args, 1, "remove", size);
-  if (place < 1 || place > size) return none;
-  const value = table.get(place);
-  spend(10 * (size - place));
-  for (let i = place; i < size; i++) rawSet(table, i, table.get(i + 1), 0);
+  const position = integerAt(args, 1, "remove", size);
+  if (position < 1 || position > size) return none;
+  const value = table.get(position);
+  spend(10 * (size - position));
+  for (let i = position; i < size; i++) rawSet(table, i, table.get(i + 1), 0);
   rawSet(table, size, undefined, 0);
   return value;
 }
@@ -87,7 +87,7 @@ class Sorter {
       if (this.#isBefore(middle, low)) this.#swap(middle, low);
       else if (this.#isBefore(high, middle)) this.#swap(middle, high);
       if (high - low === 2) return;
-      const border = this.#part(low, high, middle);
+      const border = this.#partition(low, high, middle);
       // Recurse into the shorter partition only, which keeps the recursion depth logarithmic.
       if (border - low < high - border) {
         this.sort(low, border - 1);
@@ -100,7 +100,7 @@ class Sorter {
   }
 
   /** Partitions the range around the middle element, and returns that pivot's final index. */
-  #part(low: number, high: number, middle: number): number {
+  #partition(low: number, high: number, middle: number): number {
     const pivot = this.#table.get(middle);
     this.#swap(middle, high - 1);
     let [i, j] = [low, high - 1];

@@ -1,9 +1,9 @@
 import { Table } from "../table.ts";
 
 /** State of the currently running script. */
-export const run: { KEYS: Table; ARGV: Table; chance: number } = {
+export const run: { KEYS: Table; ARGV: Table; randomState: number } = {
   KEYS: new Table(),
   ARGV: new Table(),
   /** The 48-bit state of the generator behind math.random(). */
-  chance: 0,
+  randomState: 0,
 };

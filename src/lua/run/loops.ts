@@ -15,17 +15,17 @@ export function bound(value: Value, what: string): number {
 /** Lua's `next`, the iterator function that pairs() returns. */
 export function next(value: Value, key?: Value): Values {
   if (!(value instanceof Table)) badArgument(1, "next", `table expected, got ${typeOf(value)}`);
-  const from = value.placeAfter(key);
+  const from = value.slotAfter(key);
   if (from < 0) fail("invalid key to 'next'", 0);
-  const place = value.entryFrom(from);
-  return place < 0 ? undefined : [value.keyAt(place), value.valueAt(place)];
+  const position = value.entryFrom(from);
+  return position < 0 ? undefined : [value.keyAt(position), value.valueAt(position)];
 }
 
 /** The iterator function that ipairs() returns. */
 export function nextOfList(table: Value, key: Value): Values {
-  const place = (typeof key === "number" ? key : looseNumber(key)) + 1;
-  const value = index(table, place);
-  return value === undefined ? undefined : [place, value];
+  const position = (typeof key === "number" ? key : looseNumber(key)) + 1;
+  const value = index(table, position);
+  return value === undefined ? undefined : [position, value];
 }
 
 /** The index that a script passes to the iterator of ipairs() when it calls that function itself. */
@@ -45,17 +45,17 @@ export class Walk {
   readonly #step: LuaFunction;
   readonly #state: Value;
   /** Table slot at which to look for the next entry when iterating with pairs(); -1 for other iterators. */
-  #place: number;
+  #slot: number;
 
   constructor([step, state, key]: Value[]) {
     this.#step = step === next ? next : callable(step);
     this.#state = state;
     this.key = key;
-    this.#place = step === next && key === undefined && state instanceof Table ? 0 : -1;
+    this.#slot = step === next && key === undefined && state instanceof Table ? 0 : -1;
   }
 
   next(): boolean {
-    if (this.#place >= 0) return this.#nextEntry(this.#state as Table);
+    if (this.#slot >= 0) return this.#nextEntry(this.#state as Table);
     this.all = many(call(this.#step, this.#state, this.key));
     this.key = this.all[0];
     this.value = this.all[1];
@@ -63,11 +63,11 @@ export class Walk {
   }
 
   #nextEntry(table: Table): boolean {
-    const place = table.entryFrom(this.#place);
-    if (place < 0) return false;
-    this.#place = place + 1;
-    this.key = table.keyAt(place);
-    this.value = table.valueAt(place);
+    const position = table.entryFrom(this.#slot);
+    if (position < 0) return false;
+    this.#slot = position + 1;
+    this.key = table.keyAt(position);
+    this.value = table.valueAt(position);
     return true;
   }
 }

@@ -1,5 +1,5 @@
 import { spendBytes } from "../budget.ts";
-import { fail, makeRoom } from "../error.ts";
+import { chargeForString, fail } from "../error.ts";
 import { isTrue, one, typeOf } from "../kinds.ts";
 import { textOfNumber } from "../numbers/format.ts";
 import { parseNumber } from "../numbers/parse.ts";
@@ -56,7 +56,7 @@ export function concat(a: Value, b: Value, nameA?: string, nameB?: string): Valu
   const x = typeof a === "number" ? textOfNumber(a) : a;
   const y = typeof b === "number" ? textOfNumber(b) : b;
   if (typeof x === "string" && typeof y === "string") {
-    makeRoom(x.length + y.length);
+    chargeForString(x.length + y.length);
     return x + y;
   }
   const handler = metamethod(a, "__concat") ?? metamethod(b, "__concat");

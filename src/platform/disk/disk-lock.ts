@@ -28,11 +28,11 @@ export async function lockDirectory(
 }
 
 async function lock(directory: string, isReadOnly: boolean): Promise<DiskLock> {
-  const giveNameBack = await takeName(directory);
-  if (giveNameBack === undefined) throw await inUse(directory);
-  const held = [giveNameBack];
+  const releaseName = await takeName(directory);
+  if (releaseName === undefined) throw await inUse(directory);
+  const held = [releaseName];
   const release = async (): Promise<void> => {
-    for (const letGo of held.reverse()) await letGo();
+    for (const releaseOne of held.reverse()) await releaseOne();
   };
   try {
     const flock = await flockDirectory(directory);
@@ -61,8 +61,8 @@ async function lock(directory: string, isReadOnly: boolean): Promise<DiskLock> {
  * Takes the socket lock if `isSeen`, and otherwise only checks for it. A node that has the `flock` program
  * must still detect nodes that lack it.
  */
-async function socketLock(directory: string, isSeen: boolean): Promise<KernelLock> {
-  if (process.platform === "linux") return lockBySocket(directory, isSeen);
+async function socketLock(directory: string, createsSocket: boolean): Promise<KernelLock> {
+  if (process.platform === "linux") return lockBySocket(directory, createsSocket);
   return { state: "missing", reason: "sockets in a directory are used on Linux alone" };
 }
 

@@ -2,14 +2,14 @@ import fs, { constants, promises } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { promisify } from "node:util";
 import { assert } from "../../base/assert.ts";
-import { partsBehind } from "../parts.ts";
+import { skipBytes } from "../parts.ts";
 import {
   type Disk,
   type DiskCall,
   type DiskDone,
   DiskError,
   type DiskFile,
-  isOfDisk,
+  isSystemEntry,
   type OpenOptions,
 } from "./disk.ts";
 import { lockDirectory } from "./disk-lock.ts";
@@ -45,7 +45,7 @@ async function open(path: string, { mode, isSynchronous = false }: OpenOptions):
 }
 
 async function list(directory: string): Promise<string[]> {
-  return (await promises.readdir(directory)).filter((name) => !isOfDisk(name));
+  return (await promises.readdir(directory)).filter((name) => !isSystemEntry(name));
 }
 
 /**
@@ -190,7 +190,7 @@ class SystemFile implements DiskFile {
       return;
     }
     this.#position += count;
-    this.#parts = partsBehind(this.#parts, count);
+    this.#parts = skipBytes(this.#parts, count);
     this.#send();
   }
 

@@ -46,7 +46,7 @@ export interface Disk {
  * Whether a directory entry is a system folder in the root of a new volume (such as "lost+found" on ext4) or
  * a lock file. A directory that contains nothing else counts as empty.
  */
-export function isOfDisk(name: string): boolean {
+export function isSystemEntry(name: string): boolean {
   return /^LOCK(?:\.|$)/.test(name) || foldersOfVolumes.has(name);
 }
 
@@ -138,8 +138,8 @@ export class DiskError extends Error {
    * or the call was interrupted. Never true for a sync, because its data may be lost.
    */
   get isPassing(): boolean {
-    return passingCodes.includes(this.code) && this.call !== "sync" && this.call !== "syncDirectory";
+    return transientCodes.includes(this.code) && this.call !== "sync" && this.call !== "syncDirectory";
   }
 }
 
-const passingCodes: readonly string[] = ["EMFILE", "ENFILE", "ENOMEM", "EINTR", "EAGAIN"];
+const transientCodes: readonly string[] = ["EMFILE", "ENFILE", "ENOMEM", "EINTR", "EAGAIN"];

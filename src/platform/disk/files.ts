@@ -20,7 +20,7 @@ export interface Files {
  * definitions do not do, and trims stray whitespace such as a carriage return. A path that exists as written
  * is left unchanged.
  */
-export function pathMeant(written: string): string {
+export function expandPath(written: string): string {
   if (existsSync(written)) return written;
   const path = written.trim();
   return /^~(?:$|[/\\])/.test(path) ? join(homedir(), path.slice(1)) : path;
@@ -41,14 +41,14 @@ export const systemFiles: Files = {
       // The mode above applies to a new file only.
       chmodSync(path, ownerOnly);
     } catch (error) {
-      throw inWords(`cannot write ${path}`, error);
+      throw fileError(`cannot write ${path}`, error);
     }
   },
   appendPrivate(path, text) {
     try {
       appendFileSync(path, text, { mode: ownerOnly });
     } catch (error) {
-      throw inWords(`cannot write ${path}`, error);
+      throw fileError(`cannot write ${path}`, error);
     }
   },
 };
@@ -57,7 +57,7 @@ function readBounded(path: string, bytesMax: number, decode: (bytes: Buffer) => 
   try {
     return decode(readBytes(path, bytesMax));
   } catch (error) {
-    throw inWords(`cannot read ${path}`, error);
+    throw fileError(`cannot read ${path}`, error);
   }
 }
 
@@ -93,7 +93,7 @@ function decodeText(bytes: Buffer): string {
   }
 }
 
-function inWords(what: string, error: unknown): KvorumError {
+function fileError(what: string, error: unknown): KvorumError {
   const { code, message } = error as NodeJS.ErrnoException;
   return new KvorumError("ERR", `${what}: ${reasons[code ?? ""] ?? message}`, { cause: error });
 }

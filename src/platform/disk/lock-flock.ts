@@ -68,9 +68,9 @@ function runFlock(descriptor: number): Promise<KernelLock> {
         timeout: limits.flockMsMax,
         killSignal: "SIGKILL",
       });
-      let said = "";
+      let stderr = "";
       child.stderr!.setEncoding("utf8").on("data", (text: string) => {
-        said += text;
+        stderr += text;
       });
       child.once("error", (error: NodeJS.ErrnoException) =>
         missing(
@@ -80,9 +80,9 @@ function runFlock(descriptor: number): Promise<KernelLock> {
       child.once("close", (code) => {
         if (code === 0) resolve({ state: "held", release: () => close(descriptor) });
         // Exit code 1 without a message means that the lock is taken. Other failures print one.
-        else if (code === 1 && said === "") resolve({ state: "taken" });
+        else if (code === 1 && stderr === "") resolve({ state: "taken" });
         else if (code === null) reject(new Error(`flock has not ended within ${limits.flockMsMax} ms`));
-        else missing(said.trim() || `flock ended with exit code ${code}`);
+        else missing(stderr.trim() || `flock ended with exit code ${code}`);
       });
     } catch (error) {
       // The permission model of Node.js may forbid other programs.

@@ -22,11 +22,11 @@ import type { KernelLock } from "./lock-flock.ts";
  *
  * If `createsSocket` is false, this only checks whether another process holds the lock.
  */
-export async function lockBySocket(directory: string, isSeen: boolean): Promise<KernelLock> {
+export async function lockBySocket(directory: string, createsSocket: boolean): Promise<KernelLock> {
   const handle = await open(directory, constants.O_RDONLY | constants.O_DIRECTORY);
   // The path of a socket has 108 bytes at most, and that of a data directory may be longer.
-  const place = `/proc/self/fd/${handle.fd}`;
-  const name = isSeen ? `LOCK.${systemRandom.bytes(8).toString("hex")}` : "";
+  const directoryPath = `/proc/self/fd/${handle.fd}`;
+  const name = createsSocket ? `LOCK.${systemRandom.bytes(8).toString("hex")}` : "";
   let server: net.Server | undefined;
   const release = async (): Promise<void> => {
     if (server === undefined) return;
@@ -34,11 +34,11 @@ export async function lockBySocket(directory: string, isSeen: boolean): Promise<
     await unlink(join(directory, name)).catch(() => {});
   };
   try {
-    if (isSeen) {
-      server = await listen(`${place}/${name}.new`);
-      await rename(`${place}/${name}.new`, `${place}/${name}`);
+    if (createsSocket) {
+      server = await listen(`${directoryPath}/${name}.new`);
+      await rename(`${directoryPath}/${name}.new`, `${directoryPath}/${name}`);
     }
-    if (await isAlone(place, name)) return { state: "held", release };
+    if (await isAlone(directoryPath, name)) return { state: "held", release };
     await release();
     return { state: "taken" };
   } catch (error) {
@@ -72,7 +72,7 @@ async function isAlone(place: string, name: string): Promise<boolean> {
   const awake = stayAwake();
   try {
     for (;;) {
-      const others = await living(place, name);
+      const others = await liveSockets(place, name);
       if (others.length === 0) return true;
       if (others.some((other) => other < name) || systemClock.monotonicMs() > untilMs) return false;
       await pause(systemClock, limits.lockSocketMsMax / 100);
@@ -83,17 +83,17 @@ async function isAlone(place: string, name: string): Promise<boolean> {
 }
 
 /** Returns the names of the other live sockets, and removes dead ones. */
-async function living(place: string, own: string): Promise<string[]> {
+async function liveSockets(place: string, own: string): Promise<string[]> {
   const found: string[] = [];
   for (const name of await readdir(place)) {
     if (name === own || !/^LOCK\.[0-9a-f]{16}$/.test(name)) continue;
-    if (await answers(`${place}/${name}`)) found.push(name);
+    if (await isListening(`${place}/${name}`)) found.push(name);
     else await unlink(`${place}/${name}`).catch(() => {});
   }
   return found;
 }
 
-function answers(path: string): Promise<boolean> {
+function isListening(path: string): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = net.connect({ path }, () => {
       socket.destroy();

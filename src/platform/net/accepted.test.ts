@@ -13,15 +13,15 @@ test("a connection that is over makes room for another one, the oldest first", (
   const connections = new AcceptedConnections();
   const [a, b, c] = ["a", "b", "c"].map((name) => ({ destroy: () => void destroyed.push(name) }));
   for (const connection of [a!, b!, c!]) {
-    assert.equal(connections.makeRoom(3), true);
+    assert.equal(connections.tryFreeSlot(3), true);
     connections.add(connection);
   }
-  assert.equal(connections.makeRoom(3), false);
+  assert.equal(connections.tryFreeSlot(3), false);
   connections.end(c!);
   connections.end(a!);
-  assert.equal(connections.makeRoom(3), true);
+  assert.equal(connections.tryFreeSlot(3), true);
   assert.deepEqual(destroyed, ["c"]);
   connections.remove(b!);
-  assert.equal(connections.makeRoom(2), true);
+  assert.equal(connections.tryFreeSlot(2), true);
   assert.deepEqual(destroyed, ["c"]);
 });

@@ -16,15 +16,15 @@ interface Closable {
 export class AcceptedConnections {
   readonly #open = new Set<Closable>();
   /** Connections whose replies are all sent, the oldest first. */
-  readonly #over = new Set<Closable>();
+  readonly #finished = new Set<Closable>();
 
   /**
    * Returns whether another connection fits within `max`. At the limit, it closes the oldest finished
    * connection, if any, since that one is only waiting for the client to close its side.
    */
-  makeRoom(max: number): boolean {
+  tryFreeSlot(max: number): boolean {
     if (this.#open.size < max) return true;
-    const [oldest] = this.#over;
+    const [oldest] = this.#finished;
     if (oldest === undefined) return false;
     this.remove(oldest);
     oldest.destroy();
@@ -37,11 +37,11 @@ export class AcceptedConnections {
 
   /** Marks a connection as finished: everything was handed to the operating system. */
   end(connection: Closable): void {
-    if (this.#open.has(connection)) this.#over.add(connection);
+    if (this.#open.has(connection)) this.#finished.add(connection);
   }
 
   remove(connection: Closable): void {
     this.#open.delete(connection);
-    this.#over.delete(connection);
+    this.#finished.delete(connection);
   }
 }

@@ -7,7 +7,7 @@ import { certificate, privateKey } from "../../../test/support/certificate.ts";
 import { requireProgram, requireRight } from "../../../test/support/programs.ts";
 import { serveSockets } from "../../../test/support/socket-server.ts";
 import type { Stream } from "./net.ts";
-import { type ConnectHandler, plainest, systemDialer } from "./net-connect.ts";
+import { type ConnectHandler, mostInformativeError, systemDialer } from "./net-connect.ts";
 
 test("a large write comes back whole, and end() closes in order", async () => {
   await using peer = await serveSockets((socket) => socket.pipe(socket));
@@ -82,13 +82,13 @@ test("a connection that TCP has made with itself counts as refused", network, ()
 test("where all addresses of a host have failed, what says most is the reason", () => {
   const failed = (...codes: readonly string[]): unknown => {
     const errors = codes.map((code) => Object.assign(new Error(`connect ${code}`), { code }));
-    return plainest(new AggregateError(errors)).message;
+    return mostInformativeError(new AggregateError(errors)).message;
   };
   assert.equal(failed("ECONNREFUSED", "ECONNREFUSED"), "connect ECONNREFUSED");
   assert.equal(failed("ENETUNREACH", "ECONNREFUSED"), "connect ECONNREFUSED");
   assert.equal(failed("ECONNREFUSED", "ETIMEDOUT"), "connect ETIMEDOUT", "somebody may be there");
   assert.equal(failed("ENETUNREACH", "EADDRNOTAVAIL"), "connect ENETUNREACH");
-  assert.equal(plainest(new Error("one")).message, "one");
+  assert.equal(mostInformativeError(new Error("one")).message, "one");
 });
 
 test("destroy before the connection stands is an orderly close", async () => {

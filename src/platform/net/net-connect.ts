@@ -71,7 +71,7 @@ class OutgoingStream implements DialledStream {
     };
     if (secure === undefined) this.#socket = net.connect(options);
     else {
-      this.#socket = tls.connect({ ...namedAs(host), ...secure, ...options });
+      this.#socket = tls.connect({ ...serverNameOption(host), ...secure, ...options });
       // Node.js' tls.connect ignores noDelay and keepAlive, so they are set when the socket is connected.
       this.#socket.once("connect", () =>
         this.#socket.setNoDelay(true).setKeepAlive(options.keepAlive, options.keepAliveInitialDelay),
@@ -84,7 +84,7 @@ class OutgoingStream implements DialledStream {
       })
       .on("end", () => handler.ended())
       .on("error", (error) => {
-        this.#error ??= plainest(error);
+        this.#error ??= mostInformativeError(error);
       })
       .on("close", () => handler.closed(this.#error));
   }
@@ -165,17 +165,17 @@ class OutgoingStream implements DialledStream {
  * Node.js has no message. ECONNREFUSED is only reported if no address failed in another way, since it implies
  * that nothing is listening.
  */
-export function plainest(error: Error): Error {
+export function mostInformativeError(error: Error): Error {
   if (!(error instanceof AggregateError)) return error;
   const errors = error.errors as readonly NodeJS.ErrnoException[];
-  const telling = errors.filter(({ code = "" }) => !noWayThere.includes(code));
+  const telling = errors.filter(({ code = "" }) => !noRouteCodes.includes(code));
   return telling.find(({ code }) => code !== "ECONNREFUSED") ?? telling[0] ?? errors[0] ?? error;
 }
 
 /** Error codes meaning that this machine has no route for the address family. */
-const noWayThere: readonly string[] = ["ENETUNREACH", "EADDRNOTAVAIL", "EAFNOSUPPORT"];
+const noRouteCodes: readonly string[] = ["ENETUNREACH", "EADDRNOTAVAIL", "EAFNOSUPPORT"];
 
 /** Returns the TLS server name (SNI) option for a host. IP addresses are not valid server names. */
-function namedAs(host: string): { servername?: string } {
+function serverNameOption(host: string): { servername?: string } {
   return net.isIP(host) === 0 ? { servername: host } : {};
 }

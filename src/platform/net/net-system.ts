@@ -1,6 +1,6 @@
 import net from "node:net";
 import { TLSSocket } from "node:tls";
-import { formatAddress, formatSocketEnd, outgoingPortsFrom } from "../../base/address.ts";
+import { ephemeralPortsStart, formatAddress, formatSocketEnd } from "../../base/address.ts";
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { systemClock } from "../clock.ts";
@@ -24,7 +24,7 @@ async function listen(options: ListenOptions): Promise<Listener> {
       pauseOnConnect: true,
     },
     (socket) => {
-      if (!accepted.makeRoom(max)) {
+      if (!accepted.tryFreeSlot(max)) {
         socket.destroy();
         return;
       }
@@ -65,10 +65,10 @@ async function listen(options: ListenOptions): Promise<Listener> {
 function listenError(error: NodeJS.ErrnoException, options: ListenOptions): KvorumError {
   const { host, port, flag = "--listen" } = options;
   const where = formatAddress({ host, port });
-  const isOutgoing = flag === "--peer-listen" && port >= outgoingPortsFrom;
+  const isOutgoing = flag === "--peer-listen" && port >= ephemeralPortsStart;
   const reasons: Record<string, string> = {
     EADDRINUSE: isOutgoing
-      ? `${where} is in use, most likely by an outgoing connection, which systems give ports from ${outgoingPortsFrom} on: choose a lower port for ${flag}`
+      ? `${where} is in use, most likely by an outgoing connection, which systems give ports from ${ephemeralPortsStart} on: choose a lower port for ${flag}`
       : `${where} is in use: stop the other program or choose another ${flag} address`,
     EACCES: `no permission to listen on ${where}: ports below 1024 are privileged, choose a higher port`,
     EADDRNOTAVAIL: `${where} is not an address of this machine: check ${flag}`,
@@ -261,8 +261,8 @@ function readAsUsual(socket: net.Socket, received: (length: number) => boolean):
  * Delivers bytes to `received` in chunks through the shared buffer. Returns false if reading should pause.
  */
 function takeInParts(bytes: Buffer, received: (length: number) => boolean): boolean {
-  let goesOn = true;
+  let shouldContinue = true;
   for (let at = 0; at < bytes.length; at += receiveBuffer.length)
-    if (!received(bytes.copy(receiveBuffer, 0, at))) goesOn = false;
-  return goesOn;
+    if (!received(bytes.copy(receiveBuffer, 0, at))) shouldContinue = false;
+  return shouldContinue;
 }

@@ -123,7 +123,7 @@ export class TlsPort {
     const mayBePlain = this.#mayBePlain(socket);
     const handOver = (first: Buffer): void => {
       timer.cancel();
-      socket.off("readable", look).off("error", drop).off("end", drop);
+      socket.off("readable", onReadable).off("error", drop).off("end", drop);
       if (first[0] === handshakeByte) {
         socket.unshift(first);
         // A member that rejects our certificate just closes its side, which would go unnoticed until the handshake times out.
@@ -134,7 +134,7 @@ export class TlsPort {
         this.#plain(socket, first);
       }
     };
-    const look = (): void => {
+    const onReadable = (): void => {
       const first = socket.read() as Buffer | null;
       if (first === null || socket.writableEnded) return;
       if (mayBePlain || first[0] === handshakeByte) handOver(first);
@@ -145,7 +145,7 @@ export class TlsPort {
     const timer = systemClock.after(this.#terms.handshakeMsMax, () =>
       mayBePlain && !socket.destroyed ? handOver(Buffer.alloc(0)) : drop(),
     );
-    socket.on("error", drop).on("end", drop).on("readable", look);
+    socket.on("error", drop).on("end", drop).on("readable", onReadable);
     socket.once("close", () => timer.cancel());
   }
 
@@ -163,7 +163,7 @@ export class TlsPort {
     const { refusals, protocols } = this.#terms;
     if (refusals !== undefined) refusals.plain++;
     const reason = "this port takes only connections with TLS";
-    return protocols?.includes("http/1.1") ? lastHttpAnswer(400, `${reason}\n`) : `-ERR ${reason}\r\n`;
+    return protocols?.includes("http/1.1") ? finalHttpResponse(400, `${reason}\n`) : `-ERR ${reason}\r\n`;
   }
 
   /** Registers a connection whose handshake is pending. Returns false if its host already has too many. */
@@ -230,7 +230,7 @@ function addressOf(socket: TLSSocket): string {
 }
 
 /** Builds a complete HTTP response that closes the connection. */
-export function lastHttpAnswer(status: number, text: string): string {
+export function finalHttpResponse(status: number, text: string): string {
   const head = "Content-Type: text/plain; charset=utf-8\r\nConnection: close";
   return `HTTP/1.1 ${status} ${status === 200 ? "OK" : "Refused"}\r\n${head}\r\nContent-Length: ${Buffer.byteLength(text)}\r\n\r\n${text}`;
 }

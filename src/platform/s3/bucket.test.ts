@@ -7,7 +7,7 @@ import { type TestContext, test } from "node:test";
 import { limits } from "../../base/limits.ts";
 import { systemClock } from "../clock.ts";
 import { S3Bucket } from "./bucket.ts";
-import { s3AccessOf, s3PlaceOf } from "./place.ts";
+import { parseS3Location, s3AccessOf } from "./location.ts";
 
 const pauses: number[] = [];
 const clock = {
@@ -122,9 +122,9 @@ test("a download resumes after a lost connection, with the same version of the o
 });
 
 test("places in buckets are read, and what would lead elsewhere is refused", () => {
-  assert.deepEqual(s3PlaceOf("s3://backups"), { bucket: "backups", key: "" });
-  assert.deepEqual(s3PlaceOf("s3://backups/a/b c"), { bucket: "backups", key: "a/b c" });
+  assert.deepEqual(parseS3Location("s3://backups"), { bucket: "backups", key: "" });
+  assert.deepEqual(parseS3Location("s3://backups/a/b c"), { bucket: "backups", key: "a/b c" });
   for (const text of ["s3://", "s3:backups", "s3://B/a", "s3://backups/../other", "/backups"])
-    assert.equal(s3PlaceOf(text), undefined, text);
+    assert.equal(parseS3Location(text), undefined, text);
   assert.throws(() => bucketAt("minio:9000 "), /AWS_ENDPOINT_URL: expected http/);
 });

@@ -3,8 +3,8 @@ import { limits } from "../../base/limits.ts";
 import type { Clock } from "../clock.ts";
 import type { ReadableFile } from "../disk/disk.ts";
 import { type ReadInto, rangeBody, textBody } from "./body.ts";
+import type { S3Access } from "./location.ts";
 import { ObjectReader } from "./object-reader.ts";
-import type { S3Access } from "./place.ts";
 import { S3Requests } from "./requests.ts";
 import { valuesOf } from "./xml.ts";
 

@@ -5,7 +5,7 @@ import { limits } from "../../base/limits.ts";
 import { stayAwake } from "../awake.ts";
 import type { Clock } from "../clock.ts";
 import type { Body } from "./body.ts";
-import type { S3Access } from "./place.ts";
+import type { S3Access } from "./location.ts";
 import { signedHeaders } from "./signature.ts";
 import { valuesOf } from "./xml.ts";
 

@@ -1,5 +1,5 @@
 import { createHash, createHmac, type Hash, type Hmac } from "node:crypto";
-import type { S3Access } from "./place.ts";
+import type { S3Access } from "./location.ts";
 
 export interface UnsignedRequest {
   readonly method: string;

@@ -10,19 +10,19 @@ export abstract class Entries {
   protected at: number;
   protected readonly end: number;
   readonly #form: string;
-  readonly #place: number;
+  readonly #fileOffset: number;
 
   /**
    * The first entry starts `headBytes` into `packed`. `form` (the encoding's name) and `fileOffset` are used
    * in error messages.
    */
-  constructor(packed: Text, headBytes: number, form: string, place: number) {
+  constructor(packed: Text, headBytes: number, form: string, fileOffset: number) {
     this.bytes = packed.bytes;
     this.view = viewOf(packed.bytes);
     this.at = packed.from + headBytes;
     this.end = packed.to;
     this.#form = form;
-    this.#place = place;
+    this.#fileOffset = fileOffset;
     if (this.at > this.end) this.refuse("has no header");
   }
 
@@ -41,6 +41,6 @@ export abstract class Entries {
   }
 
   refuse(what: string): never {
-    refuseData(this.#place, `the ${this.#form} ${what}`);
+    refuseData(this.#fileOffset, `the ${this.#form} ${what}`);
   }
 }

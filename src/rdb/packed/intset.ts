@@ -11,8 +11,8 @@ export const intsetHeadBytes = 8;
 export class Intset extends Entries {
   readonly #size: number;
 
-  constructor(packed: Text, place: number) {
-    super(packed, intsetHeadBytes, "intset", place);
+  constructor(packed: Text, fileOffset: number) {
+    super(packed, intsetHeadBytes, "intset", fileOffset);
     this.#size = this.view.getUint32(packed.from, true);
     if (this.#size !== 2 && this.#size !== 4 && this.#size !== 8)
       this.refuse(`has numbers of ${this.#size} bytes`);

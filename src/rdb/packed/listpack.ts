@@ -20,8 +20,8 @@ export const listpackHeadBytes = 6;
 export const listpackEnd = 0xff;
 
 export class Listpack extends Entries {
-  constructor(packed: Text, place: number) {
-    super(packed, listpackHeadBytes, "listpack", place);
+  constructor(packed: Text, fileOffset: number) {
+    super(packed, listpackHeadBytes, "listpack", fileOffset);
     if (this.view.getUint32(packed.from, true) !== packed.to - packed.from) this.refuse("has another length");
   }
 

@@ -14,8 +14,8 @@ import { Entries } from "./entries.ts";
  *              0xf1 to 0xfd                        the integers 0 to 12
  */
 export class Ziplist extends Entries {
-  constructor(packed: Text, place: number) {
-    super(packed, 10, "ziplist", place);
+  constructor(packed: Text, fileOffset: number) {
+    super(packed, 10, "ziplist", fileOffset);
     if (this.view.getUint32(packed.from, true) !== packed.to - packed.from) this.refuse("has another length");
   }
 

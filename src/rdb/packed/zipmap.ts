@@ -12,8 +12,8 @@ import { Entries } from "./entries.ts";
 export class Zipmap extends Entries {
   #isValue = false;
 
-  constructor(packed: Text, place: number) {
-    super(packed, 1, "zipmap", place);
+  constructor(packed: Text, fileOffset: number) {
+    super(packed, 1, "zipmap", fileOffset);
   }
 
   override next(into: Text): boolean {

@@ -1,7 +1,7 @@
 import { limits } from "../../base/limits.ts";
 import { reached } from "../../base/reached.ts";
-import { isOutOfRoom } from "../../log/calls.ts";
 import type { DataDirectory } from "../../log/directory/data-directory.ts";
+import { isOutOfSpace } from "../../log/file-helpers.ts";
 import type { Wal } from "../../log/wal/wal.ts";
 import type { Peers } from "../../peers/contract.ts";
 import type { PeerMessage } from "../../peers/message.ts";
@@ -424,9 +424,9 @@ export class Consensus {
         await directory.saveHardState({ ...state, vote, commit, ...(commitTerm && { commitTerm }) });
         return;
       } catch (error) {
-        if (!isOutOfRoom(error) || this.#isStopped) throw error;
+        if (!isOutOfSpace(error) || this.#isStopped) throw error;
         reached("vote-waits-for-room");
-        if (await this.#parts.log.giveWay(limits.logBallastStepBytes)) continue;
+        if (await this.#parts.log.releaseReserve(limits.logBallastStepBytes)) continue;
       }
       await new Promise<void>((resolve) => clock.after(spaceRetryMs, resolve));
     }

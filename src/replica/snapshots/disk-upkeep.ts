@@ -103,7 +103,7 @@ export class DiskUpkeep {
    */
   #lookForRoom(): void {
     const { clock, member, log } = this.#parts;
-    member.shortage = log.roomBytes > limits.logLastRoomBytes ? diskAlmostFull : diskFull;
+    member.shortage = log.availableBytes > limits.logMinFreeBytes ? diskAlmostFull : diskFull;
     const nowMs = clock.monotonicMs();
     if (nowMs >= this.#triedRoomMs + roomRetryMs) {
       this.#triedRoomMs = nowMs;

@@ -9,7 +9,7 @@ import type { SnapshotMeta } from "../../log/snapshots/snapshot-file.ts";
 import type { SnapshotStore } from "../../log/snapshots/snapshots.ts";
 import { countProblem } from "../../log/snapshots/verify-snapshot.ts";
 import type { Wal } from "../../log/wal/wal.ts";
-import { type Clock, turn } from "../../platform/clock.ts";
+import { type Clock, yieldToEventLoop } from "../../platform/clock.ts";
 import { DiskError } from "../../platform/disk/disk.ts";
 import type { Logger } from "../../platform/logger.ts";
 import type { Entry, EntryId, EntryKind } from "../../raft/types.ts";
@@ -106,7 +106,7 @@ class Turns {
   }
 
   async next(): Promise<void> {
-    await turn(this.#clock);
+    await yieldToEventLoop(this.#clock);
     this.#begin();
   }
 
@@ -125,7 +125,7 @@ export async function replay(
   onProgress: (part: number) => void,
 ): Promise<void> {
   async function nextTurn(): Promise<void> {
-    await turn(clock);
+    await yieldToEventLoop(clock);
     applier.beginTurn();
   }
   let next = base.index + 1;

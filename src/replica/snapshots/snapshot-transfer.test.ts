@@ -136,7 +136,7 @@ async function save({ snapshots }: DataDirectory, index: number): Promise<void> 
   for (let i = 0; i < 200; i++) client.run("SET", `key:${i}`, `value ${i} ${"x".repeat(30)}`);
   const image = new Image(client.engine);
   const writer = await snapshots.create(metaOf(client.engine, index));
-  writer.hurries = true;
+  writer.isUnthrottled = true;
   for (let goesOn = true; goesOn; ) {
     goesOn = image.next(100);
     for (let chunk = image.take(); chunk !== undefined; chunk = image.take()) await writer.write(chunk);

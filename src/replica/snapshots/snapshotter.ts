@@ -7,7 +7,7 @@ import type { SnapshotMeta } from "../../log/snapshots/snapshot-file.ts";
 import type { SnapshotStore } from "../../log/snapshots/snapshots.ts";
 import type { SnapshotWriter } from "../../log/snapshots/unfinished-snapshot.ts";
 import type { Wal } from "../../log/wal/wal.ts";
-import { type Clock, turn } from "../../platform/clock.ts";
+import { type Clock, yieldToEventLoop } from "../../platform/clock.ts";
 import type { Logger } from "../../platform/logger.ts";
 import type { HeldSnapshot } from "../contract.ts";
 import type { Member } from "../member.ts";
@@ -126,7 +126,7 @@ export class Snapshotter {
     if (!this.isShort) return this.#write();
     const { log, engine } = this.#parts;
     try {
-      await log.lendRoom(engine.recordBytes);
+      await log.lendSpace(engine.recordBytes);
       await this.#write();
     } finally {
       log.endLoan();
@@ -168,7 +168,8 @@ export class Snapshotter {
     const { engine, member, store, clock, logger } = this.#parts;
     const released = this.#parts.awaitImage();
     if (released !== undefined) await released;
-    for (this.#refuseIfGivenUp(); !member.isBetweenEntries; this.#refuseIfGivenUp()) await turn(clock);
+    for (this.#refuseIfGivenUp(); !member.isBetweenEntries; this.#refuseIfGivenUp())
+      await yieldToEventLoop(clock);
     const startMs = clock.monotonicMs();
     const meta = this.#meta();
     const image = new Image(engine);
@@ -200,11 +201,11 @@ export class Snapshotter {
       }
       for (let chunk = image.take(); chunk !== undefined; chunk = image.take()) {
         member.hold(image.pendingBytes > limits.imagePendingBytesMax);
-        writer.hurries = this.#hurries;
+        writer.isUnthrottled = this.#hurries;
         await writer.write(chunk);
       }
       member.hold(image.pendingBytes > limits.imagePendingBytesMax);
-      await turn(clock);
+      await yieldToEventLoop(clock);
     }
   }
 

@@ -3,14 +3,14 @@ import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { Engine } from "../../engine/engine.ts";
 import { Image } from "../../engine/snapshot/image.ts";
-import { removeIfThere, withFile } from "../../log/calls.ts";
-import { refill } from "../../log/check/restore.ts";
+import { replaceWithBackup } from "../../log/check/restore.ts";
 import { corruptionFile } from "../../log/directory/corruption-mark.ts";
 import { DataDirectory } from "../../log/directory/data-directory.ts";
 import { type Identity, readIdentity } from "../../log/directory/identity.ts";
+import { removeIfExists, withFile } from "../../log/file-helpers.ts";
 import { SnapshotFileWriter, type SnapshotMeta } from "../../log/snapshots/snapshot-file.ts";
 import { verifySnapshot } from "../../log/snapshots/verify-snapshot.ts";
-import { type Clock, turn } from "../../platform/clock.ts";
+import { type Clock, yieldToEventLoop } from "../../platform/clock.ts";
 import type { Disk } from "../../platform/disk/disk.ts";
 import { silentLogger } from "../../platform/logger.ts";
 import type { Random } from "../../platform/random.ts";
@@ -116,7 +116,7 @@ export class Survivor {
           "ERR",
           `the data of ${nodeId} differed from the majority's at entry ${directory.corruptAt}: recover from another member, or delete ${join(parts.directory, corruptionFile)} to accept this data`,
         );
-      await removeIfThere(parts.disk, join(parts.directory, stateFile));
+      await removeIfExists(parts.disk, join(parts.directory, stateFile));
       const engine = new Engine(directory.identity.hashKey);
       const { meta, hasLostEntries } = await readAll(parts, directory, engine);
       const knownLoss = directory.identity.isOutdatedCopy ? "outdatedCopy" : hasLostEntries && "lostEntries";
@@ -142,8 +142,10 @@ export class Survivor {
     if (this.#state !== undefined) await writeState(this.#parts, this.#state);
     const state = await verifySnapshot(disk, file, (part) => onProgress(part / 2));
     const options = { ...this.#parts, file, nodeId: this.facts.nodeId };
-    const meta = await refill(options, state, { isRecovering: true }, (part) => onProgress((1 + part) / 2));
-    await removeIfThere(disk, file);
+    const meta = await replaceWithBackup(options, state, { isRecovering: true }, (part) =>
+      onProgress((1 + part) / 2),
+    );
+    await removeIfExists(disk, file);
     return meta;
   }
 
@@ -226,17 +228,17 @@ function factsOf(nodeId: string, meta: SnapshotMeta): SurvivorFacts {
 async function writeState({ disk, directory, clock }: SurvivorParts, { engine, meta }: State): Promise<void> {
   const path = join(directory, stateFile);
   const partial = `${path}.partial`;
-  await removeIfThere(disk, partial);
+  await removeIfExists(disk, partial);
   await withFile(disk, partial, { mode: "create" }, async (file) => {
     const writer = new SnapshotFileWriter(file, clock);
-    writer.hurries = true;
+    writer.isUnthrottled = true;
     await writer.begin(meta);
     const image = new Image(engine);
     try {
       for (let goesOn = true; goesOn; ) {
         goesOn = image.next(limits.imageRecordsPerTurn);
         for (let chunk = image.take(); chunk !== undefined; chunk = image.take()) await writer.write(chunk);
-        await turn(clock);
+        await yieldToEventLoop(clock);
       }
     } finally {
       image.close();

@@ -116,7 +116,7 @@ class LongWrite implements Origin {
   }
 
   #offerPart(): boolean {
-    if (this.#pending >= limits.partsUnderWay) return false;
+    if (this.#pending >= limits.partsInFlight) return false;
     // Leave the rest of the batch to other clients.
     if (this.#queue.open.bytes > limits.batchBytesMax / 2) {
       this.#queue.later(this);

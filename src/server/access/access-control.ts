@@ -53,7 +53,7 @@ export class AccessControl {
     this.logins = new Logins(server);
     server.replica.store.users.onDenied = ({ reason, object, user, out }) => {
       for (const client of server.clients.values())
-        if (client.out === out) this.note(client, reason, object, user, "lua");
+        if (client.out === out) this.logDenial(client, reason, object, user, "lua");
     };
   }
 
@@ -95,7 +95,7 @@ export class AccessControl {
       this.#mustEnforce = true;
       for (const { state } of this.#server.clients.values())
         if (this.#provisional.has(state) && this.needsLogin(this.#certifiedNames.get(state)))
-          this.greet(state);
+          this.assignInitialUser(state);
     }
     return this.#users;
   }
@@ -167,7 +167,10 @@ export class AccessControl {
   }
 
   /** Assigns the user that a client has without a password. Called on connect and after RESET. */
-  greet(state: ClientState, certifiedName: string | undefined = this.#certifiedNames.get(state)): void {
+  assignInitialUser(
+    state: ClientState,
+    certifiedName: string | undefined = this.#certifiedNames.get(state),
+  ): void {
     const user = this.userWithoutLogin(certifiedName);
     state.user = user ?? defaultUser;
     state.isAuthenticated = user !== undefined;
@@ -190,7 +193,7 @@ export class AccessControl {
     return { remoteAddress, localAddress, certifiedName: this.#certifiedNames.get(state) };
   }
 
-  isStranger(state: ClientState): boolean {
+  isUnauthenticated(state: ClientState): boolean {
     return !state.isAuthenticated && this.needsLogin(this.#certifiedNames.get(state));
   }
 
@@ -202,7 +205,7 @@ export class AccessControl {
     const denial = user === undefined ? noUser : denialOf(user, command, args);
     if (denial === undefined) return "";
     const object = denial.at === 0 ? command.fullName : args.text(denial.at);
-    this.note(client, denial.reason, object, client.state.user);
+    this.logDenial(client, denial.reason, object, client.state.user);
     return errorOf(denial, command);
   }
 
@@ -247,7 +250,7 @@ export class AccessControl {
   }
 
   /** Adds a denial to ACL LOG. */
-  note(
+  logDenial(
     client: ClientContext,
     reason: DeniedEntry["reason"],
     object: string,
@@ -269,7 +272,7 @@ export class AccessControl {
     this.#mustEnforce = false;
     for (const client of this.#server.clients.values()) {
       const user = users.get(client.state.user);
-      if (user === undefined || !mayHearAll(user, client)) client.kill();
+      if (user === undefined || !mayKeepSubscriptions(user, client)) client.kill();
       else if (this.#server.mustAuthenticate(client.state) && listens(client)) client.kill();
       else if (this.#restricted.has(user.name) && watchesKeys(client)) client.kill();
     }
@@ -296,7 +299,10 @@ function errorOf({ reason }: Denial, { fullName }: Command): string {
   return `NOPERM this user has no permissions to access one of the ${reason}s used as arguments`;
 }
 
-function mayHearAll({ permissions, isAll }: User, { state: { subscriptions } }: ClientContext): boolean {
+function mayKeepSubscriptions(
+  { permissions, isAll }: User,
+  { state: { subscriptions } }: ClientContext,
+): boolean {
   if (isAll || subscriptions === undefined) return true;
   return (["channel", "pattern", "shard"] as const).every((kind) =>
     subscriptions

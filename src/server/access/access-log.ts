@@ -27,7 +27,7 @@ export class AccessLog {
 
   add(denied: Omit<DeniedEntry, "count">, entriesMax: number): void {
     const entry = { ...denied, object: shortened(denied.object), user: shortened(denied.user) };
-    const same = this.#entries.slice(0, looked).find((other) => isSame(other, entry));
+    const same = this.#entries.slice(0, comparedEntries).find((other) => isSame(other, entry));
     if (same === undefined) this.#entries.unshift({ ...entry, count: 1 });
     else {
       this.#entries = [same, ...this.#entries.filter((other) => other !== same)];
@@ -57,4 +57,4 @@ function shortened(text: string): string {
 }
 
 /** The number of recent entries that a new denial is compared with. */
-const looked = 10;
+const comparedEntries = 10;

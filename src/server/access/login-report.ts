@@ -6,7 +6,7 @@ export class LoginReport {
   readonly #logger: Logger;
   readonly #clock: Clock;
   #isQuiet = false;
-  #untold = 0;
+  #unlogged = 0;
   #last = "";
 
   constructor(logger: Logger, clock: Clock) {
@@ -17,17 +17,18 @@ export class LoginReport {
   /** Records a failure. `who` names the user and the addresses. */
   failed(who: string): void {
     this.#last = who;
-    this.#untold++;
-    if (!this.#isQuiet) this.#tell();
+    this.#unlogged++;
+    if (!this.#isQuiet) this.#log();
   }
 
-  #tell(): void {
-    this.#isQuiet = this.#untold > 0;
+  #log(): void {
+    this.#isQuiet = this.#unlogged > 0;
     if (!this.#isQuiet) return;
-    const what = this.#untold === 1 ? "a login has failed" : `${this.#untold} logins have failed, the last`;
+    const what =
+      this.#unlogged === 1 ? "a login has failed" : `${this.#unlogged} logins have failed, the last`;
     this.#logger.info(`${what}: ${this.#last}`);
-    this.#untold = 0;
-    this.#clock.after(quietMs, () => this.#tell());
+    this.#unlogged = 0;
+    this.#clock.after(quietMs, () => this.#log());
   }
 }
 

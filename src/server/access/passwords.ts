@@ -1,6 +1,6 @@
 import { createHash, createHmac, randomBytes, scrypt, timingSafeEqual } from "node:crypto";
 import { limits } from "../../base/limits.ts";
-import { HostTurns } from "./host-turns.ts";
+import { FairQueue } from "./fair-queue.ts";
 
 /**
  * Hashes and verifies passwords with scrypt, so that stolen hashes are of little use. Only one hash runs at a
@@ -11,14 +11,14 @@ export class Passwords {
   /** HMACs of verified passwords, under a key that only this process knows. */
   readonly #known: Set<string> = new Set();
   readonly #key: Buffer = randomBytes(32);
-  readonly #turns = new HostTurns();
+  readonly #queue = new FairQueue();
   /** Slow hashes in flight, by host and HMAC. The connections of a pool log in concurrently and share one. */
-  readonly #underWay = new Map<string, Promise<Buffer>>();
+  readonly #inFlight = new Map<string, Promise<Buffer>>();
 
   /** Hashes a new password with a random salt. */
   async hash(password: Buffer): Promise<string> {
     const salt = randomBytes(16);
-    const digest = await this.#turns.run(thisNode, () => slowDigest(password, salt));
+    const digest = await this.#queue.run(thisNode, () => slowDigest(password, salt));
     return `scrypt-${salt.toString("hex")}-${digest.toString("hex")}`;
   }
 
@@ -66,9 +66,9 @@ export class Passwords {
   #digest(mark: string, host: string, password: Buffer, salt: Buffer): Promise<Buffer> {
     const key = `${host} ${mark}`;
     const digest =
-      this.#underWay.get(key) ??
-      this.#turns.run(host, () => slowDigest(password, salt)).finally(() => this.#underWay.delete(key));
-    this.#underWay.set(key, digest);
+      this.#inFlight.get(key) ??
+      this.#queue.run(host, () => slowDigest(password, salt)).finally(() => this.#inFlight.delete(key));
+    this.#inFlight.set(key, digest);
     return digest;
   }
 }

@@ -1,9 +1,9 @@
 import type { Stream } from "../../platform/net/net.ts";
 import type { ServerContext } from "../context.ts";
-import { type Newcomer, Newcomers } from "./newcomers.ts";
+import { ConnectionLimits, type LimitedClient } from "./connection-limits.ts";
 
-interface Guest extends Newcomer {
-  readonly isStranger: () => boolean;
+interface GuardedClient extends LimitedClient {
+  readonly isUnauthenticated: () => boolean;
 }
 
 /**
@@ -12,41 +12,41 @@ interface Guest extends Newcomer {
  */
 export class PortGuard {
   readonly #server: ServerContext;
-  readonly #newcomers: Newcomers<Guest>;
-  readonly #guests = new Map<Stream, Guest>();
+  readonly #limits: ConnectionLimits<GuardedClient>;
+  readonly #clients = new Map<Stream, GuardedClient>();
 
   constructor(server: ServerContext) {
     this.#server = server;
-    this.#newcomers = new Newcomers(server.settings, server.stats);
+    this.#limits = new ConnectionLimits(server.settings, server.stats);
   }
 
   /**
    * Counts a new connection and returns "", or returns the error for an exceeded limit. `isUnauthenticated`
    * returns whether it still has to log in.
    */
-  enter(stream: Stream, isStranger: () => boolean): string {
+  enter(stream: Stream, isUnauthenticated: () => boolean): string {
     const { settings, clock, stats } = this.#server;
     const { remoteAddress } = stream;
-    const hasRoom = this.#newcomers.hasRoomFor(remoteAddress);
-    if (!hasRoom || this.#guests.size >= settings.maxclients) {
+    const hasRoom = this.#limits.allows(remoteAddress);
+    if (!hasRoom || this.#clients.size >= settings.maxclients) {
       stats.rejectedClients++;
       return `ERR max number of clients${hasRoom ? "" : " from your address"} reached`;
     }
     const state = { remoteAddress, connectedMs: clock.monotonicMs() };
-    const guest = { state, isStranger, timeOut: () => stream.destroy() };
-    this.#guests.set(stream, guest);
-    this.#newcomers.add(guest);
+    const guest = { state, isUnauthenticated, timeOut: () => stream.destroy() };
+    this.#clients.set(stream, guest);
+    this.#limits.add(guest);
     return "";
   }
 
   leave(stream: Stream): void {
-    const guest = this.#guests.get(stream);
-    if (guest !== undefined) this.#newcomers.remove(guest);
-    this.#guests.delete(stream);
+    const guest = this.#clients.get(stream);
+    if (guest !== undefined) this.#limits.remove(guest);
+    this.#clients.delete(stream);
   }
 
   /** Disconnects clients that have taken too long to log in. */
   enforce(): void {
-    this.#newcomers.enforce(this.#server.clock.monotonicMs(), (guest) => guest.isStranger());
+    this.#limits.enforce(this.#server.clock.monotonicMs(), (guest) => guest.isUnauthenticated());
   }
 }

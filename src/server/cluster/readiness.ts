@@ -1,5 +1,5 @@
 import type { ServerContext } from "../context.ts";
-import { standingOf } from "./standing.ts";
+import { topologyOf } from "./topology.ts";
 
 export const noLeader = "no leader is known";
 
@@ -8,5 +8,5 @@ export function unreadiness(server: ServerContext): string {
   const { trouble } = server.replica;
   const reason = trouble?.everything ?? trouble?.everyWrite;
   if (reason !== undefined) return reason;
-  return standingOf(server)?.leader === undefined ? noLeader : "";
+  return topologyOf(server)?.leader === undefined ? noLeader : "";
 }

@@ -12,7 +12,7 @@ import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { type CallArgument, call, catchUp } from "../../replica/caller.ts";
 import type { ClientContext, LocalHandler, ServerContext } from "../context.ts";
-import { errorOf, integerAt, notAnInteger } from "./reading.ts";
+import { errorOf, integerAt, notAnInteger } from "./parsing.ts";
 
 /** ACL: manages the cluster's users and their permissions. */
 export const aclHandlers: Readonly<Record<string, LocalHandler>> = {
@@ -55,7 +55,7 @@ function setUser(client: ClientContext, args: Arguments): void {
     changeUsers(client, async () =>
       name === defaultUser && (await leavesDefaultUnchanged(client, rules))
         ? undefined
-        : wordsFor(client.server, name, rules),
+        : userChangeCommand(client.server, name, rules),
     );
 }
 
@@ -102,7 +102,7 @@ function changeUsers(
 
 /** Changes a user as ACL SETUSER does, for clients of another protocol. Rejects with KvorumError. */
 export async function changeUser(server: ServerContext, name: string, ...rules: string[]): Promise<void> {
-  await changeNow(server, await wordsFor(server, name, rules));
+  await changeNow(server, await userChangeCommand(server, name, rules));
 }
 
 /** Removes a user as ACL DELUSER does. */
@@ -119,7 +119,11 @@ async function changeNow(server: ServerContext, args: readonly CallArgument[]): 
 /**
  * Builds the command that changes a user, with passwords replaced by hashes. Rejects if a rule is invalid.
  */
-async function wordsFor(server: ServerContext, name: string, rules: readonly string[]): Promise<Buffer[]> {
+async function userChangeCommand(
+  server: ServerContext,
+  name: string,
+  rules: readonly string[],
+): Promise<Buffer[]> {
   const { access, settings } = server;
   const { passwords } = access;
   const trial = UserRules.from(

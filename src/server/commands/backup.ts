@@ -2,7 +2,7 @@ import { limits } from "../../base/limits.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { ClientContext, LocalHandler } from "../context.ts";
 import { isNotCurrent, takeBackup } from "../take-backup.ts";
-import { integerAt, notAnInteger, syntaxError } from "./reading.ts";
+import { integerAt, notAnInteger, syntaxError } from "./parsing.ts";
 
 /** BACKUP: `kvorum backup` reads a snapshot in chunks over the client port. */
 export const backupHandlers: Readonly<Record<string, LocalHandler>> = {

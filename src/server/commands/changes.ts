@@ -5,10 +5,10 @@ import type { Arguments } from "../../protocol/arguments.ts";
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { catchUp } from "../../replica/caller.ts";
 import type { ChangeBatch, KeyRange, Watch, WatchEnd } from "../../watches/contract.ts";
-import { type Begun, endText, KeyWatches, writeChanges } from "../connection/key-watches.ts";
+import { endText, KeyWatches, type WatchStarted, writeChanges } from "../connection/key-watches.ts";
 import type { ClientContext, LocalHandler } from "../context.ts";
 import { longTimer } from "../long-timer.ts";
-import { integerAt, notAnInteger, syntaxError, timeoutProblem } from "./reading.ts";
+import { integerAt, notAnInteger, syntaxError, timeoutProblem } from "./parsing.ts";
 
 /** CHANGES long-polls for key changes. WATCHKEYS pushes them until UNWATCHKEYS. */
 export const changesHandlers: Readonly<Record<string, LocalHandler>> = { changes, watchkeys, unwatchkeys };
@@ -23,12 +23,12 @@ export const changesHandlers: Readonly<Record<string, LocalHandler>> = { changes
  */
 function changes(client: ClientContext, args: Arguments): void {
   const { out, late, server } = client;
-  const question = questionOf(client, args, true);
-  if (typeof question === "string") {
-    out.error(question);
+  const request = parseWatchRequest(client, args, true);
+  if (typeof request === "string") {
+    out.error(request);
     return;
   }
-  const { range, since, timeoutMs } = question;
+  const { range, since, timeoutMs } = request;
   let watch: Watch | undefined;
   let told: ChangeBatch["changes"] = [];
   let timer: Timer | undefined;
@@ -69,9 +69,9 @@ function changes(client: ClientContext, args: Arguments): void {
  */
 function watchkeys(client: ClientContext, args: Arguments): void {
   const { out, state, late, server } = client;
-  const question = questionOf(client, args, false);
-  const refusal = typeof question === "string" ? question : watchRefusal(client);
-  if (typeof question === "string" || refusal !== "") {
+  const request = parseWatchRequest(client, args, false);
+  const refusal = typeof request === "string" ? request : watchRefusal(client);
+  if (typeof request === "string" || refusal !== "") {
     out.error(refusal);
     return;
   }
@@ -84,8 +84,8 @@ function watchkeys(client: ClientContext, args: Arguments): void {
   const interrupted = (): void => out.error("ERR the watch was ended before it began");
   // The database's history may have to be started first, which takes a log entry.
   late.block(0, interrupted, () => keyWatches.remove(beginning));
-  whenReached(client, question.since, interrupted, (from) => {
-    beginning = keyWatches.add(question.range, from, (begun) => {
+  whenReached(client, request.since, interrupted, (from) => {
+    beginning = keyWatches.add(request.range, from, (begun) => {
       const oldest = server.replica.store.history.firstKnown(state.db);
       const outcome =
         from > 0 && from < oldest ? { reason: "compacted" as const, next: from, oldest } : begun;
@@ -95,7 +95,7 @@ function watchkeys(client: ClientContext, args: Arguments): void {
   });
 }
 
-function answerWatch(out: ReplyWriter, outcome: Begun | WatchEnd): void {
+function answerWatch(out: ReplyWriter, outcome: WatchStarted | WatchEnd): void {
   if ("reason" in outcome) {
     out.error(endText(outcome));
     return;
@@ -123,7 +123,7 @@ function unwatchkeys({ out, state }: ClientContext, args: Arguments): void {
   else out.integer(state.keyWatches?.remove(Number(id)) === true ? 1 : 0);
 }
 
-interface Question {
+interface WatchRequest {
   readonly range: KeyRange;
   /**
    * The revision up to which the client knows the changes (0 in a new store); undefined for changes from now
@@ -134,7 +134,11 @@ interface Question {
 }
 
 /** Parses the arguments of CHANGES or WATCHKEYS, or returns an error. */
-function questionOf({ state }: ClientContext, args: Arguments, takesTimeout: boolean): Question | string {
+function parseWatchRequest(
+  { state }: ClientContext,
+  args: Arguments,
+  takesTimeout: boolean,
+): WatchRequest | string {
   const words = readRangeWords(args, 1);
   if (words === undefined) return syntaxError;
   let since: number | undefined;

@@ -6,7 +6,7 @@ import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import { Blocked, type LockQueue, waitForLock } from "../../watches/wait.ts";
 import type { ClientContext, LocalHandler } from "../context.ts";
 import { longTimer } from "../long-timer.ts";
-import { integerAt, notAnInteger, syntaxError, timeoutProblem } from "./reading.ts";
+import { integerAt, notAnInteger, syntaxError, timeoutProblem } from "./parsing.ts";
 
 /** The only blocking subcommand of LOCK. The engine implements the others. */
 export const lockHandlers: Readonly<Record<string, LocalHandler>> = { "lock|acquire": acquire };

@@ -1,7 +1,7 @@
 import { testSketches } from "../../engine/structures/hyperloglog/self-test.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { ClientContext, LocalHandler } from "../context.ts";
-import { syntaxError } from "./reading.ts";
+import { syntaxError } from "./parsing.ts";
 
 /** SHUTDOWN, TIME and PFSELFTEST. */
 export const nodeHandlers: Readonly<Record<string, LocalHandler>> = {

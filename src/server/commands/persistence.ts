@@ -1,6 +1,6 @@
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { ClientContext, LocalHandler } from "../context.ts";
-import { syntaxError } from "./reading.ts";
+import { syntaxError } from "./parsing.ts";
 
 /** SAVE, BGSAVE and LASTSAVE: Redis' commands for snapshots. */
 export const persistenceHandlers: Readonly<Record<string, LocalHandler>> = { lastsave, save, bgsave };

@@ -3,7 +3,7 @@ import { limits } from "../../base/limits.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import { ChannelMatcher } from "../../pubsub/channel-matcher.ts";
 import type { TopicKind } from "../../pubsub/contract.ts";
-import type { MessageHub } from "../../pubsub/hub.ts";
+import type { PubSubHub } from "../../pubsub/hub.ts";
 import { Subscriptions } from "../../pubsub/subscriptions.ts";
 import { wrongSubcommand } from "../connection/request-errors.ts";
 import type { ClientContext, LocalHandler } from "../context.ts";
@@ -30,7 +30,7 @@ export const pubsubHandlers: Readonly<Record<string, LocalHandler>> = {
 /** SUBSCRIBE and its variants. `hubOf` returns the hub to subscribe to: the Sentinel port has its own. */
 export function subscribing(
   kind: TopicKind,
-  hubOf: (client: ClientContext) => MessageHub = ({ server }) => server.messages,
+  hubOf: (client: ClientContext) => PubSubHub = ({ server }) => server.messages,
 ): LocalHandler {
   return (client, args, { name: word }) => {
     const { state, out } = client;
@@ -48,7 +48,7 @@ export function subscribing(
   };
 }
 
-function refusalOf(hub: MessageHub, kind: TopicKind, args: Arguments): string {
+function refusalOf(hub: PubSubHub, kind: TopicKind, args: Arguments): string {
   if (hub.isFull(args.count - 1))
     return `TOO_LARGE the clients of a node may have ${limits.subscriptionsMax} subscriptions`;
   if (kind !== "pattern") return "";

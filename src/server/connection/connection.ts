@@ -11,15 +11,15 @@ import { FULL, LATER, type Origin, type Request, type Verdict } from "../../repl
 import type { ClientContext } from "../context.ts";
 import type { Server } from "../server.ts";
 import { ClientState } from "./client-state.ts";
+import { DeferredReply } from "./deferred-reply.ts";
 import { refreshFastPath } from "./dispatch.ts";
 import { HeldMemory } from "./held-memory.ts";
 import { Input } from "./input.ts";
-import { LateAnswer } from "./late-answer.ts";
 import { LocalCommands } from "./local-commands.ts";
 import { OutputWatch } from "./output-watch.ts";
 import { ClientReplies } from "./replies.ts";
 import { ReplyQueue } from "./reply-queue.ts";
-import { TextFace } from "./text-face.ts";
+import { TextProtocol } from "./text-protocol.ts";
 
 /**
  * What the connection waits for before it decodes the next command. Every wait ends through "turn", so that
@@ -42,7 +42,7 @@ export interface Port {
 }
 
 /** A protocol error reported by the decoder. */
-interface Fault {
+interface ProtocolError {
   /** The decoder cannot find the start of the next command, so the connection must close. */
   readonly isBroken: boolean;
   readonly error: string;
@@ -61,7 +61,7 @@ const ENDING = 1;
 const CLOSING = 2;
 const CLOSED = 3;
 const GONE = 4;
-type Life = typeof OPEN | typeof ENDING | typeof CLOSING | typeof CLOSED | typeof GONE;
+type LifecycleState = typeof OPEN | typeof ENDING | typeof CLOSING | typeof CLOSED | typeof GONE;
 
 /**
  * The connection of one client. It decodes the input, passes commands to dispatch, and sends the replies in
@@ -87,20 +87,20 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   /** Plain commands may bypass admission, except for the ACL and memory checks: see `refreshFastPath`. */
   canUseFastPath = false;
   /** The client's user if it has restricted permissions, otherwise undefined. */
-  limited: User | undefined = undefined;
+  restrictedUser: User | undefined = undefined;
   /** Lets a local command such as WAIT reply later. */
-  readonly late: LateAnswer;
+  readonly late: DeferredReply;
 
   readonly #port: Port;
   readonly #input: Input;
   /** Set if the client speaks the text protocol. */
-  #text: TextFace | undefined;
+  #text: TextProtocol | undefined;
   readonly #replies: ReplyQueue;
   readonly #outputWatch = new OutputWatch();
   #waitsFor: Wait = "nothing";
   /** A protocol error that is held until the earlier commands are answered. */
-  #heldFault: Fault | undefined;
-  #life: Life = OPEN;
+  #heldError: ProtocolError | undefined;
+  #lifecycle: LifecycleState = OPEN;
   /** The last command may block on a key indefinitely. */
   #mayWait = false;
   /** The server will call `flush` at the end of this event loop iteration. */
@@ -115,22 +115,22 @@ export class Connection implements StreamHandler, Origin, ClientContext {
 
   constructor(server: Server, port: Port, stream: Stream, id: number) {
     this.#port = port;
-    this.late = new LateAnswer(this, server.clock);
+    this.late = new DeferredReply(this, server.clock);
     this.server = server;
     this.stream = stream;
     this.out = new ClientReplies(this);
     this.#replies = new ReplyQueue(this.out);
     this.state = new ClientState(id, stream, server.coarseMs);
-    server.access.greet(this.state, stream.certifiedName);
+    server.access.assignInitialUser(this.state, stream.certifiedName);
     this.#input = new Input({
       clock: server.clock,
       inlineProtocol: port.inlineProtocol ?? server.settings.inlineProtocol,
-      isStranger: () => server.mustAuthenticate(this.state),
+      isUnauthenticated: () => server.mustAuthenticate(this.state),
       onText: (decoder) => {
-        this.#text = new TextFace(this, decoder);
+        this.#text = new TextProtocol(this, decoder);
       },
       onPing: () => this.out.simple("PONG"),
-      onOpened: () => this.#goOnSoon(),
+      onOpened: () => this.#continueSoon(),
     });
     this.local = new LocalCommands(this, this.#replies);
     this.memory = new HeldMemory(this, this.#input, this.#replies);
@@ -161,12 +161,12 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     }
     this.#flushSoon();
     if (this.isClosing) return true;
-    if (this.#readsOn) return this.#input.kept.length < limits.turnBytesMax;
+    if (this.#keepsReading) return this.#input.kept.length < limits.turnBytesMax;
     if (this.#waitsFor !== "nothing") return false;
     this.#turnBytes += length;
     if (this.#turnBytes < limits.turnBytesMax) return true;
     // More input is probably waiting. Serve the other connections first.
-    this.#goOnSoon();
+    this.#continueSoon();
     return false;
   }
 
@@ -174,21 +174,21 @@ export class Connection implements StreamHandler, Origin, ClientContext {
    * Whether to keep reading, within a limit, although the client is blocked. This detects a disconnect during
    * an indefinite wait.
    */
-  get #readsOn(): boolean {
+  get #keepsReading(): boolean {
     return this.late.isBlocked || this.#mayWait;
   }
 
   drained(): void {
-    this.memory.sendingRoomBytes = 0;
+    this.memory.sendingBufferBytes = 0;
     this.sendReplies();
     this.count();
     this.state.keyWatches?.resume();
-    if (this.#waitsFor === "client") this.#goOnSoon();
+    if (this.#waitsFor === "client") this.#continueSoon();
   }
 
   ended(): void {
     this.#become(ENDING);
-    this.#input.endFirstLines();
+    this.#input.endDetection();
     this.#endWaiting();
     this.flush();
   }
@@ -207,7 +207,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   }
 
   drain(): void {
-    if (this.#waitsFor === "replica") this.#goOnSoon();
+    if (this.#waitsFor === "replica") this.#continueSoon();
   }
 
   answered(): void {
@@ -265,7 +265,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     this.out.afterReply(action);
   }
 
-  tell(line: string): void {
+  sendMonitorLine(line: string): void {
     if (this.isClosing) return;
     this.out.between(() => this.out.simple(line));
     this.#flushSoon();
@@ -278,7 +278,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   spent(ms: number): void {
     this.#spentMs += ms;
     if (this.#spentMs >= limits.turnMsMax && this.#isWorking && this.#waitsFor === "nothing")
-      this.#goOnSoon();
+      this.#continueSoon();
   }
 
   /**
@@ -313,7 +313,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   sendReplies(): void {
     const { length, heldBytes, overflowed } = this.out;
     if (this.isGone || length + heldBytes === 0 || this.#text?.isTranslating) return;
-    if (length > 0 && !overflowed && this.stream.unsentBytes === 0) this.#handOver();
+    if (length > 0 && !overflowed && this.stream.unsentBytes === 0) this.#writeToStream();
     this.checkOutput();
   }
 
@@ -368,7 +368,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   closeWhenAnswered(): void {
     this.#endWaiting();
     this.#become(ENDING);
-    this.#input.endFirstLines();
+    this.#input.endDetection();
     this.stream.pause();
     this.#flushSoon();
   }
@@ -410,15 +410,15 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   }
 
   get isGone(): boolean {
-    return this.#life === GONE;
+    return this.#lifecycle === GONE;
   }
 
   get isClosing(): boolean {
-    return this.#life >= CLOSING;
+    return this.#lifecycle >= CLOSING;
   }
 
-  #become(life: Life): void {
-    if (life > this.#life) this.#life = life;
+  #become(life: LifecycleState): void {
+    if (life > this.#lifecycle) this.#lifecycle = life;
   }
 
   /**
@@ -442,9 +442,9 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     return true;
   }
 
-  #handOver(): void {
+  #writeToStream(): void {
     this.server.stats.sentBytes += this.out.length + this.out.lentBytes;
-    this.memory.sendingRoomBytes += this.out.flush(this.#send);
+    this.memory.sendingBufferBytes += this.out.flush(this.#send);
   }
 
   /**
@@ -463,12 +463,12 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     this.#isWorking = true;
     this.#spentMs = 0;
     refreshFastPath(this);
-    const done = this.#carryOutAll(bytes, at, end);
+    const done = this.#executeAll(bytes, at, end);
     this.#isWorking = false;
     return done;
   }
 
-  #carryOutAll(bytes: Buffer, at: number, end: number): number {
+  #executeAll(bytes: Buffer, at: number, end: number): number {
     const input = this.#input;
     let p = input.decoder === undefined ? input.open(bytes, at, end) : at;
     const { decoder } = input;
@@ -480,19 +480,19 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     while (this.#waitsFor === "nothing" && !this.isClosing) {
       const found = decoder.next(bytes, p, stop);
       if (found === COMMAND) {
-        if (!this.#carryOut(decoder.args)) {
+        if (!this.#execute(decoder.args)) {
           // Unless the command waits for `drain`, it is answered locally and has to follow the outstanding
           // replies.
           if (this.#waitsFor === "nothing") this.#waitsFor = "replies";
           return p;
         }
         p = decoder.position;
-        if (!this.canUseFastPath && this.#steersNext) this.#endCommand();
+        if (!this.canUseFastPath && this.#affectsNextCommand) this.#endCommand();
         if (this.out.length > limits.outputFlushBytes) {
           this.sendReplies();
           // Many clients with large replies would block the event loop, so each sends one such chunk per
           // iteration.
-          if (this.#waitsFor === "nothing" && p < end) this.#goOnSoon();
+          if (this.#waitsFor === "nothing" && p < end) this.#continueSoon();
         }
         continue;
       }
@@ -500,22 +500,22 @@ export class Connection implements StreamHandler, Origin, ClientContext {
       if (found === PARTIAL) {
         if (stop === end) return p;
         if (p === from) stop = end;
-        else this.#goOnSoon();
+        else this.#continueSoon();
         continue;
       }
       this.#reject({ isBroken: found === BROKEN, error: decoder.error });
-      if (this.#steersNext) this.#endCommand();
+      if (this.#affectsNextCommand) this.#endCommand();
     }
     return this.isClosing ? end : p;
   }
 
-  #carryOut(args: Arguments): boolean {
-    if (this.#text !== undefined) return this.#text.carryOut(args);
+  #execute(args: Arguments): boolean {
+    if (this.#text !== undefined) return this.#text.execute(args);
     return args.count === 0 || this.#port.dispatch(this, args);
   }
 
   /** Whether CLIENT REPLY or CLIENT CACHING affects the next command. */
-  get #steersNext(): boolean {
+  get #affectsNextCommand(): boolean {
     return this.state.replyMode !== "on" || this.state.tracker?.isNextChosen === true;
   }
 
@@ -525,7 +525,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
    */
   #endCommand(): void {
     const { state, out } = this;
-    if (!this.#steersNext) return;
+    if (!this.#affectsNextCommand) return;
     if (this.isWaiting) {
       this.waitForReplies();
       return;
@@ -538,9 +538,9 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   }
 
   /** Reports a protocol error, after the replies to earlier commands. */
-  #reject(fault: Fault): void {
+  #reject(fault: ProtocolError): void {
     if (this.isWaiting) {
-      this.#heldFault = fault;
+      this.#heldError = fault;
       this.#waitsFor = "replies";
       return;
     }
@@ -566,35 +566,35 @@ export class Connection implements StreamHandler, Origin, ClientContext {
 
   /** Continues with the error, command or close that waited until all accepted commands were answered. */
   #afterReplies(): void {
-    if (this.#heldFault !== undefined) {
-      const fault = this.#heldFault;
-      this.#heldFault = undefined;
+    if (this.#heldError !== undefined) {
+      const fault = this.#heldError;
+      this.#heldError = undefined;
       this.#reject(fault);
       this.sendReplies();
     }
     if (this.isClosing) {
       this.#finish();
-    } else if (this.#life === ENDING && this.#waitsFor === "nothing") {
+    } else if (this.#lifecycle === ENDING && this.#waitsFor === "nothing") {
       if (this.#input.kept.length > 0) this.#text?.endedWithinLine();
       this.#finish();
-    } else if (this.#waitsFor === "replies") this.#goOnSoon();
+    } else if (this.#waitsFor === "replies") this.#continueSoon();
   }
 
   #finish(): void {
-    if (this.#life >= CLOSED) return;
+    if (this.#lifecycle >= CLOSED) return;
     assert(!this.isWaiting, "a connection ends its stream only after its last reply");
     this.#become(CLOSED);
-    this.#handOver();
+    this.#writeToStream();
     this.stream.end();
     this.stream.resume();
   }
 
-  #goOnSoon(): void {
+  #continueSoon(): void {
     this.#waitsFor = "turn";
-    this.server.clock.nextTurn(() => this.#goOn());
+    this.server.clock.nextTurn(() => this.#continue());
   }
 
-  #goOn(): void {
+  #continue(): void {
     // Since this call was scheduled, the connection has closed or started waiting for something else.
     if (this.isGone || this.#waitsFor !== "turn") return;
     if (this.stream.unsentBytes > 0 && this.memory.waitingBytes > limits.outputHighWaterBytes) {
@@ -604,7 +604,8 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     this.#waitsFor = "nothing";
     if (this.#input.kept.length > 0) this.#workKept();
     this.flush();
-    if ((this.#waitsFor === "nothing" || this.#readsOn) && this.#life === OPEN) this.stream.resume();
+    if ((this.#waitsFor === "nothing" || this.#keepsReading) && this.#lifecycle === OPEN)
+      this.stream.resume();
   }
 }
 

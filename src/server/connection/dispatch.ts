@@ -7,7 +7,7 @@ import type { Connection } from "./connection.ts";
 import { withSessionOwner } from "./own-sessions.ts";
 import { isHttpRequest, malformedRequest, subcommandOf } from "./request-errors.ts";
 import { isShort } from "./request-limits.ts";
-import { abort, carryOutTransactional, exec, giveUp, queueCommand } from "./transactions.ts";
+import { abort, discardWithError, exec, executeTransactionCommand, queueCommand } from "./transactions.ts";
 
 /**
  * Handles one command of a Redis client: refuses it, queues it for EXEC, executes it locally, or submits it to the replica.
@@ -21,7 +21,7 @@ export function dispatch(connection: Connection, args: Arguments): boolean {
     isShort(args) &&
     arityFits(top, args.count) &&
     (!top.denyOom || connection.server.admission.hasMemoryFor(top, args)) &&
-    (connection.limited === undefined || denialOf(connection.limited, top, args) === undefined)
+    (connection.restrictedUser === undefined || denialOf(connection.restrictedUser, top, args) === undefined)
   ) {
     const { request } = connection;
     request.command = top;
@@ -42,7 +42,7 @@ export function refreshFastPath(connection: Connection): void {
   const { state, server } = connection;
   const { access, admission } = server;
   const user = access.isOpen ? undefined : access.users.get(state.user);
-  connection.limited = user?.isAll === true ? undefined : user;
+  connection.restrictedUser = user?.isAll === true ? undefined : user;
   connection.canUseFastPath =
     state.tracker === undefined &&
     state.replyMode === "on" &&
@@ -75,9 +75,9 @@ function route(connection: Connection, command: Command, args: Arguments): boole
     return queueCommand(connection, state.transaction, command, args);
   if (command.route === "local") {
     if (connection.isWaiting && server.mayQueue(command)) return queueBehindWrites(connection, command, args);
-    return connection.local.performInTurn(command, args);
+    return connection.local.performInOrder(command, args);
   }
-  if (command.route === "transaction") return carryOutTransactional(connection, command, args);
+  if (command.route === "transaction") return executeTransactionCommand(connection, command, args);
   // A script may turn out only to read or delete, so its commands are refused individually as it runs. A
   // cache evicts for it now.
   const carried = command.carriesAt === undefined ? command : findCommand(args, command.carriesAt)!;
@@ -117,7 +117,7 @@ function refuse(
   if (command !== undefined) server.stats.rejected[command.id]!++;
   if (command === committing || (command?.carriesAt && args.is(command.carriesAt, committing.name))) {
     // EXECABORT would claim that nothing was applied, and hide where or whether to retry.
-    if (/^(MOVED|NOSESSION|TRYAGAIN) /.test(refusal)) giveUp(connection, refusal);
+    if (/^(MOVED|NOSESSION|TRYAGAIN) /.test(refusal)) discardWithError(connection, refusal);
     else abort(connection, refusal);
     return;
   }

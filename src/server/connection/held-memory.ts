@@ -13,7 +13,7 @@ interface Connection {
 /** The memory that the node uses for one client: CLIENT LIST and INFO show it, and `maxmemory-clients` limits it. */
 export class HeldMemory {
   /** Memory of the reply buffers that the stream has not sent yet. */
-  sendingRoomBytes = 0;
+  sendingBufferBytes = 0;
   readonly #connection: Connection;
   readonly #input: Input;
   readonly #replies: ReplyQueue;
@@ -30,12 +30,12 @@ export class HeldMemory {
   }
 
   /** The capacity of the input buffer. */
-  get keptRoomBytes(): number {
-    return this.#input.kept.roomBytes;
+  get inputCapacityBytes(): number {
+    return this.#input.kept.capacity;
   }
 
   /** The memory for the argument offsets of the command being decoded. */
-  get argumentsRoomBytes(): number {
+  get argumentsCapacityBytes(): number {
     return this.#input.argumentsRoomBytes;
   }
 
@@ -50,13 +50,13 @@ export class HeldMemory {
     const { state, out } = this.#connection;
     return (
       state.heldBytes +
-      this.keptRoomBytes +
-      this.argumentsRoomBytes +
+      this.inputCapacityBytes +
+      this.argumentsCapacityBytes +
       out.buffer.length +
       out.lentBytes +
       out.heldBytes +
       this.#replies.heldBytes +
-      this.sendingRoomBytes
+      this.sendingBufferBytes
     );
   }
 }

@@ -1,9 +1,9 @@
 import type { Clock } from "../../platform/clock.ts";
-import type { Protocol } from "../../protocol/opening.ts";
+import type { Protocol } from "../../protocol/protocol-detector.ts";
 import { RequestDecoder } from "../../protocol/request-decoder.ts";
 import { TextDecoder } from "../../protocol/text.ts";
-import { FirstLines } from "./first-lines.ts";
-import { KeptBytes } from "./kept-bytes.ts";
+import { InputBuffer } from "./input-buffer.ts";
+import { ProtocolDetector } from "./protocol-detector.ts";
 
 const STAR = 42;
 
@@ -12,7 +12,7 @@ export interface InputParts {
   /** The protocol of a client that starts with inline commands: the setting `inline-protocol`. */
   readonly inlineProtocol: Protocol | "auto";
   /** Whether the client still has to authenticate. */
-  readonly isStranger: () => boolean;
+  readonly isUnauthenticated: () => boolean;
   /** Called when the client turns out to speak the text protocol. */
   readonly onText: (decoder: TextDecoder) => void;
   /** Called for a PING before the protocol is known: both protocols answer it with the same bytes. */
@@ -23,12 +23,12 @@ export interface InputParts {
 
 /** Buffers a client's unprocessed input and detects its protocol. */
 export class Input {
-  readonly kept: KeptBytes = new KeptBytes();
+  readonly kept: InputBuffer = new InputBuffer();
   /** Undefined until the client's protocol is known. */
   decoder: RequestDecoder | TextDecoder | undefined;
   readonly #parts: InputParts;
   /** Detects the protocol of a connection that does not start with `*`, the first byte of a RESP command. */
-  #firstLines: FirstLines | undefined;
+  #firstLines: ProtocolDetector | undefined;
 
   constructor(parts: InputParts) {
     this.#parts = parts;
@@ -51,17 +51,17 @@ export class Input {
   open(bytes: Buffer, at: number, end: number): number {
     let p = at;
     while (p < end) {
-      const { inlineProtocol, isStranger, clock, onPing } = this.#parts;
+      const { inlineProtocol, isUnauthenticated, clock, onPing } = this.#parts;
       const known = bytes[p] === STAR ? "redis" : inlineProtocol;
       if (known !== "auto") {
-        this.#speak(known);
+        this.#selectProtocol(known);
         break;
       }
-      this.#firstLines ??= new FirstLines(isStranger, clock, () => this.endFirstLines());
+      this.#firstLines ??= new ProtocolDetector(isUnauthenticated, clock, () => this.endDetection());
       const found = this.#firstLines.next(bytes, p, end);
       if (found === undefined) break;
       if (found !== "ping") {
-        this.#speak(found);
+        this.#selectProtocol(found);
         break;
       }
       onPing();
@@ -74,9 +74,9 @@ export class Input {
    * Ends detection because the client is waiting or has closed its side. Lines that are valid in both
    * protocols are read as text.
    */
-  endFirstLines(): void {
+  endDetection(): void {
     if (this.decoder !== undefined || this.kept.length === 0) return;
-    this.#speak("text");
+    this.#selectProtocol("text");
     this.#parts.onOpened();
   }
 
@@ -86,11 +86,11 @@ export class Input {
     this.kept.clear();
   }
 
-  #speak(protocol: Protocol): void {
+  #selectProtocol(protocol: Protocol): void {
     this.#firstLines?.cancel();
     this.#firstLines = undefined;
     if (protocol === "redis") {
-      this.decoder = new RequestDecoder(this.#parts.isStranger);
+      this.decoder = new RequestDecoder(this.#parts.isUnauthenticated);
       return;
     }
     const decoder = new TextDecoder();

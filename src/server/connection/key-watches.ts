@@ -10,13 +10,13 @@ import type { ClientContext } from "../context.ts";
 export class KeyWatches {
   readonly client: ClientContext;
   readonly #watches = new Map<number, PushedWatch>();
-  readonly #notes: Timer;
+  readonly #progressTimer: Timer;
   #lastId = 0;
 
   constructor(client: ClientContext) {
     this.client = client;
-    this.#notes = client.server.clock.every(limits.watchNoteMs, () => {
-      for (const watch of this.#watches.values()) watch.tellQuiet();
+    this.#progressTimer = client.server.clock.every(limits.watchNoteMs, () => {
+      for (const watch of this.#watches.values()) watch.sendProgress();
     });
   }
 
@@ -25,7 +25,7 @@ export class KeyWatches {
   }
 
   /** Starts a watch and returns its ID. `begun` is called later, when the watch has started or failed to. */
-  add(range: KeyRange, fromRevision: number, begun: (answer: Begun | WatchEnd) => void): number {
+  add(range: KeyRange, fromRevision: number, begun: (answer: WatchStarted | WatchEnd) => void): number {
     const watch = new PushedWatch(this, ++this.#lastId, begun);
     this.#watches.set(watch.id, watch);
     watch.begin(range, fromRevision);
@@ -49,13 +49,13 @@ export class KeyWatches {
   }
 
   close(): void {
-    this.#notes.cancel();
+    this.#progressTimer.cancel();
     for (const id of [...this.#watches.keys()]) this.remove(id);
   }
 }
 
 /** The reply to WATCHKEYS. Changes after `revision` will be pushed. */
-export interface Begun {
+export interface WatchStarted {
   readonly id: number;
   readonly revision: number;
 }
@@ -63,14 +63,14 @@ export interface Begun {
 class PushedWatch implements Watcher {
   readonly id: number;
   readonly #all: KeyWatches;
-  readonly #answer: (answer: Begun | WatchEnd) => void;
+  readonly #answer: (answer: WatchStarted | WatchEnd) => void;
   #watch: Watch | undefined;
   #hasBegun = false;
   #isBehind = false;
   /** Whether a change was pushed since the last call of `sendProgress`. */
   #wasBusy = true;
 
-  constructor(all: KeyWatches, id: number, answer: (answer: Begun | WatchEnd) => void) {
+  constructor(all: KeyWatches, id: number, answer: (answer: WatchStarted | WatchEnd) => void) {
     this.#all = all;
     this.id = id;
     this.#answer = answer;
@@ -105,7 +105,7 @@ class PushedWatch implements Watcher {
   }
 
   /** Sends an idle client the revision from which it could resume at another member. */
-  tellQuiet(): void {
+  sendProgress(): void {
     const isQuiet = this.#hasBegun && !this.#wasBusy && !this.#isBehind;
     this.#wasBusy = false;
     if (isQuiet) this.#all.client.push(encode(this.id, this.#watch!.upTo, []));

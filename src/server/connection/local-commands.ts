@@ -33,7 +33,7 @@ export class LocalCommands {
     // far more.
     const isLong = command.route === "local" && !server.isPrompt(command);
     if (isLong && out.ownReplyBytes > limits.transactionOwnReplyBytesMax) {
-      out.error(tooMuchAskedFor);
+      out.error(repliesTooLarge);
       return;
     }
     const before = out.length;
@@ -49,7 +49,7 @@ export class LocalCommands {
    * Executes a command received from the client. Returns false if it has to wait for the replies to earlier
    * commands.
    */
-  performInTurn(command: Command, args: Arguments): boolean {
+  performInOrder(command: Command, args: Arguments): boolean {
     const connection = this.#connection;
     const { out, server } = connection;
     const isEarly = connection.isWaiting;
@@ -81,4 +81,4 @@ export class LocalCommands {
   }
 }
 
-const tooMuchAskedFor: string = `TOO_LARGE INFO, COMMAND and their like may answer ${limits.transactionOwnReplyBytesMax} bytes in a transaction: ask outside of it`;
+const repliesTooLarge: string = `TOO_LARGE INFO, COMMAND and their like may answer ${limits.transactionOwnReplyBytesMax} bytes in a transaction: ask outside of it`;

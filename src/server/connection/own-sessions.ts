@@ -1,7 +1,7 @@
 import { encodeArguments } from "../../engine/executor/transaction.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/row.ts";
-import { integerAt } from "../commands/reading.ts";
+import { integerAt } from "../commands/parsing.ts";
 import type { ClientContext } from "../context.ts";
 
 /**

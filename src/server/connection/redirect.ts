@@ -2,7 +2,7 @@ import type { Arguments } from "../../protocol/arguments.ts";
 import { firstKeyOf } from "../../protocol/commands/keys.ts";
 import type { Command } from "../../protocol/commands/row.ts";
 import { keySlot } from "../../protocol/key-slot.ts";
-import { standingOf } from "../cluster/standing.ts";
+import { topologyOf } from "../cluster/topology.ts";
 import type { ClientContext } from "../context.ts";
 
 /**
@@ -19,7 +19,7 @@ export function redirection(client: ClientContext, command: Command, args: Argum
   if (slot < 0) return "";
   if (!command.becomesItem && state.transaction === undefined && request.readMode !== "linearizable")
     return "";
-  const { leader, self } = standingOf(server) ?? {};
+  const { leader, self } = topologyOf(server) ?? {};
   if (leader?.client === undefined || leader === self) return "";
   return `MOVED ${slot} ${leader.client.host}:${leader.client.port}`;
 }

@@ -108,7 +108,7 @@ export class ClientReplies extends ReplyWriter {
     if (noTouch) this.#muteUses(true);
     if (tracker?.isOn) this.#server.tracking.reads(tracker, command, args);
     // Monitors see a script before the commands that it runs.
-    if (this.#monitors.areThere && command.script !== undefined) this.#showScript(command, args);
+    if (this.#monitors.isActive && command.script !== undefined) this.#showScript(command, args);
     this.#errorsBefore = this.errors;
     this.#timing = this.#server.timingOf(command, args);
     if (this.#timing > 0) this.#startMs = this.#server.clock.monotonicMs();
@@ -118,7 +118,7 @@ export class ClientReplies extends ReplyWriter {
     this.#count(command);
     this.#depth--;
     if (this.#mutesUses) this.#muteUses(false);
-    if (this.#monitors.areThere) this.#show(command, args);
+    if (this.#monitors.isActive) this.#show(command, args);
     if (this.#timing > 0) {
       const spentMs = this.#server.clock.monotonicMs() - this.#startMs;
       this.#server.noteTime(this.#connection, command, args, spentMs, this.#timing);
@@ -131,7 +131,7 @@ export class ClientReplies extends ReplyWriter {
     if (hasFailed) this.#stats.failed[command.id]!++;
     const { tracker } = this.#connection.state;
     if (tracker?.isOn) this.#server.tracking.reads(tracker, command, args);
-    if (this.#monitors.areThere)
+    if (this.#monitors.isActive)
       this.#monitors.show(command, args, { db, remoteAddress: "lua" }, this.#server.clock.wallMs());
   }
 
@@ -220,7 +220,7 @@ export class ClientReplies extends ReplyWriter {
   }
 
   #show(command: Command, args: Arguments): void {
-    if (this.#monitors.areThere && !command.flags.includes("skip_monitor"))
+    if (this.#monitors.isActive && !command.flags.includes("skip_monitor"))
       this.#monitors.show(command, args, this.#connection.state, this.#server.clock.wallMs());
   }
 

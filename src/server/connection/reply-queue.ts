@@ -44,7 +44,7 @@ export class ReplyQueue {
     assert(this.owed > 0, "only a command that awaits its reply is answered");
     this.owed--;
     this.#given++;
-    for (let next = this.#held.peek(); next?.behind === this.#given; next = this.#held.peek()) {
+    for (let next = this.#held.peek(); next?.after === this.#given; next = this.#held.peek()) {
       this.#held.shift();
       this.heldBytes -= memoryOf(next);
       this.#out.raw(next.reply);
@@ -57,7 +57,7 @@ export class ReplyQueue {
    */
   hold(before: number): void {
     assert(this.owed > 0, "a reply is held only while earlier ones are outstanding");
-    const held = { behind: this.#given + this.owed, reply: this.#out.cut(before) };
+    const held = { after: this.#given + this.owed, reply: this.#out.cut(before) };
     this.#held.push(held);
     this.heldBytes += memoryOf(held);
   }
@@ -65,7 +65,7 @@ export class ReplyQueue {
 
 interface HeldReply {
   /** The sequence number of the owed reply that this one follows. */
-  readonly behind: number;
+  readonly after: number;
   readonly reply: Buffer;
 }
 

@@ -5,7 +5,7 @@ import { numberArguments } from "../../protocol/commands/families/session.ts";
 import type { Command } from "../../protocol/commands/row.ts";
 import { committing } from "../../protocol/commands/table.ts";
 import { readConditions } from "../../protocol/conditions.ts";
-import { databaseAt } from "../commands/reading.ts";
+import { databaseAt } from "../commands/parsing.ts";
 import type { ClientContext } from "../context.ts";
 import { isSeenByOthers } from "../pause.ts";
 import { Transaction } from "./client-state.ts";
@@ -15,12 +15,16 @@ import type { Connection } from "./connection.ts";
  * Executes MULTI, EXEC, DISCARD, WATCH or UNWATCH. Returns false if the command has to wait; it is then
  * decoded again later.
  */
-export function carryOutTransactional(connection: Connection, command: Command, args: Arguments): boolean {
+export function executeTransactionCommand(
+  connection: Connection,
+  command: Command,
+  args: Arguments,
+): boolean {
   if (command === committing) return exec(connection, command, args);
   // WATCH reads key revisions, so the replica schedules it like any read. Inside MULTI it is refused at once.
   if (command.firstKey > 0 && connection.state.transaction === undefined)
-    return watchInTurn(connection, command, args);
-  return connection.local.performInTurn(command, args);
+    return submitWatch(connection, command, args);
+  return connection.local.performInOrder(command, args);
 }
 
 export function multi({ state, out }: ClientContext): void {
@@ -94,9 +98,9 @@ function branchRefusal(transaction: Transaction, { name, insideMulti }: Command,
 export function exec(connection: Connection, command: Command, args: Arguments): boolean {
   const { state } = connection;
   const { transaction, watched } = state;
-  if (transaction === undefined) return connection.local.performInTurn(committing, args);
+  if (transaction === undefined) return connection.local.performInOrder(committing, args);
   if (transaction.isBroken) {
-    if (!connection.local.performInTurn(committing, args)) return false;
+    if (!connection.local.performInOrder(committing, args)) return false;
   } else {
     const queued = connection.server.access.admit(connection, transaction.queued);
     if (typeof queued === "string") {
@@ -139,11 +143,11 @@ function propose(
 
 /** Discards the transaction with EXECABORT, because its commands cannot be executed now. */
 export function abort(connection: Connection, refusal: string): void {
-  giveUp(connection, `EXECABORT Transaction discarded because of: ${refusal.replace(/^ERR /, "")}`);
+  discardWithError(connection, `EXECABORT Transaction discarded because of: ${refusal.replace(/^ERR /, "")}`);
 }
 
 /** Discards the transaction, with `answer` as the error. */
-export function giveUp({ state, out }: Connection, answer: string): void {
+export function discardWithError({ state, out }: Connection, answer: string): void {
   state.transaction = undefined;
   state.watched.clear();
   out.error(answer);
@@ -169,7 +173,7 @@ export function discard({ state, out }: ClientContext): void {
  * Submits WATCH to the replica. Subsequent commands wait for its reply, since a transaction must know the
  * watched keys.
  */
-function watchInTurn(connection: Connection, command: Command, args: Arguments): boolean {
+function submitWatch(connection: Connection, command: Command, args: Arguments): boolean {
   const { state, request } = connection;
   request.command = command;
   request.args = args;

@@ -1,7 +1,7 @@
 import { noEviction } from "../../engine/state/eviction/policy.ts";
 import type { Replica } from "../../replica/contract.ts";
 import type { Settings } from "../../settings/settings.ts";
-import { type Forgetting, overdueChanges } from "../../watches/history-limit.ts";
+import { type Compaction, overdueChanges } from "../../watches/history-limit.ts";
 import type { Stats } from "../stats/stats.ts";
 
 /**
@@ -40,9 +40,9 @@ export class MemoryBudget {
    * The free bytes below maxmemory. Spare empty pages are released before they would cause a write to be
    * refused.
    */
-  roomBytes(): number {
-    const roomBytes = this.#settings.maxmemoryBytes - this.countedBytes;
-    if (roomBytes >= 0) return roomBytes;
+  freeBytes(): number {
+    const freeBytes = this.#settings.maxmemoryBytes - this.countedBytes;
+    if (freeBytes >= 0) return freeBytes;
     this.#replica.store.eviction.dropSpares();
     return this.#settings.maxmemoryBytes - this.countedBytes;
   }
@@ -56,7 +56,7 @@ export class MemoryBudget {
   }
 
   /** The revisions up to which the history has to be trimmed. */
-  overdueChanges(): Forgetting[] {
+  overdueChanges(): Compaction[] {
     const bounds = { bytesMax: this.#historyBytesMax, msMax: this.#settings.historyMsMax };
     return overdueChanges(this.#replica.store.history, bounds);
   }

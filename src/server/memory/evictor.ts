@@ -50,7 +50,7 @@ export class Evictor {
   #isExhausted = false;
   /** Monotonic time at which this member first knew a leader. */
   #leaderKnownMs: number | undefined;
-  #isPlanned = false;
+  #isStepScheduled = false;
   #isOpen = true;
 
   constructor(replica: Replica, clock: Clock, settings: MemorySettings, budget: Budget) {
@@ -58,7 +58,7 @@ export class Evictor {
     this.#clock = clock;
     this.#settings = settings;
     this.#budget = budget;
-    this.#queue = new EvictionQueue(replica, () => this.#goOnSoon());
+    this.#queue = new EvictionQueue(replica, () => this.#scheduleStep());
     this.#followSettings();
   }
 
@@ -105,13 +105,13 @@ export class Evictor {
     const bytes = requestBytes + recordOverheadBytes;
     const queue = this.#queue;
     if (bytes > this.#creditBytes || (!isBounded && this.#isFarOver)) {
-      this.#makeRoom();
+      this.#evictForWrites();
       if (this.isFull) {
         this.#creditBytes = 0;
         return false;
       }
       this.#pace(bytes);
-      this.#goOnSoon();
+      this.#scheduleStep();
     }
     this.#creditBytes -= bytes;
     queue.unmarkedBytes += bytes;
@@ -144,7 +144,7 @@ export class Evictor {
     if (queue.isFull || (isInDoubt && queue.isWaiting)) return;
     const news = eviction.accesses.takeNews();
     if (isInDoubt || (this.#members > 1 && news.length > 0)) queue.offer("used", 0, [news], 0);
-    this.#goOn();
+    this.#step();
   }
 
   close(): void {
@@ -171,8 +171,8 @@ export class Evictor {
   }
 
   /** Evicts for the writes in flight and for some future ones, and grants those their credit. */
-  #makeRoom(): void {
-    this.#shortenHistory();
+  #evictForWrites(): void {
+    this.#trimHistory();
     const { comingBytes, goingBytes } = this.#queue;
     const lackingBytes = this.#overBytes + Math.min(comingBytes, this.#windowBytes) - goingBytes;
     const freedBytes = lackingBytes > 0 ? this.#evict(lackingBytes) : 0;
@@ -183,7 +183,7 @@ export class Evictor {
   /**
    * Trims the history, which evicted and overwritten keys fill faster than the leader's tick would trim it.
    */
-  #shortenHistory(): void {
+  #trimHistory(): void {
     if (this.#budget.overdueBytes === 0) return;
     for (const { db, revision } of this.#budget.overdueChanges())
       this.#queue.offer("forget", db, [Buffer.from(String(revision))], 0);
@@ -230,7 +230,7 @@ export class Evictor {
    * Evicts a little in each event loop iteration while the data is over the limit, and releases writes that
    * no longer have to wait.
    */
-  #goOn(): void {
+  #step(): void {
     const { leads, trouble } = this.#replica;
     const queue = this.#queue;
     if (
@@ -245,20 +245,20 @@ export class Evictor {
     const lackingBytes = this.#overBytes - queue.goingBytes - (leads ? 0 : this.#windowBytes);
     const isAsked = leads || this.#held.size > 0;
     if (isAsked && lackingBytes > 0 && queue.goingBytes < this.#windowBytes && !queue.isFull) {
-      this.#shortenHistory();
+      this.#trimHistory();
       this.#evict(lackingBytes);
-      if (!this.#isExhausted) this.#goOnSoon();
+      if (!this.#isExhausted) this.#scheduleStep();
     }
     if (isAsked || queue.isWaiting) this.#pace(0);
     else this.#release();
   }
 
-  #goOnSoon(): void {
-    if (this.#isPlanned) return;
-    this.#isPlanned = true;
+  #scheduleStep(): void {
+    if (this.#isStepScheduled) return;
+    this.#isStepScheduled = true;
     this.#clock.nextTurn(() => {
-      this.#isPlanned = false;
-      this.#goOn();
+      this.#isStepScheduled = false;
+      this.#step();
     });
   }
 

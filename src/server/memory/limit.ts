@@ -9,27 +9,27 @@ import type { Command } from "../../protocol/commands/row.ts";
  * were computed before each.
  */
 export class MemoryLimit {
-  readonly #roomBytes: () => number;
+  readonly #freeBytes: () => number;
   /** The bytes of requests that are certain to fit. */
   #credit = 0;
   /** The limit for which the credit was given: CONFIG SET may change it. */
   #limitBytes = 0;
 
   constructor(roomBytes: () => number) {
-    this.#roomBytes = roomBytes;
+    this.#freeBytes = roomBytes;
   }
 
   /** Whether the limit is exceeded, so that a command that may allocate memory has to be refused. */
-  isPassed(limitBytes: number, command: Command, args: Arguments): boolean {
+  isExceeded(limitBytes: number, command: Command, args: Arguments): boolean {
     const bytes = growsWithRequest(command) ? args.to - args.from + smallBytes : Number.POSITIVE_INFINITY;
     if (bytes <= this.#credit && limitBytes === this.#limitBytes) {
       this.#credit -= bytes;
       return false;
     }
-    const roomBytes = this.#roomBytes();
+    const freeBytes = this.#freeBytes();
     this.#limitBytes = limitBytes;
-    this.#credit = Math.max(0, roomBytes / growthMax - bytes);
-    return roomBytes < 0;
+    this.#credit = Math.max(0, freeBytes / growthMax - bytes);
+    return freeBytes < 0;
   }
 
   /** Drops the credit at the end of an event loop iteration, since the memory in use may have changed. */

@@ -1,5 +1,5 @@
 import type { Clock } from "../../platform/clock.ts";
-import type { SettingMessage, SettingRelay } from "../../pubsub/words.ts";
+import type { SettingMessage, SettingRelay } from "../../pubsub/relay-records.ts";
 
 /** Values of cluster settings as text, by setting name. */
 export type SettingTexts = Readonly<Record<string, string>>;

@@ -34,7 +34,7 @@ export class SlowLog {
   ): void {
     const { remoteAddress, name } = state;
     const id = this.#nextId++;
-    const words = wordsOf(args, secret);
+    const words = shownArguments(args, secret);
     this.#entries.set(id, { id, wallMs, micros, words, remoteAddress, clientName: name });
     for (const oldest of this.#entries.keys()) {
       if (this.#entries.size <= entriesMax) break;
@@ -56,16 +56,17 @@ export class SlowLog {
 }
 
 /** The arguments to show. If there are too many, the last one says how many were omitted. */
-function wordsOf(args: Arguments, secret: Command["secret"]): string[] {
+function shownArguments(args: Arguments, secret: Command["secret"]): string[] {
   const { count } = args;
   const shown = count > limits.slowlogArguments ? limits.slowlogArguments - 1 : count;
   const words: string[] = [];
-  for (let i = 0; i < shown; i++) words.push(isSecret(args, i, secret) ? "(redacted)" : wordOf(args, i));
+  for (let i = 0; i < shown; i++)
+    words.push(isSecret(args, i, secret) ? "(redacted)" : shownArgument(args, i));
   if (shown < count) words.push(`... (${count - shown} more arguments)`);
   return words;
 }
 
-function wordOf(args: Arguments, index: number): string {
+function shownArgument(args: Arguments, index: number): string {
   const start = args.start[index]!;
   const more = args.lengthOf(index) - limits.slowlogArgumentBytes;
   if (more <= 0) return args.text(index);

@@ -4,7 +4,7 @@ import type { CrashKind } from "../../../sim/disk/crash.ts";
 import type { SimDisk } from "../../../sim/disk/disk.ts";
 import { entryKinds } from "../../../src/log/entry.ts";
 import type { WalOptions } from "../../../src/log/wal/wal.ts";
-import { PatientDisk } from "../../../src/platform/disk/patient-disk.ts";
+import { RetryingDisk } from "../../../src/platform/disk/retrying-disk.ts";
 import { silentLogger } from "../../../src/platform/logger.ts";
 import type { Entry, EntryId } from "../../../src/raft/types.ts";
 import { allEntries, entry, HandClock, LogModel, TestLog } from "./harness.ts";
@@ -67,7 +67,7 @@ export class Life {
   /** The next process begins, and finds what it may rely on. */
   async open(options: Partial<WalOptions> = {}): Promise<void> {
     this.#log = undefined;
-    const disk = new PatientDisk(this.disk, new HastyClock(), silentLogger);
+    const disk = new RetryingDisk(this.disk, new HastyClock(), silentLogger);
     const log = await TestLog.open(disk, {
       fsync: this.fsync,
       base: this.#base,

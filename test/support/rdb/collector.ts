@@ -1,4 +1,4 @@
-import type { FileSink, KeyFacts } from "../../../src/rdb/file.ts";
+import type { FileSink, KeyMetadata } from "../../../src/rdb/file.ts";
 import type { ValueKind, ValueSink } from "../../../src/rdb/value.ts";
 
 /** A value as a test writes it. Texts have a character for each byte. */
@@ -13,7 +13,7 @@ type Element = string | readonly [string, number] | readonly [string, string, nu
 /** Gathers what a reader finds. */
 export class Collector implements FileSink {
   readonly values: Value[] = [];
-  readonly keys: (KeyFacts & { readonly key: string })[] = [];
+  readonly keys: (KeyMetadata & { readonly key: string })[] = [];
   readonly facts: Map<string, string> = new Map();
   readonly others: string[] = [];
   #elements: Element[] = [];
@@ -50,7 +50,7 @@ export class Collector implements FileSink {
     this.facts.set(name, value);
   }
 
-  key(facts: KeyFacts, bytes: Buffer, from: number, to: number): void {
+  key(facts: KeyMetadata, bytes: Buffer, from: number, to: number): void {
     this.keys.push({ key: bytes.toString("latin1", from, to), ...facts });
   }
 

@@ -1,6 +1,6 @@
 import { basename, dirname, join } from "node:path";
 import { KvorumError } from "../../../base/errors.ts";
-import { isCode, withFile } from "../../../log/calls.ts";
+import { isCode, withFile } from "../../../log/file-helpers.ts";
 import { systemDisk } from "../../../platform/disk/disk-system.ts";
 import { systemFiles } from "../../../platform/disk/files.ts";
 import { Arguments } from "../../../protocol/arguments.ts";

@@ -14,7 +14,7 @@ import { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { encodeRequest, type RequestArgument } from "../../../protocol/request-encoder.ts";
 import { readWholeCommand } from "../../../protocol/whole-command.ts";
 import { isStreamDump } from "../../../rdb/dump.ts";
-import type { Ask, Databases } from "../cluster-keys.ts";
+import type { Databases, SendCommand } from "../cluster-keys.ts";
 import { pagesOf } from "../key-pages.ts";
 import type { KeySource } from "../redis/key-transfer.ts";
 
@@ -98,7 +98,7 @@ export class ReplayStore implements KeySource {
     return new Map([...sizes.entries()].filter(([, keys]) => keys > 0));
   }
 
-  open(db: number): Ask {
+  open(db: number): SendCommand {
     return (words) => this.call(db, words);
   }
 

@@ -1,5 +1,5 @@
 import { limits } from "../../../base/limits.ts";
-import { withFile } from "../../../log/calls.ts";
+import { withFile } from "../../../log/file-helpers.ts";
 import type { ReadableFile } from "../../../platform/disk/disk.ts";
 import { systemDisk } from "../../../platform/disk/disk-system.ts";
 import { type Reply, ReplyError } from "../../../protocol/reply.ts";
@@ -8,10 +8,10 @@ import { problemOf } from "../compare.ts";
 import { checkDatabase } from "../databases.ts";
 import { FileCopy } from "../files/file-sinks.ts";
 import { readRdb } from "../files/read-rdb.ts";
+import { InFlightWrites } from "../in-flight-writes.ts";
 import { KeyWriter } from "../key-writer.ts";
 import { isTooLarge } from "../pages.ts";
 import type { ImportReport } from "../report.ts";
-import { Underway } from "../underway.ts";
 import { CommandReader } from "./command-reader.ts";
 import type { ReplayStore } from "./replay-store.ts";
 
@@ -65,10 +65,10 @@ export class Replay {
 
   /** Resolves with the length of the RDB part. */
   async #loadPreamble(path: string, progress: Progress): Promise<number> {
-    const underway = new Underway();
+    const underway = new InFlightWrites();
     const sink = new FileCopy((db, words) => this.#store.call(db, words), this.#report, underway);
     const onPiece = async (done: number, total: number): Promise<void> => {
-      await underway.room();
+      await underway.waitForCapacity();
       progress(done, total);
     };
     const length = await readRdb(path, sink, onPiece, true);
@@ -101,10 +101,15 @@ export class Replay {
 
   /** Executes a RESTORE whose value has more elements than one command may write. */
   async #restoreInParts(db: number, [, key, ttl, payload, ...options]: readonly Buffer[]): Promise<Reply> {
-    const underway = new Underway();
+    const underway = new InFlightWrites();
     const writer = new KeyWriter(underway);
     let problem = "";
-    writer.begins({ ask: this.#store.open(db), key: key!, deadline: 0, done: (text) => (problem = text) });
+    writer.setDestination({
+      ask: this.#store.open(db),
+      key: key!,
+      deadline: 0,
+      done: (text) => (problem = text),
+    });
     try {
       decodeDump(payload!, 0, payload!.length, writer);
     } catch (error) {

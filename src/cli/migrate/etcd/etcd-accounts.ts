@@ -1,4 +1,4 @@
-import { allRights, grantOf, latin1, placeOf, rightsOf, root } from "../../../etcd/services/roles.ts";
+import { grantOf, latin1, rangeRuleOf, rightsOf, root, rootRules } from "../../../etcd/services/roles.ts";
 import type { ImportReport } from "../report.ts";
 import { type Accounts, noAccounts } from "../users/accounts.ts";
 import { type GrpcClient, GrpcError } from "./grpc-client.ts";
@@ -25,7 +25,7 @@ async function usersOf(client: GrpcClient): Promise<Accounts["users"]> {
     );
     rules.set(latin1(name), [
       "on",
-      ...roles.flatMap((role) => (role === root ? allRights : [grantOf(role)])),
+      ...roles.flatMap((role) => (role === root ? rootRules : [grantOf(role)])),
     ]);
   }
   return rules;
@@ -43,7 +43,7 @@ async function rolesOf(client: GrpcClient): Promise<Accounts["roles"]> {
     );
     rules.set(
       latin1(role),
-      perm.map((permission) => `${placeOf(permission)}=${rightsOf(permission)}`),
+      perm.map((permission) => `${rangeRuleOf(permission)}=${rightsOf(permission)}`),
     );
   }
   return rules;

@@ -6,7 +6,7 @@ import { replicationIdIn } from "../redis/redis-source.ts";
 import { checkRevision, raiseRevision } from "../redis/revisions.ts";
 import type { Source, SourceParts } from "../source.ts";
 import { transferAccounts } from "../users/transfer.ts";
-import { EtcdSource, type LeaseLife, type ListedKey, type Listing } from "./etcd-source.ts";
+import { EtcdSource, type LeaseTtl, type ListedKey, type Listing } from "./etcd-source.ts";
 import { EtcdTarget } from "./etcd-target.ts";
 import { type Copy, isLast, isSame, OrderedWriter, type Step, stepsOf } from "./ordered-writer.ts";
 
@@ -64,7 +64,7 @@ export class EtcdImport implements Source {
     report.same = same;
     await this.#remove(namesOnlyIn(first.keys, last.keys));
     await this.#finishLeases();
-    if (isMirror) for await (const names of this.#foreign(last.keys)) await this.#remove(names);
+    if (isMirror) for await (const names of this.#clusterOnlyKeys(last.keys)) await this.#remove(names);
     await this.#transferAccounts("copy");
   }
 
@@ -85,7 +85,7 @@ export class EtcdImport implements Source {
       done += copies.length;
       bars.update(done, steps.length);
     }
-    for await (const names of this.#foreign(keys))
+    for await (const names of this.#clusterOnlyKeys(keys))
       for (const name of names) report.add(onlyThere, 0, Buffer.from(name, "latin1"));
     report.skip(await checkRevision(this.#parts.cluster, revision));
     const leases = await this.#target.leases();
@@ -123,7 +123,7 @@ export class EtcdImport implements Source {
     const { bars } = this.#parts;
     await bars.begin(what);
     let done = 0;
-    for await (const copies of oneAhead(this.#read(steps))) {
+    for await (const copies of prefetched(this.#read(steps))) {
       await this.#holdLeases(copies);
       // Skip keys whose lease has just expired, since etcd has deleted them.
       const living = copies.filter(({ value }) => value.lease === 0n || this.#leases.has(value.lease));
@@ -159,7 +159,7 @@ export class EtcdImport implements Source {
   async #holdLeases(copies: readonly Copy[]): Promise<void> {
     const ids = new Set(copies.map(({ value }) => value.lease));
     const unknown = [...ids].filter((id) => id !== 0n && !this.#leases.has(id));
-    const lives = await this.#source.livesOf(unknown);
+    const lives = await this.#source.ttlsOf(unknown);
     await this.#takeLeases(
       lives.map((life) => ({ ...life, left: life.left > heldSeconds ? life.left : heldSeconds })),
     );
@@ -176,7 +176,7 @@ export class EtcdImport implements Source {
     await this.#takeLeases(lives);
   }
 
-  async #takeLeases(lives: readonly LeaseLife[]): Promise<void> {
+  async #takeLeases(lives: readonly LeaseTtl[]): Promise<void> {
     for (let at = 0; at < lives.length; at += leasesAtOnce)
       await Promise.all(lives.slice(at, at + leasesAtOnce).map((life) => this.#target.takeLease(life)));
     for (const { id } of lives) this.#leases.add(id);
@@ -192,13 +192,13 @@ export class EtcdImport implements Source {
   }
 
   /** Yields the keys that exist only in the cluster, page by page. */
-  async *#foreign(keys: readonly ListedKey[]): AsyncGenerator<readonly string[], void, undefined> {
+  async *#clusterOnlyKeys(keys: readonly ListedKey[]): AsyncGenerator<readonly string[], void, undefined> {
     const known = new Set(keys.map(({ name }) => name));
     for await (const names of this.#target.names()) {
-      const strange = names.filter((name) => !known.has(name));
+      const unlisted = names.filter((name) => !known.has(name));
       // Check again, because some keys may have been created in etcd since it was listed.
-      const found = await this.#source.read(strange);
-      yield strange.filter((_, i) => found[i] === undefined);
+      const found = await this.#source.read(unlisted);
+      yield unlisted.filter((_, i) => found[i] === undefined);
     }
   }
 
@@ -228,7 +228,7 @@ function namesOnlyIn(one: readonly ListedKey[], other: readonly ListedKey[]): st
 }
 
 /** Prefetches the next item while the caller processes the current one. */
-async function* oneAhead<T>(items: AsyncGenerator<T, void, undefined>): AsyncGenerator<T, void, undefined> {
+async function* prefetched<T>(items: AsyncGenerator<T, void, undefined>): AsyncGenerator<T, void, undefined> {
   for (let next = items.next(); ; ) {
     const item = await next;
     if (item.done === true) return;

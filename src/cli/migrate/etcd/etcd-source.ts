@@ -25,7 +25,7 @@ export interface Listing {
 }
 
 /** A lease in etcd, with its granted and remaining TTL in seconds. */
-export interface LeaseLife {
+export interface LeaseTtl {
   readonly id: bigint;
   readonly granted: bigint;
   readonly left: bigint;
@@ -143,18 +143,18 @@ export class EtcdSource {
   }
 
   /** Returns all unexpired leases. */
-  async leases(): Promise<LeaseLife[]> {
+  async leases(): Promise<LeaseTtl[]> {
     const { leases } = await this.#connected.call(
       "Lease/LeaseLeases",
       ["Nothing", {}],
       "LeaseLeasesResponse",
     );
-    return this.livesOf(leases.map(({ ID }) => ID));
+    return this.ttlsOf(leases.map(({ ID }) => ID));
   }
 
   /** Returns the TTLs of the given leases, omitting those that have expired. */
-  async livesOf(ids: readonly bigint[]): Promise<LeaseLife[]> {
-    const lives: LeaseLife[] = [];
+  async ttlsOf(ids: readonly bigint[]): Promise<LeaseTtl[]> {
+    const lives: LeaseTtl[] = [];
     for (let at = 0; at < ids.length; at += leasesAtOnce) {
       const some = ids
         .slice(at, at + leasesAtOnce)

@@ -7,7 +7,7 @@ import type { Draft, Message, MessageName } from "../../../etcd/messages/schema.
 import { type Reply, ReplyError } from "../../../protocol/reply.ts";
 import type { RequestArgument } from "../../../protocol/request-encoder.ts";
 import type { ClusterKeys } from "../cluster-keys.ts";
-import type { LeaseLife } from "./etcd-source.ts";
+import type { LeaseTtl } from "./etcd-source.ts";
 
 /** The number of keys listed per page. */
 const pageKeys = 1_000;
@@ -65,7 +65,7 @@ export class EtcdTarget {
     }
   }
 
-  async takeLease({ id, granted, left }: LeaseLife): Promise<void> {
+  async takeLease({ id, granted, left }: LeaseTtl): Promise<void> {
     await this.#ask("LEASECOPY", ["LeaseCopyRequest", { TTL: granted, ID: id, left }], "HeaderOnly");
   }
 

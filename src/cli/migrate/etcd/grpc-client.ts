@@ -5,7 +5,7 @@ import { ProtobufWriter } from "../../../base/protobuf.ts";
 import { decode, encode } from "../../../etcd/messages/codec.ts";
 import type { Draft, Message, MessageName } from "../../../etcd/messages/schema.ts";
 import { systemClock } from "../../../platform/clock.ts";
-import { plainest, type TlsOptions } from "../../../platform/net/net-connect.ts";
+import { mostInformativeError, type TlsOptions } from "../../../platform/net/net-connect.ts";
 import { visible } from "../../print/print-pretty.ts";
 
 /** An error status returned by a gRPC server. */
@@ -38,7 +38,7 @@ export class GrpcClient {
   private constructor(address: string, session: http2.ClientHttp2Session) {
     this.#address = address;
     this.#session = session;
-    session.on("error", (error) => this.close(plainest(error).message));
+    session.on("error", (error) => this.close(mostInformativeError(error).message));
     session.on("close", () => this.close("the connection was closed"));
     session.on("connect", (_, socket) => {
       // Node.js reports a rejected client certificate only on the socket, not on the session.

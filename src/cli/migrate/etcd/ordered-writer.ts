@@ -23,10 +23,10 @@ export interface Copy {
  * after its creation appears twice. That preserves both the order of create revisions, which locks and
  * elections depend on, and the order of mod revisions.
  */
-export function stepsOf(keys: readonly ListedKey[], behind: number): Step[] {
+export function stepsOf(keys: readonly ListedKey[], afterRevision: number): Step[] {
   const steps = keys.flatMap((key) =>
     [key.created, key.modified]
-      .filter((revision, i, all) => revision > behind && all.indexOf(revision) === i)
+      .filter((revision, i, all) => revision > afterRevision && all.indexOf(revision) === i)
       .map((revision) => ({ key, revision })),
   );
   return steps.sort((a, b) => a.revision - b.revision);
@@ -52,11 +52,11 @@ export class OrderedWriter {
   readonly #target: EtcdTarget;
   readonly #report: ImportReport;
   /** For each kind of key, the cluster revision of the last key that is in the correct order. */
-  readonly #places: Record<Kind, number>;
+  readonly #lastRevisions: Record<Kind, number>;
 
   /** Keys whose revision in the cluster is not above `floor` are written again. The cluster's revision must be at least `floor`. */
   constructor(target: EtcdTarget, report: ImportReport, floor: number) {
-    this.#places = { leased: floor, lasting: floor };
+    this.#lastRevisions = { leased: floor, lasting: floor };
     this.#target = target;
     this.#report = report;
   }
@@ -75,7 +75,7 @@ export class OrderedWriter {
       const misplaced = new Set<Kind>();
       const wrong = open.flatMap((copy, i) => {
         const kind = kindOf(copy);
-        if (!misplaced.has(kind) && this.#isInPlace(copy, there[i])) return [];
+        if (!misplaced.has(kind) && this.#isInOrder(copy, there[i])) return [];
         misplaced.add(kind);
         written.add(copy);
         return [{ copy, isThere: there[i] !== undefined }];
@@ -93,14 +93,14 @@ export class OrderedWriter {
     }
   }
 
-  #isInPlace(copy: Copy, there: Message<"KeyValue"> | undefined): boolean {
+  #isInOrder(copy: Copy, there: Message<"KeyValue"> | undefined): boolean {
     if (there === undefined) return false;
     const { step, value } = copy;
     const kind = kindOf(copy);
     const [created, modified] = [Number(there.create_revision), Number(there.mod_revision)];
-    if ((isFirst(step) ? created : modified) <= this.#places[kind]) return false;
+    if ((isFirst(step) ? created : modified) <= this.#lastRevisions[kind]) return false;
     if (isLast(step) && !isSame(value, there)) return false;
-    this.#places[kind] = isLast(step) ? modified : created;
+    this.#lastRevisions[kind] = isLast(step) ? modified : created;
     return true;
   }
 
@@ -127,7 +127,7 @@ export class OrderedWriter {
         if (answer.revision <= last) isInOrder = false;
         last = answer.revision;
       }
-      if (isInOrder) this.#places[kindOf(wrong[i]!.copy)] = last;
+      if (isInOrder) this.#lastRevisions[kindOf(wrong[i]!.copy)] = last;
     }
     return isInOrder;
   }

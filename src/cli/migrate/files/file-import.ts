@@ -1,15 +1,15 @@
 import { KvorumError } from "../../../base/errors.ts";
 import { limits } from "../../../base/limits.ts";
-import { isCode } from "../../../log/calls.ts";
+import { isCode } from "../../../log/file-helpers.ts";
 import type { FileSink } from "../../../rdb/file.ts";
 import { UsageError } from "../../failure.ts";
 import { locateAof } from "../aof/locate.ts";
 import { onlyThere } from "../compare.ts";
 import { refusalToEmpty } from "../databases.ts";
+import { InFlightWrites } from "../in-flight-writes.ts";
 import { pagesOf } from "../key-pages.ts";
 import { LibraryTransfer } from "../libraries.ts";
 import type { Source, SourceParts } from "../source.ts";
-import { Underway } from "../underway.ts";
 import { FileCheck, FileComparison, FileCopy, FileNames } from "./file-sinks.ts";
 import { readRdb } from "./read-rdb.ts";
 
@@ -33,9 +33,9 @@ export class FileImport implements Source {
     if (await this.#importAof("copy")) return;
     const { cluster, report, isMirror, skipsFunctions } = this.#parts;
     const check = new FileCheck();
-    await this.#read("checking", check, new Underway());
+    await this.#read("checking", check, new InFlightWrites());
     if (isMirror && check.keys === 0) throw refusalToEmpty();
-    const underway = new Underway();
+    const underway = new InFlightWrites();
     const copy = new FileCopy((db, words) => cluster.ask(db, words), report, underway);
     await this.#read("copying", copy, underway);
     if (!skipsFunctions) await new LibraryTransfer(this.#parts).copy(copy.libraries);
@@ -47,7 +47,7 @@ export class FileImport implements Source {
 
   async compare(): Promise<void> {
     if (await this.#importAof("compare")) return;
-    const underway = new Underway();
+    const underway = new InFlightWrites();
     const comparison = new FileComparison(this.#parts, underway);
     await this.#read("comparing", comparison, underway);
     const { cluster, report } = this.#parts;
@@ -88,19 +88,19 @@ export class FileImport implements Source {
     const passes = Math.ceil(keys / namesMax) || 1;
     for (let pass = 0; pass < passes; pass++) {
       const names = new FileNames(pass, passes);
-      await this.#read("comparing names", names, new Underway());
+      await this.#read("comparing names", names, new InFlightWrites());
       for (let db = 0; db < limits.databases; db++)
         for await (const page of pagesOf((words) => cluster.ask(db, words)))
           await Promise.all(page.filter((key) => names.lacks(db, key)).map((key) => visit(db, key)));
     }
   }
 
-  async #read(what: string, sink: FileSink, underway: Underway): Promise<void> {
+  async #read(what: string, sink: FileSink, underway: InFlightWrites): Promise<void> {
     const { name, bars } = this.#parts;
     await bars.begin(what);
     await readRdb(name, sink, async (done, total) => {
       this.#checkOpen();
-      await underway.room();
+      await underway.waitForCapacity();
       bars.update(done, total);
     });
     await underway.end();

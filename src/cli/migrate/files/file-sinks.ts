@@ -1,16 +1,16 @@
 import { limits } from "../../../base/limits.ts";
 import { systemClock } from "../../../platform/clock.ts";
-import type { FileSink, KeyFacts } from "../../../rdb/file.ts";
+import type { FileSink, KeyMetadata } from "../../../rdb/file.ts";
 import { noStreamSink, type StreamSink } from "../../../rdb/value.ts";
-import type { Ask, Call } from "../cluster-keys.ts";
+import type { Call, SendCommand } from "../cluster-keys.ts";
 import { cannotHold, differenceFrom, findKeys, missing } from "../compare.ts";
 import { checkDatabase } from "../databases.ts";
 import { Fingerprint, hashOfName } from "../fingerprint.ts";
+import type { InFlightWrites } from "../in-flight-writes.ts";
 import { type Group, valueBytesMax } from "../key-pages.ts";
 import { KeyWriter } from "../key-writer.ts";
 import type { ImportReport } from "../report.ts";
 import type { SourceParts } from "../source.ts";
-import type { Underway } from "../underway.ts";
 
 /**
  * A sink that validates an RDB file: it counts the keys and rejects databases that kvorum does not support.
@@ -18,7 +18,7 @@ import type { Underway } from "../underway.ts";
 export class FileCheck implements FileSink {
   keys = 0;
 
-  key({ db }: Readonly<KeyFacts>, _bytes: Buffer, _from: number, _to: number): void {
+  key({ db }: Readonly<KeyMetadata>, _bytes: Buffer, _from: number, _to: number): void {
     this.keys++;
     checkDatabase(db);
   }
@@ -44,18 +44,18 @@ export class FileCopy extends KeyWriter implements FileSink {
   readonly #call: Call;
   readonly #report: ImportReport;
 
-  constructor(call: Call, report: ImportReport, underway: Underway) {
+  constructor(call: Call, report: ImportReport, underway: InFlightWrites) {
     super(underway);
     this.#call = call;
     this.#report = report;
   }
 
-  key({ db, deadline }: Readonly<KeyFacts>, bytes: Buffer, from: number, to: number): void {
+  key({ db, deadline }: Readonly<KeyMetadata>, bytes: Buffer, from: number, to: number): void {
     checkDatabase(db);
     const report = this.#report;
     const key = Buffer.from(bytes.subarray(from, to));
     const isOver = hasPassed(deadline);
-    this.begins({
+    this.setDestination({
       ask: (words) => this.#call(db, words),
       key,
       deadline,
@@ -86,18 +86,18 @@ export class FileComparison extends Fingerprint implements FileSink {
   /** The source code of the file's function libraries. */
   readonly libraries: Buffer[] = [];
   readonly #parts: SourceParts;
-  readonly #underway: Underway;
+  readonly #underway: InFlightWrites;
   #db = 0;
   #deadline = 0;
   #key: Buffer = Buffer.alloc(0);
 
-  constructor(parts: SourceParts, underway: Underway) {
+  constructor(parts: SourceParts, underway: InFlightWrites) {
     super();
     this.#parts = parts;
     this.#underway = underway;
   }
 
-  key({ db, deadline }: Readonly<KeyFacts>, bytes: Buffer, from: number, to: number): void {
+  key({ db, deadline }: Readonly<KeyMetadata>, bytes: Buffer, from: number, to: number): void {
     checkDatabase(db);
     this.keys++;
     this.#db = db;
@@ -128,7 +128,7 @@ export class FileComparison extends Fingerprint implements FileSink {
   async #compare(db: number, group: Group, wanted: { value: string; deadline: number }): Promise<void> {
     const { cluster, report } = this.#parts;
     const [key] = group.keys as readonly [Buffer];
-    const ask: Ask = (words) => cluster.ask(db, words);
+    const ask: SendCommand = (words) => cluster.ask(db, words);
     const [found] = await findKeys(ask, group);
     const problem = await differenceFrom(wanted, found!, ask, key);
     if (problem !== missing) this.there[db]!++;
@@ -151,7 +151,7 @@ export class FileNames extends FileCheck {
     this.#parts = parts;
   }
 
-  override key({ db, deadline }: Readonly<KeyFacts>, bytes: Buffer, from: number, to: number): void {
+  override key({ db, deadline }: Readonly<KeyMetadata>, bytes: Buffer, from: number, to: number): void {
     const hash = hashOfName(db, bytes, from, to);
     if (hash % this.#parts === this.#part && !hasPassed(deadline)) this.#names.add(hash);
   }

@@ -1,6 +1,6 @@
 import { KvorumError } from "../../../base/errors.ts";
 import { limits } from "../../../base/limits.ts";
-import { withFile } from "../../../log/calls.ts";
+import { withFile } from "../../../log/file-helpers.ts";
 import { systemDisk } from "../../../platform/disk/disk-system.ts";
 import type { FileSink } from "../../../rdb/file.ts";
 import { RdbReader } from "../../../rdb/read-file.ts";

@@ -65,7 +65,7 @@ export class SpooledValue implements ValueSink {
   }
 
   /** Writes the elements received since the last call to the temporary file. */
-  async settle(): Promise<void> {
+  async flush(): Promise<void> {
     if (this.#stream !== undefined) this.#waiting.push([0, this.#stream.out.take()]);
     await this.#spool.add(this.#waiting);
     this.#waiting = [];
@@ -75,14 +75,14 @@ export class SpooledValue implements ValueSink {
    * Replays the whole value into `writer`. Awaits `flush` after each page, so that the caller can drain the
    * writer.
    */
-  give(writer: ValueWriter, settle: () => Promise<void>): Promise<void> {
+  replay(writer: ValueWriter, settle: () => Promise<void>): Promise<void> {
     const stream = this.#stream;
     return stream === undefined
-      ? this.giveElements(writer, settle)
-      : this.#giveStream(stream, writer, settle);
+      ? this.replayElements(writer, settle)
+      : this.#replayStream(stream, writer, settle);
   }
 
-  async #giveStream(stream: StreamWriter, sink: ValueWriter, settle: () => Promise<void>): Promise<void> {
+  async #replayStream(stream: StreamWriter, sink: ValueWriter, settle: () => Promise<void>): Promise<void> {
     sink.beginStream(stream);
     for await (const page of this.#spool.pages()) {
       for (const [, bytes] of page) sink.encoded(bytes);
@@ -91,7 +91,7 @@ export class SpooledValue implements ValueSink {
   }
 
   /** Replays a non-stream value into any sink, awaiting `flush` after each page. */
-  async giveElements(sink: ValueSink, settle: () => Promise<void>): Promise<void> {
+  async replayElements(sink: ValueSink, settle: () => Promise<void>): Promise<void> {
     sink.begin(this.#kind, this.#count, this.#hasDeadlines);
     let field: Buffer | undefined;
     for await (const page of this.#spool.pages()) {

@@ -1,18 +1,18 @@
 import { KvorumError } from "../../../base/errors.ts";
-import { writeTo } from "../../../log/calls.ts";
+import { writeTo } from "../../../log/file-helpers.ts";
 import type { DiskFile } from "../../../platform/disk/disk.ts";
 import { ReplyError } from "../../../protocol/reply.ts";
 import { decodeDump, isStreamDump } from "../../../rdb/dump.ts";
 import { RdbWriter } from "../../../rdb/write-file.ts";
-import { type Ask, type ClusterKeys, isUnsupported } from "../cluster-keys.ts";
-import { type Found, findKeys, isAbsent, problemOf } from "../compare.ts";
+import { type ClusterKeys, isUnsupported, type SendCommand } from "../cluster-keys.ts";
+import { type DumpedKey, findKeys, isAbsent, problemOf } from "../compare.ts";
 import { groupsOf, pagesOf } from "../key-pages.ts";
 import { librariesOf } from "../libraries.ts";
 import { readValue } from "../read-value.ts";
 import { SourceLeases } from "../redis/leased-keys.ts";
 import { Spool } from "../spool.ts";
+import { readListSnapshot } from "./list-snapshot.ts";
 import { SpooledValue } from "./spooled-value.ts";
-import { readSteadyList } from "./steady-list.ts";
 
 /** The number of bytes buffered before a file write. */
 const pieceBytes = 1_048_576; // 1 MiB
@@ -42,16 +42,16 @@ export async function writeRdb(
   const databases = await cluster.databases();
   const total = [...databases.values()].reduce((sum, keys) => sum + keys, 0);
   // Hash field TTLs require RDB version 12.
-  const isMortal = info.includes(",subexpiry=");
+  const hasFieldTtls = info.includes(",subexpiry=");
   const libraries = await librariesOf(cluster);
-  const version = isMortal ? 12 : libraries.length > 0 ? 10 : 9;
+  const version = hasFieldTtls ? 12 : libraries.length > 0 ? 10 : 9;
   const writer = new RdbWriter(version, { "redis-bits": "64" });
   for (const code of libraries) writer.library(code);
   const file = new FileOfKeys(out, writer);
   const leased = await SourceLeases.read((db, words) => cluster.call(db, words), [...databases.keys()]);
   for (const db of databases.keys()) {
     const ask = leased.withDeadlines(db, (words) => cluster.ask(db, words));
-    for await (const [keys, found] of foundAhead(ask)) {
+    for await (const [keys, found] of prefetchedGroups(ask)) {
       for (const [i, key] of keys.entries()) await file.add(db, key, found[i]!, ask);
       onProgress(Math.min(file.keys, total), total);
     }
@@ -80,10 +80,10 @@ async function omissionsOf(cluster: ClusterKeys, { keys, problem }: SourceLeases
 const releases = { 9: "5.0", 10: "7.0", 12: "7.4" } as const;
 
 /** Yields the dumped keys of a database in groups, prefetching `groupsAhead` groups. */
-async function* foundAhead(
-  ask: Ask,
-): AsyncGenerator<readonly [keys: readonly Buffer[], found: readonly Found[]], void, undefined> {
-  const ahead: { readonly keys: readonly Buffer[]; readonly found: Promise<readonly Found[]> }[] = [];
+async function* prefetchedGroups(
+  ask: SendCommand,
+): AsyncGenerator<readonly [keys: readonly Buffer[], found: readonly DumpedKey[]], void, undefined> {
+  const ahead: { readonly keys: readonly Buffer[]; readonly found: Promise<readonly DumpedKey[]> }[] = [];
   for await (const page of pagesOf(ask))
     for (const { keys } of await groupsOf(ask, page)) {
       const found = findKeys(ask, { keys, isLarge: false });
@@ -101,16 +101,21 @@ async function* foundAhead(
  * Reads a value that is too large for DUMP. Resolves with false if the key has been deleted. Rejects with a
  * `KvorumError` that names the key.
  */
-async function readLarge({ dump }: Found, ask: Ask, key: Buffer, value: SpooledValue): Promise<boolean> {
+async function readLarge(
+  { dump }: DumpedKey,
+  ask: SendCommand,
+  key: Buffer,
+  value: SpooledValue,
+): Promise<boolean> {
   try {
-    if (String(await ask(["TYPE", key])) === "list") await readSteadyList(ask, key, value);
-    else await readValue(dump, ask, key, value, () => value.settle());
+    if (String(await ask(["TYPE", key])) === "list") await readListSnapshot(ask, key, value);
+    else await readValue(dump, ask, key, value, () => value.flush());
     if (value.unknownKind !== "") throw new KvorumError("ERR", `it is ${value.unknownKind}`);
   } catch (error) {
     if (error instanceof KvorumError && (await ask(["EXISTS", key])) === 0) return false;
     throw new KvorumError("ERR", `${String(key)} cannot be exported: ${problemOf(error)}`);
   }
-  await value.settle();
+  await value.flush();
   return !value.isEmpty;
 }
 
@@ -128,7 +133,7 @@ class FileOfKeys {
   }
 
   /** Adds a key, unless it was deleted or has expired since it was listed. */
-  async add(db: number, key: Buffer, found: Found, ask: Ask): Promise<void> {
+  async add(db: number, key: Buffer, found: DumpedKey, ask: SendCommand): Promise<void> {
     if (isAbsent(found)) return;
     const { dump } = found;
     const deadline = Math.max(0, found.deadline);
@@ -136,14 +141,14 @@ class FileOfKeys {
       decodeDump(dump, 0, dump.length, this.#writer.key(db, deadline, key, 0, key.length));
       this.keys++;
       if (isStreamDump(dump, 0, dump.length)) this.hasStreams = true;
-      await this.#settle();
+      await this.#flushIfFull();
       return;
     }
     const spool = await Spool.create();
     try {
       const value = new SpooledValue(spool);
       if (!(await readLarge(found, ask, key, value))) return;
-      await value.give(this.#writer.key(db, deadline, key, 0, key.length), () => this.#settle());
+      await value.replay(this.#writer.key(db, deadline, key, 0, key.length), () => this.#flushIfFull());
       this.keys++;
       this.hasStreams ||= value.isStream;
     } finally {
@@ -155,7 +160,7 @@ class FileOfKeys {
     await this.#write(this.#writer.end());
   }
 
-  async #settle(): Promise<void> {
+  async #flushIfFull(): Promise<void> {
     if (this.#writer.waitingBytes >= pieceBytes) await this.#write(this.#writer.take());
   }
 

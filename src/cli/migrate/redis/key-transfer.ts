@@ -1,15 +1,15 @@
 import { limits } from "../../../base/limits.ts";
 import { ReplyError } from "../../../protocol/reply.ts";
-import type { Ask, Databases } from "../cluster-keys.ts";
-import { differenceOf, type Found, findKeys, isAbsent, onlyThere, problemOf } from "../compare.ts";
+import type { Databases, SendCommand } from "../cluster-keys.ts";
+import { type DumpedKey, differenceOf, findKeys, isAbsent, onlyThere, problemOf } from "../compare.ts";
 import { checkDatabase, refusalToEmpty } from "../databases.ts";
+import { InFlightWrites } from "../in-flight-writes.ts";
 import { type Group, groupsOf, pagesOf } from "../key-pages.ts";
 import { KeyWriter } from "../key-writer.ts";
 import { isTooLarge } from "../pages.ts";
 import { isKnown, readValue } from "../read-value.ts";
 import type { SourceParts } from "../source.ts";
 import { Spool } from "../spool.ts";
-import { Underway } from "../underway.ts";
 import type { SourceLeases } from "./leased-keys.ts";
 
 /**
@@ -19,7 +19,7 @@ const readers = 4;
 /** The number of keys checked for existence at a time. */
 const namesAtOnce = 1_000;
 /** Processes one group of keys from database `db`. */
-type Work = (db: number, group: Group, source: Ask) => Promise<void>;
+type Work = (db: number, group: Group, source: SendCommand) => Promise<void>;
 
 /** A store whose keys are read with Redis commands. */
 export interface KeySource {
@@ -28,7 +28,7 @@ export interface KeySource {
   /** The databases that have keys now. */
   databases(): Promise<Databases>;
   /** Returns a function that sends commands about the keys of a database. */
-  open(db: number): Ask;
+  open(db: number): SendCommand;
   /** Lists the keys of a database, page by page. */
   keys(db: number): AsyncGenerator<readonly Buffer[], void, undefined>;
   /** Returns a token that changes with every write, or undefined if the store cannot provide one. */
@@ -40,7 +40,7 @@ export class KeyTransfer {
   readonly #parts: SourceParts;
   readonly #source: KeySource;
   readonly #leased: SourceLeases | undefined;
-  readonly #underway = new Underway();
+  readonly #underway = new InFlightWrites();
 
   constructor(parts: SourceParts, source: KeySource, leased?: SourceLeases) {
     this.#parts = parts;
@@ -58,7 +58,7 @@ export class KeyTransfer {
     if (isMirror && totalOf(databases) === 0) throw refusalToEmpty();
     await this.#copyAll(databases);
     if (!isMirror) return;
-    await this.#forEachForeign(async (db, key) => {
+    await this.#forEachClusterOnlyKey(async (db, key) => {
       if ((await cluster.ask(db, ["DEL", key])) === 1) report.removed++;
     });
   }
@@ -75,10 +75,10 @@ export class KeyTransfer {
       await this.#forEachKey("copying", databases, copy, names);
       if (writes !== undefined && writes === (await source.writes())) return;
       const { copied, same } = report;
-      report.forgetTroubles();
+      report.clearProblems();
       // List the databases again, since empty ones may have received keys in the meantime.
-      const today = await this.#databases();
-      await this.#forEachKey("looking for changes", today, (db, group, ask) =>
+      const current = await this.#databases();
+      await this.#forEachKey("looking for changes", current, (db, group, ask) =>
         this.#copy(db, group, ask, true),
       );
       report.again = report.copied - copied;
@@ -101,7 +101,7 @@ export class KeyTransfer {
       report.same += group.keys.length - different.size;
       for (const [key, problem] of different) report.add(problem, db, key);
     });
-    await this.#forEachForeign(async (db, key) => report.add(onlyThere, db, key));
+    await this.#forEachClusterOnlyKey(async (db, key) => report.add(onlyThere, db, key));
   }
 
   async #databases(): Promise<Databases> {
@@ -136,7 +136,7 @@ export class KeyTransfer {
     }
   }
 
-  async #copy(db: number, group: Group, source: Ask, isComparing: boolean): Promise<void> {
+  async #copy(db: number, group: Group, source: SendCommand, isComparing: boolean): Promise<void> {
     const { report } = this.#parts;
     const [found, there] = isComparing
       ? await this.#findBoth(db, group, source)
@@ -157,11 +157,11 @@ export class KeyTransfer {
       // A large value is written in parts with a separate in-flight limit, so wait until it is done.
       if (group.isLarge) await write;
     }
-    await this.#underway.room();
+    await this.#underway.waitForCapacity();
   }
 
   /** Writes a key to the cluster. Resolves with an error message, or with "" on success. */
-  async #write(db: number, key: Buffer, { dump, deadline }: Found, source: Ask): Promise<string> {
+  async #write(db: number, key: Buffer, { dump, deadline }: DumpedKey, source: SendCommand): Promise<string> {
     const ask = this.#askCluster(db);
     if (dump instanceof ReplyError && !isTooLarge(dump)) return dump.message;
     if (Buffer.isBuffer(dump) && isKnown(dump)) {
@@ -170,11 +170,16 @@ export class KeyTransfer {
       if (!isTooLarge(reply)) return reply instanceof ReplyError ? reply.message : "";
     }
     let problem = "";
-    const underway = new Underway();
+    const underway = new InFlightWrites();
     const writer = new KeyWriter(underway);
-    writer.begins({ ask, key, deadline: Math.max(0, deadline), done: (reason) => (problem = reason) });
+    writer.setDestination({
+      ask,
+      key,
+      deadline: Math.max(0, deadline),
+      done: (reason) => (problem = reason),
+    });
     try {
-      await readValue(dump, source, key, writer, () => underway.room());
+      await readValue(dump, source, key, writer, () => underway.waitForCapacity());
     } catch (error) {
       problem = problemOf(error);
     }
@@ -183,7 +188,13 @@ export class KeyTransfer {
   }
 
   /** Describes how a key differs between source and cluster, or returns "" if it is equal. */
-  async #difference(db: number, key: Buffer, here: Found, there: Found, askSource: Ask): Promise<string> {
+  async #difference(
+    db: number,
+    key: Buffer,
+    here: DumpedKey,
+    there: DumpedKey,
+    askSource: SendCommand,
+  ): Promise<string> {
     if (isAbsent(here)) return "";
     try {
       return await differenceOf({ key, here, there, askSource, askCluster: this.#askCluster(db) });
@@ -193,7 +204,7 @@ export class KeyTransfer {
   }
 
   /** Returns the keys of a group that differ, each with a description of the difference. */
-  async #differences(db: number, group: Group, source: Ask): Promise<ReadonlyMap<Buffer, string>> {
+  async #differences(db: number, group: Group, source: SendCommand): Promise<ReadonlyMap<Buffer, string>> {
     const [here, there] = await this.#findBoth(db, group, source);
     const different = new Map<Buffer, string>();
     for (const [i, key] of group.keys.entries()) {
@@ -206,7 +217,7 @@ export class KeyTransfer {
   /** Deletes the keys that were copied but have since been deleted from the source. */
   async #removeGone(names: Spool): Promise<void> {
     const { cluster, report } = this.#parts;
-    const asks = new Map<number, Ask>();
+    const asks = new Map<number, SendCommand>();
     for await (const page of names.pages()) {
       for (let at = 0; at < page.length; at += namesAtOnce) {
         await Promise.all(
@@ -222,13 +233,13 @@ export class KeyTransfer {
   }
 
   /** Visits the keys that exist only in the cluster. */
-  async #forEachForeign(visit: (db: number, key: Buffer) => Promise<void>): Promise<void> {
+  async #forEachClusterOnlyKey(visit: (db: number, key: Buffer) => Promise<void>): Promise<void> {
     const { cluster } = this.#parts;
     // List the databases again, so that one that has just received its first keys is not treated as empty.
     const databases = await this.#databases();
     for (const db of this.#source.isWhole ? Array(limits.databases).keys() : databases.keys()) {
       if ((await cluster.size(db)) === 0) continue;
-      const ask: Ask = databases.has(db) ? this.#source.open(db) : async () => 0;
+      const ask: SendCommand = databases.has(db) ? this.#source.open(db) : async () => 0;
       for await (const keys of pagesOf(this.#askCluster(db))) {
         const found = await Promise.all(keys.map((key) => ask(["EXISTS", key])));
         await Promise.all(keys.filter((_, i) => found[i] === 0).map((key) => visit(db, key)));
@@ -236,11 +247,11 @@ export class KeyTransfer {
     }
   }
 
-  #findBoth(db: number, group: Group, source: Ask): Promise<[Found[], Found[]]> {
+  #findBoth(db: number, group: Group, source: SendCommand): Promise<[DumpedKey[], DumpedKey[]]> {
     return Promise.all([findKeys(source, group), findKeys(this.#askCluster(db), group)]);
   }
 
-  #askCluster(db: number): Ask {
+  #askCluster(db: number): SendCommand {
     return (words) => this.#parts.cluster.ask(db, words);
   }
 }
@@ -265,6 +276,6 @@ function totalOf(databases: Databases): number {
   return [...databases.values()].reduce((sum, keys) => sum + keys, 0);
 }
 
-function bytesOf({ dump }: Found): number {
+function bytesOf({ dump }: DumpedKey): number {
   return Buffer.isBuffer(dump) ? dump.length : 0;
 }

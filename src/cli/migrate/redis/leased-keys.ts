@@ -2,7 +2,7 @@ import { readU48 } from "../../../base/numbers.ts";
 import { decode } from "../../../etcd/messages/codec.ts";
 import { systemClock } from "../../../platform/clock.ts";
 import { type Reply, ReplyError } from "../../../protocol/reply.ts";
-import { type Ask, type Call, isUnsupported } from "../cluster-keys.ts";
+import { type Call, isUnsupported, type SendCommand } from "../cluster-keys.ts";
 import { revisionBytes } from "../etcd/etcd-target.ts";
 import { valid } from "../pages.ts";
 
@@ -42,7 +42,7 @@ export class SourceLeases {
    * Wraps `ask` so that PEXPIRETIME returns the lease's expiry time for a leased key without a TTL of its
    * own.
    */
-  withDeadlines(db: number, ask: Ask): Ask {
+  withDeadlines(db: number, ask: SendCommand): SendCommand {
     if (this.keys.length === 0) return ask;
     return async (words) => {
       const reply = await ask(words);

@@ -9,7 +9,7 @@ import { type Reply, ReplyError } from "../../../protocol/reply.ts";
 import type { RequestArgument } from "../../../protocol/request-encoder.ts";
 import { UsageError } from "../../failure.ts";
 import { visible } from "../../print/print-pretty.ts";
-import { type Ask, ClusterKeys, type Databases } from "../cluster-keys.ts";
+import { ClusterKeys, type Databases, type SendCommand } from "../cluster-keys.ts";
 import { pagesOf } from "../key-pages.ts";
 import type { KeySource } from "./key-transfer.ts";
 import { RedisLink } from "./redis-link.ts";
@@ -115,14 +115,14 @@ export class RedisSource implements KeySource {
    * Returns a function that sends key commands to database `db`. Each call to `open` gets its own
    * connections.
    */
-  open(db: number): Ask {
+  open(db: number): SendCommand {
     const kvorum = this.#kvorum;
     if (kvorum !== undefined) return (words) => kvorum.ask(db, words);
     const link = this.#newLink(db);
     return async (words) => {
       if (words[0] === "PEXPIRETIME" && this.#isOld) return deadlineFrom(await link.ask(["PTTL", words[1]!]));
       const reply = await link.ask(words);
-      const isRefused = reply instanceof ReplyError && refusesAll.test(reply.message);
+      const isRefused = reply instanceof ReplyError && fatalErrors.test(reply.message);
       if (isRefused && !dispensable.has(String(words[0]))) throw this.#refusal(reply, words);
       return reply;
     };
@@ -192,7 +192,7 @@ export class RedisSource implements KeySource {
       this.#connections.add(connection);
       return connection;
     } catch (error) {
-      throw inWords(error, address);
+      throw explainConnectionError(error, address);
     }
   }
 
@@ -216,7 +216,7 @@ function readSettings(url: string, { username, password, tls }: SourceOptions): 
   }
 }
 
-function inWords(error: unknown, address: string): unknown {
+function explainConnectionError(error: unknown, address: string): unknown {
   if (!(error instanceof ConnectionError) || error.code !== "REFUSED") return error;
   const advice = error.message.startsWith("NOAUTH")
     ? "requires a password: set KVORUM_SOURCE_PASSWORD, or pass --source-password"
@@ -237,13 +237,13 @@ export function replicationIdIn(info: string): string | undefined {
 }
 
 /** Converts a PTTL reply to an absolute expiry time. Negative values and errors pass through. */
-function deadlineFrom(life: Reply): Reply {
-  return typeof life === "number" && life >= 0 ? systemClock.wallMs() + life : life;
+function deadlineFrom(ttl: Reply): Reply {
+  return typeof ttl === "number" && ttl >= 0 ? systemClock.wallMs() + ttl : ttl;
 }
 
 const example = "the source is not a valid Redis URL: expected redis://[USER:PASSWORD@]HOST:PORT[/DATABASE]";
 /** Matches errors that affect all keys, not just the one in the command. */
-const refusesAll = /^(?:NO(?!GROUP)[A-Z]+|LOADING|BUSY|MASTERDOWN|CLUSTERDOWN|ERR unknown command)/;
+const fatalErrors = /^(?:NO(?!GROUP)[A-Z]+|LOADING|BUSY|MASTERDOWN|CLUSTERDOWN|ERR unknown command)/;
 /**
  * Commands that are allowed to fail. Without MEMORY, sizes are guessed; without HPEXPIRETIME, hash fields get
  * no TTL.

@@ -1,4 +1,4 @@
-import { joinBits } from "../../../base/bits.ts";
+import { combineBits } from "../../../base/bits.ts";
 import { limits } from "../../../base/limits.ts";
 import { viewOf } from "../../../base/words.ts";
 import { bitsPerStep } from "../../costs.ts";
@@ -58,7 +58,7 @@ function join(x: Execution, handle: number, { differing, common }: Operation, jo
   if (length > 0) {
     x.work += Math.ceil((length * 8) / bitsPerStep);
     const from = viewOfPage(arena, handle);
-    joinBits(viewOf(joined), from, valueStart(arena, handle), length, differing, common);
+    combineBits(viewOf(joined), from, valueStart(arena, handle), length, differing, common);
   }
   if (differing === 0) joined.fill(0, length);
 }

@@ -36,7 +36,7 @@ export function readQueue(x: Execution, name: Buffer): Place[] | undefined {
     const row = rows.readKey(found).copy();
     if (!row.subarray(0, prefix.length).equals(prefix)) break;
     x.work += stepsPerQueuedKey + row.length;
-    if (leased.length === limits.lockPlacesMax) {
+    if (leased.length === limits.lockQueueLengthMax) {
       x.out.error(queueIsFull);
       return undefined;
     }
@@ -51,7 +51,7 @@ export function readQueue(x: Execution, name: Buffer): Place[] | undefined {
     .sort((a, b) => a.token - b.token);
 }
 
-export const queueIsFull: string = `TOO_LARGE ${limits.lockPlacesMax} keys with a lease may lie below the name of a lock: let fewer wait, or choose another name`;
+export const queueIsFull: string = `TOO_LARGE ${limits.lockQueueLengthMax} keys with a lease may lie below the name of a lock: let fewer wait, or choose another name`;
 
 const first: RowKey = new RowKey();
 const found: Span = new Span();

@@ -100,7 +100,7 @@ function holder(x: Execution): void {
 /** Adds the lease to the queue. Returns its token, or an error message. */
 function addPlace(x: Execution, { id, key, queue }: Claim): number | string {
   const { keyspace } = x;
-  if (queue.length === limits.lockPlacesMax) return queueIsFull;
+  if (queue.length === limits.lockQueueLengthMax) return queueIsFull;
   if (keyspace.find(key, 0, key.length) !== 0)
     return "ERR the key for this lease below the lock's name holds other data: choose a name below which no keys lie";
   x.changed = true;

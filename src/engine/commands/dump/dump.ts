@@ -1,6 +1,6 @@
 import { KvorumError } from "../../../base/errors.ts";
 import { limits } from "../../../base/limits.ts";
-import { decodeDump, dumpFootBytes, encodeDump, finishDump, isStreamDump } from "../../../rdb/dump.ts";
+import { decodeDump, dumpFooterBytes, encodeDump, finishDump, isStreamDump } from "../../../rdb/dump.ts";
 import { RdbInput } from "../../../rdb/input.ts";
 import { Output } from "../../../rdb/output.ts";
 import { stepsPerChange, stepsPerHashedByte } from "../../costs.ts";
@@ -129,7 +129,7 @@ function xrestore(x: Execution): void {
 function streamAt(x: Execution, index: number): ReturnType<typeof takeStream> {
   const { bytes, start, end } = x.args;
   size.begins(x);
-  const input = new RdbInput(bytes, start[index]! + 1, end[index]! - dumpFootBytes, dumpBytesMaxOf(x));
+  const input = new RdbInput(bytes, start[index]! + 1, end[index]! - dumpFooterBytes, dumpBytesMaxOf(x));
   input.setRounding(roundsIntegers(x));
   return takeStream(input, bytes[start[index]!]!, size);
 }

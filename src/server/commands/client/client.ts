@@ -2,7 +2,7 @@ import type { Arguments } from "../../../protocol/arguments.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { wrongSubcommand } from "../../connection/request-errors.ts";
 import type { ClientContext, LocalHandler } from "../../context.ts";
-import { integerAt, notAnInteger, syntaxError } from "../reading.ts";
+import { integerAt, notAnInteger, syntaxError } from "../parsing.ts";
 import { kill } from "./kill.ts";
 import { describeClient, list } from "./list.ts";
 import { nameProblem } from "./names.ts";

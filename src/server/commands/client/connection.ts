@@ -1,6 +1,6 @@
 import type { Arguments } from "../../../protocol/arguments.ts";
 import type { ClientContext, LocalHandler } from "../../context.ts";
-import { databaseAt } from "../reading.ts";
+import { databaseAt } from "../parsing.ts";
 import { resetConsistency } from "./consistency.ts";
 import { endTracking } from "./tracking.ts";
 
@@ -63,7 +63,7 @@ function reset(connection: ClientContext): void {
   state.db = 0;
   state.noTouch = false;
   state.name = "";
-  server.access.greet(state);
+  server.access.assignInitialUser(state);
   // A CLIENT REPLY SKIP right before RESET still silences the reply to RESET.
   if (state.replyMode !== "skipping") {
     state.replyMode = "on";

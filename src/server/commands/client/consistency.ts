@@ -1,18 +1,18 @@
 import type { Arguments } from "../../../protocol/arguments.ts";
-import { standingOf } from "../../cluster/standing.ts";
+import { topologyOf } from "../../cluster/topology.ts";
 import type { ClientContext, LocalHandler, ServerContext } from "../../context.ts";
-import { ofCluster } from "../cluster/cluster.ts";
-import { integerAt, notAnInteger, syntaxError, timeoutProblem } from "../reading.ts";
+import { requiringCluster } from "../cluster/cluster.ts";
+import { integerAt, notAnInteger, syntaxError, timeoutProblem } from "../parsing.ts";
 
 /** CONSISTENCY, READONLY and READWRITE: set how consistent the reads and writes of a connection are. */
 export const consistencyHandlers: Readonly<Record<string, LocalHandler>> = {
-  readonly: ofCluster(({ out, request, state }) => {
+  readonly: requiringCluster(({ out, request, state }) => {
     state.isReadonly = true;
     request.readMode = "stale";
     request.readLagMs = 0;
     out.ok();
   }),
-  readwrite: ofCluster((connection) => {
+  readwrite: requiringCluster((connection) => {
     resetReads(connection);
     connection.out.ok();
   }),
@@ -80,17 +80,17 @@ function awaitRevision(connection: ClientContext, args: Arguments): void {
     answer();
     return;
   }
-  const look = server.clock.every(lookMs, () => {
+  const poll = server.clock.every(pollMs, () => {
     if (store.revision >= wanted) late.unblockFrom(answer);
   });
-  late.block(Number(integerAt(args, 3)), answer, () => look.cancel());
+  late.block(Number(integerAt(args, 3)), answer, () => poll.cancel());
 }
 
 /**
  * The polling interval. Members learn of a commit with the next entry or heartbeat, a few ms later, so a
  * shorter one would not help.
  */
-const lookMs = 5;
+const pollMs = 5;
 
 const modes = ["linearizable", "quorum", "stale"] as const;
 
@@ -138,7 +138,7 @@ function quorumProblem(name: "R" | "W", quorum: ReturnType<typeof integerAt>, se
 }
 
 function votersOf(server: ServerContext): number {
-  return standingOf(server)?.members.filter(({ isVoter }) => isVoter).length ?? 0;
+  return topologyOf(server)?.members.filter(({ isVoter }) => isVoter).length ?? 0;
 }
 
 function majorityOf(voters: number): number {

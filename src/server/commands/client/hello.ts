@@ -1,8 +1,8 @@
 import { defaultUser } from "../../../engine/state/users/users.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
-import { isLedBySelf, standingOf } from "../../cluster/standing.ts";
+import { isLedBySelf, topologyOf } from "../../cluster/topology.ts";
 import type { ClientContext, LocalHandler, ServerContext } from "../../context.ts";
-import { errorOf, integerAt, syntaxError } from "../reading.ts";
+import { errorOf, integerAt, syntaxError } from "../parsing.ts";
 import { nameProblem } from "./names.ts";
 
 /** What differs in AUTH and HELLO between the Redis port and the Sentinel port. */
@@ -33,7 +33,7 @@ export const helloHandlers: Readonly<Record<string, LocalHandler>> = loginHandle
     "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO AUTH <user> <pass> " +
     "option can be used to authenticate the client and select the RESP protocol version at the same time",
   describe(server) {
-    const standing = standingOf(server);
+    const standing = topologyOf(server);
     return {
       mode: standing?.isCluster ? "cluster" : "standalone",
       role: isLedBySelf(standing) ? "master" : "replica",
@@ -95,7 +95,7 @@ function logIn(
   const result = access.logins.check(caller, name, password);
   const judge = (isRight: boolean): string => {
     if (isRight) access.logIn(client.state, name);
-    else access.note(client, "auth", logObject ?? client.state.lastCommand.toUpperCase(), name);
+    else access.logDenial(client, "auth", logObject ?? client.state.lastCommand.toUpperCase(), name);
     return isRight ? "" : wrongPassword;
   };
   return typeof result === "boolean" ? judge(result) : result.then(judge);
@@ -113,14 +113,14 @@ function hello(client: ClientContext, args: Arguments, dialect: LoginDialect): v
     }
     protocol = wanted;
   }
-  answer(client, followOptions(client, args, 2, dialect), (problem) => {
+  answer(client, applyOptions(client, args, 2, dialect), (problem) => {
     if (problem !== "") out.error(problem);
     else if (server.mustAuthenticate(state)) out.error(dialect.notAuthenticated);
     else {
       out.protocol = protocol;
       // RESP2 has no push messages.
       if (protocol === 2) state.endKeyWatches();
-      introduce(client, dialect.describe(server));
+      writeHelloReply(client, dialect.describe(server));
     }
   });
 }
@@ -129,7 +129,7 @@ function hello(client: ClientContext, args: Arguments, dialect: LoginDialect): v
  * Applies the HELLO options from argument `first` on. As in Redis they are applied in order, so those before
  * an invalid one take effect. Returns an error or "".
  */
-function followOptions(
+function applyOptions(
   client: ClientContext,
   args: Arguments,
   first: number,
@@ -142,7 +142,7 @@ function followOptions(
       if (typeof result !== "string") {
         const kept = args.copy();
         return result.then((problem) =>
-          problem === "" ? followOptions(client, kept, i + 3, dialect) : problem,
+          problem === "" ? applyOptions(client, kept, i + 3, dialect) : problem,
         );
       }
       if (result !== "") return result;
@@ -159,7 +159,7 @@ function followOptions(
   return "";
 }
 
-function introduce({ out, state }: ClientContext, description: Readonly<Record<string, string>>): void {
+function writeHelloReply({ out, state }: ClientContext, description: Readonly<Record<string, string>>): void {
   const fields = Object.entries({
     server: "redis",
     version: redisVersion,

@@ -1,7 +1,7 @@
 import type { Arguments } from "../../../protocol/arguments.ts";
 import type { AccessControl } from "../../access/access-control.ts";
 import type { ClientContext } from "../../context.ts";
-import { integerAt, syntaxError } from "../reading.ts";
+import { integerAt, syntaxError } from "../parsing.ts";
 import { clientTypeAt, typeOf, unknownClientType } from "./list.ts";
 
 /** The clients that CLIENT KILL disconnects: those that match every given field. */
@@ -26,7 +26,7 @@ export function kill(connection: ClientContext, args: Arguments): void {
     out.error(filter);
     return;
   }
-  const killed = killThose(connection, filter);
+  const killed = killMatching(connection, filter);
   if (!isOldForm) out.integer(killed);
   else if (killed > 0) out.ok();
   else out.error("ERR No such client");
@@ -77,10 +77,10 @@ function readOption(args: Arguments, i: number, filter: Filter): string {
   return "";
 }
 
-function killThose(me: ClientContext, filter: Filter): number {
+function killMatching(me: ClientContext, filter: Filter): number {
   const { server } = me;
   const found = [...server.clients.values()].filter((connection) =>
-    fits(connection, filter, server.coarseMs),
+    matches(connection, filter, server.coarseMs),
   );
   const victims = filter.skipsMe ? found.filter((connection) => connection !== me) : found;
   for (const victim of victims) {
@@ -91,7 +91,7 @@ function killThose(me: ClientContext, filter: Filter): number {
   return victims.length;
 }
 
-function fits({ state }: ClientContext, filter: Filter, nowMs: number): boolean {
+function matches({ state }: ClientContext, filter: Filter, nowMs: number): boolean {
   const { id, type, user, address, localAddress, ageMsMin } = filter;
   return (
     (id === undefined || state.id === id) &&

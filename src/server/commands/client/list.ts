@@ -2,7 +2,7 @@ import { limits } from "../../../base/limits.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import type { ClientState } from "../../connection/client-state.ts";
 import type { ClientContext, ServerContext } from "../../context.ts";
-import { integerAt, syntaxError } from "../reading.ts";
+import { integerAt, syntaxError } from "../parsing.ts";
 
 /** The types of clients in Redis. Clients of this server are "normal", or "pubsub" while they are subscribed. */
 const clientTypes: readonly string[] = ["normal", "master", "slave", "replica", "pubsub"];
@@ -55,7 +55,12 @@ function chosenClients({ clients }: ServerContext, args: Arguments): ClientConte
  */
 export function describeClient(connection: ClientContext): string {
   const { server, state, out, memory } = connection;
-  const { keptBytes, keptRoomBytes, waitingBytes, sendingRoomBytes } = memory;
+  const {
+    keptBytes,
+    inputCapacityBytes: keptRoomBytes,
+    waitingBytes,
+    sendingBufferBytes: sendingRoomBytes,
+  } = memory;
   const { transaction, subscriptions } = state;
   const [sub, psub, ssub] = topicKinds.map((kind) => subscriptions?.countOf(kind) ?? 0);
   return (
@@ -63,7 +68,7 @@ export function describeClient(connection: ClientContext): string {
     ` age=${seconds(server.coarseMs - state.connectedMs)}` +
     ` idle=${seconds(server.coarseMs - state.lastActiveMs)}` +
     ` flags=${flagsOf(connection)} db=${state.db} sub=${sub} psub=${psub} ssub=${ssub} multi=${transaction?.queued.length ?? -1}` +
-    ` qbuf=${keptBytes} qbuf-free=${keptRoomBytes - keptBytes} argv-mem=${memory.argumentsRoomBytes}` +
+    ` qbuf=${keptBytes} qbuf-free=${keptRoomBytes - keptBytes} argv-mem=${memory.argumentsCapacityBytes}` +
     ` multi-mem=${transaction?.heldBytes ?? 0}` +
     ` rbs=${out.buffer.length} rbp=0 obl=${out.length} oll=${sendingRoomBytes > 0 ? 1 : 0}` +
     ` omem=${sendingRoomBytes} tot-mem=${memory.heldBytes}` +

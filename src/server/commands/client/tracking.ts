@@ -2,7 +2,7 @@ import { limits } from "../../../base/limits.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import { Tracker } from "../../../pubsub/tracker.ts";
 import type { ClientContext, LocalHandler } from "../../context.ts";
-import { integerAt, notAnInteger, syntaxError } from "../reading.ts";
+import { integerAt, notAnInteger, syntaxError } from "../parsing.ts";
 
 /** CLIENT TRACKING and the related subcommands for client-side caching. */
 export const trackingHandlers: Readonly<Record<string, LocalHandler>> = {

@@ -1,21 +1,21 @@
 import { commandNamed } from "../../../protocol/commands/table.ts";
 import { keySlot, slotCount } from "../../../protocol/key-slot.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
-import { type MemberStanding, type Standing, standingOf } from "../../cluster/standing.ts";
+import { type MemberInfo, type Topology, topologyOf } from "../../cluster/topology.ts";
 import type { ClientContext, LocalHandler } from "../../context.ts";
 import { writeHelp } from "../help.ts";
 
 /** CLUSTER: shows the cluster as one shard of Redis Cluster. The leader is master of all slots, the others are its replicas. */
 export const clusterHandlers: Readonly<Record<string, LocalHandler>> = {
-  "cluster|help": ofCluster(({ out }) => writeHelp(out, commandNamed("cluster")!)),
-  "cluster|info": onceElected(({ out }, standing) => out.verbatim("txt", infoText(standing))),
-  "cluster|keyslot": ofCluster(({ out }, _standing, args) => {
+  "cluster|help": requiringCluster(({ out }) => writeHelp(out, commandNamed("cluster")!)),
+  "cluster|info": afterElection(({ out }, standing) => out.verbatim("txt", infoText(standing))),
+  "cluster|keyslot": requiringCluster(({ out }, _standing, args) => {
     out.integer(keySlot(args.bytes, args.start[2]!, args.end[2]!));
   }),
-  "cluster|myid": ofCluster(({ out }, { self }) => out.bulkText(self.name)),
-  "cluster|nodes": ofCluster(({ out }, standing) => out.verbatim("txt", nodesText(standing))),
-  "cluster|shards": onceLed(writeShards),
-  "cluster|slots": onceLed(writeSlots),
+  "cluster|myid": requiringCluster(({ out }, { self }) => out.bulkText(self.name)),
+  "cluster|nodes": requiringCluster(({ out }, standing) => out.verbatim("txt", nodesText(standing))),
+  "cluster|shards": withLeader(writeShards),
+  "cluster|slots": withLeader(writeSlots),
 };
 
 const noCluster = "ERR This instance has cluster support disabled";
@@ -28,11 +28,11 @@ const noAddress =
  * clients.
  */
 const leaderWaitMs = 800;
-const lookMs = 10;
+const pollMs = 10;
 
 type ClusterHandler = (
   connection: ClientContext,
-  standing: Standing,
+  standing: Topology,
   ...rest: [Parameters<LocalHandler>[1], Parameters<LocalHandler>[2]]
 ) => void;
 
@@ -40,22 +40,22 @@ type ClusterHandler = (
  * Wraps a handler to refuse, like a Redis without cluster support, if this node does not present itself as a
  * cluster.
  */
-export function ofCluster(handler: ClusterHandler): LocalHandler {
+export function requiringCluster(handler: ClusterHandler): LocalHandler {
   return (connection, args, command) => {
-    const standing = standingOf(connection.server);
+    const standing = topologyOf(connection.server);
     if (standing?.isCluster) handler(connection, standing, args, command);
     else connection.out.error(noCluster);
   };
 }
 
-type Led = Standing & { readonly leader: MemberStanding };
+type Led = Topology & { readonly leader: MemberInfo };
 
 /**
  * Wraps a handler to wait for a leader, without which a client cannot connect anywhere. Replies CLUSTERDOWN
  * if none is elected in time.
  */
-function onceLed(write: (connection: ClientContext, standing: Led) => void): LocalHandler {
-  return onceElected((connection, standing) => {
+function withLeader(write: (connection: ClientContext, standing: Led) => void): LocalHandler {
+  return afterElection((connection, standing) => {
     if (isLed(standing)) write(connection, standing);
     else connection.out.error(standing.leader === undefined ? noLeader : noAddress);
   });
@@ -65,30 +65,30 @@ function onceLed(write: (connection: ClientContext, standing: Led) => void): Loc
  * Wraps a handler to wait for the end of an election, up to a timeout and never inside EXEC. CLUSTER INFO
  * waits too: if ioredis reads "fail" from it, the promise of `connect` never settles.
  */
-function onceElected(write: (connection: ClientContext, standing: Standing) => void): LocalHandler {
-  return ofCluster((connection, first) => {
+function afterElection(write: (connection: ClientContext, standing: Topology) => void): LocalHandler {
+  return requiringCluster((connection, first) => {
     const { late, server, mayAnswerLater } = connection;
-    const answer = (standing: Standing | undefined): void => write(connection, standing ?? first);
+    const answer = (standing: Topology | undefined): void => write(connection, standing ?? first);
     if (isLed(first) || !mayAnswerLater) {
       answer(first);
       return;
     }
-    const onTime = (): void => answer(standingOf(server));
-    const look = server.clock.every(lookMs, () => {
-      if (late.isBlocked && !isLed(standingOf(server))) return;
-      look.cancel();
+    const onTime = (): void => answer(topologyOf(server));
+    const poll = server.clock.every(pollMs, () => {
+      if (late.isBlocked && !isLed(topologyOf(server))) return;
+      poll.cancel();
       late.unblockFrom(onTime);
     });
     late.block(leaderWaitMs, onTime);
   });
 }
 
-function isLed(standing: Standing | undefined): standing is Led {
+function isLed(standing: Topology | undefined): standing is Led {
   return standing?.leader?.client !== undefined;
 }
 
 /** The members whose client address is known, the leader first. */
-function serving({ leader, members }: Led): MemberStanding[] {
+function serving({ leader, members }: Led): MemberInfo[] {
   return [leader, ...members.filter((member) => member !== leader && member.client !== undefined)];
 }
 
@@ -120,7 +120,7 @@ function writeShards({ out }: ClientContext, standing: Led): void {
   for (const member of members) writeShardNode(out, member, standing);
 }
 
-function writeShardNode(out: ReplyWriter, member: MemberStanding, { leader }: Led): void {
+function writeShardNode(out: ReplyWriter, member: MemberInfo, { leader }: Led): void {
   const { name, client, index, link } = member;
   out.map(7);
   out.bulkText("id");
@@ -139,7 +139,7 @@ function writeShardNode(out: ReplyWriter, member: MemberStanding, { leader }: Le
   out.bulkText(link === "lost" ? "fail" : link);
 }
 
-function infoText({ leader, term, members }: Standing): string {
+function infoText({ leader, term, members }: Topology): string {
   const served = leader === undefined ? 0 : slotCount;
   const fields = [
     ["cluster_state", leader === undefined ? "fail" : "ok"],
@@ -158,13 +158,13 @@ function infoText({ leader, term, members }: Standing): string {
   return fields.map(([name, value]) => `${name}:${value}\r\n`).join("");
 }
 
-function nodesText(standing: Standing): string {
+function nodesText(standing: Topology): string {
   const known = standing.members.filter(({ client }) => client !== undefined);
   return known.map((member) => `${nodeLine(member, standing)}\n`).join("");
 }
 
 /** <name> <ip:port@bus-port> <flags> <master> <ping-sent> <pong-received> <epoch> <link> [slots] */
-function nodeLine(member: MemberStanding, { self, leader, term }: Standing): string {
+function nodeLine(member: MemberInfo, { self, leader, term }: Topology): string {
   const { name, client, peerPort, link } = member;
   const leads = member === leader;
   const flags = [

@@ -9,9 +9,9 @@ import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import type { Member } from "../../../raft/configuration.ts";
 import type { NodeStatus } from "../../../raft/raw-node.ts";
 import type { Administration, Trouble } from "../../../replica/contract.ts";
-import { leaderAddress, roleOf } from "../../cluster/whereabouts.ts";
+import { leaderAddress, roleOf } from "../../cluster/node-status.ts";
 import type { ClientContext, HealthView, LocalHandler } from "../../context.ts";
-import { errorOf, syntaxError } from "../reading.ts";
+import { errorOf, syntaxError } from "../parsing.ts";
 
 /**
  * KVORUM: inspects and changes membership and leadership. Only the leader makes changes; other members reply
@@ -101,7 +101,7 @@ function administer(connection: ClientContext, work: (admin: Administration) => 
   }
   connection.late.when(work(administration), (failure) => {
     if (failure === undefined) out.ok();
-    else out.error(inWords(failure, connection));
+    else out.error(errorReplyOf(failure, connection));
   });
 }
 
@@ -109,7 +109,7 @@ function administer(connection: ClientContext, work: (admin: Administration) => 
  * The error reply for a failed change. NOT_LEADER names the leader's address, since clients do not know
  * member IDs.
  */
-function inWords(failure: Error, { server }: ClientContext): string {
+function errorReplyOf(failure: Error, { server }: ClientContext): string {
   if (!(failure instanceof KvorumError) || failure.code !== "NOT_LEADER") return errorOf(failure);
   const leader = leaderAddress(server);
   return leader === "" ? "CLUSTERDOWN no leader is known, try again" : `NOT_LEADER leader=${leader}`;

@@ -1,20 +1,20 @@
 import type { Arguments } from "../../../protocol/arguments.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
-import { isLedBySelf, type MemberStanding, type Standing, standingOf } from "../../cluster/standing.ts";
+import { isLedBySelf, type MemberInfo, type Topology, topologyOf } from "../../cluster/topology.ts";
 import type { ClientContext, LocalHandler } from "../../context.ts";
-import { integerAt, notAnInteger, timeoutProblem } from "../reading.ts";
+import { integerAt, notAnInteger, timeoutProblem } from "../parsing.ts";
 
 /** ROLE, WAIT and WAITAOF. Offsets are indexes of log entries; in Redis they count bytes of the replication stream. */
 export const replicationHandlers: Readonly<Record<string, LocalHandler>> = { role, wait, waitaof: waitAof };
 
 /** ROLE: a leader lists its followers, any other member names its leader. */
 function role({ out, server }: ClientContext): void {
-  const standing = standingOf(server);
+  const standing = topologyOf(server);
   if (isLedBySelf(standing)) writeLeader(out, standing);
   else writeFollower(out, standing);
 }
 
-function writeFollower(out: ReplyWriter, standing: Standing | undefined): void {
+function writeFollower(out: ReplyWriter, standing: Topology | undefined): void {
   const leader = standing?.leader;
   out.array(5);
   out.bulkText("slave");
@@ -24,7 +24,7 @@ function writeFollower(out: ReplyWriter, standing: Standing | undefined): void {
   out.integer(standing?.self.index ?? 0);
 }
 
-function writeLeader(out: ReplyWriter, standing: Standing): void {
+function writeLeader(out: ReplyWriter, standing: Topology): void {
   const followers = followersOf(standing);
   out.array(3);
   out.bulkText("master");
@@ -39,7 +39,7 @@ function writeLeader(out: ReplyWriter, standing: Standing): void {
 }
 
 /** Members other than this node that the leader reaches and whose client address is known. */
-export function followersOf({ members, self }: Standing): readonly MemberStanding[] {
+export function followersOf({ members, self }: Topology): readonly MemberInfo[] {
   return members.filter((one) => one !== self && one.client !== undefined && one.link !== "lost");
 }
 
@@ -101,12 +101,12 @@ function awaitHolders(
 ): void {
   const { late, server } = connection;
   const isEnough = (): boolean => held.here >= wanted.here && held.others >= wanted.others;
-  const look = (): void => {
+  const check = (): void => {
     if (isEnough()) late.unblockFrom(answer);
   };
   const count = server.replica.countHolders((others) => {
     held.others = others;
-    look();
+    check();
   });
   if (isEnough() || !connection.mayAnswerLater) {
     count.end();
@@ -118,7 +118,7 @@ function awaitHolders(
   server.replica.persistence?.sync().then(
     () => {
       held.here = 1;
-      look();
+      check();
     },
     // The disk has failed, so there is no point in waiting longer.
     () => late.unblockFrom(answer),

@@ -4,7 +4,7 @@ import type { Arguments } from "../../../protocol/arguments.ts";
 import { Invalid } from "../../../settings/definition.ts";
 import type { SettingChanges } from "../../../settings/settings.ts";
 import type { ClientContext, LocalHandler, ServerContext } from "../../context.ts";
-import { syntaxError } from "../reading.ts";
+import { syntaxError } from "../parsing.ts";
 import {
   type Parameter,
   parameterNamed,

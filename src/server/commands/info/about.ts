@@ -1,7 +1,7 @@
 import type { Arguments } from "../../../protocol/arguments.ts";
 import type { ClientContext, LocalHandler } from "../../context.ts";
 import { redisVersion } from "../client/hello.ts";
-import { integerAt, notAnInteger } from "../reading.ts";
+import { integerAt, notAnInteger } from "../parsing.ts";
 
 /** LOLWUT and MODULE LIST, which programs use to identify the server. */
 export const aboutHandlers: Readonly<Record<string, LocalHandler>> = {

@@ -21,14 +21,14 @@ export const commandHandlers: Readonly<Record<string, Handler>> = {
   "command|list": commandList,
 };
 
-const writeInfoKept = keepReplies(writeInfo);
-const writeDocsKept = keepReplies(writeDocs);
+const writeInfoCached = cacheReplies(writeInfo);
+const writeDocsCached = cacheReplies(writeDocs);
 
 /**
  * Caches what `write` writes for each command and protocol. Many clients ask for all commands when they start, and then the
  * replies are only copied.
  */
-function keepReplies(write: (out: ReplyWriter, command: Command) => void): typeof write {
+function cacheReplies(write: (out: ReplyWriter, command: Command) => void): typeof write {
   const kept = new Map<number, Buffer>();
   return (out, command) => {
     const key = command.id * 2 + (out.protocol - 2);
@@ -60,7 +60,7 @@ function writeInfos(out: ReplyWriter, list: readonly (Command | undefined)[]): v
   out.array(list.length);
   for (const command of list) {
     if (command === undefined) out.null();
-    else writeInfoKept(out, command);
+    else writeInfoCached(out, command);
   }
 }
 
@@ -68,7 +68,7 @@ function commandDocs(out: ReplyWriter, args: Arguments): void {
   if (hasTooManyNames(out, args)) return;
   const found = args.count === firstName ? topCommands : namedCommands(args).filter((c) => c !== undefined);
   out.map(found.length);
-  for (const command of found) writeDocsKept(out, command);
+  for (const command of found) writeDocsCached(out, command);
 }
 
 function namedCommands(args: Arguments): (Command | undefined)[] {

@@ -18,7 +18,7 @@ function info({ out, server }: ClientContext, args: Arguments): void {
 }
 
 function chosen(args: Arguments): readonly Section[] {
-  const usual = sections.filter((section) => section.isUsual);
+  const usual = sections.filter((section) => section.isDefault);
   if (args.count === 1) return usual;
   const found = new Set<Section>();
   for (let i = 1; i < args.count; i++) {

@@ -5,7 +5,7 @@ import { RawClient } from "../../../../test/support/server/raw-client.ts";
 import { testBesideRedis } from "../../../../test/support/server-harness.ts";
 import { limits } from "../../../base/limits.ts";
 import { LatencyEvent } from "../../stats/latency.ts";
-import { drawing } from "./latency-words.ts";
+import { drawing } from "./latency-report.ts";
 
 testBesideRedis({
   "LATENCY of nothing": [

@@ -2,7 +2,7 @@ import type { Arguments } from "../../../protocol/arguments.ts";
 import type { Command } from "../../../protocol/commands/row.ts";
 import { commands } from "../../../protocol/commands/table.ts";
 import type { ClientContext, LocalHandler } from "../../context.ts";
-import { diagnosis, drawing } from "./latency-words.ts";
+import { diagnosis, drawing } from "./latency-report.ts";
 
 /** LATENCY: shows when commands were slow. */
 export const latencyHandlers: Readonly<Record<string, LocalHandler>> = {

@@ -3,7 +3,7 @@ import type { ClientContext, LocalHandler, ServerContext } from "../../context.t
 
 /** MEMORY, except for MEMORY USAGE, which concerns a key and is implemented by the engine. */
 export const memoryHandlers: Readonly<Record<string, LocalHandler>> = {
-  "memory|doctor": ({ out, server }) => out.verbatim("txt", diagnosis(figuresOf(server))),
+  "memory|doctor": ({ out, server }) => out.verbatim("txt", diagnosis(memoryMetricsOf(server))),
   // The replies of a Redis built without jemalloc. Node.js manages the memory here, and releases it by
   // itself.
   "memory|malloc-stats": ({ out }) => out.bulkText("Stats not supported for the current allocator"),
@@ -11,7 +11,7 @@ export const memoryHandlers: Readonly<Record<string, LocalHandler>> = {
   "memory|stats": stats,
 };
 
-interface Figures {
+interface MemoryMetrics {
   readonly used: number;
   readonly peak: number;
   readonly empty: number;
@@ -23,7 +23,7 @@ interface Figures {
   readonly most: number;
 }
 
-function figuresOf(server: ServerContext): Figures {
+function memoryMetricsOf(server: ServerContext): MemoryMetrics {
   const { replica, stats, parts, clientMemory, settings } = server;
   const used = server.usedBytes();
   let keys = 0;
@@ -42,7 +42,7 @@ function figuresOf(server: ServerContext): Figures {
 
 /** MEMORY STATS: the fields of Redis that have a counterpart here. */
 function stats({ out, server }: ClientContext): void {
-  const { used, peak, empty, resident, dataset, clients, keys } = figuresOf(server);
+  const { used, peak, empty, resident, dataset, clients, keys } = memoryMetricsOf(server);
   const fields: readonly (readonly [string, number, "ratio"?])[] = [
     ["peak.allocated", peak],
     ["total.allocated", used],
@@ -68,7 +68,7 @@ function stats({ out, server }: ClientContext): void {
 }
 
 /** The reply to MEMORY DOCTOR: a human-readable list of what uses more memory than it should. */
-export function diagnosis({ used, peak, empty, resident, clients, most }: Figures): string {
+export function diagnosis({ used, peak, empty, resident, clients, most }: MemoryMetrics): string {
   const lines: string[] = [];
   const percent = most === 0 ? 0 : Math.floor(((used - clients) * 100) / most);
   if (percent >= 90)

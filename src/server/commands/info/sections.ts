@@ -1,7 +1,7 @@
 import { limits } from "../../../base/limits.ts";
 import { version } from "../../../base/version.ts";
 import { commands } from "../../../protocol/commands/table.ts";
-import { isLedBySelf, replicationId, type Standing, standingOf } from "../../cluster/standing.ts";
+import { isLedBySelf, replicationId, type Topology, topologyOf } from "../../cluster/topology.ts";
 import type { ClientContext, ServerContext } from "../../context.ts";
 import { redisVersion } from "../client/hello.ts";
 import { followersOf } from "../cluster/replication.ts";
@@ -13,25 +13,25 @@ export type Field = readonly [name: string, value: string | number];
 export interface Section {
   readonly title: string;
   /** Shown when no section is asked for. */
-  readonly isUsual: boolean;
+  readonly isDefault: boolean;
   readonly fields: (server: ServerContext) => readonly Field[];
 }
 
 /** All sections, in the order in which INFO shows them. */
 export const sections: readonly Section[] = [
-  { title: "Server", isUsual: true, fields: serverFields },
-  { title: "Clients", isUsual: true, fields: clientFields },
-  { title: "Memory", isUsual: true, fields: memoryFields },
-  { title: "Persistence", isUsual: true, fields: persistenceFields },
-  { title: "Stats", isUsual: true, fields: statsFields },
-  { title: "Replication", isUsual: true, fields: replicationFields },
-  { title: "CPU", isUsual: true, fields: cpuFields },
-  { title: "Modules", isUsual: true, fields: () => [] },
-  { title: "Commandstats", isUsual: false, fields: commandFields },
-  { title: "Errorstats", isUsual: true, fields: errorFields },
-  { title: "Latencystats", isUsual: false, fields: latencyFields },
-  { title: "Cluster", isUsual: true, fields: clusterFields },
-  { title: "Keyspace", isUsual: true, fields: keyspaceFields },
+  { title: "Server", isDefault: true, fields: serverFields },
+  { title: "Clients", isDefault: true, fields: clientFields },
+  { title: "Memory", isDefault: true, fields: memoryFields },
+  { title: "Persistence", isDefault: true, fields: persistenceFields },
+  { title: "Stats", isDefault: true, fields: statsFields },
+  { title: "Replication", isDefault: true, fields: replicationFields },
+  { title: "CPU", isDefault: true, fields: cpuFields },
+  { title: "Modules", isDefault: true, fields: () => [] },
+  { title: "Commandstats", isDefault: false, fields: commandFields },
+  { title: "Errorstats", isDefault: true, fields: errorFields },
+  { title: "Latencystats", isDefault: false, fields: latencyFields },
+  { title: "Cluster", isDefault: true, fields: clusterFields },
+  { title: "Keyspace", isDefault: true, fields: keyspaceFields },
 ];
 
 const daySeconds = 86_400;
@@ -42,7 +42,7 @@ function serverFields(server: ServerContext): Field[] {
   return [
     ["redis_version", redisVersion],
     ["kvorum_version", version],
-    ["redis_mode", standingOf(server)?.isCluster ? "cluster" : "standalone"],
+    ["redis_mode", topologyOf(server)?.isCluster ? "cluster" : "standalone"],
     ["os", parts.process.system],
     ["arch_bits", 64],
     ["process_id", parts.process.id],
@@ -60,7 +60,7 @@ function clientFields({ clients, settings, tracking }: ServerContext): Field[] {
     ["connected_clients", clients.size],
     ["cluster_connections", 0],
     ["maxclients", settings.maxclients],
-    ["client_recent_max_input_buffer", largest(clients.values(), ({ memory }) => memory.keptRoomBytes)],
+    ["client_recent_max_input_buffer", largest(clients.values(), ({ memory }) => memory.inputCapacityBytes)],
     ["client_recent_max_output_buffer", largest(clients.values(), outputRoomBytes)],
     ["blocked_clients", countBlocked(clients.values())],
     ["tracking_clients", tracking.trackers.size],
@@ -75,7 +75,7 @@ function largest(clients: Iterable<ClientContext>, bytesOf: (client: ClientConte
 }
 
 function outputRoomBytes({ out, memory }: ClientContext): number {
-  return out.buffer.length + memory.sendingRoomBytes;
+  return out.buffer.length + memory.sendingBufferBytes;
 }
 
 function countBlocked(clients: Iterable<ClientContext>): number {
@@ -117,12 +117,12 @@ function memoryFields(server: ServerContext): Field[] {
 function bytesFields(name: string, bytes: number): Field[] {
   return [
     [name, bytes],
-    [`${name}_human`, inWords(bytes)],
+    [`${name}_human`, humanBytes(bytes)],
   ];
 }
 
 /** Formats bytes as Redis does: 512B, 1.25M. */
-function inWords(bytes: number): string {
+function humanBytes(bytes: number): string {
   const power = bytes < 1024 ? 0 : Math.min(5, Math.floor(Math.log2(bytes) / 10));
   return power === 0 ? `${bytes}B` : `${(bytes / 1024 ** power).toFixed(2)}${"KMGTP"[power - 1]}`;
 }
@@ -195,7 +195,7 @@ function statsFields(server: ServerContext): Field[] {
 
 /** Offsets are indexes of log entries. */
 function replicationFields(server: ServerContext): Field[] {
-  const standing = standingOf(server);
+  const standing = topologyOf(server);
   return [
     ...(isLedBySelf(standing) ? leaderFields(standing) : followerFields(standing, server)),
     ["master_failover_state", "no-failover"],
@@ -210,7 +210,7 @@ function replicationFields(server: ServerContext): Field[] {
   ];
 }
 
-function leaderFields(standing: Standing): Field[] {
+function leaderFields(standing: Topology): Field[] {
   const followers = followersOf(standing);
   return [
     ["role", "master"],
@@ -226,7 +226,7 @@ function leaderFields(standing: Standing): Field[] {
   ];
 }
 
-function followerFields(standing: Standing | undefined, { replica, settings }: ServerContext): Field[] {
+function followerFields(standing: Topology | undefined, { replica, settings }: ServerContext): Field[] {
   const leader = standing?.leader;
   const offset = standing?.self.index ?? 0;
   return [
@@ -247,7 +247,7 @@ function followerFields(standing: Standing | undefined, { replica, settings }: S
 
 /** `cluster_enabled` is 1 if the CLUSTER commands work on this node. */
 function clusterFields(server: ServerContext): Field[] {
-  return [["cluster_enabled", standingOf(server)?.isCluster ? 1 : 0]];
+  return [["cluster_enabled", topologyOf(server)?.isCluster ? 1 : 0]];
 }
 
 function cpuFields({ parts }: ServerContext): Field[] {

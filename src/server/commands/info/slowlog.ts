@@ -3,7 +3,7 @@ import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { wrongSubcommand } from "../../connection/request-errors.ts";
 import type { ClientContext, LocalHandler } from "../../context.ts";
 import type { SlowLogEntry } from "../../stats/slowlog.ts";
-import { integerAt } from "../reading.ts";
+import { integerAt } from "../parsing.ts";
 
 /** SLOWLOG: shows the latest slow commands. */
 export const slowlogHandlers: Readonly<Record<string, LocalHandler>> = {
@@ -13,14 +13,14 @@ export const slowlogHandlers: Readonly<Record<string, LocalHandler>> = {
 };
 
 /** Number of entries that SLOWLOG GET shows by default. */
-const usualCount = 10;
+const defaultCount = 10;
 
 function get({ out, server }: ClientContext, args: Arguments): void {
   if (args.count > 3) {
     out.error(wrongSubcommand("slowlog", args));
     return;
   }
-  const count = args.count === 3 ? integerAt(args, 2) : usualCount;
+  const count = args.count === 3 ? integerAt(args, 2) : defaultCount;
   if (count === undefined || count < -1) {
     out.error("ERR count should be greater than or equal to -1");
     return;

@@ -1,0 +1,32 @@
+import { ConnectionError } from "../client/errors.ts";
+
+/** Rewrites a server's rejection of a connection into a message that says what the user can do. */
+export function explainConnectionError(error: ConnectionError, where: string, db: number): ConnectionError {
+  if (error.code !== "REFUSED") return error;
+  if (/^ERR (?:DB index|invalid DB)/.test(error.message)) {
+    return new ConnectionError("REFUSED", `${where} has no database ${db}: ${error.message}`);
+  }
+  if (requiresPassword(error)) {
+    return new ConnectionError(
+      "REFUSED",
+      `NOAUTH ${where} requires a password: set KVORUM_PASSWORD, or pass --password`,
+    );
+  }
+  return new ConnectionError("REFUSED", `${where} refused this client: ${error.message}`);
+}
+
+/** Whether the server refused the connection because it needs a password. */
+export function requiresPassword(error: unknown): boolean {
+  return error instanceof ConnectionError && error.code === "REFUSED" && error.message.startsWith("NOAUTH");
+}
+
+/** Builds the error for when no server is reachable: each server's failure, followed by advice. */
+export function noServer(failures: readonly ConnectionError[]): ConnectionError {
+  const [first] = failures;
+  const reasons = failures.map(({ message }) => message).join("; ");
+  if (first?.code !== "UNREACHABLE")
+    return failures.length === 1 ? first! : new ConnectionError("UNREACHABLE", reasons);
+  const advice =
+    "if the node has stopped, start it again with the same data directory and settings; if it is elsewhere, specify its address with --connect HOST:PORT";
+  return new ConnectionError("UNREACHABLE", `${reasons}; ${advice}`);
+}

@@ -1,0 +1,61 @@
+import type { Clock } from "../../platform/clock.ts";
+import { KvClientError } from "../errors.ts";
+import { aborts } from "./aborts.ts";
+
+export interface TimeoutOptions {
+  readonly clock: Clock;
+  /** The timeout in milliseconds, or 0 for none. */
+  readonly timeoutMs: number;
+  readonly signal: AbortSignal | undefined;
+}
+
+/** The maximum delay of a Node.js timer, about 25 days. Longer timeouts are treated as none. */
+const longestMs = 2 ** 31 - 1;
+
+/**
+ * Waits for a pending connection. Rejects with `KvClientError` TIMEOUT or ABORTED if it does not arrive in
+ * time. A connection that arrives after that is passed to `late`, which must release it.
+ */
+export function withTimeout<T>(
+  pending: Promise<T>,
+  options: TimeoutOptions,
+  late: (value: T) => void,
+): Promise<T> {
+  const { clock, timeoutMs, signal } = options;
+  return new Promise((resolve, reject) => {
+    let isOver = false;
+    const giveUp = (error: KvClientError): void => {
+      end();
+      reject(error);
+    };
+    const abortable = { abort: () => giveUp(aborted(signal!)) };
+    const timer =
+      timeoutMs === 0 || timeoutMs > longestMs
+        ? undefined
+        : clock.after(timeoutMs, () =>
+            giveUp(new KvClientError("TIMEOUT", `no connection came within ${timeoutMs} ms`)),
+          );
+    const end = (): void => {
+      isOver = true;
+      timer?.cancel();
+      if (signal !== undefined) aborts.remove(abortable, signal);
+    };
+    pending.then(
+      (value) => {
+        if (isOver) return late(value);
+        end();
+        resolve(value);
+      },
+      (error: unknown) => {
+        end();
+        reject(error);
+      },
+    );
+    if (signal !== undefined) aborts.add(abortable, signal);
+  });
+}
+
+/** The error for a call whose signal was aborted before anything was sent. */
+export function aborted({ reason: cause }: AbortSignal): KvClientError {
+  return new KvClientError("ABORTED", "the call was aborted", "no", { cause });
+}

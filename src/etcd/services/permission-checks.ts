@@ -1,0 +1,148 @@
+import { ProtobufWriter } from "../../base/protobuf.ts";
+import type { Call, Method } from "../calls/call.ts";
+import type { KeyPermissions } from "../calls/permissions.ts";
+import { codes, EtcdError, errorOf } from "../calls/status.ts";
+import { decode, encode } from "../messages/codec.ts";
+import type { Draft, Message, MessageName } from "../messages/schema.ts";
+import { endOfPrefix } from "./prefix.ts";
+
+type Rule<Name extends MessageName> = (request: Message<Name>, rights: KeyPermissions) => boolean;
+
+/**
+ * The permission check for each request type that users without the role "root" may send. All other types
+ * require root.
+ */
+const rules: { readonly [Name in MessageName]?: Rule<Name> } = {
+  RangeRequest: mayRange,
+  PutRequest: mayPut,
+  DeleteRangeRequest: mayDelete,
+  TxnRequest: mayRun,
+  CompactionRequest: () => true,
+  WatchRequest: () => true,
+  LeaseGrantRequest: () => true,
+  LeaseRevokeRequest: () => true,
+  LeaseKeepAliveRequest: () => true,
+  LeaseTimeToLiveRequest: () => true,
+  LockRequest: mayQueue,
+  UnlockRequest: ({ key }, rights) => rights.writes(key),
+  CampaignRequest: mayQueue,
+  ProclaimRequest: ({ leader }, rights) => leader === undefined || rights.writes(leader.key),
+  LeaderRequest: ({ name }, rights) => rights.reads(...queueRange(name)),
+  AuthUserGetRequest: ({ name }, { user }) => name === user,
+  AuthRoleGetRequest: ({ role }, { roles }) => roles.includes(role),
+  ResignRequest: ({ leader }, rights) => leader === undefined || rights.writes(leader.key),
+};
+
+/** Wraps a method so that it checks each request against the user's permissions. */
+export function withPermissionCheck(method: Method, rights: KeyPermissions): Method {
+  if (method.isForAllUsers) return method;
+  const { answer, request } = method;
+  const rule = rules[request] as Rule<MessageName> | undefined;
+  if (rule === undefined) throw denied;
+  // Each watch is checked when it is created.
+  if (answer === undefined) return method;
+  return {
+    ...method,
+    answer(call, bytes, from, to) {
+      const message = decode(request, bytes, from, to);
+      if (!rule(message, rights)) throw denied;
+      // Submit the re-encoded request. If a client repeats a field, the store might otherwise read the
+      // occurrence that was not checked.
+      const writer = new ProtobufWriter();
+      encode(request, message as Draft<MessageName>, writer);
+      const checked = writer.take();
+      const leases = new Set(leasesOf(request, message).filter((id) => id !== 0n));
+      if (leases.size === 0) {
+        answer(call, checked, 0, checked.length);
+        return;
+      }
+      mayUseLeases(call, leases, (key) =>
+        request === "LeaseTimeToLiveRequest" ? rights.reads(key) : rights.writes(key),
+      )
+        .then(() => answer(call, checked, 0, checked.length))
+        .catch((error: unknown) => call.refused(errorOf(error)));
+    },
+  };
+}
+
+function mayRange({ key, range_end }: Message<"RangeRequest">, rights: KeyPermissions): boolean {
+  return rights.reads(key, range_end);
+}
+
+function mayPut({ key, prev_kv }: Message<"PutRequest">, rights: KeyPermissions): boolean {
+  return rights.writes(key) && (!prev_kv || rights.reads(key));
+}
+
+function mayDelete(
+  { key, range_end, prev_kv }: Message<"DeleteRangeRequest">,
+  rights: KeyPermissions,
+): boolean {
+  return rights.writes(key, range_end) && (!prev_kv || rights.reads(key, range_end));
+}
+
+function mayRun({ compare, success, failure }: Message<"TxnRequest">, rights: KeyPermissions): boolean {
+  return (
+    compare.every(({ key, range_end }) => rights.reads(key, range_end)) &&
+    [...success, ...failure].every(
+      (one) =>
+        (one.request_range === undefined || mayRange(one.request_range, rights)) &&
+        (one.request_put === undefined || mayPut(one.request_put, rights)) &&
+        (one.request_delete_range === undefined || mayDelete(one.request_delete_range, rights)) &&
+        (one.request_txn === undefined || mayRun(one.request_txn, rights)),
+    )
+  );
+}
+
+/** A client in a lock or election queue writes its own key there, and reads the keys of the others. */
+function mayQueue({ name }: { readonly name: Buffer }, rights: KeyPermissions): boolean {
+  return rights.reads(...queueRange(name)) && rights.writes(...queueRange(name));
+}
+
+function queueRange(name: Buffer): [key: Buffer, end: Buffer] {
+  const prefix = Buffer.concat([name, Buffer.from("/")]);
+  return [prefix, endOfPrefix(prefix)];
+}
+
+/** The leases whose keys a request affects or reveals; 0 means no lease. */
+function leasesOf(name: MessageName, message: unknown): bigint[] {
+  switch (name) {
+    case "PutRequest":
+    case "LockRequest":
+    case "CampaignRequest":
+      return [(message as Message<typeof name>).lease];
+    case "ProclaimRequest":
+      return [(message as Message<typeof name>).leader?.lease ?? 0n];
+    case "TxnRequest": {
+      const { success, failure } = message as Message<typeof name>;
+      return [...success, ...failure].flatMap(({ request_put, request_txn }) => [
+        request_put?.lease ?? 0n,
+        ...(request_txn === undefined ? [] : leasesOf(name, request_txn)),
+      ]);
+    }
+    case "LeaseRevokeRequest":
+      return [(message as Message<typeof name>).ID];
+    case "LeaseTimeToLiveRequest": {
+      const { ID, keys } = message as Message<typeof name>;
+      return keys ? [ID] : [];
+    }
+    default:
+      return [];
+  }
+}
+
+/**
+ * Rejects if a lease has a key for which `mayUse` fails. Access to a lease gives access to its keys, which
+ * are deleted with it.
+ */
+async function mayUseLeases(
+  { client }: Call,
+  ids: Iterable<bigint>,
+  mayUse: (key: Buffer) => boolean,
+): Promise<void> {
+  for (const ID of ids) {
+    const { response } = await client.request("leasetimetolive", { ID, keys: true });
+    if (!response.keys.every(mayUse)) throw denied;
+  }
+}
+
+const denied = new EtcdError(codes.permissionDenied, "etcdserver: permission denied");

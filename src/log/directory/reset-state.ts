@@ -1,0 +1,45 @@
+import { join } from "node:path";
+import { limits } from "../../base/limits.ts";
+import type { Disk } from "../../platform/disk/disk.ts";
+import { silentLogger } from "../../platform/logger.ts";
+import type { EntryId } from "../../raft/types.ts";
+import { listIfExists } from "../file-helpers.ts";
+import { Wal, type WalOptions } from "../wal/wal.ts";
+
+/** The folders of log and snapshots in a data directory. */
+export const stateFolders: readonly string[] = ["wal", "snapshots"];
+
+/**
+ * Removes the log and all snapshots; durable when this resolves. identity.json must already mark them as
+ * disposable, or a crash partway through would look like corruption.
+ */
+export async function clearState(disk: Disk, directory: string): Promise<void> {
+  for (const folder of stateFolders.map((name) => join(directory, name))) {
+    const names = await listIfExists(disk, folder);
+    for (const name of names) await disk.remove(join(folder, name));
+    if (names.length > 0) await disk.syncDirectory(folder);
+  }
+}
+
+/**
+ * Creates an empty log that continues after entry `base`. This is needed because startup rejects a directory
+ * that has term and vote but no log.
+ */
+export async function beginLog(
+  parts: Pick<WalOptions, "disk" | "directory" | "clock" | "random">,
+  clusterId: string,
+  base: EntryId,
+): Promise<void> {
+  const wal = await Wal.open({
+    ...parts,
+    logger: silentLogger,
+    clusterId: Buffer.from(clusterId, "hex"),
+    fsync: "always",
+    base,
+    segmentBytes: limits.logSegmentBytesMin,
+    onStable() {},
+    onFailed() {},
+    onProgress() {},
+  });
+  await wal.close();
+}

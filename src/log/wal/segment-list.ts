@@ -1,0 +1,136 @@
+import { join } from "node:path";
+import type { Disk, DiskFile } from "../../platform/disk/disk.ts";
+import { LogDamage, type LogFault } from "../fault.ts";
+import { isCode, withFile } from "../file-helpers.ts";
+import { sectorBytes } from "./blank.ts";
+import { Segment } from "./segment.ts";
+import {
+  decodeSegmentHeader,
+  decodeSuccessor,
+  type SegmentHeader,
+  segmentHeaderBytes,
+  segmentHeaderFault,
+  segmentName,
+  sequenceInName,
+  successorOffset,
+} from "./segment-header.ts";
+
+/**
+ * Reads the headers of all segments, oldest first, and verifies that they form a chain. Stops at the first
+ * broken link.
+ *
+ *     name       …01.log      …09.log      …11.log
+ *     header     first 1      first 9      first 17       must match the file name
+ *     salts      0 ◄─ a ◄───── a ◄─ b ◄──── b ◄─ c        must refer to the salt of the previous segment
+ *     successor  9            17           none           must be absent in the last segment
+ */
+export class SegmentList {
+  readonly segments: Segment[] = [];
+  /** Length of all these files together. */
+  totalBytes = 0;
+  /** The fault of the first segment that is missing or damaged. Its index is not known before the records are read. */
+  broken: LogFault | undefined;
+
+  readonly #disk: Disk;
+  readonly #directory: string;
+  #clusterId: Buffer | undefined;
+  /** First sequence number of the next segment, as recorded in the segment read last; 0 if none. */
+  #successor = 0;
+
+  /**
+   * Reads the segment headers. `clusterId` defaults to that of the first segment. `behind` is the file name
+   * of the last segment to skip.
+   */
+  static async read(
+    disk: Disk,
+    directory: string,
+    clusterId: Buffer | undefined,
+    behind = "",
+  ): Promise<SegmentList> {
+    const row = new SegmentList(disk, directory, clusterId);
+    try {
+      for (const name of await row.#names()) if (name > behind) await row.#readHeader(name);
+      row.#checkSuccessor();
+    } catch (error) {
+      if (!(error instanceof LogDamage)) throw error;
+      row.broken = error.fault;
+    }
+    return row;
+  }
+
+  private constructor(disk: Disk, directory: string, clusterId: Buffer | undefined) {
+    this.#disk = disk;
+    this.#directory = directory;
+    this.#clusterId = clusterId;
+  }
+
+  async #names(): Promise<string[]> {
+    try {
+      const names = await this.#disk.list(this.#directory);
+      return names.filter((name) => sequenceInName(name) !== undefined).sort();
+    } catch (error) {
+      if (isCode(error, "ENOENT")) return [];
+      throw error;
+    }
+  }
+
+  #readHeader(name: string): Promise<void> {
+    const path = join(this.#directory, name);
+    return withFile(this.#disk, path, { mode: "read" }, async (file) => {
+      const bytes = Buffer.alloc(segmentHeaderBytes);
+      await file.read(bytes, 0, bytes.length, 0);
+      const fault = segmentHeaderFault(bytes.subarray(0, sectorBytes));
+      const sequence = sequenceInName(name)!;
+      if (fault !== undefined) throw damage(path, 0, sequence, fault.reason, fault.isForeign);
+      const header = decodeSegmentHeader(bytes);
+      this.#checkChain(path, header, sequence);
+      await checkSize(file, header);
+      this.totalBytes += header.fileBytes;
+      this.segments.push(new Segment(path, header));
+      this.#successor = decodeSuccessor(bytes, successorOffset, header.salt);
+    });
+  }
+
+  #checkChain(path: string, header: SegmentHeader, sequence: number): void {
+    const { clusterId, firstSequence, previousSalt } = header;
+    this.#clusterId ??= clusterId;
+    if (!clusterId.equals(this.#clusterId)) {
+      const reason = `it belongs to another cluster, ${clusterId.toString("hex")}`;
+      throw damage(path, 0, sequence, reason, true);
+    }
+    if (firstSequence !== sequence) {
+      const reason = `by its name it begins with record ${sequence}, by its header with ${firstSequence}`;
+      throw damage(path, 0, sequence, reason);
+    }
+    const before = this.segments.at(-1);
+    if (before !== undefined && previousSalt !== before.header.salt) {
+      const reason = `it does not follow ${before.path}: a segment is missing or belongs to another log`;
+      throw damage(path, 0, sequence, reason);
+    }
+  }
+
+  #checkSuccessor(): void {
+    const sequence = this.#successor;
+    if (sequence === 0) return;
+    const path = join(this.#directory, segmentName(sequence));
+    const reason = `the segment is missing; it should follow ${this.segments.at(-1)!.path}`;
+    throw damage(path, 0, sequence, reason);
+  }
+}
+
+async function checkSize(file: DiskFile, { fileBytes }: SegmentHeader): Promise<void> {
+  const size = await file.size();
+  if (size === fileBytes) return;
+  const reason = `the file has ${size} bytes instead of ${fileBytes}`;
+  throw damage(file.path, Math.min(size, fileBytes), undefined, reason);
+}
+
+function damage(
+  file: string,
+  offset: number,
+  sequence: number | undefined,
+  reason: string,
+  isForeign = false,
+): LogDamage {
+  return new LogDamage({ file, offset, sequence, index: undefined, reason, isForeign });
+}

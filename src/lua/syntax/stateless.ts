@@ -1,0 +1,72 @@
+import type { Rules } from "../rules.ts";
+import { parse } from "./parser.ts";
+import type { Call, Expression, Statement, Variable } from "./tree.ts";
+
+/**
+ * Whether the functions that a script defines share no mutable state between calls: no top-level variable is
+ * reassigned or holds a mutable table. If so, the functions only need to be created once.
+ */
+export function isStateless(text: string, source: string, rules: Rules): boolean {
+  return parse(text, source, rules).main.block.every((statement) => isHarmless(statement, rules));
+}
+
+/**
+ * Whether a top-level statement creates no mutable state. Release 0.1.0 assumed this of every call, although
+ * a call may create stateful closures, and its log entries must replay the same way.
+ */
+function isHarmless(statement: Statement, { isLegacy }: Rules): boolean {
+  switch (statement.kind) {
+    case "local function":
+      return isConstant(statement.variable);
+    case "local":
+      return statement.variables.every(isConstant) && statement.values.every(isUnchanging);
+    case "call":
+      return isLegacy || isPlainLibraryCall(statement.call);
+    case "return":
+      return isLegacy || statement.values.every(isUnchanging);
+    default:
+      return false;
+  }
+}
+
+/** Whether a call such as `redis.register_function(…)` runs no code of the script. */
+function isPlainLibraryCall({ callee, args }: Call): boolean {
+  return (
+    callee.kind === "index" &&
+    callee.table.kind === "global" &&
+    isUnchanging(callee) &&
+    args.every(isPlainArgument)
+  );
+}
+
+/** Whether an argument is computed without a call. The library function does not hand a table back to the script. */
+function isPlainArgument(value: Expression): boolean {
+  if (value.kind !== "table") return value.kind === "local" || isUnchanging(value);
+  return (
+    value.list.every(isPlainArgument) &&
+    value.entries.every(([key, item]) => key.kind === "string" && isPlainArgument(item))
+  );
+}
+
+function isConstant({ isReassigned }: Variable): boolean {
+  return !isReassigned;
+}
+
+/** Whether a value cannot be changed. Globals and their fields belong to libraries, which are read-only. */
+function isUnchanging(expression: Expression): boolean {
+  let value = expression;
+  for (; value.kind === "index"; value = value.table) if (!isUnchanging(value.key)) return false;
+  switch (value.kind) {
+    case "nil":
+    case "boolean":
+    case "number":
+    case "string":
+    case "function":
+    case "global":
+      return true;
+    case "unary":
+      return isUnchanging(value.operand);
+    default:
+      return false;
+  }
+}

@@ -1,0 +1,165 @@
+import { emptied } from "../base/emptied.ts";
+import type { Relay, RelayListener } from "../peers/contract.ts";
+import { CorruptFrameError, FieldReader } from "../peers/fields.ts";
+import type { Clock } from "../platform/clock.ts";
+import type { NodeId } from "../raft/types.ts";
+import type { TopicKind } from "./contract.ts";
+import {
+  type RelayRecords,
+  RelayRecordWriter,
+  readRelayRecords,
+  type SettingListener,
+  type SettingMessage,
+} from "./relay-records.ts";
+import type { Topic, Topics } from "./topic.ts";
+
+export interface ClusterRelayParts {
+  readonly relay: Relay;
+  readonly clock: Clock;
+  readonly topics: Readonly<Record<TopicKind, Topics>>;
+  /**
+   * Delivers a message from another member to local subscribers. `ageMs` is how long that member buffered it.
+   */
+  deliver(kind: "channel" | "shard", channel: Buffer, message: Buffer, ageMs?: number): void;
+}
+
+/**
+ * Exchanges published messages and per-topic subscriber counts with the other members. Everything from one
+ * event loop iteration is batched into one peer message. Every message goes to every member, regardless of
+ * known subscriptions, because a client may subscribe on one member and publish on another immediately
+ * afterward.
+ */
+export class ClusterRelay implements RelayListener {
+  settingListener: SettingListener | undefined;
+  readonly #parts: ClusterRelayParts;
+  readonly #unsent = new RelayRecordWriter();
+  /** Topics whose local subscriber count changed in this event loop iteration. */
+  #changed = new Set<Topic>();
+  #isFlushScheduled = false;
+  /** The subscriber counts reported by each other member. */
+  readonly #remoteCounts = new Map<NodeId, Map<Topic, number>>();
+  readonly #reader = new FieldReader();
+
+  constructor(parts: ClusterRelayParts) {
+    this.#parts = parts;
+    parts.relay.onRelayed(this);
+  }
+
+  publish(kind: "channel" | "shard", channel: Buffer, message: Buffer): void {
+    if (this.#parts.relay.isAlone) return;
+    this.#unsent.publishes(kind, channel, message);
+    if (this.#unsent.bytes >= batchBytesMax) this.flush();
+    else this.#flushSoon();
+  }
+
+  /** Called when the local subscriber count of a topic has changed. */
+  changed(topic: Topic): void {
+    if (this.#parts.relay.isAlone) return;
+    this.#changed.add(topic);
+    this.#flushSoon();
+  }
+
+  /** Broadcasts a change to a cluster-wide setting. */
+  relaySetting(setting: SettingMessage): void {
+    this.#unsent.sets(setting);
+    this.#flushSoon();
+  }
+
+  /**
+   * Sends everything buffered so far. The server calls this before it sends replies, so an acknowledged
+   * PUBLISH is already in transit.
+   */
+  flush(): void {
+    for (const { kind, name, subscribers } of this.#changed)
+      this.#unsent.counts(kind, name.toString("latin1"), subscribers.size);
+    this.#changed = emptied(this.#changed);
+    if (this.#unsent.bytes > 0) this.#parts.relay.relay(this.#unsent.take());
+  }
+
+  opened(id: NodeId): void {
+    const writer = new RelayRecordWriter();
+    writer.begins();
+    for (const setting of this.settingListener?.known() ?? []) writer.sets(setting);
+    const { channel, pattern, shard } = this.#parts.topics;
+    this.#sendCounts(
+      id,
+      writer,
+      [channel, pattern, shard].map((topics) => topics.all()),
+    );
+  }
+
+  relayed(from: NodeId, payload: Buffer, ageMs?: number): void {
+    this.#reader.begin(payload, 0, payload.length);
+    try {
+      readRelayRecords(this.#reader, this.#wordsOf(from, ageMs));
+    } catch (error) {
+      if (!(error instanceof CorruptFrameError)) throw error;
+      // The other member sent invalid data, so discard its subscriber counts too.
+      this.silent(from);
+    }
+  }
+
+  silent(from: NodeId): void {
+    const told = this.#remoteCounts.get(from);
+    this.#remoteCounts.delete(from);
+    for (const [topic, count] of told ?? []) this.#add(topic, -count);
+  }
+
+  /**
+   * Sends all subscriber counts to one member, spread over several event loop iterations. Changes in the
+   * meantime are broadcast to all members anyway.
+   */
+  #sendCounts(id: NodeId, writer: RelayRecordWriter, rest: Iterator<Topic>[]): void {
+    for (let told = 0; told < countsPerTurn && rest.length > 0; ) {
+      const { done, value } = rest[0]!.next();
+      if (done) rest.shift();
+      else if (value.subscribers.size > 0) {
+        writer.counts(value.kind, value.name.toString("latin1"), value.subscribers.size);
+        told++;
+      }
+    }
+    this.#parts.relay.relay(writer.take(), id);
+    if (rest.length > 0) this.#parts.clock.nextTurn(() => this.#sendCounts(id, writer, rest));
+  }
+
+  #wordsOf(from: NodeId, ageMs: number | undefined): RelayRecords {
+    return {
+      begins: () => this.silent(from),
+      counts: (kind, name, count) => this.#setRemoteCount(from, kind, name, count),
+      sets: (setting) => this.settingListener?.received(setting),
+      publishes: (kind, channel, message) => this.#parts.deliver(kind, channel, message, ageMs),
+    };
+  }
+
+  #setRemoteCount(from: NodeId, kind: TopicKind, name: string, count: number): void {
+    const topic = this.#parts.topics[kind].obtain(name);
+    const told = this.#remoteCounts.get(from) ?? new Map<Topic, number>();
+    this.#remoteCounts.set(from, told);
+    const before = told.get(topic) ?? 0;
+    if (count === 0) told.delete(topic);
+    else told.set(topic, count);
+    this.#add(topic, count - before);
+  }
+
+  #add(topic: Topic, more: number): void {
+    topic.elsewhere += more;
+    this.#parts.topics[topic.kind].release(topic);
+  }
+
+  #flushSoon(): void {
+    if (this.#isFlushScheduled) return;
+    this.#isFlushScheduled = true;
+    this.#parts.clock.nextTurn(() => {
+      this.#isFlushScheduled = false;
+      this.flush();
+    });
+  }
+}
+
+/**
+ * The batch is flushed at this size, so that a peer message can always fit one more maximum-size Pub/Sub
+ * message.
+ */
+const batchBytesMax = 1_048_576;
+/** Subscriber counts sent to a newly connected member per event loop iteration: under 5 ms. */
+const countsPerTurn = 10_000;

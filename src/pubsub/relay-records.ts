@@ -1,0 +1,111 @@
+import { limits } from "../base/limits.ts";
+import { CorruptFrameError, type FieldReader, FieldWriter } from "../peers/fields.ts";
+import type { TopicKind } from "./contract.ts";
+
+/** A changed cluster setting, as relayed before engine version 8: see server/settings/legacy-bridge.ts. */
+export interface SettingMessage {
+  readonly name: string;
+  readonly value: string;
+  /** When the setting was changed, in ms since 1970. */
+  readonly setAtMs: number;
+}
+
+export interface SettingRelay {
+  settingListener: SettingListener | undefined;
+  relaySetting(message: SettingMessage): void;
+}
+
+export interface SettingListener {
+  /** Returns the messages to send to a member that has just connected. */
+  known(): Iterable<SettingMessage>;
+  received(message: SettingMessage): void;
+}
+
+/** The Pub/Sub records that members exchange, with one method per record type. */
+export interface RelayRecords {
+  /** Resets the sender's subscriber counts. A complete set of new counts follows. */
+  begins(): void;
+  /** How many clients of the sender have subscribed to a topic. `name` is latin1 text. */
+  counts(kind: TopicKind, name: string, count: number): void;
+  /** A client of the sender has changed a cluster-wide setting. */
+  sets(setting: SettingMessage): void;
+  /** A client of the sender has published a message. */
+  publishes(kind: "channel" | "shard", channel: Buffer, message: Buffer): void;
+}
+
+const begin = 0;
+const count = 1;
+const publish = 2;
+const set = 3;
+const kinds: readonly TopicKind[] = ["channel", "pattern", "shard"];
+
+/** Serializes Pub/Sub records in relay format 1 (see peers/hello.ts). */
+export class RelayRecordWriter implements RelayRecords {
+  readonly #fields = new FieldWriter();
+
+  constructor() {
+    this.#fields.begin(0);
+  }
+
+  get bytes(): number {
+    return this.#fields.length;
+  }
+
+  begins(): void {
+    this.#fields.u8(begin);
+  }
+
+  counts(kind: TopicKind, name: string, subscribers: number): void {
+    this.#fields.u8(count);
+    this.#fields.u8(kinds.indexOf(kind));
+    this.#fields.text(Buffer.from(name, "latin1"));
+    this.#fields.u32(subscribers);
+  }
+
+  sets({ name, value, setAtMs }: SettingMessage): void {
+    this.#fields.u8(set);
+    this.#fields.text(Buffer.from(name, "latin1"));
+    this.#fields.text(Buffer.from(value, "latin1"));
+    this.#fields.u48(setAtMs);
+  }
+
+  publishes(kind: "channel" | "shard", channel: Buffer, message: Buffer): void {
+    this.#fields.u8(publish);
+    this.#fields.u8(kinds.indexOf(kind));
+    this.#fields.text(channel);
+    this.#fields.text(message);
+  }
+
+  /** Returns the serialized records and resets the writer. */
+  take(): Buffer {
+    const [bytes] = this.#fields.parts();
+    this.#fields.begin(0);
+    return bytes!;
+  }
+}
+
+const settingBytesMax = 256;
+
+/**
+ * Parses the records from another member, and calls the matching method of `to` for each. Throws
+ * CorruptFrameError if they are invalid.
+ */
+export function readRelayRecords(fields: FieldReader, to: RelayRecords): void {
+  while (fields.left > 0) {
+    const word = fields.u8();
+    if (word === begin) {
+      to.begins();
+      continue;
+    }
+    if (word === set) {
+      const text = (): string => fields.text(settingBytesMax).toString("latin1");
+      to.sets({ name: text(), value: text(), setAtMs: fields.u48() });
+      continue;
+    }
+    const kind = kinds[fields.u8()];
+    if (kind === undefined || word > publish) throw new CorruptFrameError(`an unknown word ${word}`);
+    const name = fields.text(limits.elementBytesMax);
+    if (word === count) to.counts(kind, name.toString("latin1"), fields.u32());
+    else to.publishes(kind === "shard" ? "shard" : "channel", name, fields.text(limits.elementBytesMax));
+  }
+}

@@ -1,0 +1,156 @@
+import { createHash } from "node:crypto";
+import { type Address, isWildcardHost, parseAddress } from "../../base/address.ts";
+import { decodeAbout } from "../../peers/about.ts";
+import type { Member } from "../../raft/configuration.ts";
+import type { NodeStatus, PeerStatus } from "../../raft/raw-node.ts";
+import type { ServerContext } from "../context.ts";
+
+/**
+ * A snapshot of the members and the leader as this node knows them. Each reply of CLUSTER, MOVED, ROLE, INFO,
+ * HELLO and the text protocol is built from one snapshot, so that it never mixes two terms.
+ */
+export interface Topology {
+  /** Whether this node presents itself as a Redis Cluster. A node that has always been alone does not. */
+  readonly isCluster: boolean;
+  readonly term: number;
+  readonly self: MemberInfo;
+  /** Undefined while no leader is known. */
+  readonly leader: MemberInfo | undefined;
+  /** Sorted by id. Empty while a node that is joining has not received the member list. */
+  readonly members: readonly MemberInfo[];
+}
+
+export interface MemberInfo {
+  readonly id: string;
+  /** The node's name for Redis clients: 40 hexadecimal digits, derived from the cluster id and the node id. */
+  readonly name: string;
+  readonly isVoter: boolean;
+  /** Address for clients; undefined if this node does not know it. */
+  readonly client: Address | undefined;
+  /** Address for clients of etcd's API; undefined if the member has none, or this node does not know it. */
+  readonly etcd: Address | undefined;
+  /** Address for clients of Sentinel; undefined if the member has none, or this node does not know it. */
+  readonly sentinel: Address | undefined;
+  /** The HTTP address; undefined if the member has none, or this node does not know it. */
+  readonly http: Address | undefined;
+  /** Address for other members; undefined if this node does not know it. */
+  readonly peer: Address | undefined;
+  /** Port for other members; 0: not known. */
+  readonly peerPort: number;
+  /**
+   * The last log index known to be on the member's disk; for this node as leader, its last index. 0 if
+   * unknown.
+   */
+  readonly index: number;
+  /**
+   * The replication state as the leader sees it: receiving entries, receiving a snapshot, or unresponsive.
+   * Always "online" on other nodes.
+   */
+  readonly link: "online" | "loading" | "lost";
+  /** Ms since the leader last heard from this member. Always 0 on other nodes. */
+  readonly silentMs: number;
+}
+
+const tickMs = 10;
+/** A member that the leader probes and that has been silent for longer is reported as lost. */
+const silentMsMax = 1_000;
+
+/** The current topology; undefined while the node is loading. */
+export function topologyOf(server: ServerContext): Topology | undefined {
+  const { replica, parts } = server;
+  const { status } = replica;
+  if (status !== undefined) return topologyFrom(server, status);
+  return replica.persistence === undefined ? aloneInMemory(server, parts.nodeId) : undefined;
+}
+
+/** Whether this node leads. False while it does not know its members yet. */
+export function isLedBySelf(topology: Topology | undefined): topology is Topology {
+  return topology !== undefined && topology.leader === topology.self;
+}
+
+/** Redis' replication id: the same on all members of a cluster, and different for each cluster. */
+export function replicationId({ parts }: ServerContext): string {
+  const clusterId = parts.clusterId();
+  return clusterId === "" ? parts.runId : sha1(clusterId);
+}
+
+function topologyFrom(server: ServerContext, status: NodeStatus): Topology {
+  const { id, term, leaderId, configuration } = status;
+  const members = configuration.members.map((member) => memberInfo(server, status, member));
+  const self =
+    members.find((member) => member.id === id) ??
+    memberInfo(server, status, { id, isVoter: false, about: "" });
+  const leader = members.find((member) => member.id === leaderId);
+  const isCluster = members.length === 0 || configuration.members.some(({ about }) => about !== "");
+  return { isCluster, term, self, leader, members };
+}
+
+function memberInfo(server: ServerContext, status: NodeStatus, member: Member): MemberInfo {
+  const { id, isVoter } = member;
+  const isSelf = id === status.id;
+  const about = decodeAbout(member.about);
+  const peerAddress = parseAddress(about?.peer ?? "");
+  const peer = status.peers.find((one) => one.id === id);
+  // KVORUM ADD gives a member's address before the member starts. It has an incarnation once it has joined.
+  const hasJoined = about !== undefined && about.incarnation !== "";
+  // A follower may sync an entry before the leader does. Report the leader's last index, so that no follower seems ahead.
+  const own = status.role === "leader" ? status.lastIndex : status.stableIndex;
+  const known = id === status.leaderId ? status.commitIndex : 0;
+  return {
+    id,
+    isVoter,
+    name: nodeName(server.parts.clusterId(), id),
+    client: (hasJoined ? reachable(about.client) : undefined) ?? (isSelf ? ownAddress(server) : undefined),
+    etcd: hasJoined ? reachable(about.etcd) : undefined,
+    sentinel: hasJoined ? reachable(about.sentinel) : undefined,
+    http: hasJoined ? reachable(about.http) : undefined,
+    peer: peerAddress,
+    peerPort: peerAddress?.port ?? 0,
+    index: isSelf ? own : (peer?.match ?? known),
+    link: peer === undefined ? "online" : linkTo(peer),
+    silentMs: (peer?.ticksSinceHeard ?? 0) * tickMs,
+  };
+}
+
+/** The state of the link to a peer. Probing alone is no failure: a new leader briefly probes every member. */
+function linkTo({ state, ticksSinceHeard }: PeerStatus): MemberInfo["link"] {
+  if (state === "snapshot") return "loading";
+  return state === "probe" && ticksSinceHeard * tickMs > silentMsMax ? "lost" : "online";
+}
+
+/** Parses an address; undefined for a wildcard address (0.0.0.0 or ::), to which no client can connect. */
+function reachable(text: string | undefined): Address | undefined {
+  const address = parseAddress(text ?? "");
+  return address === undefined || isWildcardHost(address.host) ? undefined : address;
+}
+
+function ownAddress({ host, port }: ServerContext): Address | undefined {
+  return isWildcardHost(host) ? undefined : { host, port };
+}
+
+/** The topology of a node with --memory. It is its own leader, and its index is the number of its writes. */
+function aloneInMemory(server: ServerContext, id: string): Topology {
+  const self: MemberInfo = {
+    id,
+    isVoter: true,
+    name: nodeName("", id),
+    client: ownAddress(server),
+    etcd: undefined,
+    sentinel: undefined,
+    http: undefined,
+    peer: undefined,
+    peerPort: 0,
+    index: server.replica.store.revision,
+    link: "online",
+    silentMs: 0,
+  };
+  return { isCluster: false, term: 1, self, leader: self, members: [self] };
+}
+
+function nodeName(clusterId: string, id: string): string {
+  return sha1(`${clusterId} ${id}`);
+}
+
+function sha1(text: string): string {
+  return createHash("sha1").update(text).digest("hex");
+}

@@ -1,0 +1,102 @@
+import { assert } from "../../base/assert.ts";
+import type { Clock, Timer } from "../../platform/clock.ts";
+import { longTimer } from "../long-timer.ts";
+
+/** What a late reply needs from its connection. */
+interface Connection {
+  readonly isGone: boolean;
+  answersLater(): void;
+  answered(): void;
+}
+
+/**
+ * Lets a local command reply later: after a delay, when asynchronous work is done, or when the event occurs
+ * that it blocks on. Only its own connection waits, for one command at a time. If the connection closes
+ * first, there is no reply.
+ */
+export class DeferredReply {
+  readonly #connection: Connection;
+  readonly #clock: Clock;
+  #timer: Timer | undefined;
+  /** Writes the reply of the blocked command; undefined while none is blocked. */
+  #onUnblock: (() => void) | undefined;
+  /** Called when the command stops blocking: by its event, the timeout, CLIENT UNBLOCK or a disconnect. */
+  #release: () => void = nothing;
+
+  constructor(connection: Connection, clock: Clock) {
+    this.#clock = clock;
+    this.#connection = connection;
+  }
+
+  /** Whether a command is blocked that CLIENT UNBLOCK can end. */
+  get isBlocked(): boolean {
+    return this.#onUnblock !== undefined;
+  }
+
+  /** Replies after `delayMs`. CLIENT UNBLOCK has no effect on this. */
+  after(delayMs: number, answer: () => void): void {
+    this.#begin();
+    this.#timer = this.#clock.after(delayMs, () => this.#end(answer));
+  }
+
+  /** Replies when `work` settles. */
+  when(work: Promise<void>, answer: (failure: Error | undefined) => void): void {
+    this.#begin();
+    work.then(
+      () => this.#end(() => answer(undefined)),
+      (failure: Error) => this.#end(() => answer(failure)),
+    );
+  }
+
+  /**
+   * Blocks the client. `onUnblock` writes the reply after `timeoutMs` (0 means never) or when unblocked
+   * earlier. `release` is called when blocking ends for any reason.
+   */
+  block(timeoutMs: number, onUnblock: () => void, release: () => void = nothing): void {
+    this.#begin();
+    this.#onUnblock = onUnblock;
+    this.#release = release;
+    if (timeoutMs > 0) this.#timer = longTimer(this.#clock, timeoutMs, () => this.unblock());
+  }
+
+  /**
+   * Unblocks the client with `answer`, by default the timeout reply. Returns false if no command is blocked.
+   */
+  unblock(answer: (() => void) | undefined = this.#onUnblock): boolean {
+    if (this.#onUnblock === undefined || answer === undefined) return false;
+    this.cancel();
+    this.#end(answer);
+    return true;
+  }
+
+  /** Whether the command that blocked with `onUnblock` is still blocked. */
+  isBlockedWith(onUnblock: () => void): boolean {
+    return this.#onUnblock === onUnblock;
+  }
+
+  /** Unblocks the command that blocked with `onUnblock`. Does nothing if it is no longer the blocked one. */
+  unblockFrom(onUnblock: () => void, answer: () => void = onUnblock): void {
+    if (this.isBlockedWith(onUnblock)) this.unblock(answer);
+  }
+
+  /** Stops blocking without a reply. */
+  cancel(): void {
+    this.#onUnblock = undefined;
+    this.#timer?.cancel();
+    this.#release();
+    this.#release = nothing;
+  }
+
+  #begin(): void {
+    assert(!this.isBlocked, "a blocked client executes no further command");
+    this.#connection.answersLater();
+  }
+
+  #end(answer: () => void): void {
+    if (this.#connection.isGone) return;
+    answer();
+    this.#connection.answered();
+  }
+}
+
+function nothing(): void {}

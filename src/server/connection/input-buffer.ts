@@ -1,0 +1,73 @@
+import { limits } from "../../base/limits.ts";
+
+/** A client's unprocessed input: the range [start, end) of a buffer that grows and shrinks as needed. */
+export class InputBuffer {
+  bytes: Buffer = nothing;
+  start = 0;
+  end = 0;
+
+  get length(): number {
+    return this.end - this.start;
+  }
+
+  /** Size of the buffer. */
+  get capacity(): number {
+    return this.bytes.length;
+  }
+
+  /**
+   * Appends bytes [from, to). `announced` is the length from the command's header, or 0. Returns true if the
+   * buffer had to grow.
+   */
+  add(buffer: Buffer, from: number, to: number, announced: number): boolean {
+    const length = this.length + to - from;
+    const isGrowing = length > this.bytes.length;
+    if (isGrowing) this.#moveTo(Buffer.allocUnsafeSlow(this.#capacityFor(length, announced)));
+    else if (this.start + length > this.bytes.length) this.#moveTo(this.bytes);
+    buffer.copy(this.bytes, this.end, from, to);
+    this.end += to - from;
+    return isGrowing;
+  }
+
+  /**
+   * Discards the first `count` bytes; does nothing if the connection has closed meanwhile. The replica may
+   * keep referencing the memory of a large command, so the remainder then moves to a new buffer.
+   */
+  drop(count: number): void {
+    if (this.length === 0) return;
+    this.start += count;
+    if (this.length === 0) this.clear();
+    else if (count > limits.wholeArgumentBytesMax || this.length < this.bytes.length / 4) this.#shrink();
+  }
+
+  clear(): void {
+    this.bytes = nothing;
+    this.start = 0;
+    this.end = 0;
+  }
+
+  #moveTo(target: Buffer): void {
+    this.bytes.copy(target, 0, this.start, this.end);
+    this.end = this.length;
+    this.start = 0;
+    this.bytes = target;
+  }
+
+  /**
+   * The next capacity: twice the current one, or the announced length once an eighth of it has arrived, which
+   * saves copies.
+   */
+  #capacityFor(length: number, announced: number): number {
+    if (announced >= length && announced <= length * 8) return announced;
+    return Math.max(length, this.bytes.length * 2, capacityMin);
+  }
+
+  #shrink(): void {
+    if (this.bytes.length <= limits.receiveBytes) return;
+    this.#moveTo(Buffer.allocUnsafeSlow(Math.max(this.length, capacityMin)));
+  }
+}
+
+const nothing: Buffer = Buffer.alloc(0);
+/** The minimum capacity. Most requests that are split across reads fit into it. */
+const capacityMin = 1024;

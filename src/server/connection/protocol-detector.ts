@@ -1,0 +1,64 @@
+import type { Clock, Timer } from "../../platform/clock.ts";
+import { likelyProtocol, Opening, type Protocol } from "../../protocol/protocol-detector.ts";
+
+/**
+ * Detects the protocol of a connection that starts with inline commands. After 50 ms without input, the
+ * client is assumed to be waiting for a reply. Several lines at once come from a program, which may pause
+ * between them, so the timeout is 50 ms per line, up to half a second. If lines keep arriving, the protocol
+ * is decided after one second.
+ */
+export class ProtocolDetector {
+  readonly #opening: Opening;
+  readonly #clock: Clock;
+  readonly #onWait: () => void;
+  #timer: Timer | undefined;
+  /** Timer ticks since the first line arrived. */
+  #ticks = 0;
+  /** Timer ticks since the last input. */
+  #idleTicks = 0;
+
+  /** `onWait` is called once, when the client appears to be waiting for a reply to the buffered lines. */
+  constructor(isUnauthenticated: () => boolean, clock: Clock, onWait: () => void) {
+    this.#opening = new Opening(isUnauthenticated);
+    this.#clock = clock;
+    this.#onWait = onWait;
+  }
+
+  /** The offset after the PING line, once `next` has returned "ping". */
+  get position(): number {
+    return this.#opening.position;
+  }
+
+  /**
+   * Returns the protocol, "ping" for a PING that both protocols answer identically, or undefined if more
+   * input is needed.
+   */
+  next(bytes: Buffer, at: number, end: number): Protocol | "ping" | undefined {
+    const found = this.#opening.next(bytes, at, end);
+    if (found !== undefined) return found;
+    if (this.#ticks > ticksMax) return likelyProtocol(bytes, at, end);
+    this.#idleTicks = 0;
+    if (this.#opening.lineCount > 0) this.#timer ??= this.#clock.every(tickMs, () => this.#tick());
+    return undefined;
+  }
+
+  /** Stops the timer, because the protocol is known or the connection is closed. */
+  cancel(): void {
+    this.#timer?.cancel();
+  }
+
+  /**
+   * Waits two ticks per line: if the event loop was blocked, input that arrived meanwhile is read between the
+   * two.
+   */
+  #tick(): void {
+    this.#ticks++;
+    if (++this.#idleTicks < 2 * Math.min(this.#opening.lineCount, countedLinesMax)) return;
+    this.cancel();
+    this.#onWait();
+  }
+}
+
+const tickMs = 25;
+const countedLinesMax = 10;
+const ticksMax = 40;

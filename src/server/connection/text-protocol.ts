@@ -1,0 +1,138 @@
+import { encodeArguments } from "../../engine/executor/transaction.ts";
+import type { Arguments } from "../../protocol/arguments.ts";
+import { type TextDecoder, type TextVerb, textLine, textReply } from "../../protocol/text.ts";
+import { forwardsWrites, leaderAddress, statusLine } from "../cluster/node-status.ts";
+import type { Connection } from "./connection.ts";
+import { dispatch } from "./dispatch.ts";
+
+const help = `GET key                    VALUE data | NOT_FOUND
+SET key value with spaces  OK
+DELETE key (or DEL)        OK | NOT_FOUND
+WHO_IS_LEADER              LEADER host:port | NO_LEADER
+STATUS                     what this node knows of itself
+PING                       +PONG
+AUTH password              OK
+QUIT                       closes the connection`;
+
+/**
+ * Implements the text protocol on a connection: executes its verbs and translates RESP replies into lines.
+ */
+export class TextProtocol {
+  readonly #connection: Connection;
+  readonly #decoder: TextDecoder;
+  /** Position in `out` of the RESP reply to translate next. */
+  #mark = 0;
+  /**
+   * The verb that the reply belongs to. The decoder may be at the next line by the time the reply arrives.
+   */
+  #verb: TextVerb = "PING";
+  #isTranslating = false;
+  #hasHadLine = false;
+
+  constructor(connection: Connection, decoder: TextDecoder) {
+    this.#connection = connection;
+    this.#decoder = decoder;
+  }
+
+  /**
+   * Executes a line. Returns false while the previous reply is outstanding, since only one command runs at a
+   * time.
+   */
+  execute(args: Arguments): boolean {
+    const connection = this.#connection;
+    this.#hasHadLine = true;
+    if (connection.isWaiting) return false;
+    if (args.count === 0) {
+      this.#ownVerb();
+      return true;
+    }
+    if (this.#isForLeader()) return true;
+    this.#mark = connection.out.length;
+    this.#verb = this.#decoder.verb;
+    if (!dispatch(connection, this.#verb === "AUTH" ? this.#withUser(args) : args)) return false;
+    if (connection.isWaiting) this.#awaitReply();
+    else this.#translate();
+    return true;
+  }
+
+  /** Everything after AUTH is the password, including spaces, unless its first word is a user name. */
+  #withUser(args: Arguments): Arguments {
+    const { access, settings } = this.#connection.server;
+    const [, user = "", password = ""] = /^([^ ]+) (.+)$/s.exec(args.text(1)) ?? [];
+    if (!access.users.has(user) || settings.requirepass.startsWith(`${user} `)) return args;
+    return encodeArguments(["AUTH", user, password].map((word) => Buffer.from(word, "latin1")));
+  }
+
+  /** Whether `out` may contain an untranslated reply, which must not be sent. */
+  get isTranslating(): boolean {
+    return this.#isTranslating;
+  }
+
+  /** Translates the reply of a command that was answered later. */
+  settled(): void {
+    this.#isTranslating = false;
+    this.#translate();
+  }
+
+  /**
+   * Handles input that ends in the middle of a line. The line is not executed, since `SET a 5` may be a
+   * truncated `SET a 50`. A client that has sent nothing else, such as `printf 'SET a 5' | nc`, gets an error
+   * rather than no reply at all.
+   */
+  endedWithinLine(): void {
+    if (!this.#hasHadLine) this.error("the last line has no end, so it was not carried out");
+  }
+
+  /** Writes an error line. */
+  error(reason: string): void {
+    this.#hasHadLine = true;
+    this.#connection.out.raw(textLine(`ERROR ${reason}`));
+  }
+
+  /**
+   * Replies NOT_LEADER to a write if another node leads, since the text protocol does not forward writes.
+   * Returns whether it replied.
+   */
+  #isForLeader(): boolean {
+    const { out, server, state } = this.#connection;
+    const { verb } = this.#decoder;
+    if ((verb !== "SET" && verb !== "DELETE") || !forwardsWrites(server)) return false;
+    if (server.mustAuthenticate(state)) return false;
+    const leader = leaderAddress(server);
+    out.raw(textLine(leader === "" ? "ERROR no leader" : `NOT_LEADER leader=${leader}`));
+    return true;
+  }
+
+  #awaitReply(): void {
+    const { out } = this.#connection;
+    // Send the replies from before this command: they need not wait for it.
+    if (out.length === this.#mark) this.#connection.sendReplies();
+    this.#mark = Math.min(this.#mark, out.length);
+    this.#isTranslating = true;
+  }
+
+  #translate(): void {
+    const { out } = this.#connection;
+    out.raw(textReply(this.#verb, out.cut(this.#mark)));
+  }
+
+  #ownVerb(): void {
+    const { out, server, state } = this.#connection;
+    const { verb } = this.#decoder;
+    if (verb === "QUIT") {
+      this.#connection.closeWhenSent();
+    } else if (verb === "HELP") {
+      out.raw(textLine(help));
+    } else if (server.mustAuthenticate(state)) {
+      out.raw(textLine("ERROR NOAUTH Authentication required."));
+    } else if (verb === "PING") {
+      // Redis clients probe with an inline PING, and expect Redis' line end.
+      out.simple("PONG");
+    } else if (verb === "STATUS") {
+      out.raw(textLine(statusLine(server)));
+    } else {
+      const leader = leaderAddress(server);
+      out.raw(textLine(leader === "" ? "NO_LEADER" : `LEADER ${leader}`));
+    }
+  }
+}
