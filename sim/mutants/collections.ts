@@ -17,7 +17,7 @@ export const collections: readonly Mutant[] = [
     rule: "Fields expire by the time of entries (src/engine/README.md).",
     foundBy: ["simulator"],
     file: "replica/pipeline.js",
-    right: "this.#engine.tidy();",
+    right: "this.#engine.maintain();",
     wrong: `for (const keyspace of this.#engine.keyspaces) {
             const before = { ...keyspace.context };
             keyspace.context.now = keyspace.context.estimate = this.#clock.wallMs();
@@ -31,8 +31,8 @@ export const collections: readonly Mutant[] = [
     rule: "What a transaction drops stays until it is committed (src/engine/storage/trees/nodes.ts).",
     foundBy: ["simulator"],
     file: "engine/storage/trees/nodes.js",
-    right: "this.#readers.context.isUndoable ? this.#dropped : this.#bin",
-    wrong: "this.#bin",
+    right: "this.#readers.context.isUndoable ? this.#dropped : this.#garbage",
+    wrong: "this.#garbage",
   },
   {
     name: "order-of-its-own",

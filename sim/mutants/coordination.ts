@@ -43,7 +43,7 @@ export const coordination: readonly Mutant[] = [
     foundBy: ["simulator"],
     run: { programs: 5 },
     file: "engine/state/history/change-reader.js",
-    right: "if (revision !== last && (passed >= most || bytes > bytesPerReading))",
+    right: "if (revision !== last && (passed >= most || bytes > bytesPerRead))",
     wrong: `if (revision === last && passed > 1)
                 return { changes, next: revision + 1, passed };
             if (revision !== last && (passed >= most || bytes > bytesPerReading))`,
@@ -55,8 +55,8 @@ export const coordination: readonly Mutant[] = [
     foundBy: ["simulator"],
     run: { programs: 5 },
     file: "engine/state/history/history.js",
-    right: "this.#begins(db, readNumber(found, 0), readNumber(found, 6));",
-    wrong: "this.#begins(db, this.#context.revision, this.#context.revision + 1);",
+    right: "this.#setStart(db, readNumber(found, 0), readNumber(found, 6));",
+    wrong: "this.#setStart(db, this.#context.revision, this.#context.revision + 1);",
   },
   {
     name: "renewal-adds-nothing",

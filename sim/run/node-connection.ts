@@ -13,7 +13,7 @@ import {
   type ReadMode,
   type Replica,
   type Request,
-  type Trouble,
+  type Unavailability,
 } from "../../src/replica/contract.ts";
 import type { Settlement } from "../checkers/settlement.ts";
 import type { NodeLife } from "./node.ts";
@@ -199,7 +199,7 @@ class ConnectionOutput extends ReplyWriter {
 }
 
 /** As src/server has it (dispatch.ts). */
-function refusalOf(trouble: Trouble | undefined, command: Command): string | undefined {
+function refusalOf(trouble: Unavailability | undefined, command: Command): string | undefined {
   if (trouble === undefined) return undefined;
   if (trouble.everything !== undefined) return trouble.everything;
   const isWrite = command.isWrite || command.name === "exec";

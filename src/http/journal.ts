@@ -1,5 +1,5 @@
 import { version } from "../base/version.ts";
-import type { Trouble } from "../replica/contract.ts";
+import type { Unavailability } from "../replica/contract.ts";
 import { type MemberInfo, type Topology, topologyOf } from "../server/cluster/topology.ts";
 import type { ServerContext } from "../server/context.ts";
 import type { ClusterEvent } from "./api.ts";
@@ -168,7 +168,7 @@ function byId({ members }: Topology): ReadonlyMap<string, MemberInfo> {
  * Returns the disk problem (MISCONF) that causes writes to be rejected, or "" if there is none. Loading and
  * elections do not count.
  */
-function textOf(trouble: Trouble | undefined): string {
+function textOf(trouble: Unavailability | undefined): string {
   const text = trouble?.everything ?? trouble?.everyWrite ?? trouble?.growth ?? "";
   return text.startsWith("MISCONF ") ? text.slice("MISCONF ".length) : "";
 }

@@ -3,7 +3,7 @@ import { version } from "../base/version.ts";
 import type { Clock, Timer } from "../platform/clock.ts";
 import type { Logger } from "../platform/logger.ts";
 import type { Random } from "../platform/random.ts";
-import type { WriteTracer, WriteWay } from "../replica/contract.ts";
+import type { WriteTimings, WriteTracer } from "../replica/contract.ts";
 
 export interface TraceParts {
   readonly clock: Clock;
@@ -58,7 +58,7 @@ export class WriteTraces implements WriteTracer {
     return true;
   }
 
-  trace(way: WriteWay): void {
+  trace(way: WriteTimings): void {
     const { offeredMs, sealedMs, committedMs, endMs, error } = way;
     const { clock } = this.#parts;
     // OpenTelemetry uses nanoseconds since 1970. All spans of a trace use the same clock offset, so that they

@@ -1,5 +1,5 @@
 import { assert } from "../base/assert.ts";
-import type { Trouble } from "./contract.ts";
+import type { Unavailability } from "./contract.ts";
 import { corrupt, failedInstalling, loading } from "./errors.ts";
 
 /**
@@ -18,7 +18,7 @@ type Stage = "loading" | "starting" | "serving" | "installing";
  */
 export class Condition {
   /** The writes that are rejected because the disk is full or almost full. */
-  shortage: Trouble | undefined;
+  shortage: Unavailability | undefined;
   /** Whether the state is being replaced because it failed the state check. */
   isCorrupt = false;
   /** The code of the disk error that stopped all writing. */
@@ -27,14 +27,14 @@ export class Condition {
   isDiscarded = false;
   #stage: Stage = "loading";
   /** Why this member has left consensus. A failure is permanent. */
-  #failure: Trouble | undefined;
+  #failure: Unavailability | undefined;
 
-  get trouble(): Trouble | undefined {
+  get trouble(): Unavailability | undefined {
     const failure = this.#failure;
     if (this.#stage === "serving") return failure ?? this.shortage;
     // A member that failed while installing a snapshot has a partial state, and can never serve from it.
-    const isHalfForGood = this.#stage === "installing" && failure !== undefined && failure !== loading;
-    if (isHalfForGood) return failedInstalling;
+    const isIncomplete = this.#stage === "installing" && failure !== undefined && failure !== loading;
+    if (isIncomplete) return failedInstalling;
     return this.isCorrupt ? corrupt : loading;
   }
 
@@ -71,7 +71,7 @@ export class Condition {
   }
 
   /** Records that consensus has stopped. Reads are still answered from the state applied so far. */
-  fails(failure: Trouble): void {
+  fails(failure: Unavailability): void {
     this.#failure = failure;
     if (this.#stage === "starting") this.#stage = "serving";
   }

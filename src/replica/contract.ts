@@ -4,7 +4,7 @@ import type { Eviction } from "../engine/state/eviction/eviction.ts";
 import type { ChangeReader } from "../engine/state/history/change-reader.ts";
 import type { StoredSettings } from "../engine/state/stored-settings.ts";
 import type { Users } from "../engine/state/users/users.ts";
-import type { FormLimits } from "../engine/structures/collections/forms.ts";
+import type { FormLimits } from "../engine/structures/collections/encodings.ts";
 import type { Arguments } from "../protocol/arguments.ts";
 import type { Command } from "../protocol/commands/row.ts";
 import type { ReplyWriter } from "../protocol/reply-writer.ts";
@@ -43,7 +43,7 @@ export interface Replica {
   readonly waiting: WaitingCommands;
 
   /** Which commands are rejected at the moment, and why; undefined if none are. */
-  readonly trouble: Trouble | undefined;
+  readonly trouble: Unavailability | undefined;
 
   /** The state of the log and snapshots; undefined without a data directory. */
   readonly persistence: Persistence | undefined;
@@ -74,11 +74,11 @@ export interface Replica {
 export interface WriteTracer {
   /** Whether to trace the batch that is sealed at `nowMs`, in monotonic ms. */
   wants(nowMs: number): boolean;
-  trace(way: WriteWay): void;
+  trace(way: WriteTimings): void;
 }
 
 /** The timings of a batch of writes at the node that accepted it, in monotonic ms. */
-export interface WriteWay {
+export interface WriteTimings {
   /** When the first command was submitted. `sealedMs` is when the batch left for the leader's log. */
   readonly offeredMs: number;
   readonly sealedMs: number;
@@ -168,7 +168,7 @@ export interface Origin {
  * The errors with which the server rejects classes of commands before submitting them. An undefined class is
  * accepted.
  */
-export interface Trouble {
+export interface Unavailability {
   /** The error for all commands that read or write data. */
   readonly everything: string | undefined;
   readonly everyWrite: string | undefined;

@@ -16,9 +16,9 @@ import type { DurableOptions } from "./durable-options.ts";
 import { DurableReplica } from "./durable-replica.ts";
 import {
   applyFailed,
-  diskTrouble,
+  diskFailed,
   loading,
-  outdatedTrouble,
+  releaseOutdated,
   unknownInTime,
   unknownOutcome,
   unknownSinceApplyFailed,
@@ -240,7 +240,7 @@ export class DurableMember implements Persistence, FailureHandler {
   #outdated(message: string): void {
     if (this.#condition.hasFailed) return;
     this.#parts.logger.error(`${message}; until then this node answers stale reads only`);
-    this.member.fail(outdatedTrouble(message), unknownSinceOutdated);
+    this.member.fail(releaseOutdated(message), unknownSinceOutdated);
   }
 
   #diskFailed(code: string, message: string): void {
@@ -248,8 +248,8 @@ export class DurableMember implements Persistence, FailureHandler {
     reached("disk-failed");
     this.#condition.diskFailure = code;
     this.#parts.logger.error(`${message}: nothing is written any more; fix the disk and restart the node`);
-    if (this.#supervisor === undefined) this.#condition.fails(diskTrouble(code));
-    else this.member.fail(diskTrouble(code), unknownOutcome(code));
+    if (this.#supervisor === undefined) this.#condition.fails(diskFailed(code));
+    else this.member.fail(diskFailed(code), unknownOutcome(code));
   }
 }
 

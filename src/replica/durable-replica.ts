@@ -10,7 +10,7 @@ import {
   type Replica,
   type Request,
   type Store,
-  type Trouble,
+  type Unavailability,
   type Verdict,
   type WaitingCommands,
 } from "./contract.ts";
@@ -63,7 +63,7 @@ export class DurableReplica implements Replica {
     return DONE;
   }
 
-  get trouble(): Trouble | undefined {
+  get trouble(): Unavailability | undefined {
     return this.#condition.trouble;
   }
 

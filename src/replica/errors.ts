@@ -1,13 +1,13 @@
-import type { Trouble } from "./contract.ts";
+import type { Unavailability } from "./contract.ts";
 
-export const loading: Trouble = {
+export const loading: Unavailability = {
   everything: "LOADING kvorum is loading the dataset in memory",
   everyWrite: undefined,
   growth: undefined,
 };
 
 /** Refuses every command while a member that failed the state check waits for a snapshot. Clients retry after LOADING. */
-export const corrupt: Trouble = {
+export const corrupt: Unavailability = {
   everything:
     "LOADING this member's data differs from the majority's and is being replaced: retry, or use another member",
   everyWrite: undefined,
@@ -18,7 +18,7 @@ export const corrupt: Trouble = {
  * Rejects writes after a failed write or fsync. The contents of the disk are unknown then, so nothing is
  * written to it again.
  */
-export function diskTrouble(code: string): Trouble {
+export function diskFailed(code: string): Unavailability {
   return {
     everything: undefined,
     everyWrite: `MISCONF the disk failed (${code}): this node takes no more writes, reads go on; mend the disk and restart the node`,
@@ -27,7 +27,7 @@ export function diskTrouble(code: string): Trouble {
 }
 
 /** The disk failed while a snapshot was being installed. The state is incomplete, so every command is refused. */
-export const failedInstalling: Trouble = {
+export const failedInstalling: Unavailability = {
   everything:
     "MISCONF the disk failed while the leader's state was being loaded: this node answers nothing; mend the disk and restart the node",
   everyWrite: undefined,
@@ -35,7 +35,7 @@ export const failedInstalling: Trouble = {
 };
 
 /** Refuses every command after applying an entry has thrown: the state may contain half of a command. */
-export const applyFailed: Trouble = {
+export const applyFailed: Unavailability = {
   everything: "MISCONF this member failed to apply a log entry and is exiting: see its log",
   everyWrite: undefined,
   growth: undefined,
@@ -48,7 +48,7 @@ export const unknownSinceApplyFailed =
 /**
  * Rejects writes after the cluster has raised its engine version to one that this release does not support.
  */
-export function outdatedTrouble(reason: string): Trouble {
+export function releaseOutdated(reason: string): Unavailability {
   const everyWrite = `MISCONF ${reason}; this node takes no more writes, and knows nothing that is newer`;
   return { everything: undefined, everyWrite, growth: undefined };
 }
@@ -56,14 +56,14 @@ export function outdatedTrouble(reason: string): Trouble {
 /**
  * Rejects writes that may need more space. No write has failed, and the log still has space for deletions.
  */
-export const diskAlmostFull: Trouble = {
+export const diskAlmostFull: Unavailability = {
   everything: undefined,
   everyWrite: undefined,
   growth: "MISCONF the disk is almost full: writes that may need room are refused until there is some",
 };
 
 /** Rejects all writes, because the log has no space left even for deletions. No write has failed. */
-export const diskFull: Trouble = {
+export const diskFull: Unavailability = {
   everything: undefined,
   everyWrite: "MISCONF the disk is full: writes are refused until there is room on it",
   growth: undefined,

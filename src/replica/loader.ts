@@ -12,7 +12,7 @@ import { Applier } from "./apply/applier.ts";
 import type { AppliedState } from "./apply/progress.ts";
 import type { DurableOptions } from "./durable-options.ts";
 import {
-  begin,
+  bootstrap,
   configurationAt,
   configurationsOf,
   firstOf,
@@ -85,7 +85,7 @@ export class Loader {
     });
     await directory.snapshots.fallBackTo(base);
     this.log = log;
-    await begin(directory, log, first);
+    await bootstrap(directory, log, first);
     const state = await this.#replay(log, base, first);
     return { log, hardState: await directory.hardState(), first, state, snapshotIndex: base.index };
   }

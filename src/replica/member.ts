@@ -18,7 +18,7 @@ import {
   type Persistence,
   type Replica,
   type Request,
-  type Trouble,
+  type Unavailability,
   type Verdict,
   type WriteTracer,
 } from "./contract.ts";
@@ -91,7 +91,7 @@ export class Member implements Replica, Administration {
   #tick(): void {
     this.store.tick();
     this.consensus.tick();
-    this.#growth.look(this.#clock.monotonicMs(), this.#log.lastIndex, this.#log.appendedBytes);
+    this.#growth.sample(this.#clock.monotonicMs(), this.#log.lastIndex, this.#log.appendedBytes);
     this.#pipeline.tick();
   }
 
@@ -106,7 +106,7 @@ export class Member implements Replica, Administration {
     return isWrite ? this.#writes.submit(request) : this.#reads.submit(request);
   }
 
-  get trouble(): Trouble | undefined {
+  get trouble(): Unavailability | undefined {
     return this.#condition.trouble;
   }
 
@@ -197,7 +197,7 @@ export class Member implements Replica, Administration {
 
   /** Whether all accepted commands are answered. */
   get isAtRest(): boolean {
-    return this.#pipeline.queue.isAtRest;
+    return this.#pipeline.queue.isIdle;
   }
 
   /** See ApplyLoop.whenApplied. */
@@ -208,7 +208,7 @@ export class Member implements Replica, Administration {
   // Control, for the same callers
 
   /** Sets which writes are rejected for lack of disk space; undefined means none. */
-  set shortage(shortage: Trouble | undefined) {
+  set shortage(shortage: Unavailability | undefined) {
     this.#condition.shortage = shortage;
   }
 
@@ -244,7 +244,7 @@ export class Member implements Replica, Administration {
   /**
    * Leaves consensus permanently. Pending commands get the error `outcome`, and `trouble` states which later commands are rejected.
    */
-  fail(trouble: Trouble, outcome: string): void {
+  fail(trouble: Unavailability, outcome: string): void {
     this.#condition.fails(trouble);
     this.#pipeline.fail(outcome);
   }

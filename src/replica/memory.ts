@@ -44,14 +44,14 @@ export class MemoryReplica implements Replica {
   readonly #longReads: LongReads;
   readonly #longWrite: WriteInSlices;
   #isOpen = true;
-  #knowsTime = false;
+  #isTimeFresh = false;
 
   constructor(engine: Engine, clock: Clock) {
     this.#engine = engine;
     this.#clock = clock;
     engine.raiseVersion(engineVersionMax);
     this.#time = new ClusterTime(clock, engine, true);
-    this.#longReads = new LongReads(clock, () => this.#learnTime());
+    this.#longReads = new LongReads(clock, () => this.#refreshTime());
     this.#longWrite = new WriteInSlices(clock);
     this.waiting = new WaitingClients({
       id: "memory",
@@ -59,15 +59,15 @@ export class MemoryReplica implements Replica {
       clock,
       offer: (args, db, origin) => this.#offer(args, db, origin),
     });
-    this.store = new EngineStore(engine, () => this.#learnTime());
+    this.store = new EngineStore(engine, () => this.#refreshTime());
     this.#ticks = clock.every(tickMs, () => this.#tick());
   }
 
   submit(request: Request): Verdict {
     const { command, args, db, origin } = request;
     if (this.#longReads.has(origin)) return FULL;
-    if (this.#longWrite.isUnderWay) return this.#submitBeside(request);
-    if (!this.#knowsTime) this.#learnTime();
+    if (this.#longWrite.isRunning) return this.#submitDuringLongWrite(request);
+    if (!this.#isTimeFresh) this.#refreshTime();
     if (command.becomesItem && !this.#engine.executor.hasRoomFor(command, args)) {
       origin.out.error(outOfMemory);
       return DONE;
@@ -102,11 +102,11 @@ export class MemoryReplica implements Replica {
    */
   #offer(args: Arguments, db: number, origin: Origin): Verdict {
     this.#clock.nextTurn(() => {
-      if (this.#longWrite.isUnderWay) {
+      if (this.#longWrite.isRunning) {
         this.#offer(args, db, origin);
         return;
       }
-      this.#learnTime();
+      this.#refreshTime();
       this.#engine.executor.execute(commandOf(args), args, db, origin.out);
       origin.answered();
     });
@@ -114,7 +114,7 @@ export class MemoryReplica implements Replica {
   }
 
   /** Answers a read during a long write, from the state before that write. Any other command has to wait. */
-  #submitBeside({ command, args, db, origin }: Request): Verdict {
+  #submitDuringLongWrite({ command, args, db, origin }: Request): Verdict {
     if (command.route === "read" && !mayWait(command, args) && !this.#longWrite.isOf(origin)) {
       const { out } = origin;
       const before = out.length;
@@ -147,19 +147,19 @@ export class MemoryReplica implements Replica {
    * Reads the clock once per event loop iteration, and removes expired keys before a command sees the new
    * time.
    */
-  #learnTime(): void {
-    if (this.#knowsTime || this.#longWrite.isUnderWay) return;
-    this.#knowsTime = true;
+  #refreshTime(): void {
+    if (this.#isTimeFresh || this.#longWrite.isRunning) return;
+    this.#isTimeFresh = true;
     this.#engine.advance(this.#time.estimate(), limits.expiredPerTurn);
     this.#clock.nextTurn(() => {
-      this.#knowsTime = false;
+      this.#isTimeFresh = false;
     });
   }
 
   #tick(): void {
     this.store.tick();
-    if (!this.#isOpen || this.#longWrite.isUnderWay) return;
-    this.#engine.tidy();
+    if (!this.#isOpen || this.#longWrite.isRunning) return;
+    this.#engine.maintain();
     this.waiting.tick();
     const now = this.#time.estimate();
     const wallAheadMs = this.#time.correctedWallAheadMs([]);

@@ -210,7 +210,7 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
 
   /** Waits until all accepted commands are answered, then stops consensus. */
   async close(): Promise<void> {
-    if (!this.queue.isAtRest) {
+    if (!this.queue.isIdle) {
       await new Promise<void>((resolve) => {
         this.#onIdle = resolve;
       });
@@ -226,17 +226,17 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
     const engine = this.#engine;
     const { writeTimeoutMs, leaderWaitMs } = this.#settings;
     if (!this.#isOpen || this.#condition.hasFailed || this.#condition.isLoading) return;
-    this.#engine.tidy();
+    this.#engine.maintain();
     this.changes.tick();
     this.holders.tick();
-    this.ownEntries.look();
+    this.ownEntries.tick();
     const isLeaderless = this.#clock.monotonicMs() - this.#leaderlessSinceMs > leaderWaitMs;
-    const isLate = this.queue.giveUp(writeTimeoutMs, isLeaderless);
-    if (this.#quorums.tick(this.#kept.areThere) || isLate) this.#wantsRun = true;
+    const isLate = this.queue.expire(writeTimeoutMs, isLeaderless);
+    if (this.#quorums.tick(this.#kept.hasReplies) || isLate) this.#wantsRun = true;
     this.writes.tick();
     this.waiting.tick();
     const timeMs = this.time.estimate();
-    this.waiting.giveUp(timeMs - writeTimeoutMs);
+    this.waiting.expire(timeMs - writeTimeoutMs);
     const isDue = engine.isDue(timeMs) || engine.waiters.earliest <= timeMs;
     if (this.consensus.leads && isDue) this.queue.addTick();
     this.#proposer.run();
@@ -283,7 +283,7 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
       this.loop.run();
     }
     this.#isRunning = false;
-    this.holders.look();
+    this.holders.report();
   }
 
   received(message: PeerMessage): void {
@@ -335,7 +335,7 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
   progressed(): void {
     const { consensus, reads } = this;
     const { applied } = this.progress;
-    if (this.#kept.areThere) this.#kept.release(this.#clock.monotonicMs() - this.#settings.writeTimeoutMs);
+    if (this.#kept.hasReplies) this.#kept.release(this.#clock.monotonicMs() - this.#settings.writeTimeoutMs);
     this.changes.applied(applied);
     if (consensus.isWholeCluster) this.#log.evict(applied.index);
     reads.isAtOnce = consensus.isAlone && consensus.leads && applied.term === consensus.term;
@@ -346,6 +346,6 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
     }
     this.#proposer.run();
     this.queue.drain();
-    if (this.queue.isAtRest) this.#onIdle?.();
+    if (this.queue.isIdle) this.#onIdle?.();
   }
 }

@@ -9,7 +9,7 @@ import type { Changes } from "../engine/state/changes.ts";
 import type { Eviction } from "../engine/state/eviction/eviction.ts";
 import { ChangeReader } from "../engine/state/history/change-reader.ts";
 import type { Users } from "../engine/state/users/users.ts";
-import type { FormLimits } from "../engine/structures/collections/forms.ts";
+import type { FormLimits } from "../engine/structures/collections/encodings.ts";
 import type { Arguments } from "../protocol/arguments.ts";
 import type { Command } from "../protocol/commands/row.ts";
 import { commandOf } from "../protocol/commands/table.ts";

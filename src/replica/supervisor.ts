@@ -133,7 +133,7 @@ export class Supervisor implements SnapshotKeeper {
     this.#logVersion();
     if (!condition.hasFailed) this.guard.tick();
     if (condition.diskFailure !== undefined || this.snapshotter.refusal !== undefined) return;
-    this.upkeep.look();
+    this.upkeep.tick();
     if (this.#isSaveDueAfterSkip) persistence.save(true).catch(() => {});
   }
 
@@ -161,7 +161,7 @@ export class Supervisor implements SnapshotKeeper {
   async install({ index }: Snapshot): Promise<void> {
     this.guard.check.cancel();
     this.member.install();
-    await this.snapshotter.giveUp();
+    await this.snapshotter.abort();
     const state = await this.#parts.loader.loadReceived(index);
     if (this.isCorrupt) await this.guard.repair.finish(index);
     this.member.installed(state);
@@ -179,7 +179,7 @@ export class Supervisor implements SnapshotKeeper {
     if (!this.isCorrupt || this.#parts.loader.isAborted || snapshot.index < this.member.appliedIndex)
       return undefined;
     this.#repairing = this.snapshotter
-      .giveUp()
+      .abort()
       .then(adopt)
       .then(() => this.install(snapshot));
     return this.#repairing;

@@ -215,7 +215,7 @@ test("records stand in a snapshot as they did", async () => {
     (chunk) => void chunks.push(Buffer.from(chunk)),
   );
   const engine = new Engine(meta.hashKey);
-  engine.begin(meta.revision, meta.timeMs, meta.keys);
+  engine.beginLoading(meta.revision, meta.timeMs, meta.keys);
   for (const chunk of chunks) loadChunk(engine, chunk);
   const image = new Image(engine);
   image.next(Number.POSITIVE_INFINITY);

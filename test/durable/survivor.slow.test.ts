@@ -23,7 +23,7 @@ async function recover(disk: SimDisk): Promise<Found> {
     ...{ disk, directory: "/data", clock: new MortalClock(), random: new Prng(77) },
   });
   try {
-    return { facts: survivor.facts, meta: await survivor.found() };
+    return { facts: survivor.facts, meta: await survivor.bootstrap() };
   } finally {
     await survivor.close();
   }

@@ -132,7 +132,7 @@ function newEngine(): Engine {
 export function restored(engine: Engine): Engine {
   const image = new Image(engine);
   const copy = new Engine(engine.keyspaces[0]!.hashKey);
-  copy.begin(image.revision, image.now, [], engine.version, engine.wallAheadMs);
+  copy.beginLoading(image.revision, image.now, [], engine.version, engine.wallAheadMs);
   for (let hasMore = true; hasMore; ) {
     hasMore = image.next(10_000);
     for (let chunk = image.take(); chunk !== undefined; chunk = image.take())

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { diskTrouble, unknownOutcome } from "../../src/replica/errors.ts";
+import { diskFailed, unknownOutcome } from "../../src/replica/errors.ts";
 import { ClusterRun } from "../support/replica/cluster-run.ts";
 import { until } from "../support/until.ts";
 
@@ -22,7 +22,7 @@ test("a member whose disk fails while the leader's state is loaded says so, and 
   let [meanwhile, isLoaded]: [string | undefined, boolean] = [undefined, false];
   member.install = () => {
     install();
-    member.fail(diskTrouble("EIO"), unknownOutcome("EIO"));
+    member.fail(diskFailed("EIO"), unknownOutcome("EIO"));
     meanwhile = member.trouble?.everything;
   };
   member.installed = (state) => {

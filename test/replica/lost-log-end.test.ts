@@ -85,7 +85,7 @@ test("a member that became the only voter in a truncated segment exits, and can 
   const parts = { disk, directory: "/data", clock: new MortalClock(), random: new Prng(1) };
   const survivor = await Survivor.open(parts);
   assert.equal(survivor.facts.knownLoss, "lostEntries");
-  await survivor.found();
+  await survivor.bootstrap();
   await survivor.close();
   const recovered = await DurableRun.start(disk, { nodeId: id });
   assert.equal(await recovered.client().call("GET", "kept"), "$1\r\n1\r\n");

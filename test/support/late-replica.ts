@@ -15,7 +15,7 @@ import {
   type Replica,
   type Request,
   type Store,
-  type Trouble,
+  type Unavailability,
   type Verdict,
   type WaitingCommands,
 } from "../../src/replica/contract.ts";
@@ -64,7 +64,7 @@ export class LateReplica implements Replica {
     };
   }
 
-  get trouble(): Trouble | undefined {
+  get trouble(): Unavailability | undefined {
     return this.#inner.trouble;
   }
 

@@ -54,7 +54,7 @@ async function recover({ data, forceNewCluster, yes, json }: RecoverOptions): Pr
     if (survivor.facts.knownLoss !== undefined) await write(process.stderr, warningText(survivor.facts));
     if (!yes) await ask(survivor.facts);
     const bar = await progressBar("recovering");
-    const meta = await survivor.found((part) => bar.update(part, 1)).finally(bar.stop);
+    const meta = await survivor.bootstrap((part) => bar.update(part, 1)).finally(bar.stop);
     await write(
       process.stdout,
       json ? jsonOf(data, survivor.facts, meta) : textOf(data, survivor.facts, meta),

@@ -2,7 +2,7 @@ import type { Command } from "../../protocol/commands/row.ts";
 import { commands } from "../../protocol/commands/table.ts";
 import type { EngineCommand, EngineCommands, KeyspaceEvent } from "../executor/engine-command.ts";
 import type { CommandTable, Handler } from "../executor/execution.ts";
-import { type ChangeNames, usualRemoval } from "../state/changes.ts";
+import { type ChangeNames, defaultRemovalEvent } from "../state/changes.ts";
 import { bitRangeCommands } from "./bitmap/bit-ranges.ts";
 import { bitfieldCommands } from "./bitmap/bitfield.ts";
 import { bitopCommands } from "./bitmap/bitop.ts";
@@ -157,7 +157,7 @@ export const isTransactionById: readonly boolean[] = commandsById.map(
 /** The event names of each command's changes, by command id. */
 export const changeNamesById: readonly ChangeNames[] = commandsById.map((command) => ({
   set: command === undefined || command.event === "none" ? "nothing" : command.event[1],
-  removed: command?.removalEvent?.[1] ?? usualRemoval,
+  removed: command?.removalEvent?.[1] ?? defaultRemovalEvent,
 }));
 
 /** The keyspace events of all commands. */

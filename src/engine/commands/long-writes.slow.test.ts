@@ -80,7 +80,7 @@ for (const [key, ...words] of writes) {
       // Reads in between see the state before the write, whatever they do to memory.
       assert.deepEqual([stateHash(one.engine), one.engine.revision, one.run("DUMP", key)], before);
       one.run("SUNION", "small", "b");
-      one.engine.tidy();
+      one.engine.maintain();
       writing.next();
     }
     assert.ok(slices >= 3, `${slices} slices`);
@@ -97,7 +97,7 @@ test("an image that is being taken has the state from before a long write", () =
   const image = new Image(engine);
   const writing = new Writing(client, ["SUNIONSTORE", "a", "a", "b"]);
   const copy = new Engine([1, 2]);
-  copy.begin(image.revision, image.now, [], engine.version);
+  copy.beginLoading(image.revision, image.now, [], engine.version);
   for (let goesOn = true; goesOn || !writing.isDone; ) {
     if (!writing.isDone) writing.next();
     goesOn = goesOn && image.next(100);

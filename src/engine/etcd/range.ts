@@ -45,7 +45,7 @@ interface RangeOptions {
  * transaction includes its earlier writes. Throws EtcdFault if the requested revision is compacted or in the
  * future.
  */
-export function answerRange(
+export function writeRange(
   state: State,
   request: RangeRequest,
   revision: number,
@@ -58,7 +58,7 @@ export function answerRange(
   checkRevision(state, request.revision, revision);
   const isPast = request.revision !== 0 && request.revision < revision;
   if (rangeEnd === undefined) {
-    answerKey(state, request, isPast, writer);
+    writeSingleKey(state, request, isPast, writer);
     return;
   }
   const range = keyRangeOf(key, rangeEnd);
@@ -92,7 +92,7 @@ export function answerRange(
     // cached then.
     const isWhole = isCommitted && (isPast || keyspace.deadlines.forEachExpired(() => {}) === 0);
     if (hasMore && last !== undefined && isWhole && request.sortOrder !== 2 && !isFiltered(request))
-      state.listings.noteBehind(isPast ? request.revision : revision, last, range.to, count - written);
+      state.listings.setRemaining(isPast ? request.revision : revision, last, range.to, count - written);
     return hasMore;
   }
 
@@ -109,7 +109,7 @@ export function answerRange(
       if (!isWanted(request, version)) return true;
       spend(stepsPerCopiedKeyValue + version.value.length);
       const one = copyOf(each, version);
-      bytes += one.key.length + one.version.value.length + foundBytes;
+      bytes += one.key.length + one.version.value.length + keyOverheadBytes;
       if (bytes > limits.listingBytesMax) throw tooLong();
       found.push(one);
       return found.length <= sortedMax;
@@ -156,7 +156,7 @@ export function countingOf(state: State, request: RangeRequest): Slice {
     count += part.count;
     from = part.next;
     if (from !== undefined) return false;
-    listings.note(revision, range.from, range.to, count);
+    listings.set(revision, range.from, range.to, count);
     return true;
   };
 }
@@ -169,7 +169,7 @@ export function checkRevision({ history }: State, revision: number, now: number)
 }
 
 /** Writes the reply for a range of a single key. */
-function answerKey(state: State, request: RangeRequest, isPast: boolean, writer: ProtobufWriter): void {
+function writeSingleKey(state: State, request: RangeRequest, isPast: boolean, writer: ProtobufWriter): void {
   const { key } = request;
   const keyspace = state.keyspaces[etcdDatabase]!;
   named.set(key, 0, key.length);
@@ -241,6 +241,6 @@ function tooLong(): EtcdFault {
 const changedKeysPerSlice = 1_000;
 const zero: Buffer = Buffer.alloc(1);
 /** The overhead of a key in bytes while it is sorted, which is more than its overhead in a reply. */
-export const foundBytes = 200;
+export const keyOverheadBytes = 200;
 const named: Span = new Span();
 const present: KeyVersion = new KeyVersion();

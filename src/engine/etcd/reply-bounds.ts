@@ -6,7 +6,7 @@ import type { State } from "../state/state.ts";
 import { RowKey } from "../state/tables/row-key.ts";
 import { Rows, tables } from "../state/tables/tables.ts";
 import { Span } from "../storage/trees/item.ts";
-import { foundBytes, keyRangeOf } from "./range.ts";
+import { keyOverheadBytes, keyRangeOf } from "./range.ts";
 import type { RangeRequest } from "./requests.ts";
 
 /**
@@ -26,7 +26,7 @@ export class ReplyBounds {
     this.#state = state;
     const sizes: Size[] = [];
     const add = (key: Span, { created, modified, value }: KeyVersion): boolean => {
-      const bytes = key.length + value.length + foundBytes;
+      const bytes = key.length + value.length + keyOverheadBytes;
       this.#largest = Math.max(this.#largest, bytes);
       sizes.push({ created, modified, bytes });
       return true;
@@ -43,14 +43,14 @@ export class ReplyBounds {
 
   /** Accounts for a put whose key and value have `bytes` bytes together. */
   put(bytes: number): void {
-    this.#largest = Math.max(this.#largest, bytes + foundBytes);
-    this.#putBytes += bytes + foundBytes;
+    this.#largest = Math.max(this.#largest, bytes + keyOverheadBytes);
+    this.#putBytes += bytes + keyOverheadBytes;
   }
 
   /** Bounds for the keys that match a request, which sorting holds in memory, and for those in its reply. */
   of(request: RangeRequest): { readonly matching: number; readonly reply: number } {
     const { key, rangeEnd, revision, limit, countOnly } = request;
-    if (countOnly) return { matching: 0, reply: foundBytes };
+    if (countOnly) return { matching: 0, reply: keyOverheadBytes };
     const keyspace = this.#state.keyspaces[etcdDatabase]!;
     // The puts of the transaction take the next revision.
     const mayMatchPuts = Math.max(request.modifiedMin, request.createdMin) <= this.#state.revision + 1;
@@ -60,7 +60,10 @@ export class ReplyBounds {
       putBytes + this.#byCreated.between(request.createdMin, request.createdMax),
       revision === 0 ? countRecords(keyspace, keyRangeOf(key, rangeEnd)) * this.#largest : Infinity,
     );
-    return { matching, reply: foundBytes + Math.min(matching, limit > 0 ? limit * this.#largest : Infinity) };
+    return {
+      matching,
+      reply: keyOverheadBytes + Math.min(matching, limit > 0 ? limit * this.#largest : Infinity),
+    };
   }
 }
 

@@ -3,7 +3,7 @@ import type { ProtobufWriter } from "../../base/protobuf.ts";
 import { stepsPerWalkedKey } from "../costs.ts";
 import { etcdDatabase } from "../state/databases.ts";
 import type { State } from "../state/state.ts";
-import { answerRange, checkRevision } from "./range.ts";
+import { checkRevision, writeRange } from "./range.ts";
 import { ReplyBounds } from "./reply-bounds.ts";
 import type { RangeRequest } from "./requests.ts";
 import type { WorkMeter } from "./work-meter.ts";
@@ -38,7 +38,7 @@ export class TransactionRanges {
     const writer = this.#writer;
     const { spend } = this.#meter;
     if (request.rangeEnd === undefined) {
-      answerRange(this.#state, request, revision, writer, { spend });
+      writeRange(this.#state, request, revision, writer, { spend });
       return;
     }
     const { key, rangeEnd, ...options } = request;
@@ -50,7 +50,7 @@ export class TransactionRanges {
       writer.raw(known);
     } else if (!this.#skip(request, revision)) {
       const start = writer.length;
-      answerRange(this.#state, request, revision, writer, { spend });
+      writeRange(this.#state, request, revision, writer, { spend });
       if (writer.length - start <= rememberedBytesMax)
         this.#replies.set(name, Buffer.from(writer.buffer.subarray(start, writer.length)));
     }

@@ -7,7 +7,7 @@ import type { State } from "../state/state.ts";
 import { broughtBy } from "../version.ts";
 import { holds } from "./compare.ts";
 import { EtcdFault } from "./fault.ts";
-import { answerRange } from "./range.ts";
+import { writeRange } from "./range.ts";
 import { checkKey, checkTransaction } from "./request-limits.ts";
 import { readPut, readTransaction, type TransactionRequest } from "./requests.ts";
 import { WorkFault, WorkMeter } from "./work-meter.ts";
@@ -47,7 +47,7 @@ function measure(state: State, request: TransactionRequest, isTaken: boolean, sp
       if (operation.kind === "transaction") measure(state, operation.request, runs, spend);
       if (!runs || operation.kind !== "range" || operation.request.rangeEnd === undefined) continue;
       try {
-        answerRange(state, operation.request, state.revision, new ProtobufWriter(), { spend });
+        writeRange(state, operation.request, state.revision, new ProtobufWriter(), { spend });
       } catch (error) {
         // Other faults depend on the data when the entry is applied.
         if (error instanceof WorkFault || !(error instanceof EtcdFault)) throw error;

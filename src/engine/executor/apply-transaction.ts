@@ -52,7 +52,7 @@ function applyCommands(
   branch.begin();
   return executor.transaction(out, (step) => {
     forEachQueued(item, (command, args, db) => {
-      if (branch.isPassedOver && command.insideMulti !== "branch") {
+      if (branch.isSkipping && command.insideMulti !== "branch") {
         out.null();
         return true;
       }

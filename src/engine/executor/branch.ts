@@ -4,17 +4,17 @@
  */
 export class Branch {
   #taken: Side = "if";
-  #now: Side = "if";
+  #current: Side = "if";
 
   /** Whether commands at the current position are skipped. */
-  get isPassedOver(): boolean {
-    return this.#taken !== this.#now;
+  get isSkipping(): boolean {
+    return this.#taken !== this.#current;
   }
 
   /** Resets the state for a new transaction. */
   begin(): void {
     this.#taken = "if";
-    this.#now = "if";
+    this.#current = "if";
   }
 
   /** Records whether the conditions of IF hold. */
@@ -28,8 +28,8 @@ export class Branch {
   }
 
   /** Records that ELSE was reached. */
-  turn(): void {
-    this.#now = "else";
+  enterElse(): void {
+    this.#current = "else";
   }
 }
 

@@ -138,7 +138,7 @@ export class Executor implements NestedExecutor {
     state.revision++;
     if (changes.isHeard) changes.flush(state.revision, out);
     changes.messages.end(true);
-    for (const db of changedDbs) state.keyspaces[db]!.tidy();
+    for (const db of changedDbs) state.keyspaces[db]!.defragment();
     this.#serveWaiters();
     return true;
   }
@@ -305,7 +305,7 @@ export class Executor implements NestedExecutor {
     const { state } = this;
     state.revision++;
     if (state.changes.isHeard) state.changes.flush(state.revision, by);
-    state.keyspaces[db]!.tidy();
+    state.keyspaces[db]!.defragment();
   }
 
   /** Serves the blocked commands whose keys are ready, unless a command is still executing. */

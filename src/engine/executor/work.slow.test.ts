@@ -133,7 +133,7 @@ test("a transaction that is undone leaves everything as it was, also in an image
     }
     while (image.next(1_000));
     const copy = new Engine([1, 2]);
-    copy.begin(image.revision, image.now, [], engine.version);
+    copy.beginLoading(image.revision, image.now, [], engine.version);
     for (let chunk = image.take(); chunk !== undefined; chunk = image.take())
       loadChunk(copy, Buffer.concat(chunk));
     image.close();

@@ -43,7 +43,7 @@ export function runScript(x: Execution, { name, keys, argv, mayWrite, allowsFull
   const isRead = !state.isInTransaction;
   const allowed = state.scriptTime.stepsOf(name, now, isRead);
   const steps = isRead ? allowed : Math.min(allowed, x.workLeft);
-  start({ rules: rulesOf(state), keys, argv, steps, seed: state.drawSeed() });
+  start({ rules: rulesOf(state), keys, argv, steps, seed: state.nextScriptSeed() });
   const { randomState: chance } = luaRun;
   client.begin(x, mayWrite);
   client.callerOut = out;

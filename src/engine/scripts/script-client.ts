@@ -13,7 +13,7 @@ import type { Execution, NestedExecutor } from "../executor/execution.ts";
 import { requestWork } from "../executor/work.ts";
 import type { State } from "../state/state.ts";
 import type { Denial } from "../state/users/permissions.ts";
-import { denialOf, type User } from "../state/users/rights.ts";
+import { denialOf, type User } from "../state/users/user.ts";
 import { answerOwn, isOwn } from "./own-commands.ts";
 import { ReplyReader } from "./reply-reader.ts";
 

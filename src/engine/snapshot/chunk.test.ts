@@ -83,7 +83,7 @@ test("an impossible session is refused, and the error says where", () => {
 
 test("revisions, versions and deadlines beyond 32 bits come back", () => {
   const engine = new Engine([1, 2]);
-  engine.begin(2 ** 40 + 7, limits.deadlineMsMax - 1000, [1]);
+  engine.beginLoading(2 ** 40 + 7, limits.deadlineMsMax - 1000, [1]);
   const facts = {
     created: 2 ** 33 + 1,
     modified: 2 ** 40 + 7,
@@ -104,7 +104,7 @@ test("a deadline of the calendar comes back as one", () => {
   client.run("SET", "point", "v", "PXAT", client.now + 5000);
   client.run("SET", "span", "v", "PX", 5000);
   const other = new EngineClient(new Engine([1, 2]));
-  other.engine.begin(client.engine.revision, client.now, [2], 2, 0);
+  other.engine.beginLoading(client.engine.revision, client.now, [2], 2, 0);
   for (const chunk of chunksOf(client.engine)) loadChunk(other.engine, chunk);
   assert.ok(other.engine.setWallAhead(-3000));
   assert.deepEqual([other.run("PTTL", "point"), other.run("PTTL", "span")], ["8000", "5000"]);

@@ -312,7 +312,7 @@ export function* loadSteps(state: State, chunk: Buffer): Iterable<void> {
 function* recordSteps({ revision, keyspaces }: State, chunk: Buffer): Iterable<void> {
   for (let at = 1; at < chunk.length; ) {
     readRecord(chunk, at, revision);
-    const { db, keyFrom, keyTo, valueTo } = place;
+    const { db, keyFrom, keyTo, valueTo } = location;
     const keyspace = keyspaces[db]!;
     if (facts.flags === collectionFlag && (chunk[keyTo]! & treeBit) !== 0) {
       if (!restoreTree(keyspace, facts, chunk.subarray(keyFrom, keyTo), chunk.subarray(keyTo, valueTo)))
@@ -376,7 +376,7 @@ export function countChunk(chunk: Buffer, revision: number, counts: Counts): voi
   forEachIn(
     chunk,
     revision,
-    () => counts.keys[place.db]!++,
+    () => counts.keys[location.db]!++,
     () => counts.sessions++,
   );
 }
@@ -389,7 +389,7 @@ function forEachIn(
   onSession: (at: number, session: Session) => void,
 ): void {
   if (chunk[0] === recordsKind) {
-    for (let at = 1; at < chunk.length; at = place.valueTo) {
+    for (let at = 1; at < chunk.length; at = location.valueTo) {
       readRecord(chunk, at, revision);
       onRecord(at);
     }
@@ -422,9 +422,9 @@ const facts: RecordFacts = {
  * The database and the offsets in the chunk of the record that was read last. The next record begins at
  * `valueTo`.
  */
-const place: Place = { db: 0, keyFrom: 0, keyTo: 0, valueTo: 0 };
+const location: RecordLocation = { db: 0, keyFrom: 0, keyTo: 0, valueTo: 0 };
 
-interface Place {
+interface RecordLocation {
   db: number;
   keyFrom: number;
   keyTo: number;
@@ -453,10 +453,10 @@ function readRecord(chunk: Buffer, at: number, revision: number): void {
   facts.created = hasHistory ? getU48(view, history) : facts.modified;
   facts.version = hasHistory ? getU48(view, history + 6) : 1;
   facts.deadline = hasDeadline ? getI64(view, at + fixedBytes) : 0;
-  place.db = flags & databaseMask;
-  place.keyFrom = keyFrom;
-  place.keyTo = keyTo;
-  place.valueTo = valueTo;
+  location.db = flags & databaseMask;
+  location.keyFrom = keyFrom;
+  location.keyTo = keyTo;
+  location.valueTo = valueTo;
   checkFacts(revision, at, hasDeadline, valueTo - keyTo);
 }
 

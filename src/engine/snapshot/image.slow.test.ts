@@ -52,7 +52,7 @@ class Shot {
     assert.equal(this.image.pendingBytes, 0);
     this.image.close();
     const engine = new Engine([1, 2]);
-    engine.begin(this.image.revision, this.image.now, this.#keys, this.#version, this.#wallAheadMs);
+    engine.beginLoading(this.image.revision, this.image.now, this.#keys, this.#version, this.#wallAheadMs);
     for (const chunk of this.#chunks) loadChunk(engine, chunk);
     return engine;
   }

@@ -82,13 +82,14 @@ export class Image {
     let left = recordsMax;
     while (this.#done < this.#parts.length && left > 0) {
       const part = this.#parts[this.#done]!;
-      left -= part.go(left);
+      left -= part.advance(left);
       if (!part.isDone) continue;
       if (this.#chunks.hasLentAny) this.#lingering.push(part);
       else this.#release(part);
       this.#done++;
     }
-    if (this.#done < this.#parts.length || !this.#sessions.go(left) || !this.#rows.go(left)) return true;
+    if (this.#done < this.#parts.length || !this.#sessions.advance(left) || !this.#rows.advance(left))
+      return true;
     const part = this.#longParts.next();
     if (part.done !== true) {
       this.#chunks.addWhole(part.value);
@@ -181,15 +182,15 @@ class Part implements Saver {
   }
 
   /** Adds records to the image until they cost `costMax` or the part is done. Returns their cost. */
-  go(costMax: number): number {
+  advance(costMax: number): number {
     let cost = 0;
     while (cost < costMax && !this.isDone)
-      cost += this.#walks.length > 0 ? this.#walkOn() : this.#goOn(costMax - cost);
+      cost += this.#walks.length > 0 ? this.#addElements() : this.#addRecords(costMax - cost);
     return cost;
   }
 
   /** Adds the next elements of a large collection. Returns their cost. */
-  #walkOn(): number {
+  #addElements(): number {
     const walk = this.#walks[0]!;
     const { pack } = walk;
     this.#chunks.addElements(walk, pack);
@@ -198,7 +199,7 @@ class Part implements Saver {
   }
 
   /** Adds the next few records, and stops once they cost `costMax`. Returns their cost. */
-  #goOn(costMax: number): number {
+  #addRecords(costMax: number): number {
     // Most databases are empty. After the last old record, all records are newer than the image.
     if (this.#left === 0) {
       this.#end();
@@ -206,11 +207,11 @@ class Part implements Saver {
     }
     const { keyspace, revision } = this;
     const { arena } = keyspace;
-    const few: number[] = [];
-    const next = keyspace.walk(this.from, fewRecords, (handle) => few.push(handle));
+    const batch: number[] = [];
+    const next = keyspace.walk(this.from, recordsPerBatch, (handle) => batch.push(handle));
     // Read all their headers first. They are far apart in memory, and the CPU can fetch several at once.
-    const old = few.filter((handle) => modifiedOf(arena, handle) <= revision);
-    let cost = few.length - old.length;
+    const old = batch.filter((handle) => modifiedOf(arena, handle) <= revision);
+    let cost = batch.length - old.length;
     for (let i = 0; i < old.length; i++) {
       // The cursor is a hash, so records with the same hash are added together.
       if (cost >= costMax && i > 0 && keyspace.hashOf(old[i]!) !== keyspace.hashOf(old[i - 1]!)) {
@@ -266,7 +267,7 @@ class SessionPart implements SessionSaver {
   }
 
   /** Saves sessions until they cost `costMax`; each KiB of replies counts as one more. Returns false if some are left. */
-  go(costMax: number): boolean {
+  advance(costMax: number): boolean {
     let cost = 0;
     for (const session of this.#left) {
       if (cost >= costMax) return false;
@@ -303,7 +304,7 @@ class RowsPart {
   }
 
   /** Adds rows until they cost `costMax`; a KiB of them counts as one. Returns false if some are left. */
-  go(costMax: number): boolean {
+  advance(costMax: number): boolean {
     for (let cost = 0; this.#leaf !== undefined; cost++) {
       if (cost >= costMax) return false;
       this.#chunks.addRows(this.#leaf);
@@ -320,4 +321,4 @@ class RowsPart {
 }
 
 /** Records whose headers are read together. */
-const fewRecords = 16;
+const recordsPerBatch = 16;

@@ -61,10 +61,10 @@ function mixValue(digest: Digest, keyspace: Keyspace, handle: number): void {
     for (let left = list.count; left > 0; left--, list.next()) digest.mixSpan(list.read(element));
   } else if (kind === kinds.set) {
     set.elements.openRecord(keyspace, handle);
-    for (let isThere = set.first(); isThere; isThere = set.next()) digest.addSpan(set.read(element));
+    for (let isFound = set.first(); isFound; isFound = set.next()) digest.addSpan(set.read(element));
   } else if (kind === kinds.hash) {
     hash.elements.openRecord(keyspace, handle);
-    for (let isThere = hash.first(); isThere; isThere = hash.next()) {
+    for (let isFound = hash.first(); isFound; isFound = hash.next()) {
       part.clear();
       hash.readField(element);
       part.mixSpan(element);
@@ -83,7 +83,7 @@ function mixValue(digest: Digest, keyspace: Keyspace, handle: number): void {
     });
   } else if (kind === kinds.stream) {
     stream.openRecord(keyspace, handle);
-    for (let isThere = walk.seek(stream, leastId); isThere; isThere = walk.next()) {
+    for (let isFound = walk.seek(stream, leastId); isFound; isFound = walk.next()) {
       digest.mixText(String(walk.id).replace("-", "."));
       for (let left = walk.block.fields; left > 0; left--) {
         walk.block.readField(text);

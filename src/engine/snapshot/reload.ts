@@ -11,9 +11,9 @@ export function reloadFault(state: State): string {
   if (state.image?.isBackground === false) return "a snapshot is being taken: try again when it is finished";
   const image = new Image(state);
   const copy = new State(state.keyspaces[0]!.hashKey);
-  copy.begin(image.revision, image.now, [], state.version, state.wallAheadMs);
-  for (let goesOn = true; goesOn; ) {
-    goesOn = image.next(recordsPerStep);
+  copy.beginLoading(image.revision, image.now, [], state.version, state.wallAheadMs);
+  for (let hasMore = true; hasMore; ) {
+    hasMore = image.next(recordsPerStep);
     for (let chunk = image.take(); chunk !== undefined; chunk = image.take())
       loadChunk(copy, Buffer.concat(chunk));
   }

@@ -31,7 +31,7 @@ test("the state hash does not depend on where records lie and how the table grew
   // In one transaction all records have one revision, in whatever order they came.
   grown.transaction(...order.map((i) => ["SET", `key:${i}`, i]));
   const other = new EngineClient();
-  other.engine.begin(0, other.now, [3000]);
+  other.engine.beginLoading(0, other.now, [3000]);
   other.transaction(...order.toReversed().map((i) => ["SET", `key:${i}`, i]));
   assert.equal(stateHash(grown.engine), stateHash(other.engine));
 });

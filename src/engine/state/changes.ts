@@ -63,7 +63,7 @@ export class Changes {
   readonly messages: ScriptMessages = new ScriptMessages(() => this.#pending.length);
   readonly #listeners: Set<ChangeListener> = new Set();
   #pending: Omit<Change, "revision">[] = [];
-  #names: ChangeNames = { set: "set", removed: usualRemoval };
+  #names: ChangeNames = { set: "set", removed: defaultRemovalEvent };
 
   /** Calls `listener` with all changes from now on. Returns a function that removes it. */
   listen(listener: ChangeListener): () => void {
@@ -137,7 +137,7 @@ export const eviction = "evicted";
 /** The event for a key whose TTL or lease has expired. */
 export const expiry = "expired";
 /** The event for a removed key, unless its command names another one: RENAME and MOVE do. */
-export const usualRemoval = "del";
+export const defaultRemovalEvent = "del";
 
 function changeOf(
   keyspace: Keyspace,

@@ -50,7 +50,7 @@ export class Databases {
     if (keyspace.records === 0) return false;
     if (history.isKept(db)) history.clears(keyspace, version);
     if (leases.hasKeysIn(db)) leases.detachAll(db);
-    this.#rearrange();
+    this.#saveMapping();
     // A keyspace that the running transaction created can be cleared at once.
     this.#empty(keyspace, this.#before?.includes(keyspace) === true);
     if (changes.isHeard) changes.database(db, "flushdb", true);
@@ -66,9 +66,9 @@ export class Databases {
     if (one === other || one.records + other.records === 0) return false;
     for (const db of [first, second]) if (history.isKept(db)) history.restart(db);
     leases.swap(first, second);
-    this.#rearrange();
-    this.#place(other, first);
-    this.#place(one, second);
+    this.#saveMapping();
+    this.#assign(other, first);
+    this.#assign(one, second);
     for (const db of [first, second]) {
       if (changes.isHeard) changes.database(db, "swapdb", false);
       waiters.databaseChanged(db);
@@ -82,10 +82,10 @@ export class Databases {
   }
 
   /** Does background work in the next database, or, if that one has none, in the last one that had some. */
-  tidy(): void {
+  maintain(): void {
     this.#lastChecked = (this.#lastChecked + 1) % limits.databases;
-    if (this.keyspaces[this.#lastChecked]!.tidyTurn()) this.#lastBusy = this.#lastChecked;
-    else this.keyspaces[this.#lastBusy]!.tidyTurn();
+    if (this.keyspaces[this.#lastChecked]!.maintain()) this.#lastBusy = this.#lastChecked;
+    else this.keyspaces[this.#lastBusy]!.maintain();
   }
 
   /** Ends a transaction that succeeded. */
@@ -106,7 +106,7 @@ export class Databases {
     const before = this.#before ?? this.keyspaces;
     const made = this.keyspaces.filter((keyspace) => !before.includes(keyspace));
     for (const [db, keyspace] of before.entries()) {
-      this.#place(keyspace, db);
+      this.#assign(keyspace, db);
       keyspace.undo();
     }
     this.#before = undefined;
@@ -125,11 +125,11 @@ export class Databases {
   }
 
   /** Saves the mapping before it changes, in case the running transaction is undone. */
-  #rearrange(): void {
+  #saveMapping(): void {
     if (this.#shared.context.isUndoable) this.#before ??= [...this.keyspaces];
   }
 
-  #place(keyspace: Keyspace, db: number): void {
+  #assign(keyspace: Keyspace, db: number): void {
     this.keyspaces[db] = keyspace;
     keyspace.db = db;
     endsAt(this.#shared.context, keyspace.earliestDeadline);

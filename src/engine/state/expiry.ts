@@ -1,6 +1,6 @@
 import type { Keyspace } from "../storage/keys/keyspace.ts";
 import { removeExpiredFields } from "../structures/collections/field-expiry.ts";
-import { type ChangeNames, type Changes, expiry, usualRemoval } from "./changes.ts";
+import { type ChangeNames, type Changes, defaultRemovalEvent, expiry } from "./changes.ts";
 import type { Leases } from "./leases.ts";
 
 /** Removes the keys, hash fields and leases that have expired by cluster time, in deadline order. */
@@ -23,7 +23,7 @@ export class Expiry {
   get hasPendingByWallTime(): boolean {
     return this.#keyspaces.some(
       ({ deadlines, expiring, context }) =>
-        Math.min(deadlines.earliestPoint, expiring.earliestPoint) <= context.now,
+        Math.min(deadlines.earliestAbsolute, expiring.earliestAbsolute) <= context.now,
     );
   }
 
@@ -40,7 +40,7 @@ export class Expiry {
       }
       this.fields += fields;
       removed += fields || 1;
-      if (movedBytes < movedBytesMax) movedBytes += first.tidy();
+      if (movedBytes < movedBytesMax) movedBytes += first.defragment();
     }
     if (this.#changes.isHeard) this.#changes.namedBy(leaseExpired);
     // A lease and each of its keys have rows in two tables, so they count twice.
@@ -68,6 +68,6 @@ export class Expiry {
 /** The event for keys that are removed because their lease expired. */
 const leaseExpired: ChangeNames = { set: "set", removed: expiry };
 /** Redis' event for a hash that loses expired fields. */
-const fieldsExpired: ChangeNames = { set: "hexpired", removed: usualRemoval };
+const fieldsExpired: ChangeNames = { set: "hexpired", removed: defaultRemovalEvent };
 /** Bytes of records that one call may move to defragment memory: under a millisecond. */
 const movedBytesMax = 1 << 20;

@@ -34,10 +34,10 @@ export class Leases {
   /** The number of keys that have a lease, by database. */
   readonly #keys: Int32Array = new Int32Array(limits.databases);
 
-  constructor(tablesOfEngine: Tables, context: ApplyContext) {
-    this.#tables = tablesOfEngine;
+  constructor(store: Tables, context: ApplyContext) {
+    this.#tables = store;
     this.#context = context;
-    this.#rows = new Rows(tablesOfEngine);
+    this.#rows = new Rows(store);
   }
 
   /** Whether any key of a database has a lease. If none has, writes to that database skip the row lookup. */
@@ -56,7 +56,7 @@ export class Leases {
    */
   read(id: LeaseId): LeaseTimes | undefined {
     const rows = this.#rows;
-    if (!rows.seek(tables.leases, named(id))) return undefined;
+    if (!rows.seek(tables.leases, rowKeyOf(id))) return undefined;
     rows.readValue(found);
     const times = { ttlMs: readNumber(found, 0), deadline: readNumber(found, 6) };
     if (times.deadline > this.#context.estimate) return times;
@@ -70,7 +70,7 @@ export class Leases {
     const id = Buffer.alloc(8);
     const rankOf = (offset: number): number => {
       viewOf(id).setBigInt64(0, BigInt(first + offset));
-      this.#rows.seek(tables.leases, named(id));
+      this.#rows.seek(tables.leases, rowKeyOf(id));
       return this.#rows.rank;
     };
     // The first `count` ids are all in use if that many rows lie between them, so a binary search finds the first gap.
@@ -85,15 +85,15 @@ export class Leases {
 
   /** Grants or renews a lease, which then expires in `leftMs`. */
   grant(id: LeaseId, ttlMs: number, leftMs: number = ttlMs): void {
-    this.#forgetEnd(id);
+    this.#deleteDeadlineRow(id);
     const deadline = this.#context.now + leftMs;
-    this.#tables.set(tables.leases, named(id), value.clear().number(ttlMs).number(deadline));
+    this.#tables.set(tables.leases, rowKeyOf(id), value.clear().number(ttlMs).number(deadline));
     this.#tables.set(tables.ends, row.clear().number(deadline).rest(id, 0, id.length), nothing);
     this.#readEarliest();
   }
 
-  #forgetEnd(id: LeaseId): void {
-    if (!this.#rows.seek(tables.leases, named(id))) return;
+  #deleteDeadlineRow(id: LeaseId): void {
+    if (!this.#rows.seek(tables.leases, rowKeyOf(id))) return;
     const deadline = readNumber(this.#rows.readValue(found), 6);
     this.#tables.delete(tables.ends, row.clear().number(deadline).rest(id, 0, id.length));
   }
@@ -108,10 +108,14 @@ export class Leases {
   }
 
   /** Up to `limit` keys of a lease, ordered by database and key. */
-  keysOf(id: LeaseId, most: number): { readonly db: number; readonly key: Buffer }[] {
+  keysOf(id: LeaseId, limit: number): { readonly db: number; readonly key: Buffer }[] {
     const keys: { db: number; key: Buffer }[] = [];
     const rows = this.#rows;
-    for (rows.seek(tables.leased, named(id)); rows.isAt(tables.leased) && keys.length < most; rows.next()) {
+    for (
+      rows.seek(tables.leased, rowKeyOf(id));
+      rows.isAt(tables.leased) && keys.length < limit;
+      rows.next()
+    ) {
       const key = rows.readKey(found).copy();
       if (key.compare(id, 0, id.length, 0, id.length) !== 0) break;
       keys.push({ db: key[id.length]!, key: key.subarray(id.length + 1) });
@@ -123,7 +127,7 @@ export class Leases {
   attach(db: number, key: Span, id: LeaseId): void {
     this.detach(db, key);
     const { bytes, from, to } = key;
-    this.#tables.set(tables.leased, named(id).byte(db).rest(bytes, from, to), nothing);
+    this.#tables.set(tables.leased, rowKeyOf(id).byte(db).rest(bytes, from, to), nothing);
     this.#tables.set(
       tables.owners,
       row.clear().byte(db).rest(bytes, from, to),
@@ -137,7 +141,7 @@ export class Leases {
     const id = this.ownerOf(db, bytes, from, to);
     if (id === undefined) return;
     this.#tables.delete(tables.owners, row.clear().byte(db).rest(bytes, from, to));
-    this.#tables.delete(tables.leased, named(id).byte(db).rest(bytes, from, to));
+    this.#tables.delete(tables.leased, rowKeyOf(id).byte(db).rest(bytes, from, to));
     this.#keys[db]!--;
   }
 
@@ -168,8 +172,8 @@ export class Leases {
       if (this.read(id) !== undefined) this.grant(id, 0);
       return workOf(keys.length);
     }
-    this.#forgetEnd(id);
-    this.#tables.delete(tables.leases, named(id));
+    this.#deleteDeadlineRow(id);
+    this.#tables.delete(tables.leases, rowKeyOf(id));
     this.#readEarliest();
     return workOf(keys.length);
   }
@@ -240,7 +244,7 @@ function workOf(keys: number): number {
   return 2 * (keys + 1);
 }
 
-function named(id: LeaseId): RowKey {
+function rowKeyOf(id: LeaseId): RowKey {
   return row.clear().rest(id, 0, id.length);
 }
 

@@ -7,7 +7,7 @@ import { SegmentPool } from "../storage/keys/index-table.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
 import { PagePool } from "../storage/memory/pages.ts";
 import { modifiedOf } from "../storage/memory/record.ts";
-import { type FormLimits, usualForms } from "../structures/collections/forms.ts";
+import { defaultEncodingLimits, type FormLimits } from "../structures/collections/encodings.ts";
 import { broughtBy, engineVersionMax } from "../version.ts";
 import { Changes } from "./changes.ts";
 import { Databases } from "./databases.ts";
@@ -15,7 +15,7 @@ import { Eviction } from "./eviction/eviction.ts";
 import { noteMarksBegin } from "./eviction/unmarked-keys.ts";
 import { Expiry } from "./expiry.ts";
 import { History } from "./history/history.ts";
-import { Listings } from "./history/listings.ts";
+import { RangeCountCache } from "./history/range-count-cache.ts";
 import { Leases } from "./leases.ts";
 import { type LongArgument, LongArguments } from "./long-arguments/long-arguments.ts";
 import { Functions } from "./scripts/functions.ts";
@@ -93,13 +93,13 @@ export class State {
   /** Local: notifies listeners of changed keys. */
   readonly changes: Changes = new Changes();
   /** Local: cached key counts of ranges that etcd clients read page by page. */
-  readonly listings: Listings = new Listings();
+  readonly listings: RangeCountCache = new RangeCountCache();
   /** Local: LRU and LFU statistics. */
   readonly accesses: Accesses = new Accesses();
   readonly writeTimes: WriteTimes = new WriteTimes();
   readonly eviction: Eviction = new Eviction(this, this.accesses);
   /** Local: the thresholds by which OBJECT ENCODING names the encoding of a collection. */
-  forms: Readonly<FormLimits> = usualForms;
+  forms: Readonly<FormLimits> = defaultEncodingLimits;
   /** Local: the image that is being read. The image sets and clears this field. */
   image: ActiveImage | undefined = undefined;
   /** Local: receives the lines that scripts log, with a level from 0 (debug) to 3 (warning). */
@@ -223,10 +223,10 @@ export class State {
     this.#scriptsRun = 0;
     const removed = this.isDue(context.now) ? this.expiry.remove(limit) : 0;
     if (removed > 0) this.revision++;
-    if (this.tables.count > 0) this.history.tidy(historyRowsRemovedPerEntry);
+    if (this.tables.count > 0) this.history.removeCompacted(historyRowsRemovedPerEntry);
     if (this.changes.isHeard) this.changes.flush(this.revision);
-    this.writeTimes.note(this.revision, context.now);
-    this.tidy();
+    this.writeTimes.record(this.revision, context.now);
+    this.maintain();
     this.longArguments.expire();
     if (this.waiters.count > 0) endWaiters(this, limit);
     return removed + this.sessions.expire(limit - removed);
@@ -236,10 +236,10 @@ export class State {
    * Does a few microseconds of background work in one keyspace: compacts its memory or builds its ordered index. No reply
    * depends on it. Writes do the same, and the replica's tick calls this in case they have stopped.
    */
-  tidy(): void {
+  maintain(): void {
     if (this.isWritingInSlices) return;
-    this.tables.tidy();
-    this.databases.tidy();
+    this.tables.collectGarbage();
+    this.databases.maintain();
   }
 
   /** Makes the changes of the running transaction permanent. */
@@ -282,7 +282,7 @@ export class State {
    * Returns the random seed of the next script. For a script that may write, it derives from the revision and is the same on all
    * members. A script that uses random numbers takes a revision, so the next script gets another seed.
    */
-  drawSeed(): number {
+  nextScriptSeed(): number {
     const isWrite = this.isInTransaction;
     const count = isWrite ? this.#scriptsRun++ : ++this.#readScriptsRun;
     return Math.imul(this.revision + 1, 0x9e3779b1) ^ Math.imul(count, isWrite ? 0x85ebca6b : 0xc2b2ae35);
@@ -314,7 +314,7 @@ export class State {
    * Prepares an empty state for the chunks of a snapshot. `keys` is the number of keys in each database. Throws KvorumError if
    * an unknown engine version wrote the snapshot.
    */
-  begin(
+  beginLoading(
     revision: number,
     timeMs: number,
     keys: readonly number[],

@@ -7,12 +7,12 @@ export class WriteTimes {
   readonly #times: number[] = [];
 
   /** Records that `revision` was the latest one at `nowMs`. */
-  note(revision: number, nowMs: number): void {
+  record(revision: number, nowMs: number): void {
     const last = this.#times.length - 1;
-    if (last >= 0 && nowMs - this.#times[last]! < apartMs) return;
+    if (last >= 0 && nowMs - this.#times[last]! < intervalMs) return;
     this.#revisions.push(revision);
     this.#times.push(nowMs);
-    if (this.#times.length >= notesMax) this.#thin();
+    if (this.#times.length >= samplesMax) this.#thin();
   }
 
   /**
@@ -32,17 +32,17 @@ export class WriteTimes {
 
   /** The latest revision at `timeMs`; 0 if it is not known. */
   revisionAt(timeMs: number): number {
-    const behind = this.#times.findIndex((time) => time > timeMs);
-    return this.#revisions[behind < 0 ? this.#revisions.length - 1 : behind - 1] ?? 0;
+    const later = this.#times.findIndex((time) => time > timeMs);
+    return this.#revisions[later < 0 ? this.#revisions.length - 1 : later - 1] ?? 0;
   }
 
   /** Drops every second sample of the older half. */
   #thin(): void {
-    const kept = (_: number, i: number): boolean => i >= notesMax / 2 || i % 2 === 0;
+    const kept = (_: number, i: number): boolean => i >= samplesMax / 2 || i % 2 === 0;
     this.#revisions.splice(0, Number.POSITIVE_INFINITY, ...this.#revisions.filter(kept));
     this.#times.splice(0, Number.POSITIVE_INFINITY, ...this.#times.filter(kept));
   }
 }
 
-const apartMs = 1_000;
-const notesMax = 4_096;
+const intervalMs = 1_000;
+const samplesMax = 4_096;

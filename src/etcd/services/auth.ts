@@ -1,5 +1,5 @@
 import { limits } from "../../base/limits.ts";
-import type { User } from "../../engine/state/users/rights.ts";
+import type { User } from "../../engine/state/users/user.ts";
 import { defaultRules, defaultUser } from "../../engine/state/users/users.ts";
 import type { Random } from "../../platform/random.ts";
 import { changeUser, removeUser } from "../../server/commands/acl.ts";

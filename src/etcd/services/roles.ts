@@ -1,4 +1,4 @@
-import type { User } from "../../engine/state/users/rights.ts";
+import type { User } from "../../engine/state/users/user.ts";
 import type { UserRules } from "../../engine/state/users/user-rules.ts";
 import { defaultUser, roleMark } from "../../engine/state/users/users.ts";
 import { changeUser, removeUser } from "../../server/commands/acl.ts";

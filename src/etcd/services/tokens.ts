@@ -1,5 +1,5 @@
 import { scryptSync } from "node:crypto";
-import type { User } from "../../engine/state/users/rights.ts";
+import type { User } from "../../engine/state/users/user.ts";
 import { defaultUser } from "../../engine/state/users/users.ts";
 import { hmac, isSameDigest } from "../../platform/hmac.ts";
 import type { Random } from "../../platform/random.ts";

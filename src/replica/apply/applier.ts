@@ -109,18 +109,18 @@ export class Applier {
    */
   beginEntry(entry: Entry): boolean {
     if (entry.kind === entryKinds.commands || entry.kind === entryKinds.time)
-      return this.admit(entry) !== "apply" || this.goOn();
+      return this.admit(entry) !== "apply" || this.resume();
     this.applyEntry(entry);
     return true;
   }
 
   /** Continues the current entry in a new time slice. Returns whether it is fully applied. */
-  goOn(): boolean {
+  resume(): boolean {
     const reader = this.#reader;
-    if (!this.#goOnWithRest()) return false;
+    if (!this.#continueRest()) return false;
     for (let item = 1; this.#readNext(); item++) {
       this.#writeAlone(reader.command, reader.args, reader.db);
-      if (!this.#goOnWithRest() || this.#isTurnOverAfter(item, reader.command)) return false;
+      if (!this.#continueRest() || this.#isTurnOverAfter(item, reader.command)) return false;
     }
     return true;
   }
@@ -202,7 +202,7 @@ export class Applier {
     if (this.#rest !== undefined) return this.#finishItem(batch);
     const isRead = batch.isRead(item);
     const bytes = isRead ? batch.reads : batch.payload;
-    const place = batch.placeOf(item);
+    const place = batch.offsetOf(item);
     const { args } = this.#reader;
     readWholeCommand(bytes, place + 1, args);
     const command = isRead ? asRead(commandOf(args), args) : commandOf(args);
@@ -226,7 +226,7 @@ export class Applier {
   #finishItem(batch: Batch, before: number = this.#restOut.length): boolean {
     const out = this.#restOut;
     out.willBeCut = batch.replies !== undefined || batch.isDone;
-    const isDone = this.#goOnWithRest();
+    const isDone = this.#continueRest();
     if (out.willBeCut) this.#restReply.push(out.cut(before));
     out.willBeCut = false;
     if (isDone) {
@@ -237,7 +237,7 @@ export class Applier {
   }
 
   /** Continues a long command until the time slice ends. Returns whether the command is done. */
-  #goOnWithRest(): boolean {
+  #continueRest(): boolean {
     while (this.#rest !== undefined) {
       if (this.#runSlice(this.#rest)) this.#rest = undefined;
       else if (this.isTurnOver) return false;
@@ -268,7 +268,7 @@ export class Applier {
   }
 
   #isTurnOverAfter(item: number, command: Command): boolean {
-    return ((item & (looksApart - 1)) === 0 || !isQuick(command)) && this.isTurnOver;
+    return ((item & (commandsPerClockCheck - 1)) === 0 || !isQuick(command)) && this.isTurnOver;
   }
 
   /** Whether the command that was just applied has blocked, so that its caller is answered later. */
@@ -345,7 +345,7 @@ function outsideCommands(step: () => void): void {
 const none: Buffer = Buffer.alloc(0);
 
 /** Number of fast commands between two checks of the clock. */
-const looksApart = 64;
+const commandsPerClockCheck = 64;
 
 /** The origin of entries that were not proposed here. It ignores all replies. */
 export const noOrigin: Origin = {

@@ -77,7 +77,7 @@ export class ApplyLoop {
   /** The batch of an entry with local callers, if it is partly applied. */
   #begun: Batch | undefined;
   /** Whether an entry without local callers is partly applied. */
-  #isHalfway = false;
+  #isPartlyApplied = false;
   #runsSoon = false;
   #isLoading = false;
   /** Entries that were read from the disk, since the log no longer has them in memory. */
@@ -97,7 +97,7 @@ export class ApplyLoop {
 
   /** Whether no entry is partly applied. */
   get isBetweenEntries(): boolean {
-    return this.#begun === undefined && !this.#isHalfway;
+    return this.#begun === undefined && !this.#isPartlyApplied;
   }
 
   get isBehind(): boolean {
@@ -113,7 +113,7 @@ export class ApplyLoop {
     this.#loaded = [];
     this.#isPaused = false;
     this.#begun = undefined;
-    this.#isHalfway = false;
+    this.#isPartlyApplied = false;
     this.#applier.forget();
   }
 
@@ -206,8 +206,8 @@ export class ApplyLoop {
       // The disk has failed meanwhile, and the callers have an error. The entry is still applied whole, and once.
       if (!this.#applier.applyBatch(batch)) return false;
     } else {
-      while (queue.next !== batch) if (!this.#carryOut(queue.next!)) return false;
-      if (!this.#carryOut(batch)) return false;
+      while (queue.next !== batch) if (!this.#execute(queue.next!)) return false;
+      if (!this.#execute(batch)) return false;
     }
     this.#begun = undefined;
     this.#parts.listener.batchApplied(batch.writes);
@@ -251,7 +251,7 @@ export class ApplyLoop {
    * their callers may still be waiting.
    */
   #applyBatch(entry: Entry): boolean {
-    if (this.#isHalfway) return this.#isApplied(this.#applier.goOn());
+    if (this.#isPartlyApplied) return this.#isApplied(this.#applier.resume());
     const { numbering } = this.#parts;
     const { session, sequence } = this.#applier.numberOf(entry);
     const batch = numbering.find(session, sequence);
@@ -284,7 +284,7 @@ export class ApplyLoop {
   }
 
   #isApplied(isDone: boolean): boolean {
-    this.#isHalfway = !isDone;
+    this.#isPartlyApplied = !isDone;
     return isDone;
   }
 
@@ -320,7 +320,7 @@ export class ApplyLoop {
     this.#deliver();
     for (let batch = queue.next; batch !== undefined; batch = queue.next) {
       if (batch.error === undefined && !this.#mayRead(batch)) return true;
-      if (!this.#carryOut(batch)) return false;
+      if (!this.#execute(batch)) return false;
     }
     return true;
   }
@@ -339,7 +339,7 @@ export class ApplyLoop {
    * Applies the oldest unapplied batch. Its replies are buffered while it, or an earlier batch, waits for
    * more voters. Returns whether it is done.
    */
-  #carryOut(batch: Batch): boolean {
+  #execute(batch: Batch): boolean {
     const { queue } = this.#parts;
     const isNext = batch.index === this.#progress.applied.index + 1;
     assert(batch.isReadOnly || batch.error !== undefined || isNext, "only what is committed is applied");

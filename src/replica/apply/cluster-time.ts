@@ -125,7 +125,7 @@ export class ClusterTime {
   /** Sets whether this node is the leader, which defines cluster time. */
   set leads(leads: boolean) {
     if (leads === this.#leads) return;
-    this.#goOnFrom(this.estimate());
+    this.#resetTo(this.estimate());
     this.#leads = leads;
     this.#setAtMs = Number.POSITIVE_INFINITY;
     this.#wrongMs = 0;
@@ -137,7 +137,7 @@ export class ClusterTime {
     if (this.#leads || timeMs <= this.#knownMs) return;
     if (timeMs < this.estimate()) reached("clock-ahead-of-leader");
     this.#knownMs = timeMs;
-    this.#goOnFrom(timeMs);
+    this.#resetTo(timeMs);
   }
 
   /** Advances the estimate to the time of an applied entry, if that is later. */
@@ -145,7 +145,7 @@ export class ClusterTime {
     this.#knownMs = Math.max(this.#knownMs, timeMs);
     if (timeMs <= this.estimate()) return;
     reached("clock-behind-entries");
-    this.#goOnFrom(timeMs);
+    this.#resetTo(timeMs);
   }
 
   /**
@@ -153,11 +153,11 @@ export class ClusterTime {
    * wall clock can show how long the node was down.
    */
   resume(timeMs: number): void {
-    this.#goOnFrom(this.#clock.wallMs() - this.#engine.wallAheadMs);
+    this.#resetTo(this.#clock.wallMs() - this.#engine.wallAheadMs);
     this.notBefore(timeMs);
   }
 
-  #goOnFrom(timeMs: number): void {
+  #resetTo(timeMs: number): void {
     this.#timeMs = timeMs;
     this.#monotonicMs = this.#clock.monotonicMs();
   }

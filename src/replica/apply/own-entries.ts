@@ -36,7 +36,7 @@ export class OwnEntries {
   #index = 0;
   #term = 0;
   /** The last term in which this node logged the present members, which are in `#present`. */
-  #toldTerm = 0;
+  #loggedTerm = 0;
   #present: readonly NodeId[] = [];
 
   constructor(parts: OwnEntriesParts) {
@@ -44,12 +44,12 @@ export class OwnEntries {
   }
 
   /** Proposes an entry if one is due. Called at each tick. */
-  look(): void {
+  tick(): void {
     // The entry of a deposed leader may never be committed.
     if (this.#term !== this.#parts.consensus.term) this.proposedVersion = 1;
     if (this.raisesVersion()) return;
     const { engine, time, consensus } = this.#parts;
-    if (engine.waiters.count > 0 && this.#leads) this.#lookForAbsent();
+    if (engine.waiters.count > 0 && this.#leads) this.#removeAbsent();
     const wallAheadMs = time.correctedWallAheadMs(consensus.otherVoters);
     if (wallAheadMs === undefined || !this.#mayWrite) return;
     reached(wallAheadMs < engine.wallAheadMs ? "wall-time-set-back" : "wall-time-set-forward");
@@ -62,17 +62,17 @@ export class OwnEntries {
    */
   beginTerm(): void {
     const { engine, consensus, progress } = this.#parts;
-    if (this.#toldTerm === consensus.term || !consensus.leads) return;
+    if (this.#loggedTerm === consensus.term || !consensus.leads) return;
     // Unapplied entries may contain blocking commands too. The last entry is the no-op that began this term.
     const mayWait = engine.waiters.count > 0 || consensus.status().lastIndex - progress.applied.index > 1;
-    if (engine.version < broughtBy.applications || !mayWait || this.#tellPresent())
-      this.#toldTerm = consensus.term;
+    if (engine.version < broughtBy.applications || !mayWait || this.#logPresent())
+      this.#loggedTerm = consensus.term;
   }
 
   /** Removes the blocked clients of members that have gone down since they were logged as present. */
-  #lookForAbsent(): void {
+  #removeAbsent(): void {
     const { consensus } = this.#parts;
-    if (this.#present.some((id) => consensus.roster.isAbsent(id))) this.#tellPresent();
+    if (this.#present.some((id) => consensus.roster.isAbsent(id))) this.#logPresent();
     else this.#present = this.#presentMembers;
   }
 
@@ -81,7 +81,7 @@ export class OwnEntries {
     return consensus.configuration.members.map(({ id }) => id).filter((id) => !consensus.roster.isAbsent(id));
   }
 
-  #tellPresent(): boolean {
+  #logPresent(): boolean {
     const { time, consensus } = this.#parts;
     const present = this.#presentMembers;
     const words = ["KVORUM", "PRESENT", ...present].map((word) => Buffer.from(word));

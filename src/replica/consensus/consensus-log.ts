@@ -8,7 +8,7 @@ import type { NodeId, Term } from "../../raft/types.ts";
 export class ConsensusLog {
   readonly #logger: Logger;
   /** The leader that was logged last. */
-  #toldLeader: NodeId | undefined;
+  #loggedLeader: NodeId | undefined;
   #wasMissingEntries = false;
 
   constructor(logger: Logger) {
@@ -32,11 +32,11 @@ export class ConsensusLog {
   /** Logs each new leader once. Elections without a result are logged on the debug level. */
   status({ role, leaderId }: Status, term: Term): void {
     const logger = this.#logger;
-    if (leaderId === undefined && this.#toldLeader === undefined)
+    if (leaderId === undefined && this.#loggedLeader === undefined)
       logger.debug(`${role === "follower" ? "knows no leader" : electionTexts[role]} in term ${term}`);
     else if (leaderId === undefined) logger.info(`lost the leader (term ${term})`);
     else logger.info(`${role === "leader" ? "leads" : `follows ${leaderId}`} in term ${term}`);
-    this.#toldLeader = leaderId;
+    this.#loggedLeader = leaderId;
   }
 }
 

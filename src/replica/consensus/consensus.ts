@@ -80,8 +80,8 @@ export class Consensus {
   #isGathering = false;
   #hasGathered = false;
   /** The term and leader that were last reported to the host. */
-  #toldTerm = 0;
-  #toldLeader: NodeId | undefined;
+  #reportedTerm = 0;
+  #reportedLeader: NodeId | undefined;
   readonly #lines: ConsensusLog;
   #isStopped = false;
 
@@ -264,7 +264,7 @@ export class Consensus {
   }
 
   /** Whether all appended entries are durable. */
-  get isLogAtRest(): boolean {
+  get isLogIdle(): boolean {
     const { lastIndex, stableIndex } = this.#parts.log;
     return lastIndex === stableIndex;
   }
@@ -298,7 +298,7 @@ export class Consensus {
    */
   #turnSoon(): void {
     const { term, leaderId, configuration } = this.#node;
-    if (term !== this.#toldTerm || leaderId !== this.#toldLeader || configuration !== this.#members)
+    if (term !== this.#reportedTerm || leaderId !== this.#reportedLeader || configuration !== this.#members)
       this.#turn();
     else if (!this.#hasGathered && !this.#isStopped) {
       this.#hasGathered = true;
@@ -321,13 +321,13 @@ export class Consensus {
     if (this.#isTurning || this.#isStopped) return;
     this.#isTurning = true;
     for (let ready = this.#node.ready(); ready !== undefined; ready = this.#node.ready())
-      this.#carryOut(ready);
+      this.#execute(ready);
     this.#isTurning = false;
     this.#hasGathered = false;
-    this.#toldTerm = this.#node.term;
-    this.#toldLeader = this.#node.leaderId;
+    this.#reportedTerm = this.#node.term;
+    this.#reportedLeader = this.#node.leaderId;
     this.#lines.missingEntries(this.#node.isMissingEntries);
-    this.#tellMembers();
+    this.#updatePeers();
     this.#host.turned();
   }
 
@@ -335,7 +335,7 @@ export class Consensus {
    * Passes a changed configuration to the peers. It is in force from when its entry is appended until that
    * entry is truncated.
    */
-  #tellMembers(): void {
+  #updatePeers(): void {
     const { configuration } = this.#node;
     if (configuration === this.#members) return;
     this.#members = configuration;
@@ -344,7 +344,7 @@ export class Consensus {
     this.#parts.peers.setMembers(configuration);
   }
 
-  #carryOut({ write, messages, loads, reads, failedReads, status, applyIndex }: Ready): void {
+  #execute({ write, messages, loads, reads, failedReads, status, applyIndex }: Ready): void {
     const host = this.#host;
     for (const message of messages) this.#send(message);
     if (write?.snapshot !== undefined) this.#snapshots.receiver.hold();

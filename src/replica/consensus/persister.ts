@@ -43,7 +43,7 @@ export class Persister {
 
   begin(write: Write): void {
     this.#pending.push({ write, sequence: Number.POSITIVE_INFINITY });
-    this.#goOn();
+    this.#advance();
   }
 
   /** Must be called when the log has written records. */
@@ -55,7 +55,7 @@ export class Persister {
     this.#hasFailed = true;
   }
 
-  #goOn(): void {
+  #advance(): void {
     while (!this.#isPreparing && !this.#hasFailed && this.#begun < this.#pending.length) {
       const pending = this.#pending[this.#begun++]!;
       const { hardState, snapshot } = pending.write;
@@ -76,7 +76,7 @@ export class Persister {
     if (this.#hasFailed) return;
     this.#isPreparing = false;
     this.#append(pending);
-    this.#goOn();
+    this.#advance();
   }
 
   #append(pending: Pending): void {

@@ -26,7 +26,7 @@ interface Waiting {
 interface Transfer extends Waiting {
   readonly to: NodeId;
   /** False while the other node still has to catch up with the log. */
-  isUnderWay: boolean;
+  hasStarted: boolean;
 }
 
 /** A membership change that waits for its entry to be committed. */
@@ -76,9 +76,9 @@ export class MembershipChanges {
       return Promise.reject(new KvorumError("ERR", "there is no other voter to hand over to"));
     const refusal = consensus.transfer(target);
     if (refusal !== undefined && refusal !== "notCaughtUp") return Promise.reject(refused(refusal, target));
-    const isUnderWay = refusal === undefined;
+    const hasStarted = refusal === undefined;
     return new Promise((resolve, reject) => {
-      this.#transfers.push({ to: target, isUnderWay, sinceMs: this.#nowMs, resolve, reject });
+      this.#transfers.push({ to: target, hasStarted, sinceMs: this.#nowMs, resolve, reject });
     });
   }
 
@@ -105,7 +105,7 @@ export class MembershipChanges {
     const before = this.#nowMs - this.#parts.writeTimeoutMs;
     for (const one of this.#proposed) if (one.sinceMs < before) one.reject(unknown("the membership change"));
     this.#proposed = this.#proposed.filter(({ sinceMs }) => sinceMs >= before);
-    this.#lookAtTransfers(before);
+    this.#checkTransfers(before);
   }
 
   /** Rejects all pending changes with UNKNOWN_OUTCOME, because this node will not learn their result. */
@@ -118,7 +118,7 @@ export class MembershipChanges {
     return this.#parts.clock.monotonicMs();
   }
 
-  #lookAtTransfers(before: number): void {
+  #checkTransfers(before: number): void {
     if (this.#transfers.length === 0) return;
     const { consensus } = this.#parts;
     const { leaderId } = consensus;
@@ -135,13 +135,13 @@ export class MembershipChanges {
    * first.
    */
   #isRefused(one: Transfer, consensus: Consensus): boolean {
-    if (one.isUnderWay) {
+    if (one.hasStarted) {
       if (consensus.successor !== undefined) return false;
-      one.reject(leadsOn());
+      one.reject(stillLeader());
       return true;
     }
     const refusal = consensus.transfer(one.to);
-    one.isUnderWay = refusal === undefined;
+    one.hasStarted = refusal === undefined;
     const waits = refusal === "notCaughtUp" && this.#nowMs - one.sinceMs < limits.transferCatchUpMs;
     if (refusal === undefined || waits) return false;
     one.reject(refused(refusal, one.to));
@@ -224,7 +224,7 @@ function displaced(): KvorumError {
   );
 }
 
-function leadsOn(): KvorumError {
+function stillLeader(): KvorumError {
   return new KvorumError("CLUSTERDOWN", "the other node did not take over in time: this node still leads");
 }
 

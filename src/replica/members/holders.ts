@@ -52,7 +52,7 @@ export class Holders {
   }
 
   /** Reports counts that have grown. */
-  look(): void {
+  report(): void {
     for (const waiting of this.#waiting) {
       const others = this.#holding(waiting.index);
       if (others <= waiting.others) continue;
@@ -64,24 +64,24 @@ export class Holders {
   tick(): void {
     if (this.#waiting.size === 0) return;
     this.#ask();
-    this.look();
+    this.report();
   }
 
   /** Handles another member's reply. */
   answered({ from, boot, heldIndex }: LogEnd): void {
     if (boot !== this.#parts.boot) return;
     this.#held.set(from, heldIndex);
-    this.look();
+    this.report();
   }
 
   #ask(): void {
     const { consensus, condition } = this.#parts;
     if (condition.hasFailed || consensus.leads || --this.#ticksToAsk > 0) return;
     this.#ticksToAsk = askTicks;
-    for (const to of this.#others(consensus)) consensus.send(this.#question(to));
+    for (const to of this.#others(consensus)) consensus.send(this.#request(to));
   }
 
-  #question(to: NodeId): PeerMessage {
+  #request(to: NodeId): PeerMessage {
     const { id, boot } = this.#parts;
     return { type: "logEndRequest", from: id, to, boot, round: noRound };
   }

@@ -6,7 +6,7 @@ import { LagHistory } from "./lag.ts";
 /** A log that grows by an entry of 100 bytes every 10 ms, looked at as often. */
 function grown(entries: number): LagHistory {
   const history = new LagHistory();
-  for (let i = 0; i <= entries; i++) history.look(i * 10, i, i * 100);
+  for (let i = 0; i <= entries; i++) history.sample(i * 10, i, i * 100);
   return history;
 }
 
@@ -22,8 +22,8 @@ test("lag is counted in entries, bytes and ms, from the first entry that is miss
 
 test("a lag is not older than the missing entries, though the log has not grown since", () => {
   const history = grown(50);
-  for (let ms = 510; ms < 90_000; ms += 10) history.look(ms, 50, 5000);
-  history.look(90_000, 51, 5100);
+  for (let ms = 510; ms < 90_000; ms += 10) history.sample(ms, 50, 5000);
+  history.sample(90_000, 51, 5100);
   assert.deepEqual(history.behind(50, 51, 90_020), { entries: 1, bytes: 100, ms: 30 });
 });
 
@@ -33,8 +33,8 @@ test("what came since the last look has no bytes yet, and is no older than that"
 
 test("of several entries between two looks each counts alike", () => {
   const history = new LagHistory();
-  history.look(0, 0, 0);
-  history.look(10, 10, 2000);
+  history.sample(0, 0, 0);
+  history.sample(10, 10, 2000);
   assert.deepEqual(history.behind(5, 10, 15), { entries: 5, bytes: 1000, ms: 15 });
 });
 
@@ -52,10 +52,10 @@ test("a long history is kept in a bounded number of marks, less exactly the olde
 
 test("what was truncated is forgotten", () => {
   const history = grown(50);
-  history.look(510, 45, 5000);
-  history.look(520, 46, 5100);
+  history.sample(510, 45, 5000);
+  history.sample(520, 46, 5100);
   assert.deepEqual(history.behind(45, 46, 530), { entries: 1, bytes: 600, ms: 20 });
   const anew = grown(50);
-  anew.look(510, 0, 5000);
+  anew.sample(510, 0, 5000);
   assert.deepEqual(anew.behind(0, 0, 520), { entries: 0, bytes: 0, ms: 0 });
 });

@@ -31,26 +31,26 @@ export class LagHistory {
   #marks: Mark[] = [];
   /** The first sample. Nothing is known about the time before it. */
   #first: Mark | undefined;
-  #lookedMs = 0;
+  #sampledMs = 0;
 
   /** Records the end of the log, and the payload bytes appended since it was opened. */
-  look(nowMs: number, index: LogIndex, bytes: number): void {
+  sample(nowMs: number, index: LogIndex, bytes: number): void {
     this.#first ??= { index, bytes, sinceMs: nowMs, atMs: nowMs };
     const last = this.#marks.at(-1) ?? this.#first;
     if (index < last.index) this.#cut(index);
-    if (index > last.index) this.#marks.push({ index, bytes, sinceMs: this.#lookedMs, atMs: nowMs });
+    if (index > last.index) this.#marks.push({ index, bytes, sinceMs: this.#sampledMs, atMs: nowMs });
     if (this.#marks.length > limits.lagMarks) this.#thin(nowMs);
-    this.#lookedMs = nowMs;
+    this.#sampledMs = nowMs;
   }
 
   /** Returns the lag of a member whose log ends at `index`, when the leader's ends at `last`. */
   behind(index: LogIndex, last: LogIndex, nowMs: number): Lag {
     const entries = Math.max(0, last - index);
-    const at = this.#markBehind(index);
+    const at = this.#markAfter(index);
     const mark = this.#marks[at];
     if (entries === 0 || this.#first === undefined) return { entries, bytes: 0, ms: 0 };
     // The missing entries were appended after the last sample.
-    if (mark === undefined) return { entries, bytes: 0, ms: Math.ceil(nowMs - this.#lookedMs) };
+    if (mark === undefined) return { entries, bytes: 0, ms: Math.ceil(nowMs - this.#sampledMs) };
     const before = this.#marks[at - 1] ?? this.#first;
     const bytesEach = (mark.bytes - before.bytes) / Math.max(1, mark.index - before.index);
     const newest = this.#marks.at(-1)!;
@@ -59,7 +59,7 @@ export class LagHistory {
   }
 
   /** Returns the position of the first mark after this entry. */
-  #markBehind(index: LogIndex): number {
+  #markAfter(index: LogIndex): number {
     let [from, to] = [0, this.#marks.length];
     while (from < to) {
       const middle = (from + to) >> 1;
@@ -71,7 +71,7 @@ export class LagHistory {
 
   /** Drops the marks after `index`, where the log was truncated. */
   #cut(index: LogIndex): void {
-    this.#marks.length = this.#markBehind(index);
+    this.#marks.length = this.#markAfter(index);
     if (this.#first!.index > index) this.#first = undefined;
   }
 

@@ -13,7 +13,7 @@ import type { LogIndex, NodeId, PlacedConfiguration } from "../../raft/types.ts"
  * Does nothing if the log has entries, or if the node waits to be added. A member that has lost its disk must
  * not bootstrap its cluster again.
  */
-export async function begin(directory: DataDirectory, log: Wal, first: Configuration): Promise<void> {
+export async function bootstrap(directory: DataDirectory, log: Wal, first: Configuration): Promise<void> {
   if (log.lastIndex > 0 || first.members.length === 0) return;
   const { term, vote, commit } = await directory.hardState();
   // The term is saved first, since the log must not have an entry of a higher term than the hard state.

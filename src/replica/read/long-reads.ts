@@ -11,7 +11,7 @@ import type { Origin } from "../contract.ts";
 export class LongReads {
   readonly #clock: Clock;
   readonly #beforeTurn: () => void;
-  readonly #line = new Map<Origin, Slice>();
+  readonly #running = new Map<Origin, Slice>();
   #isOpen = true;
 
   constructor(clock: Clock, beforeTurn: () => void) {
@@ -20,34 +20,34 @@ export class LongReads {
   }
 
   has(origin: Origin): boolean {
-    return this.#line.size > 0 && this.#line.has(origin);
+    return this.#running.size > 0 && this.#running.has(origin);
   }
 
   add(origin: Origin, slice: Slice): void {
     assert(!this.has(origin), "an origin has one long read at a time");
-    this.#line.set(origin, slice);
-    if (this.#line.size === 1) this.#goOnSoon();
+    this.#running.set(origin, slice);
+    if (this.#running.size === 1) this.#continueSoon();
   }
 
   close(): void {
     this.#isOpen = false;
   }
 
-  #goOnSoon(): void {
-    this.#clock.nextTurn(() => this.#goOn());
+  #continueSoon(): void {
+    this.#clock.nextTurn(() => this.#continue());
   }
 
-  #goOn(): void {
-    const [first] = this.#line;
+  #continue(): void {
+    const [first] = this.#running;
     if (!this.#isOpen || first === undefined) return;
     const [origin, slice] = first;
     this.#beforeTurn();
     const untilMs = this.#clock.monotonicMs() + limits.readMsPerTurn;
     let isDone = slice(origin.isGone) || origin.isGone;
     while (!isDone && this.#clock.monotonicMs() < untilMs) isDone = slice();
-    this.#line.delete(origin);
-    if (!isDone) this.#line.set(origin, slice);
-    if (this.#line.size > 0) this.#goOnSoon();
+    this.#running.delete(origin);
+    if (!isDone) this.#running.set(origin, slice);
+    if (this.#running.size > 0) this.#continueSoon();
     if (origin.isGone) return;
     if (!isDone) {
       origin.progressed();

@@ -74,7 +74,7 @@ export class QuorumRounds {
     for (const to of voters) {
       if (to !== id) this.#send({ type: "logEndRequest", from: id, to, boot, round: this.#round });
     }
-    this.#judge();
+    this.#resolveReads();
   }
 
   requested({ from, boot, round }: LogEndRequest): void {
@@ -98,7 +98,7 @@ export class QuorumRounds {
       return false;
     }
     this.#answers.set(from, { lastIndex, heldIndex });
-    return this.#judge();
+    return this.#resolveReads();
   }
 
   /** Returns the highest index that at least `count` voters hold, according to the replies of this round. */
@@ -107,7 +107,7 @@ export class QuorumRounds {
     return held[count - 1] ?? 0;
   }
 
-  #judge(): boolean {
+  #resolveReads(): boolean {
     let highest = 0;
     for (const { lastIndex } of this.#answers.values()) highest = Math.max(highest, lastIndex);
     const majority = Math.floor(this.#own().voters.length / 2) + 1;

@@ -36,14 +36,14 @@ export class Reads {
   readonly #parts: ReadsParts;
   readonly #longReads: LongReads;
   /** The barriers of long reads that have not begun yet. */
-  readonly #arriving = new WeakMap<Origin, Arrival>();
+  readonly #barriers = new WeakMap<Origin, Barrier>();
   /** Cluster time of this event loop iteration; valid while `#isTimeFresh`. */
   #turnMs = 0;
-  #knowsTime = false;
+  #isTimeFresh = false;
 
   constructor(parts: ReadsParts) {
     this.#parts = parts;
-    this.#longReads = new LongReads(parts.clock, () => this.learnTime());
+    this.#longReads = new LongReads(parts.clock, () => this.refreshTime());
   }
 
   /** Whether a long read of this origin is running. */
@@ -53,17 +53,17 @@ export class Reads {
 
   submit(request: Request): Verdict {
     const { command, args, db, origin } = request;
-    if (!this.#knowsTime) this.learnTime();
+    if (!this.#isTimeFresh) this.refreshTime();
     const { engine } = this.#parts;
     const isStale = this.#modeOf(request) === "stale";
     if (origin.isWaiting || !(this.isAtOnce || isStale))
-      return isLongRead(engine, command, args, db) ? this.#submitLong(request) : this.#inTurn(request);
+      return isLongRead(engine, command, args, db) ? this.#submitLong(request) : this.#enqueue(request);
     if (readsAllKeys(engine, command, db)) return this.#submitLong(request);
     let estimate = this.#turnMs;
     if (this.hasFailed) estimate = engine.now;
     else if (isStale) estimate = engine.quietTimeUpTo(estimate);
     if (command.route !== "read") {
-      if (!this.hasFailed && engine.isDue(estimate)) return this.#inTurn(request);
+      if (!this.hasFailed && engine.isDue(estimate)) return this.#enqueue(request);
       origin.perform(command, args);
       return DONE;
     }
@@ -76,16 +76,16 @@ export class Reads {
       return LATER;
     }
     out.truncate(before);
-    return this.#inTurn(request);
+    return this.#enqueue(request);
   }
 
   /** Reads the clock, once per event loop iteration. */
-  learnTime(): void {
-    if (this.#knowsTime) return;
-    this.#knowsTime = true;
+  refreshTime(): void {
+    if (this.#isTimeFresh) return;
+    this.#isTimeFresh = true;
     this.#turnMs = this.#parts.time.estimate();
     this.#parts.clock.nextTurn(() => {
-      this.#knowsTime = false;
+      this.#isTimeFresh = false;
     });
   }
 
@@ -94,7 +94,7 @@ export class Reads {
   }
 
   /** Queues a read. It waits for earlier writes, for its read index, or for the removal of an expired key. */
-  #inTurn(request: Request): Verdict {
+  #enqueue(request: Request): Verdict {
     const { args, db, origin, readQuorum } = request;
     if (this.hasFailed) {
       origin.out.error(staleOnly);
@@ -127,12 +127,12 @@ export class Reads {
     const { engine, queue } = this.#parts;
     if (origin.isWaiting) return queue.later(origin);
     const isAtOnce: boolean = this.#modeOf(request) === "stale" || (this.isAtOnce && !this.#isOverdue);
-    const arrival = this.#arriving.get(origin);
-    if (!isAtOnce && arrival === undefined) return this.#arrive(request);
-    if (arrival?.isOver === false) return queue.later(origin);
-    this.#arriving.delete(origin);
-    if (arrival !== undefined && arrival.out.errors > 0) {
-      origin.out.raw(arrival.out.buffer.subarray(0, arrival.out.length));
+    const barrier = this.#barriers.get(origin);
+    if (!isAtOnce && barrier === undefined) return this.#queueBarrier(request);
+    if (barrier?.isOver === false) return queue.later(origin);
+    this.#barriers.delete(origin);
+    if (barrier !== undefined && barrier.out.errors > 0) {
+      origin.out.raw(barrier.out.buffer.subarray(0, barrier.out.length));
       return DONE;
     }
     const slice = engine.executor.execute(command, args, db, origin.out);
@@ -146,13 +146,13 @@ export class Reads {
     return !this.hasFailed && engine.now < this.#turnMs && engine.isDue(this.#turnMs);
   }
 
-  #arrive(request: Request): Verdict {
+  #queueBarrier(request: Request): Verdict {
     const { origin } = request;
     const { queue } = this.#parts;
-    if (this.hasFailed || queue.isFull) return this.#inTurn(request);
-    const arrival = new Arrival(origin);
-    this.#arriving.set(origin, arrival);
-    this.#inTurn({ ...request, ...shortRead, origin: arrival });
+    if (this.hasFailed || queue.isFull) return this.#enqueue(request);
+    const barrier = new Barrier(origin);
+    this.#barriers.set(origin, barrier);
+    this.#enqueue({ ...request, ...shortRead, origin: barrier });
     return queue.later(origin);
   }
 }
@@ -166,7 +166,7 @@ const shortRead: Pick<Request, "command" | "args"> = {
  * The origin of the short read that is queued in place of a long one. The long read may begin when it is
  * answered.
  */
-class Arrival implements Origin {
+class Barrier implements Origin {
   readonly out: ReplyWriter = new ReplyWriter();
   readonly isWaiting = false;
   isOver = false;

@@ -20,7 +20,7 @@ export interface DiskUpkeepParts {
 }
 
 /** Interval at which a full disk is checked for free space. Each failed attempt may write a few MB. */
-const roomRetryMs = 1000;
+const spaceRetryMs = 1000;
 
 /**
  * Keeps the log short with snapshots, and keeps the member useful while the disk is full. The log detects a
@@ -30,7 +30,7 @@ const roomRetryMs = 1000;
 export class DiskUpkeep {
   readonly #parts: DiskUpkeepParts;
   #isRepairing = false;
-  #triedRoomMs = Number.NEGATIVE_INFINITY;
+  #checkedSpaceMs = Number.NEGATIVE_INFINITY;
   #handedOverMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: DiskUpkeepParts) {
@@ -40,7 +40,7 @@ export class DiskUpkeep {
   /** Called before the member starts if the disk became full during recovery. */
   beginShort(): void {
     this.#parts.snapshotter.isShort = true;
-    this.#lookForRoom();
+    this.#checkSpace();
   }
 
   /** Called when the disk becomes almost full, or has enough space again. */
@@ -51,17 +51,17 @@ export class DiskUpkeep {
       member.shortage = undefined;
       return;
     }
-    this.look();
+    this.tick();
     if (!snapshotter.isSaving) snapshotter.dropLog().catch((error) => logger.error(String(error)));
   }
 
   /**
    * Takes a snapshot if the log has grown enough, and checks a full disk for free space. Called periodically.
    */
-  look(): void {
+  tick(): void {
     const { clock, engine, member, snapshotter, log, snapshotLogBytes } = this.#parts;
     const { persistence } = member;
-    if (snapshotter.isShort) this.#lookForRoom();
+    if (snapshotter.isShort) this.#checkSpace();
     if (!this.#isRepairing) void this.#repair(snapshotter);
     if (snapshotLogBytes === 0 || persistence.isSaving || persistence.entriesSinceSave === 0) return;
     if (clock.monotonicMs() < snapshotter.failedMs + limits.snapshotRetryMs) return;
@@ -101,12 +101,12 @@ export class DiskUpkeep {
    * Rejects writes that may need space, or all writes once the log itself has none, and checks whether space
    * has been freed. A leader transfers leadership to a member that may have space.
    */
-  #lookForRoom(): void {
+  #checkSpace(): void {
     const { clock, member, log } = this.#parts;
     member.shortage = log.availableBytes > limits.logMinFreeBytes ? diskAlmostFull : diskFull;
     const nowMs = clock.monotonicMs();
-    if (nowMs >= this.#triedRoomMs + roomRetryMs) {
-      this.#triedRoomMs = nowMs;
+    if (nowMs >= this.#checkedSpaceMs + spaceRetryMs) {
+      this.#checkedSpaceMs = nowMs;
       log.retrySpare();
     }
     this.#handOver();

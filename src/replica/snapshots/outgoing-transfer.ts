@@ -127,14 +127,14 @@ export class OutgoingTransfer {
     if (this.#isSending) return;
     this.#isSending = true;
     try {
-      while (this.#hasRoom) await this.#sendPiece();
+      while (this.#isWindowOpen) await this.#sendPiece();
     } catch (readError) {
       this.end({ readError });
     }
     this.#isSending = false;
   }
 
-  get #hasRoom(): boolean {
+  get #isWindowOpen(): boolean {
     if (this.#isOver || this.#next >= this.#snapshot!.bytes) return false;
     return this.#next - this.#confirmed + this.#parts.pieceBytes <= this.#window.bytes;
   }
@@ -144,7 +144,7 @@ export class OutgoingTransfer {
     const snapshot = this.#snapshot!;
     const waitMs = this.#parts.reserve(pieceBytes);
     if (waitMs >= 1) await pause(clock, waitMs);
-    if (!this.#hasRoom) return;
+    if (!this.#isWindowOpen) return;
     const offset = this.#next;
     const buffer = this.#freeBuffers.pop() ?? Buffer.allocUnsafeSlow(pieceBytes);
     const bytes = await snapshot.read(offset, pieceBytes, buffer);

@@ -69,7 +69,7 @@ async function load(
   onProgress: (part: number) => void,
 ): Promise<void> {
   beginState(engine, meta);
-  const turns = new Turns(clock);
+  const turns = new TimeSlices(clock);
   await store.read(
     meta,
     async (chunk) => {
@@ -92,7 +92,7 @@ function checkCounts({ keyspaces, sessions }: Engine, meta: SnapshotMeta): void 
 }
 
 /** Divides long work into event loop iterations, between which clients are answered LOADING. */
-class Turns {
+class TimeSlices {
   readonly #clock: Clock;
   #untilMs = 0;
 
@@ -135,7 +135,7 @@ export async function replay(
       if (entry.index > to) break;
       refuseUnknown(entry);
       try {
-        for (let isDone = applier.beginEntry(entry); !isDone; isDone = applier.goOn()) await nextTurn();
+        for (let isDone = applier.beginEntry(entry); !isDone; isDone = applier.resume()) await nextTurn();
       } catch (error) {
         throw error instanceof ApplyError ? error.inEntry(entry) : error;
       }
@@ -160,12 +160,12 @@ const unknownKinds: readonly EntryKind[] = [entryKinds.system];
 
 /** Returns a callback that logs the progress of a long load every few seconds. */
 export function progressLogger(logger: Logger, clock: Clock, what: string): (part: number) => void {
-  let toldMs = clock.monotonicMs();
+  let loggedMs = clock.monotonicMs();
   return (part) => {
-    if (clock.monotonicMs() - toldMs < tellEveryMs) return;
-    toldMs = clock.monotonicMs();
+    if (clock.monotonicMs() - loggedMs < logIntervalMs) return;
+    loggedMs = clock.monotonicMs();
     logger.info(`${what}: ${Math.floor(part * 100)} %`);
   };
 }
 
-const tellEveryMs = 2000;
+const logIntervalMs = 2000;

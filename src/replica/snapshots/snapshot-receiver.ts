@@ -71,7 +71,7 @@ export class SnapshotReceiver {
     if (!isCurrent) this.#arrival = arrivalOf(piece);
     const arrival = this.#arrival!;
     if (arrival.hasFailed) {
-      this.#tell(arrival);
+      this.#reply(arrival);
       return;
     }
     const isFull = arrival.accepted - arrival.confirmed > limits.snapshotWindowBytes;
@@ -81,7 +81,7 @@ export class SnapshotReceiver {
     } else {
       reached("snapshot-piece-out-of-order");
       // The reply also keeps the sender from timing out while a large file is verified.
-      this.#tell(arrival);
+      this.#reply(arrival);
     }
     if (!this.#isBusy) void this.#store(arrival, previous);
   }
@@ -127,7 +127,7 @@ export class SnapshotReceiver {
       arrival.meta = meta;
     }
     arrival.confirmed = file.bytes;
-    this.#tell(arrival);
+    this.#reply(arrival);
     if (arrival.meta !== undefined && !this.#isClosed) this.#onComplete(install);
   }
 
@@ -139,7 +139,7 @@ export class SnapshotReceiver {
       throw new KvorumError("ERR", `it ends at entry ${meta.index} instead of ${snapshot.index}`);
   }
 
-  #tell({ first: { from, to, transfer }, confirmed: received, hasFailed }: Arrival): void {
+  #reply({ first: { from, to, transfer }, confirmed: received, hasFailed }: Arrival): void {
     if (this.#isClosed) return;
     this.#parts.peers.send({ type: "snapshotProgress", from: to, to: from, transfer, received, hasFailed });
   }
@@ -152,7 +152,7 @@ export class SnapshotReceiver {
     arrival.file = undefined;
     arrival.queue = [];
     arrival.hasFailed = true;
-    this.#tell(arrival);
+    this.#reply(arrival);
   }
 }
 

@@ -44,8 +44,8 @@ export class Snapshotter {
   readonly #parts: SnapshotterParts;
   /** Whether the current snapshot is written without throttling. */
   #hurries = false;
-  #underWay: Promise<void> = Promise.resolve();
-  #isGivenUp = false;
+  #current: Promise<void> = Promise.resolve();
+  #isAborted = false;
   /**
    * Why no snapshot may be taken, while the engine's state is not trustworthy. Setting it also aborts the
    * current snapshot.
@@ -77,9 +77,9 @@ export class Snapshotter {
     this.#hurries ||= hurries;
     if (!this.isSaving) {
       this.isSaving = true;
-      this.#underWay = this.#save();
+      this.#current = this.#save();
     }
-    return this.#underWay;
+    return this.#current;
   }
 
   /** Takes a snapshot that begins after this call, and keeps its file for a reader. */
@@ -96,17 +96,17 @@ export class Snapshotter {
    * Aborts the current snapshot, because the engine's state is about to be replaced. Resolves when it has
    * ended.
    */
-  async giveUp(): Promise<void> {
-    this.#isGivenUp = true;
-    await this.#underWay.catch(() => {});
-    this.#isGivenUp = false;
+  async abort(): Promise<void> {
+    this.#isAborted = true;
+    await this.#current.catch(() => {});
+    this.#isAborted = false;
   }
 
   async #save(): Promise<void> {
     const { logger } = this.#parts;
     const wasShort = this.isShort;
     try {
-      await this.#writeInRoom();
+      await this.#writeWithLoan();
       this.lastSaveOk = true;
       await this.dropLog();
     } catch (error) {
@@ -122,7 +122,7 @@ export class Snapshotter {
   }
 
   /** Writes a snapshot. On a full disk it borrows the log's reserved space for its first bytes. */
-  async #writeInRoom(): Promise<void> {
+  async #writeWithLoan(): Promise<void> {
     if (!this.isShort) return this.#write();
     const { log, engine } = this.#parts;
     try {
@@ -168,7 +168,7 @@ export class Snapshotter {
     const { engine, member, store, clock, logger } = this.#parts;
     const released = this.#parts.awaitImage();
     if (released !== undefined) await released;
-    for (this.#refuseIfGivenUp(); !member.isBetweenEntries; this.#refuseIfGivenUp())
+    for (this.#throwIfAborted(); !member.isBetweenEntries; this.#throwIfAborted())
       await yieldToEventLoop(clock);
     const startMs = clock.monotonicMs();
     const meta = this.#meta();
@@ -177,7 +177,7 @@ export class Snapshotter {
     try {
       writer = await store.create(meta);
       await this.#fill(image, writer);
-      this.#refuseIfGivenUp();
+      this.#throwIfAborted();
       await writer.finish();
       const seconds = ((clock.monotonicMs() - startMs) / 1000).toFixed(1);
       logger.info(`snapshot up to entry ${meta.index} in ${seconds} s`);
@@ -192,11 +192,11 @@ export class Snapshotter {
 
   async #fill(image: Image, writer: SnapshotWriter): Promise<void> {
     const { member, clock } = this.#parts;
-    for (let goesOn = true; goesOn; ) {
-      this.#refuseIfGivenUp();
+    for (let hasMore = true; hasMore; ) {
+      this.#throwIfAborted();
       const untilMs = clock.monotonicMs() + limits.imageMsPerTurn;
-      for (let left = limits.imageRecordsPerTurn; left > 0 && goesOn; left -= limits.imageRecordsPerStep) {
-        goesOn = image.next(limits.imageRecordsPerStep);
+      for (let left = limits.imageRecordsPerTurn; left > 0 && hasMore; left -= limits.imageRecordsPerStep) {
+        hasMore = image.next(limits.imageRecordsPerStep);
         if (clock.monotonicMs() >= untilMs) break;
       }
       for (let chunk = image.take(); chunk !== undefined; chunk = image.take()) {
@@ -209,9 +209,9 @@ export class Snapshotter {
     }
   }
 
-  #refuseIfGivenUp(): void {
+  #throwIfAborted(): void {
     if (this.refusal !== undefined) throw new KvorumError("ERR", this.refusal);
-    if (!this.#isGivenUp) return;
+    if (!this.#isAborted) return;
     reached("own-snapshot-given-up");
     throw new KvorumError("ERR", "a newer state came from the leader");
   }

@@ -24,5 +24,5 @@ export function stateMetaOf(engine: Engine): StateMeta {
 
 /** Prepares an empty engine for the records of a snapshot with this header. */
 export function beginState(engine: Engine, meta: SnapshotMeta): void {
-  engine.begin(meta.revision, meta.timeMs, meta.keys, meta.engineVersion, meta.wallAheadMs);
+  engine.beginLoading(meta.revision, meta.timeMs, meta.keys, meta.engineVersion, meta.wallAheadMs);
 }

@@ -136,7 +136,7 @@ export class Survivor {
   /**
    * Makes the node the only voter of a new cluster. Resolves with the header of its snapshot when everything is on the disk.
    */
-  async found(onProgress: (part: number) => void = () => {}): Promise<SnapshotMeta> {
+  async bootstrap(onProgress: (part: number) => void = () => {}): Promise<SnapshotMeta> {
     const { disk, directory } = this.#parts;
     const file = join(directory, stateFile);
     if (this.#state !== undefined) await writeState(this.#parts, this.#state);
@@ -199,7 +199,7 @@ function metaOf(
   clock: Clock,
   { clusterId, hashKey }: Identity,
   engine: Engine,
-  place: Pick<SnapshotMeta, "index" | "term"> & { readonly configuration: Configuration },
+  position: Pick<SnapshotMeta, "index" | "term"> & { readonly configuration: Configuration },
 ): SnapshotMeta {
   const state = stateMetaOf(engine);
   const writtenMs = writtenMsOf(state);
@@ -207,7 +207,7 @@ function metaOf(
     ...state,
     clusterId,
     hashKey,
-    ...place,
+    ...position,
     createdWallMs: writtenMs > 0 ? Math.min(writtenMs, clock.wallMs()) : clock.wallMs(),
   };
 }
@@ -235,8 +235,8 @@ async function writeState({ disk, directory, clock }: SurvivorParts, { engine, m
     await writer.begin(meta);
     const image = new Image(engine);
     try {
-      for (let goesOn = true; goesOn; ) {
-        goesOn = image.next(limits.imageRecordsPerTurn);
+      for (let hasMore = true; hasMore; ) {
+        hasMore = image.next(limits.imageRecordsPerTurn);
         for (let chunk = image.take(); chunk !== undefined; chunk = image.take()) await writer.write(chunk);
         await yieldToEventLoop(clock);
       }

@@ -73,7 +73,7 @@ test("a member that loaded a snapshot has the same hash", () => {
   const { engine } = client;
   const image = new Image(engine);
   const copy = new Engine(engine.keyspaces[0]!.hashKey);
-  copy.begin(image.revision, image.now, [], engine.version, engine.wallAheadMs);
+  copy.beginLoading(image.revision, image.now, [], engine.version, engine.wallAheadMs);
   while (image.next(1000));
   for (let chunk = image.take(); chunk !== undefined; chunk = image.take())
     loadChunk(copy, Buffer.concat(chunk));

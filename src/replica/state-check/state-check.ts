@@ -108,7 +108,7 @@ export class StateCheck {
     const { member, clock } = this.#parts;
     const last = this.#round;
     if (last !== undefined && (term < last.term || (term === last.term && round <= last.round))) return;
-    this.#judge(true);
+    this.#evaluate(true);
     this.cancel();
     const begun: Round = {
       term,
@@ -130,7 +130,7 @@ export class StateCheck {
 
   reported(report: StateHashReport): void {
     this.#reports.set(report.from, report);
-    this.#judge(false);
+    this.#evaluate(false);
   }
 
   /** Records that this member sends its state to another one. */
@@ -220,7 +220,7 @@ export class StateCheck {
   }
 
   /** Draws a conclusion from the reports of the current round. `isOver`: no more reports will be considered. */
-  #judge(isOver: boolean): void {
+  #evaluate(isOver: boolean): void {
     const round = this.#round;
     if (round === undefined) return;
     const reports = round.members.flatMap(({ id }) => this.#reportOf(id) ?? []);

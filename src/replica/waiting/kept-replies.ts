@@ -28,7 +28,7 @@ export class KeptReplies {
     this.#progress = progress;
   }
 
-  get areThere(): boolean {
+  get hasReplies(): boolean {
     return this.#kept.length > 0;
   }
 

@@ -165,7 +165,7 @@ export class WaitingClients implements Callers, WaitingCommands {
     // The leader considered this node down. Block the command again, invisibly to the client.
     const whole = session === 0 ? args : command(["SESSION", "ID", session, sequence, 1], args);
     this.#again.push({ origin, db, args: command(["KVORUM", "WAIT", this.#parts.id, deadline], whole) });
-    this.#letWaitAgain();
+    this.#blockAgain();
   }
 
   #forget(id: number, { origin }: Client): void {
@@ -228,7 +228,7 @@ export class WaitingClients implements Callers, WaitingCommands {
    * Fails the clients whose commands should have timed out before `beforeMs`, in cluster time. This node is
    * partitioned from the others and does not know their outcome.
    */
-  giveUp(beforeMs: number): void {
+  expire(beforeMs: number): void {
     const { waiters } = this.#parts.engine;
     if (this.#clients.size === 0 || waiters.earliest > beforeMs) return;
     for (const [id, client] of [...this.#clients]) {
@@ -251,7 +251,7 @@ export class WaitingClients implements Callers, WaitingCommands {
   tick(): void {
     this.#removeAbandoned();
     for (const write of this.#retries.splice(0)) write.submit();
-    if (this.#again.length > 0) this.#letWaitAgain();
+    if (this.#again.length > 0) this.#blockAgain();
   }
 
   // Internal writes
@@ -273,7 +273,7 @@ export class WaitingClients implements Callers, WaitingCommands {
     });
   }
 
-  #letWaitAgain(): void {
+  #blockAgain(): void {
     const again = this.#again.splice(0);
     for (const each of again) {
       const { origin, db, args } = each;

@@ -41,7 +41,7 @@ test("numbers of any length stand in front of the writes, and touch no other bat
   all.forEach((batch, i) => {
     const { session, sequence } = numbers[i]!;
     assert.deepEqual(said(batch.payload), { session, sequence, timeMs: 0, db: 3, value: String(i) });
-    const place = batch.placeOf(0);
+    const place = batch.offsetOf(0);
     assert.equal(batch.payload[place], 3);
     assert.equal(batch.payload.toString("latin1", place + 1, place + 5), "*3\r\n");
   });

@@ -88,7 +88,7 @@ export class Batch {
   /** The payload of the log entry, once the batch is sealed. */
   payload: Buffer = none;
 
-  #places = new Int32Array(64);
+  #offsets = new Int32Array(64);
   readonly #slab: Slab;
   #reads: Buffer = none;
   #readBytes = 0;
@@ -150,7 +150,7 @@ export class Batch {
 
   /** Finishes the payload. No items may be added afterwards. */
   seal(): void {
-    if (this.isReadOnly) this.#slab.giveBack();
+    if (this.isReadOnly) this.#slab.discard();
     else this.payload = beginningAt(batchNumberBytesMax, this.#slab.end());
   }
 
@@ -187,14 +187,14 @@ export class Batch {
   }
 
   isRead(item: number): boolean {
-    return this.#places[item]! < 0;
+    return this.#offsets[item]! < 0;
   }
 
   /**
    * Returns the offset of an item's database and command: in `payload` for a write, in `reads` for a read.
    */
-  placeOf(item: number): number {
-    const place = this.#places[item]!;
+  offsetOf(item: number): number {
+    const place = this.#offsets[item]!;
     return place < 0 ? ~place : place + this.#shift;
   }
 
@@ -203,12 +203,12 @@ export class Batch {
   }
 
   #add(origin: Origin, place: number): void {
-    if (this.count === this.#places.length) {
+    if (this.count === this.#offsets.length) {
       const grown = new Int32Array(this.count * 2);
-      grown.set(this.#places);
-      this.#places = grown;
+      grown.set(this.#offsets);
+      this.#offsets = grown;
     }
-    this.#places[this.count++] = place;
+    this.#offsets[this.count++] = place;
     this.origins.push(origin);
   }
 }
@@ -257,7 +257,7 @@ export class Slab {
   }
 
   /** Discards the current payload. */
-  giveBack(): void {
+  discard(): void {
     this.#to = this.#from;
   }
 

@@ -3,7 +3,7 @@
  */
 const turnsMax = 12;
 /** Longest backoff, in entries, after a delay that gathered too few writes. */
-const pauseMax = 64;
+const backoffMax = 64;
 
 /**
  * Group commit: decides whether to delay the next entry by a few event loop iterations. Clients that were
@@ -24,8 +24,8 @@ export class Gathering {
   #answered = 0;
   #turns = 0;
   /** Entries that remain in the current backoff. `#backoff` is the length of the next one. */
-  #paused = 0;
-  #pause = 1;
+  #backoffLeft = 0;
+  #backoff = 1;
 
   /** Records that `writes` writes were just answered while `waiting` others are in the open batch. */
   answered(writes: number, waiting: number): void {
@@ -35,7 +35,7 @@ export class Gathering {
 
   /** Whether an entry with `writes` writes should be proposed now. */
   isOver(writes: number): boolean {
-    return writes >= this.#expected || this.#turns >= turnsMax || this.#paused > 0;
+    return writes >= this.#expected || this.#turns >= turnsMax || this.#backoffLeft > 0;
   }
 
   /** Records that the entry was delayed by one event loop iteration. */
@@ -45,8 +45,8 @@ export class Gathering {
 
   /** Records that an entry with `writes` writes is being proposed. */
   left(writes: number): void {
-    if (this.#paused > 0) this.#paused--;
-    else if (this.#turns > 0) this.#judge(writes);
+    if (this.#backoffLeft > 0) this.#backoffLeft--;
+    else if (this.#turns > 0) this.#adjustBackoff(writes);
     this.#answered = 0;
     this.#expected = 0;
     this.#turns = 0;
@@ -55,13 +55,13 @@ export class Gathering {
   /**
    * Adjusts the backoff. A delay was worthwhile if at least half of the answered clients sent another write.
    */
-  #judge(writes: number): void {
+  #adjustBackoff(writes: number): void {
     const missing = this.#expected - writes;
     if (2 * missing <= this.#answered) {
-      this.#pause = 1;
+      this.#backoff = 1;
       return;
     }
-    this.#paused = this.#pause;
-    this.#pause = Math.min(pauseMax, 2 * this.#pause);
+    this.#backoffLeft = this.#backoff;
+    this.#backoff = Math.min(backoffMax, 2 * this.#backoff);
   }
 }

@@ -1,7 +1,7 @@
 import { assert } from "../../base/assert.ts";
 import { limits } from "../../base/limits.ts";
 import { encodeArguments } from "../../engine/executor/transaction.ts";
-import { roomBefore } from "../../engine/state/long-arguments/joined-command.ts";
+import { reservedBytes } from "../../engine/state/long-arguments/joined-command.ts";
 import { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/row.ts";
 import { commandOf, committing } from "../../protocol/commands/table.ts";
@@ -22,7 +22,7 @@ export class LongWrites {
   readonly #queue: WriteQueue;
   /** Identifies this run of this node. It is the prefix of the ids of long arguments. */
   readonly #label: string;
-  readonly #underWay = new Map<Origin, LongWrite>();
+  readonly #inFlight = new Map<Origin, LongWrite>();
   #count = 0;
 
   constructor(queue: WriteQueue, label: string) {
@@ -35,8 +35,8 @@ export class LongWrites {
    * called.
    */
   refuses(origin: Origin): boolean {
-    if (this.#underWay.size === 0) return false;
-    const write = this.#underWay.get(origin);
+    if (this.#inFlight.size === 0) return false;
+    const write = this.#inFlight.get(origin);
     if (write !== undefined) write.hasRefused = true;
     return write !== undefined;
   }
@@ -47,13 +47,13 @@ export class LongWrites {
    */
   submit(request: Request, longest: number, quorum: number, pages: number): Verdict {
     const { origin } = request;
-    if (this.#underWay.size >= limits.longWritesMax) return this.#queue.later(origin);
+    if (this.#inFlight.size >= limits.longWritesMax) return this.#queue.later(origin);
     const id = `${this.#label}:${++this.#count}`;
     const write = new LongWrite(this.#queue, request, { id, longest, quorum, pages }, () =>
-      this.#underWay.delete(origin),
+      this.#inFlight.delete(origin),
     );
-    this.#underWay.set(origin, write);
-    write.goOn();
+    this.#inFlight.set(origin, write);
+    write.advance();
     return LATER;
   }
 }
@@ -79,7 +79,7 @@ class LongWrite implements Origin {
   readonly #parts: LongWriteParts;
   readonly #onEnd: () => void;
   readonly #argument: Buffer;
-  readonly #room: number;
+  readonly #headroom: number;
   #sent = 0;
   /** Number of submitted parts that are not applied yet. */
   #pending = 0;
@@ -98,7 +98,7 @@ class LongWrite implements Origin {
     this.#parts = parts;
     this.#onEnd = onEnd;
     this.#argument = args.bytes.subarray(args.start[parts.longest]!, args.end[parts.longest]!);
-    this.#room = roomBefore(args, parts.longest, keyOf(command, args));
+    this.#headroom = reservedBytes(args, parts.longest, keyOf(command, args));
     queue.reservedPages += parts.pages;
   }
 
@@ -107,7 +107,7 @@ class LongWrite implements Origin {
   }
 
   /** Submits the next parts, and after the last one the command itself. */
-  goOn(): void {
+  advance(): void {
     // If the client is gone, the parts that are already stored expire.
     if (!this.#isOver && this.#origin.isGone) this.#end();
     if (this.#isOver) return;
@@ -123,9 +123,9 @@ class LongWrite implements Origin {
       return false;
     }
     const part = this.#argument.subarray(this.#sent, this.#sent + limits.partBytes);
-    const numbers = [this.#room, this.#argument.length, this.#sent].map(String);
+    const numbers = [this.#headroom, this.#argument.length, this.#sent].map(String);
     const args = encodeArguments(
-      [...wordsOf("KVORUM", "PART", this.#parts.id, ...numbers), part],
+      [...buffersOf("KVORUM", "PART", this.#parts.id, ...numbers), part],
       partMemory,
     );
     // A part allocates no data pages, so it reserves none that other writes would have to wait for.
@@ -140,7 +140,7 @@ class LongWrite implements Origin {
     const words = Array.from({ length: this.#args.count }, (_, i) =>
       i === longest ? Buffer.alloc(0) : this.#args.copyOf(i),
     );
-    const args = encodeArguments([...wordsOf("KVORUM", "JOIN", id, String(longest)), ...words]);
+    const args = encodeArguments([...buffersOf("KVORUM", "JOIN", id, String(longest)), ...words]);
     if (this.#queue.addWrite(args, this.#db, this.#origin, quorum, pages) === FULL) {
       this.#queue.later(this);
       return;
@@ -154,7 +154,7 @@ class LongWrite implements Origin {
     if (this.#isOver) return;
     if (this.out.errors === 0) {
       this.out.truncate(0);
-      this.goOn();
+      this.advance();
       return;
     }
     this.#end();
@@ -165,7 +165,7 @@ class LongWrite implements Origin {
   }
 
   drain(): void {
-    this.goOn();
+    this.advance();
   }
 
   perform(): void {}
@@ -205,6 +205,6 @@ function keyOf(command: Command, args: Arguments): number {
   return command.carriesAt + commandOf(inner).firstKey;
 }
 
-function wordsOf(...words: readonly string[]): Buffer[] {
+function buffersOf(...words: readonly string[]): Buffer[] {
   return words.map((word) => Buffer.from(word, "latin1"));
 }

@@ -12,7 +12,7 @@ export const nodeSessionMs = 60_000;
  * A session that was idle for this fraction of its timeout is not used again, because it may expire before
  * the next batch is applied.
  */
-const idlePartMax = 1 / 3;
+const idleFractionMax = 1 / 3;
 
 /**
  * Numbers this node's batches within its own session, and tracks them until they are applied. A batch may be
@@ -37,9 +37,9 @@ export class Numbering {
   /** The id of the session, or 0 if there is none. `#next` is the number of its next batch. */
   #session = 0;
   #next = 1;
-  readonly #underWay: Batch[] = [];
+  readonly #inFlight: Batch[] = [];
   /** Number of in-flight batches that the leader of this term is known to have. */
-  #brought = 0;
+  #delivered = 0;
   #term = 0;
   /** When the unacknowledged message to the leader was sent; 0 if there is none. */
   #askedMs = 0;
@@ -52,8 +52,8 @@ export class Numbering {
   }
 
   /** Whether all numbered batches are applied. */
-  get isAtRest(): boolean {
-    return this.#underWay.length === 0;
+  get isIdle(): boolean {
+    return this.#inFlight.length === 0;
   }
 
   /** Whether a message to the leader is unacknowledged and not yet due to be resent. */
@@ -63,15 +63,15 @@ export class Numbering {
 
   /** Whether the next batch has to wait for a new session: there is none, or it may expire soon. */
   get needsSession(): boolean {
-    const isIdle = this.#clock.monotonicMs() - this.#usedMs > this.ttlMs * idlePartMax;
-    return this.#session === 0 || (this.isAtRest && isIdle);
+    const isIdle = this.#clock.monotonicMs() - this.#usedMs > this.ttlMs * idleFractionMax;
+    return this.#session === 0 || (this.isIdle && isIdle);
   }
 
   /**
    * The first in-flight batch that the leader of this term does not have; undefined if it has all of them.
    */
   get next(): Batch | undefined {
-    return this.#underWay[this.#brought];
+    return this.#inFlight[this.#delivered];
   }
 
   /**
@@ -79,9 +79,9 @@ export class Numbering {
    */
   beginTerm(term: number): void {
     if (term === this.#term) return;
-    if (!this.isAtRest) reached("forwarded-to-next-leader");
+    if (!this.isIdle) reached("forwarded-to-next-leader");
     this.#term = term;
-    this.#brought = 0;
+    this.#delivered = 0;
     this.#askedMs = 0;
   }
 
@@ -94,12 +94,12 @@ export class Numbering {
   /** Records that the batch with the next number was sent or appended for the first time. */
   begin(batch: Batch): void {
     this.#next++;
-    this.#underWay.push(batch);
+    this.#inFlight.push(batch);
   }
 
   /** Records that this node, as the leader, has appended the batch `next`. */
-  brought(): void {
-    this.#brought++;
+  delivered(): void {
+    this.#delivered++;
   }
 
   /** Records that a message was sent to a remote leader. */
@@ -112,27 +112,27 @@ export class Numbering {
     if (session === 0 || session !== this.#session || this.next?.sequence !== sequence) return false;
     if (refusal !== undefined) return false;
     this.#askedMs = 0;
-    this.#brought++;
+    this.#delivered++;
     return true;
   }
 
   /** Returns this node's in-flight batch with this number, if there is one. */
   find(session: number, sequence: number): Batch | undefined {
     if (session !== this.#session || session === 0) return undefined;
-    return this.#underWay.find((batch) => batch.sequence === sequence);
+    return this.#inFlight.find((batch) => batch.sequence === sequence);
   }
 
   /** Records that this batch and all before it are applied. */
   settled(batch: Batch): void {
-    const place = this.#underWay.indexOf(batch);
-    this.#underWay.splice(0, place + 1);
-    this.#brought = Math.max(0, this.#brought - place - 1);
+    const position = this.#inFlight.indexOf(batch);
+    this.#inFlight.splice(0, position + 1);
+    this.#delivered = Math.max(0, this.#delivered - position - 1);
     this.#usedMs = this.#clock.monotonicMs();
   }
 
   /** Called when an entry that opens a session is applied. Adopts the session if `label` is this node's. */
   opened(session: number, label: string): void {
-    if (label !== this.label || !this.isAtRest) return;
+    if (label !== this.label || !this.isIdle) return;
     this.#session = session;
     this.#next = 1;
     this.#askedMs = 0;
@@ -145,8 +145,8 @@ export class Numbering {
    */
   drop(): readonly Batch[] {
     this.#session = 0;
-    this.#brought = 0;
+    this.#delivered = 0;
     this.#askedMs = 0;
-    return this.#underWay.splice(0);
+    return this.#inFlight.splice(0);
   }
 }

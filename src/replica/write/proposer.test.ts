@@ -156,7 +156,7 @@ test("the leader gets one batch at a time: the next one when it has said that it
   assert.deepEqual(node.numbers, [1, 2]);
   // A refusal proves nothing: it may have been proposed by an earlier leader. It is sent again.
   assert.equal(node.reply(2, "notLeader"), false);
-  assert.equal(node.numbering.isAtRest, false);
+  assert.equal(node.numbering.isIdle, false);
   node.clock.move(200);
   node.goOn();
   assert.deepEqual(node.numbers, [1, 2, 2]);
@@ -212,7 +212,7 @@ test("a batch that was refused where it would be proposed has no number, and the
   assert.equal(node.offer(refused), false);
   assert.deepEqual([refused.session, refused.sequence, refused.isProposed], [0, 0, false]);
   assert.deepEqual(refused.payload, before);
-  assert.equal(node.numbering.isAtRest, true);
+  assert.equal(node.numbering.isIdle, true);
   node.propose = () => 1;
   assert.equal(node.offer(taken), true);
   assert.equal(taken.sequence, 1);
@@ -246,7 +246,7 @@ test("a session that is gone gives back what was sent under it, and knows none o
   assert.deepEqual(node.numbering.drop(), [batch]);
   assert.equal(node.numbering.find(session, 1), undefined);
   assert.equal(node.reply(1), false);
-  assert.equal(node.numbering.isAtRest, true);
+  assert.equal(node.numbering.isIdle, true);
 });
 
 test("another member's entry is proposed where this node leads, and it is told either way", () => {
@@ -318,7 +318,7 @@ test("each batch is applied once, in its order, whatever becomes of leaders and 
       all.map((_, i) => i + 1),
       `seed ${seed}`,
     );
-    assert.ok(node.numbering.isAtRest);
+    assert.ok(node.numbering.isIdle);
   }
 });
 

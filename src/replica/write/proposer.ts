@@ -95,7 +95,7 @@ export class Proposer {
       open.isTick = true;
     }
     if (open.isReadOnly) this.#parts.host.readsSealed(this.#seal());
-    else if (!this.#consensus.leads || (this.#consensus.isLogAtRest && !this.#gathers(open))) this.#seal();
+    else if (!this.#consensus.leads || (this.#consensus.isLogIdle && !this.#gathers(open))) this.#seal();
   }
 
   /** Records that a batch with `writes` writes was answered. */
@@ -155,10 +155,10 @@ export class Proposer {
     const { queue } = this.#parts;
     // The other members may have left since batches were numbered. Those batches go first, with their
     // numbers.
-    const isDirect = this.#consensus.isAlone && this.numbering.isAtRest;
-    if (!isDirect && !this.#bringAll()) return;
+    const isDirect = this.#consensus.isAlone && this.numbering.isIdle;
+    if (!isDirect && !this.#deliverAll()) return;
     for (let batch = queue.unproposed; batch !== undefined; batch = queue.unproposed)
-      if (isDirect ? !this.#appendAlone(batch) : !this.#bringFirst(batch)) return;
+      if (isDirect ? !this.#appendAlone(batch) : !this.#deliverNew(batch)) return;
   }
 
   /**
@@ -181,19 +181,19 @@ export class Proposer {
    * Delivers the numbered batches that the leader of this term does not have. Returns whether it now has all
    * of them.
    */
-  #bringAll(): boolean {
+  #deliverAll(): boolean {
     const { numbering } = this;
     numbering.beginTerm(this.#consensus.term);
     for (let batch = numbering.next; batch !== undefined; batch = numbering.next) {
-      if (numbering.isWaiting || !this.#bring(batch)) return false;
+      if (numbering.isWaiting || !this.#deliver(batch)) return false;
       if (!this.#consensus.leads) return false;
-      numbering.brought();
+      numbering.delivered();
     }
     return true;
   }
 
   /** Numbers a batch and delivers it to the leader. Returns false if that is not possible now. */
-  #bringFirst(batch: Batch): boolean {
+  #deliverNew(batch: Batch): boolean {
     const { numbering } = this;
     numbering.beginTerm(this.#consensus.term);
     if (numbering.needsSession) {
@@ -203,20 +203,20 @@ export class Proposer {
     if (numbering.next !== undefined || (!this.#consensus.leads && this.#consensus.leaderId === undefined))
       return false;
     numbering.number(batch);
-    if (!this.#bring(batch)) {
+    if (!this.#deliver(batch)) {
       reached("number-used-again");
       batch.forgetNumber();
       return false;
     }
     numbering.begin(batch);
-    if (this.#consensus.leads) numbering.brought();
+    if (this.#consensus.leads) numbering.delivered();
     return true;
   }
 
-  #bring(batch: Batch): boolean {
+  #deliver(batch: Batch): boolean {
     const { session, sequence, writeQuorum: voters } = batch;
     const payload = this.#consensus.leads ? batch.takePayload() : batch.payload;
-    if (!this.#bringProposal({ kind: kindOf(batch), payload, session, sequence, voters })) return false;
+    if (!this.#deliverProposal({ kind: kindOf(batch), payload, session, sequence, voters })) return false;
     batch.isLogged = true;
     return true;
   }
@@ -226,14 +226,14 @@ export class Proposer {
     const payload = encodeSessionEntry({ ttlMs: this.numbering.ttlMs, label: this.numbering.label });
     const proposal = { kind: entryKinds.session, payload, session: 0, sequence: 0, voters: 0 };
     // The session's id is known once its entry is applied. No other session is requested meanwhile.
-    if (this.#bringProposal(proposal)) this.numbering.asked();
+    if (this.#deliverProposal(proposal)) this.numbering.asked();
   }
 
   /**
    * Appends an entry locally or forwards it to the leader. Returns false if no leader is known or this node
    * rejected it.
    */
-  #bringProposal(proposal: Proposal): boolean {
+  #deliverProposal(proposal: Proposal): boolean {
     if (this.#consensus.leads)
       return typeof this.#append(proposal.kind, proposal.payload, proposal.voters) === "number";
     const to = this.#consensus.leaderId;

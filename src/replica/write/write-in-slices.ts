@@ -18,13 +18,13 @@ export class WriteInSlices {
     this.#clock = clock;
   }
 
-  get isUnderWay(): boolean {
+  get isRunning(): boolean {
     return this.#origin !== undefined;
   }
 
   /** Resolves when no long write is running. */
   get ended(): Promise<void> {
-    if (!this.isUnderWay) return Promise.resolve();
+    if (!this.isRunning) return Promise.resolve();
     return new Promise((resolve) => {
       this.#onEnded = resolve;
     });
@@ -32,9 +32,9 @@ export class WriteInSlices {
 
   /** Starts a write. Its last slice writes the reply. */
   begin(origin: Origin, slice: Slice): void {
-    assert(!this.isUnderWay, "one long write runs at a time");
+    assert(!this.isRunning, "one long write runs at a time");
     this.#origin = origin;
-    this.#goOnSoon(slice);
+    this.#continueSoon(slice);
   }
 
   /** Whether the running write belongs to this origin, whose next command then has to wait. */
@@ -48,12 +48,12 @@ export class WriteInSlices {
     return FULL;
   }
 
-  #goOnSoon(slice: Slice): void {
+  #continueSoon(slice: Slice): void {
     this.#clock.nextTurn(() => {
       const untilMs = this.#clock.monotonicMs() + limits.applyMsPerTurn;
       while (!slice()) {
         if (this.#clock.monotonicMs() < untilMs) continue;
-        this.#goOnSoon(slice);
+        this.#continueSoon(slice);
         return;
       }
       this.#end();

@@ -60,9 +60,9 @@ test("a write that joins an entry of the time alone is not late before its time"
   assert.equal(queue.addWrite(words("SET a 1"), 0, new Caller(), 0), LATER);
   const batch = queue.seal(0);
   clock.move(10);
-  queue.giveUp(5_000, false);
+  queue.expire(5_000, false);
   assert.equal(batch.error, undefined);
   clock.move(5_000);
-  queue.giveUp(5_000, false);
+  queue.expire(5_000, false);
   assert.match(batch.error ?? "", /^CLUSTERDOWN/);
 });

@@ -94,7 +94,7 @@ export class WriteQueue {
   }
 
   /** Whether all commands are answered. */
-  get isAtRest(): boolean {
+  get isIdle(): boolean {
     return this.#sealed.length === 0 && this.open.isEmpty;
   }
 
@@ -190,7 +190,7 @@ export class WriteQueue {
    * Marks batches as failed that are older than `timeoutMs`, and with `isLeaderless` also those that need a
    * leader. Returns whether there are any, which the apply loop then answers.
    */
-  giveUp(timeoutMs: number, isLeaderless: boolean): boolean {
+  expire(timeoutMs: number, isLeaderless: boolean): boolean {
     const before = this.#clock.monotonicMs() - timeoutMs;
     let isLate = false;
     for (const batch of this.#sealed) {

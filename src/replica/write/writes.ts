@@ -64,7 +64,7 @@ export class Writes {
     }
     if (!this.#engine.executor.hasRoomFor(command, args, this.#queue.pages)) {
       // In-flight writes may allocate less than they have reserved, so there may be enough memory after them.
-      if (!this.#queue.isAtRest) return this.#queue.later(origin);
+      if (!this.#queue.isIdle) return this.#queue.later(origin);
       origin.out.error(outOfMemory);
       return DONE;
     }

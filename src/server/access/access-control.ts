@@ -2,7 +2,7 @@ import { isLoopback } from "../../base/address.ts";
 import { encodeArguments, type Queued } from "../../engine/executor/transaction.ts";
 import { runsScript } from "../../engine/scripts/route.ts";
 import type { Denial } from "../../engine/state/users/permissions.ts";
-import { denialOf, noUser, type User, userOf } from "../../engine/state/users/rights.ts";
+import { denialOf, noUser, type User, userOf } from "../../engine/state/users/user.ts";
 import { UserRules } from "../../engine/state/users/user-rules.ts";
 import { defaultRules, defaultUser, roleMark } from "../../engine/state/users/users.ts";
 import type { Stream } from "../../platform/net/net.ts";

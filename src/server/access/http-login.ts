@@ -1,6 +1,6 @@
 import type { IncomingMessage } from "node:http";
 import { encodeArguments } from "../../engine/executor/transaction.ts";
-import { denialOf } from "../../engine/state/users/rights.ts";
+import { denialOf } from "../../engine/state/users/user.ts";
 import { defaultUser } from "../../engine/state/users/users.ts";
 import type { Stream } from "../../platform/net/net.ts";
 import { commandNamed } from "../../protocol/commands/table.ts";

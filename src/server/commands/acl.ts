@@ -1,8 +1,8 @@
 import { randomBytes } from "node:crypto";
 import { KvorumError } from "../../base/errors.ts";
 import { unknownIn } from "../../engine/state/users/permissions.ts";
-import { denialOf } from "../../engine/state/users/rights.ts";
 import { hasSpace, type SelectorRules } from "../../engine/state/users/selector-rules.ts";
+import { denialOf } from "../../engine/state/users/user.ts";
 import { noSuchPassword, UserRules } from "../../engine/state/users/user-rules.ts";
 import { defaultRules, defaultUser } from "../../engine/state/users/users.ts";
 import { Arguments } from "../../protocol/arguments.ts";

@@ -1,5 +1,5 @@
 import { limits } from "../../base/limits.ts";
-import { readRangeWords } from "../../engine/state/history/range-words.ts";
+import { parseKeyRange } from "../../engine/state/history/range-arguments.ts";
 import type { Timer } from "../../platform/clock.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
@@ -139,7 +139,7 @@ function parseWatchRequest(
   args: Arguments,
   takesTimeout: boolean,
 ): WatchRequest | string {
-  const words = readRangeWords(args, 1);
+  const words = parseKeyRange(args, 1);
   if (words === undefined) return syntaxError;
   let since: number | undefined;
   let timeoutMs = 0;

@@ -1,6 +1,6 @@
 import { assert } from "../../base/assert.ts";
 import { limits } from "../../base/limits.ts";
-import type { User } from "../../engine/state/users/rights.ts";
+import type { User } from "../../engine/state/users/user.ts";
 import type { Stream, StreamHandler } from "../../platform/net/net.ts";
 import { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/row.ts";

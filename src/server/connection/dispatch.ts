@@ -1,4 +1,4 @@
-import { denialOf } from "../../engine/state/users/rights.ts";
+import { denialOf } from "../../engine/state/users/user.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/row.ts";
 import { arityFits, asRead, commandOf, committing, findCommand } from "../../protocol/commands/table.ts";

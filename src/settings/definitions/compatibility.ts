@@ -1,5 +1,5 @@
 import { limits } from "../../base/limits.ts";
-import { type FormLimits, usualForms } from "../../engine/structures/collections/forms.ts";
+import { defaultEncodingLimits, type FormLimits } from "../../engine/structures/collections/encodings.ts";
 import { nodeBytesMax, nodeEntriesMax } from "../../rdb/packed/stream-node.ts";
 import { type Definition, Invalid, type SettingType } from "../definition.ts";
 import * as types from "../types.ts";
@@ -97,7 +97,7 @@ function readOnly<T>(name: string, type: SettingType<T>, value: string, help: st
 function encoding(limit: keyof FormLimits, name: string, type: SettingType<number>): Definition<number> {
   const aliases = name.startsWith("set-") ? [] : [name.replace("listpack", "ziplist")];
   const help = "affects only what OBJECT ENCODING reports";
-  return { name, aliases, type, default: String(usualForms[limit]), scope: "node", help };
+  return { name, aliases, type, default: String(defaultEncodingLimits[limit]), scope: "node", help };
 }
 
 function ignored<T>(name: string, type: SettingType<T>, value: string): Definition<T> {

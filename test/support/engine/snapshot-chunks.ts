@@ -17,7 +17,7 @@ export function chunksOf(engine: Engine): Buffer[] {
 /** An empty engine that is about to load the state of another one. */
 export function fresh(from: Engine): Engine {
   const engine = new Engine([1, 2]);
-  engine.begin(from.revision, from.now, []);
+  engine.beginLoading(from.revision, from.now, []);
   return engine;
 }
 

@@ -37,8 +37,8 @@ function turn({ state, executor, out }: Execution): void {
     out.error("ERR ELSE without MULTI");
     return;
   }
-  executor.branch.turn();
-  out.integer(executor.branch.isPassedOver ? 0 : 1);
+  executor.branch.enterElse();
+  out.integer(executor.branch.isSkipping ? 0 : 1);
 }
 
 function isFulfilled(x: Execution, condition: Condition): boolean {

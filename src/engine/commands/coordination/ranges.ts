@@ -12,7 +12,7 @@ import {
   type VisitKey,
 } from "../../state/history/key-range.ts";
 import type { KeyVersion } from "../../state/history/key-version.ts";
-import { readRangeWords } from "../../state/history/range-words.ts";
+import { parseKeyRange } from "../../state/history/range-arguments.ts";
 import { skipped } from "../../state/history/skipped-rows.ts";
 import { kindNames } from "../../storage/trees/head.ts";
 import type { Span } from "../../storage/trees/item.ts";
@@ -126,7 +126,7 @@ function writeKey(
 
 function readOptions(x: Execution): RangeOptions | undefined {
   const { args, out } = x;
-  const words = readRangeWords(args, 1);
+  const words = parseKeyRange(args, 1);
   if (words === undefined) {
     out.error("ERR syntax error: RANGE wants PREFIX prefix, or FROM key TO key");
     return undefined;

@@ -9,7 +9,7 @@ import type { Execution } from "../../executor/execution.ts";
 import type { Budget, Steps } from "../../executor/long/budget.ts";
 import { runJob, runsInSlices } from "../../executor/long/runner.ts";
 import { givesUp } from "../../executor/work.ts";
-import { calendarDeadline } from "../../storage/keys/deadline.ts";
+import { absoluteDeadline } from "../../storage/keys/deadline.ts";
 import { kindOf, kinds } from "../../storage/trees/head.ts";
 import { broughtBy } from "../../version.ts";
 import { readInteger } from "../shared/arguments.ts";
@@ -235,7 +235,7 @@ function readDeadline(x: Execution): number | undefined {
     refuseTime(x);
     return undefined;
   }
-  return options.isPoint ? calendarDeadline(endMs, x.state.version) : endMs;
+  return options.isPoint ? absoluteDeadline(endMs, x.state.version) : endMs;
 }
 
 /** Records IDLETIME or FREQ for the eviction policy. */

@@ -187,5 +187,5 @@ function addTo(x: Execution, from: StreamValue): void {
       }
     }
   }
-  stream.keep();
+  stream.save();
 }

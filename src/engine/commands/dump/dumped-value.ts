@@ -6,7 +6,7 @@ import type { Execution } from "../../executor/execution.ts";
 import { isOutOfWork, takesTooLong } from "../../executor/work.ts";
 import { wallTimeOf } from "../../storage/keys/deadline.ts";
 import { bytesOf, valueLength, valueStart } from "../../storage/memory/record.ts";
-import { kindOf, kinds, mayExpireInPart } from "../../storage/trees/head.ts";
+import { kindOf, kinds, mayHaveFieldTtls } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { Hash } from "../../structures/collections/hash.ts";
 import { List } from "../../structures/collections/list.ts";
@@ -78,7 +78,7 @@ function giveFields(x: Execution, handle: number, sink: ValueSink): void {
 
 /** Whether the first key, whose record is `handle`, holds a hash with field TTLs. */
 export function hasFieldDeadlines(x: Execution, handle: number): boolean {
-  if (!mayExpireInPart(x.keyspace.arena, handle)) return false;
+  if (!mayHaveFieldTtls(x.keyspace.arena, handle)) return false;
   hash.open(x, 1);
   for (let isThere = hash.first(); isThere; isThere = hash.next()) if (hash.deadline !== 0) return true;
   return false;

@@ -2,7 +2,7 @@ import { KvorumError } from "../../../base/errors.ts";
 import { limits } from "../../../base/limits.ts";
 import type { ValueKind, ValueSink } from "../../../rdb/value.ts";
 import type { Execution } from "../../executor/execution.ts";
-import { calendarDeadline } from "../../storage/keys/deadline.ts";
+import { absoluteDeadline } from "../../storage/keys/deadline.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { Hash } from "../../structures/collections/hash.ts";
 import { List } from "../../structures/collections/list.ts";
@@ -139,7 +139,7 @@ export class RestoredValue implements ValueSink {
 
   value(bytes: Buffer, from: number, to: number, deadlineMs: number): void {
     const x = this.#x;
-    const deadline = deadlineMs === 0 ? 0 : calendarDeadline(deadlineMs, x.state.version);
+    const deadline = deadlineMs === 0 ? 0 : absoluteDeadline(deadlineMs, x.state.version);
     if (deadline !== 0 && hasPassed(x, deadline)) return;
     this.#hash.set(this.#element, this.#value.set(bytes, from, to), deadline);
   }

@@ -4,7 +4,7 @@ import { ProtobufError, ProtobufReader, ProtobufWriter } from "../../../base/pro
 import { viewOf } from "../../../base/words.ts";
 import { refuseDuplicates } from "../../etcd/duplicate-keys.ts";
 import { compacted, EtcdFault, futureRevision, noLease } from "../../etcd/fault.ts";
-import { answerRange, checkLength, countingOf } from "../../etcd/range.ts";
+import { checkLength, countingOf, writeRange } from "../../etcd/range.ts";
 import { checkKey, checkTransaction } from "../../etcd/request-limits.ts";
 import { putsKeys, readDelete, readLease, readPut, readRange, readTransaction } from "../../etcd/requests.ts";
 import { EtcdTransaction } from "../../etcd/transaction.ts";
@@ -76,7 +76,7 @@ const noRevision: Buffer = Buffer.alloc(6);
 
 function range(x: Execution, request: ProtobufReader, response: ProtobufWriter): void {
   // Within a transaction there may be writes before it, which may still be undone.
-  answerRange(x.state, readRange(request), x.state.revision, response, { isCommitted: x.maySlice });
+  writeRange(x.state, readRange(request), x.state.revision, response, { isCommitted: x.maySlice });
   x.work += response.length;
 }
 

@@ -1,7 +1,7 @@
 import { parseInt64 } from "../../../base/int64.ts";
 import { limits } from "../../../base/limits.ts";
 import type { Execution } from "../../executor/execution.ts";
-import { calendarDeadline } from "../../storage/keys/deadline.ts";
+import { absoluteDeadline } from "../../storage/keys/deadline.ts";
 import { readInteger } from "../shared/arguments.ts";
 import { refuseTime } from "../string/options.ts";
 
@@ -41,7 +41,7 @@ export function readFieldDeadline(x: Execution, index: number, { ms, isPoint }: 
   }
   // Time 0 becomes 1, which is also in the past, because 0 means no deadline.
   const end = Math.max(1, endMs);
-  return isPoint ? calendarDeadline(end, x.state.version) : end;
+  return isPoint ? absoluteDeadline(end, x.state.version) : end;
 }
 
 /**

@@ -12,8 +12,8 @@ import {
   isSketch,
   lastEstimateAt,
   markChanged,
-  placeOf,
   rankOf,
+  registerAndRankOf,
   registerCount,
   registerOf,
   setRegister,
@@ -66,7 +66,7 @@ function addToDense(x: Execution, handle: number): void {
   let start = valueStart(arena, handle);
   let isChanged = false;
   for (let i = 2; i < args.count; i++) {
-    const place = placeOf(elements, args.start[i]!, args.end[i]!);
+    const place = registerAndRankOf(elements, args.start[i]!, args.end[i]!);
     if (rankOf(place) <= registerOf(bytes, start, indexOf(place))) continue;
     if (!isChanged) {
       const edited = growValue(x, handle, 0);
@@ -92,7 +92,7 @@ function addToSparse(x: Execution, handle: number): void {
   }
   let isChanged = handle === 0;
   for (let i = 2; i < args.count; i++) {
-    const place = placeOf(elements, args.start[i]!, args.end[i]!);
+    const place = registerAndRankOf(elements, args.start[i]!, args.end[i]!);
     const index = indexOf(place);
     const rank = rankOf(place);
     if (isMany && rank <= highest[index]!) continue;

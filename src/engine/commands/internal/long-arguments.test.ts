@@ -7,7 +7,7 @@ import { encodeArguments } from "../../executor/transaction.ts";
 import { loadChunk } from "../../snapshot/chunk.ts";
 import { Image } from "../../snapshot/image.ts";
 import { stateHash } from "../../snapshot/state-hash.ts";
-import { roomBefore } from "../../state/long-arguments/joined-command.ts";
+import { reservedBytes } from "../../state/long-arguments/joined-command.ts";
 import { engineVersionMax } from "../../version.ts";
 
 function newest(): EngineClient {
@@ -32,7 +32,7 @@ function inParts(
   const args = encodeArguments(
     words.map((word) => (Buffer.isBuffer(word) ? word : Buffer.from(String(word)))),
   );
-  const room = roomBefore(args, long, 1);
+  const room = reservedBytes(args, long, 1);
   for (let at = 0; at < bytes.length; at += partBytes) {
     const part = bytes.subarray(at, at + partBytes);
     assert.equal(client.run("KVORUM", "PART", id, room, bytes.length, at, part), "OK");
@@ -95,7 +95,7 @@ test("a snapshot has the parts that have come, and the rest may follow", () => {
     hashes.push(stateHash(engine));
     image = new Image(engine);
     copy = new Engine([1, 2]);
-    copy.begin(engine.revision, engine.now, [1], engine.version);
+    copy.beginLoading(engine.revision, engine.now, [1], engine.version);
   });
   assert.equal(reply, "OK");
   // The image still reads the parts, so the value is changed elsewhere.
@@ -121,7 +121,7 @@ test("a snapshot has the parts that have come, and the rest may follow", () => {
 });
 
 function roomOf(...words: readonly (string | Buffer)[]): number {
-  return roomBefore(encodeArguments(words.map((word) => Buffer.from(word))), 2, 1);
+  return reservedBytes(encodeArguments(words.map((word) => Buffer.from(word))), 2, 1);
 }
 
 test("parts that lack others, or have expired, are refused, and nothing is applied", () => {

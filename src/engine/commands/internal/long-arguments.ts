@@ -1,7 +1,7 @@
 import { commandOf } from "../../../protocol/commands/table.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
-import { joinWords } from "../../state/long-arguments/joined-command.ts";
+import { joinArguments } from "../../state/long-arguments/joined-command.ts";
 import { readCount } from "../shared/arguments.ts";
 import { syntaxError } from "../shared/errors.ts";
 
@@ -39,7 +39,7 @@ function join(x: Execution): void {
   if (index === undefined) return;
   const { state, args } = x;
   const argument = state.longArguments.take(args.text(2));
-  const joined = argument && joinWords(args, 4, index, argument);
+  const joined = argument && joinArguments(args, 4, index, argument);
   if (argument === undefined || joined === undefined) {
     x.out.error("CLUSTERDOWN parts of a long argument are missing: this was not applied, try again");
     return;

@@ -11,7 +11,7 @@ import {
   valueLength,
   valueStart,
 } from "../../storage/memory/record.ts";
-import { mayExpireInPart } from "../../storage/trees/head.ts";
+import { mayHaveFieldTtls } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
 import type { TreeCopy } from "../../structures/collections/tree-copy.ts";
 import { readArgument } from "../shared/arguments.ts";
@@ -27,7 +27,7 @@ export function copyRecord(
 ): void {
   const copy = copyValue(x, handle, target, key);
   trees.giveTo(copy);
-  if (mayExpireInPart(target.arena, copy)) target.expiring.enter(copy);
+  if (mayHaveFieldTtls(target.arena, copy)) target.expiring.enter(copy);
 }
 
 /** Moves the value and TTL of the record `handle` to the key in argument `key`. */
@@ -36,7 +36,7 @@ export function renameRecord(x: Execution, handle: number, key: number): void {
   const copy = copyValue(x, handle, keyspace, key);
   // The copy may have moved the record.
   const source = findKey(x, 1);
-  if (mayExpireInPart(keyspace.arena, source)) {
+  if (mayHaveFieldTtls(keyspace.arena, source)) {
     keyspace.expiring.leave(source);
     keyspace.expiring.enter(copy);
   }

@@ -32,7 +32,7 @@ function evict(x: Execution): void {
     removeRecord(x, handle);
     removed++;
   }
-  if (!state.isInTransaction) for (let i = 0; i < removed * tidyStepsPerKey; i++) keyspace.tidy();
+  if (!state.isInTransaction) for (let i = 0; i < removed * tidyStepsPerKey; i++) keyspace.defragment();
   state.evictedKeys += removed;
   x.out.integer(removed);
 }
@@ -53,7 +53,7 @@ function used({ args, state, out, now }: Execution): void {
 function forget({ args, state: { history, revision }, db, out }: Execution): void {
   const upTo = Math.min(Number(args.text(2)), revision);
   if (history.isKept(db) && upTo >= history.firstKnown(db)) history.forgetUpTo(db, upTo);
-  history.tidy(changesFreedAtOnce);
+  history.removeCompacted(changesFreedAtOnce);
   out.ok();
 }
 

@@ -1,7 +1,7 @@
 import { limits } from "../../../base/limits.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
-import { calendarDeadline, isLater, wallTimeOf } from "../../storage/keys/deadline.ts";
+import { absoluteDeadline, isLater, wallTimeOf } from "../../storage/keys/deadline.ts";
 import { deadlineOf } from "../../storage/memory/record.ts";
 import { readInteger } from "../shared/arguments.ts";
 import { findKey } from "../shared/lookup.ts";
@@ -108,7 +108,7 @@ function readEnd(x: Execution, unitMs: number, isPoint: boolean): number | undef
   }
   // A time at or before 0 becomes 1, which is also in the past, because 0 means no deadline.
   const pastOrLaterMs = Math.max(1, endMs);
-  return isPoint ? calendarDeadline(pastOrLaterMs, x.state.version) : pastOrLaterMs;
+  return isPoint ? absoluteDeadline(pastOrLaterMs, x.state.version) : pastOrLaterMs;
 }
 
 /** The lowest number of seconds that Redis accepts: as milliseconds, it still fits into 64 bits. */

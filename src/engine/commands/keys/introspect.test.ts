@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
 import { EngineClient } from "../../../../test/support/engine/harness.ts";
-import { usualForms } from "../../structures/collections/forms.ts";
+import { defaultEncodingLimits } from "../../structures/collections/encodings.ts";
 
 let c: EngineClient;
 
@@ -57,7 +57,7 @@ test("OBJECT ENCODING goes by the limits of this node, and in a transaction by t
   const usual = ["listpack", "intset", "listpack", "listpack", "listpack"].map((name) => `"${name}"`);
   assert.deepEqual(keys.map(encoding), usual);
   c.engine.forms = {
-    ...usualForms,
+    ...defaultEncodingLimits,
     hashBytes: 10,
     intsetEntries: 0,
     setEntries: 2,
@@ -67,7 +67,7 @@ test("OBJECT ENCODING goes by the limits of this node, and in a transaction by t
   const own = ["hashtable", "hashtable", "listpack", "skiplist", "quicklist"].map((name) => `"${name}"`);
   assert.deepEqual(keys.map(encoding), own);
   assert.deepEqual(c.transaction(...keys.map((key) => ["OBJECT", "ENCODING", key])), usual);
-  c.engine.forms = { ...usualForms, hashBytes: 10_000 };
+  c.engine.forms = { ...defaultEncodingLimits, hashBytes: 10_000 };
   c.run("HSET", "h", "g", "v".repeat(9_000));
   assert.equal(encoding("h"), '"listpack"');
 });
@@ -85,7 +85,7 @@ test("in a transaction no answer depends on what one member knows", () => {
 test("what has outgrown a form stays so, also under lower limits", () => {
   c.run("SADD", "s", 1, 2, "word");
   c.run("SREM", "s", "word");
-  c.engine.forms = { ...usualForms, setBytes: 32 };
+  c.engine.forms = { ...defaultEncodingLimits, setBytes: 32 };
   assert.equal(c.run("OBJECT", "ENCODING", "s"), '"listpack"');
 });
 

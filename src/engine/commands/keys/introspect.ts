@@ -17,10 +17,14 @@ import {
   valueStart,
   wordsOf,
 } from "../../storage/memory/record.ts";
-import { placeBytes } from "../../storage/memory/size-classes.ts";
+import { slotBytes } from "../../storage/memory/size-classes.ts";
 import { countOf, kindOf, kinds } from "../../storage/trees/head.ts";
 import { addWork } from "../../structures/added-work.ts";
-import { type FormLimits, formNameOf, usualForms } from "../../structures/collections/forms.ts";
+import {
+  defaultEncodingLimits,
+  encodingNameOf,
+  type FormLimits,
+} from "../../structures/collections/encodings.ts";
 import { treeBytesOf } from "../../structures/collections/size.ts";
 import { readInteger } from "../shared/arguments.ts";
 import { syntaxError } from "../shared/errors.ts";
@@ -51,7 +55,7 @@ function encoding(x: Execution): void {
   }
   if (kindOf(keyspace.arena, handle) === kinds.list)
     addWork(x, Math.min(countOf(keyspace.arena, handle), measuredElementsMax) * stepsPerElement);
-  x.out.bulkText(encodingOf(keyspace, handle, state.isInTransaction ? usualForms : state.forms));
+  x.out.bulkText(encodingOf(keyspace, handle, state.isInTransaction ? defaultEncodingLimits : state.forms));
 }
 
 /** The encoding of a list follows from its first 8 KiB as a listpack, which hold at most this many elements. */
@@ -60,7 +64,7 @@ const measuredElementsMax = 4_096;
 /** The name of the encoding that Redis would use for a value. */
 export function encodingOf(keyspace: Keyspace, handle: number, forms: Readonly<FormLimits>): string {
   const { arena } = keyspace;
-  if (isCollection(arena, handle)) return formNameOf(keyspace, handle, forms);
+  if (isCollection(arena, handle)) return encodingNameOf(keyspace, handle, forms);
   if (isRaw(arena, handle)) return "raw";
   const size = valueLength(arena, handle);
   const start = valueStart(arena, handle);
@@ -150,7 +154,7 @@ function bytesTakenBy(x: Execution, handle: number): number {
   // The brief flag differs between members, depending on their release and on the snapshot that they started
   // from.
   const shape = wordsOf(arena, handle)[firstWord(handle)]! & ~briefFlag;
-  const place = placeBytes(recordBytes(shape, keyLength(arena, handle), valueLength(arena, handle)));
+  const place = slotBytes(recordBytes(shape, keyLength(arena, handle), valueLength(arena, handle)));
   const elements = treeBytesOf(x.keyspace, handle);
   return place + elements + entryBytes + (deadlineOf(arena, handle) === 0 ? 0 : heapEntryBytes);
 }

@@ -18,7 +18,7 @@ import { LibraryProgram, programOfLibrary } from "../../scripts/library-program.
 import { client } from "../../scripts/redis-library.ts";
 import { rulesOf } from "../../scripts/rules.ts";
 import { messageOf, runScript } from "../../scripts/run-script.ts";
-import type { FunctionFacts, Library } from "../../state/scripts/functions.ts";
+import type { FunctionInfo, Library } from "../../state/scripts/functions.ts";
 import { addWork, isContained } from "../../structures/added-work.ts";
 import { readPattern } from "../keys/key-walk.ts";
 import { readKeyCount } from "../shared/key-count.ts";
@@ -81,7 +81,7 @@ function call(x: Execution, mayWrite: boolean): void {
 /** A library that can be added. */
 interface Loaded {
   readonly name: string;
-  readonly functions: readonly FunctionFacts[];
+  readonly functions: readonly FunctionInfo[];
   readonly code: string;
   readonly program: LibraryProgram;
 }
@@ -158,7 +158,7 @@ function prepare(x: Execution, code: string): Loaded | string {
 /** Release 0.1.0 had no limit, but could not have written a larger row into a snapshot. */
 const legacyMetadataBytesMax = limits.snapshotFrameBytesMax;
 
-function metadataBytesOf(functions: readonly FunctionFacts[]): number {
+function metadataBytesOf(functions: readonly FunctionInfo[]): number {
   return functions.reduce(
     (sum, { name, description = "", flags }) => sum + name.length + description.length + 16 * flags.length,
     0,
@@ -326,6 +326,6 @@ function add(x: Execution, codes: readonly string[], policy: string): string {
 
 const tooMuchToLoad = `TOO_LARGE the libraries take longer than ${limits.transactionWorkMax / 1e6} ms to load: restore fewer at a time`;
 
-function namesOf({ functions }: { readonly functions: readonly FunctionFacts[] }): string[] {
+function namesOf({ functions }: { readonly functions: readonly FunctionInfo[] }): string[] {
   return functions.map(({ name }) => name.toLowerCase());
 }

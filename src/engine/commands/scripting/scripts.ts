@@ -122,7 +122,7 @@ function load(x: Execution): void {
   const name = nameOfScript(text);
   const { scripts } = x.state;
   if (compile(x, name, text) === undefined) return;
-  if (!scripts.hasRoomFor(text.length)) {
+  if (!scripts.canLoad(text.length)) {
     x.out.error(
       `TOO_LARGE the loaded scripts have ${limits.scriptsBytesMax} bytes: use SCRIPT FLUSH, and pass what changes as arguments`,
     );

@@ -76,7 +76,7 @@ function assertNoNodeIsLost(client: EngineClient): void {
     client.db = db;
     client.run("DEL", "copy", ...Object.keys(fillers));
     const { nodes } = client.engine.keyspaces[db]!;
-    nodes.tidy(Number.POSITIVE_INFINITY);
+    nodes.collectGarbage(Number.POSITIVE_INFINITY);
     assert.deepEqual([nodes.usedBytes, nodes.isHeld], [0, false]);
   }
 }

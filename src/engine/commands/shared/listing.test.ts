@@ -74,12 +74,12 @@ for (const words of commands)
         c.run("HGETALL", "h");
         if (i === 5) c.run("DEL", "s", "h", "l", "z");
         if (i === 7) c.run("FLUSHALL");
-        c.engine.tidy();
+        c.engine.maintain();
       });
       assert.deepEqual(found, expected);
-      for (let turn = 0; turn < 200; turn++) c.engine.tidy();
+      for (let turn = 0; turn < 200; turn++) c.engine.maintain();
       c.run("DEL", "s", "h", "l", "z");
-      for (let turn = 0; turn < 200; turn++) c.engine.tidy();
+      for (let turn = 0; turn < 200; turn++) c.engine.maintain();
       assert.equal(c.engine.keyspaces[0]!.nodes.usedBytes, 0, "no node is left behind");
     });
 
@@ -99,7 +99,7 @@ test("nodes wait for the reads that need them, and no longer", () => {
     c.run("SADD", "s", ...numbers.map((n) => `m${n}`));
     assert.ok(reading(true));
     reading = next;
-    for (let turn = 0; turn < 20; turn++) c.engine.tidy();
+    for (let turn = 0; turn < 20; turn++) c.engine.maintain();
     if (i === 10) most = nodes.usedBytes;
   }
   assert.ok(nodes.usedBytes < most * 1.5, `${nodes.usedBytes} bytes, ${most} after ten reads`);

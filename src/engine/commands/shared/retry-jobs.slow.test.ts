@@ -90,7 +90,7 @@ for (const words of commands) {
       c.run("ZUNION", 2, "small", "z", "AGGREGATE", "MIN");
       c.run("SDIFF", "small", "b");
       c.run("SADD", "other", ...Array.from({ length: 100 }, () => `n${i++}`));
-      c.engine.tidy();
+      c.engine.maintain();
     });
     assert.deepEqual(found, expected);
   });

@@ -81,7 +81,7 @@ export function readAddition(x: Execution, trim: Trim, addition: Addition): numb
 function readOptions(x: Execution, trim: Trim, addition: Addition | undefined): number {
   const { args } = x;
   trim.by = "nothing";
-  trim.isRough = false;
+  trim.isApproximate = false;
   trim.limit = 0;
   trim.references = "keepref";
   let hasLimit = false;
@@ -126,7 +126,7 @@ function readBound(x: Execution, index: number, trim: Trim): number {
     return refuse(x, "syntax error, MAXLEN and MINID options at the same time are not compatible");
   const isMark = index + 2 < args.count && (args.is(index + 1, "~") || args.is(index + 1, "="));
   const at = index + (isMark ? 2 : 1);
-  trim.isRough = isMark && args.is(index + 1, "~");
+  trim.isApproximate = isMark && args.is(index + 1, "~");
   if (args.is(index, "minid")) {
     trim.by = "id";
     return readId(x, at, trim.id) ? at : 0;
@@ -164,11 +164,11 @@ function checkTrim(x: Execution, trim: Trim, hasLimit: boolean, isAddition: bool
     else return true;
     return false;
   }
-  if (hasLimit && !trim.isRough) {
+  if (hasLimit && !trim.isApproximate) {
     refuse(x, withoutMark);
     return false;
   }
-  if (!hasLimit && trim.isRough) trim.limit = usualLimit;
+  if (!hasLimit && trim.isApproximate) trim.limit = usualLimit;
   return true;
 }
 

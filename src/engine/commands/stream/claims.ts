@@ -159,7 +159,7 @@ function beginClaim(x: Execution): void {
 
 function endClaim(): void {
   consumer.write(stream, group.number, consumerName);
-  stream.keep();
+  stream.save();
 }
 
 /**

@@ -111,7 +111,7 @@ function answerEach(x: Execution, each: (id: StreamId, groups: readonly Reader[]
   for (const id of ids) out.integer(each(id, groups));
   for (let left = count - ids.length; left > 0; left--) out.integer(outcomes.absent);
   x.work += count * stepsPerChange;
-  if (x.changed) stream.keep();
+  if (x.changed) stream.save();
 }
 
 /** Deletes an entry and, with DELREF, its pending entries in all groups. */

@@ -75,7 +75,7 @@ function xreadgroup(x: Execution): void {
       else repeat(x, from, most);
     }
     consumer.write(stream, group.number, consumerName);
-    stream.keep();
+    stream.save();
   }
   if (served > 0) out.enclose(start, served, isMap);
   else if (options.blockMs < 0) out.nullArray();
@@ -132,7 +132,7 @@ function serve(x: Execution, key: number): boolean {
   replySpan(x, readArgument(x, key, keyName));
   deliver(x, Math.min(most || Number.POSITIVE_INFINITY, limits.deliveredMax), isAcknowledged);
   consumer.write(stream, group.number, consumerName);
-  stream.keep();
+  stream.save();
   out.enclose(start, 1, isMap);
   return true;
 }
@@ -347,6 +347,6 @@ function xack(x: Execution): void {
     pending.remove(stream);
   }
   x.work += count * stepsPerChange;
-  if (count > 0) stream.keep();
+  if (count > 0) stream.save();
   x.out.integer(count);
 }

@@ -49,7 +49,7 @@ function create(x: Execution): void {
   }
   stream.touch();
   group.add(stream, name, id, options.entriesRead);
-  stream.keep();
+  stream.save();
   x.out.ok();
 }
 
@@ -59,7 +59,7 @@ function setId(x: Execution): void {
   group.lastId.assign(id);
   group.setEntriesRead(stream, options.entriesRead);
   group.write(stream, name);
-  stream.keep();
+  stream.save();
   x.out.ok();
 }
 
@@ -69,8 +69,8 @@ function destroy(x: Execution): void {
   if (isThere) {
     stream.touch();
     x.work += removeGroup(stream, group, name) * stepsPerChange;
-    stream.keep();
-    stream.tellWaiters();
+    stream.save();
+    stream.wakeWaiters();
   }
   x.out.integer(isThere ? 1 : 0);
 }
@@ -81,7 +81,7 @@ function createConsumer(x: Execution): void {
   if (isNew) {
     stream.touch();
     consumer.add(stream, group.number, consumerName, x.now);
-    stream.keep();
+    stream.save();
   }
   x.out.integer(isNew ? 1 : 0);
 }
@@ -93,7 +93,7 @@ function deleteConsumer(x: Execution): void {
     stream.touch();
     pending = removeConsumer(stream, group, consumer, consumerName);
     x.work += pending * stepsPerChange;
-    stream.keep();
+    stream.save();
   }
   x.out.integer(pending);
 }

@@ -81,7 +81,7 @@ function cut(x: Execution): number {
     trim.references === "keepref" ? trimStream(stream, trim) : trimByReferences(stream, trim, x);
   if (removed === 0) return 0;
   x.work += removed + stepsPerChange;
-  stream.keep();
+  stream.save();
   return removed;
 }
 
@@ -96,7 +96,7 @@ function xdel(x: Execution): void {
   let deleted = 0;
   for (const id of ids) if (deleteEntry(stream, id)) deleted++;
   x.work += ids.length * stepsPerChange;
-  if (deleted > 0) stream.keep();
+  if (deleted > 0) stream.save();
   x.out.integer(deleted);
 }
 
@@ -120,7 +120,7 @@ function xsetid(x: Execution): void {
   facts.lastId.assign(wanted.id);
   if (wanted.added !== -1) facts.added = wanted.added;
   if (!wanted.deletedId.isZero) facts.deletedId.assign(wanted.deletedId);
-  stream.keep();
+  stream.save();
   x.out.ok();
 }
 

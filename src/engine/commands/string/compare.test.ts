@@ -97,7 +97,7 @@ test("what is no revision is refused, after the syntax and before the time", () 
 });
 
 test("revisions of 48 bits are compared exactly", () => {
-  c.engine.begin(2 ** 48 - 3, c.now, []);
+  c.engine.beginLoading(2 ** 48 - 3, c.now, []);
   assert.equal(c.run("SET", "k", "v", "IFREV", 0), String(2 ** 48 - 2));
   assert.equal(c.run("SET", "k", "w", "IFREV", 2 ** 48 - 3), "nil");
   assert.equal(c.run("SET", "k", "w", "IFREV", 2 ** 48 - 2), String(2 ** 48 - 1));

@@ -1,7 +1,7 @@
 import { limits } from "../../../base/limits.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import type { Execution } from "../../executor/execution.ts";
-import { calendarDeadline } from "../../storage/keys/deadline.ts";
+import { absoluteDeadline } from "../../storage/keys/deadline.ts";
 import { readInteger } from "../shared/arguments.ts";
 import { syntaxError } from "../shared/errors.ts";
 import { readRevision } from "./compare.ts";
@@ -90,7 +90,7 @@ export function readDeadline(x: Execution, index: number, unitMs: number, isPoin
   if (time === undefined) return 0;
   if (typeof time === "number" && time > 0) {
     const endMs = time * unitMs + (isPoint ? 0 : x.now);
-    if (endMs <= limits.deadlineMsMax) return isPoint ? calendarDeadline(endMs, x.state.version) : endMs;
+    if (endMs <= limits.deadlineMsMax) return isPoint ? absoluteDeadline(endMs, x.state.version) : endMs;
   }
   refuseTime(x);
   return 0;

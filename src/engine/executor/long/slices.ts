@@ -23,13 +23,13 @@ export function runInSlices<Opened extends Collection | undefined>(x: Execution,
 function sliceWrite<Opened extends Collection | undefined>(x: Execution, job: Job<Opened>): Slice {
   const own = new SlicedExecution(x, job);
   const cursor = newCursor(job);
-  cursor?.elements.openAside(own, job.collection!.elements);
+  cursor?.elements.openPrivateCopy(own, job.collection!.elements);
   const advance = own.start(job, cursor);
   return x.executor.sliceOfWrite(own, () => {
     // Reads between two slices reset the event.
     if (job.event !== undefined) setEvent(own, job.event);
     if (!advance()) return false;
-    cursor?.elements.putInPlace();
+    cursor?.elements.publish();
     return true;
   });
 }

@@ -31,7 +31,7 @@ const keysOf = (c: EngineClient): string[] => (c.reply("KEYS", "*") as Buffer[])
 function reloaded({ engine }: EngineClient): EngineClient {
   const image = new Image(engine);
   const copy = new Engine(engine.keyspaces[0]!.hashKey);
-  copy.begin(image.revision, image.now, [], engine.version);
+  copy.beginLoading(image.revision, image.now, [], engine.version);
   image.next(Number.POSITIVE_INFINITY);
   for (let chunk = image.take(); chunk !== undefined; chunk = image.take())
     loadChunk(copy, Buffer.concat(chunk));

@@ -42,7 +42,7 @@ export class Eviction {
   servesEtcd: () => boolean = () => false;
   readonly accesses: Accesses;
   readonly #state: State;
-  #draw = 1;
+  #seed = 1;
   /** Bytes of evicted collections that stay in memory until the running image ends. */
   readonly #lingering = new WeakMap<ActiveImage, number>();
 
@@ -91,7 +91,7 @@ export class Eviction {
 
   /** Frees some of that garbage and does a step of defragmentation. */
   tidy(): void {
-    this.#state.tidy();
+    this.#state.maintain();
   }
 
   /** Releases the empty memory that is kept for reuse. */
@@ -115,7 +115,7 @@ export class Eviction {
     if (policy === undefined) return [];
     const { keyspaces, recordBytes, revision } = this.#state;
     // Members that drew the same numbers would choose the same keys.
-    this.#draw ^= Math.imul(revision, 0x9e3779b1) ^ bytes;
+    this.#seed ^= Math.imul(revision, 0x9e3779b1) ^ bytes;
     const records = keyspaces.reduce((sum, keyspace) => sum + keyspace.records, 0);
     if (records === 0) return [];
     const perKey = this.samples * samplesFactor;
@@ -216,8 +216,8 @@ export class Eviction {
 
   /** A pseudorandom integer in [0, below). */
   #random(below: number): number {
-    this.#draw = Math.imul(this.#draw ^ (this.#draw >>> 15), 0x2c1b3c6d) + 0x9e3779b9;
-    let mixed = this.#draw ^ (this.#draw >>> 16);
+    this.#seed = Math.imul(this.#seed ^ (this.#seed >>> 15), 0x2c1b3c6d) + 0x9e3779b9;
+    let mixed = this.#seed ^ (this.#seed >>> 16);
     mixed = Math.imul(mixed, 0x85ebca6b);
     return Math.floor((((mixed ^ (mixed >>> 13)) >>> 0) / 2 ** 32) * below);
   }

@@ -75,7 +75,7 @@ export class ChangeReader {
     let last = from;
     let bytes = 0;
     for (const { revision, key } of this.#state.history.changesFrom(db, from)) {
-      if (revision !== last && (passed >= most || bytes > bytesPerReading))
+      if (revision !== last && (passed >= most || bytes > bytesPerRead))
         return { changes, next: revision, passed };
       last = revision;
       passed++;
@@ -98,6 +98,6 @@ export class ChangeReader {
 }
 
 /** The limit for the values of one `read`, which clients get in one reply. */
-const bytesPerReading = 4_194_304;
+const bytesPerRead = 4_194_304;
 const named: Span = new Span();
 const version: KeyVersion = new KeyVersion();

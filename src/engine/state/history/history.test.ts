@@ -51,7 +51,7 @@ function loaded(engine: Engine, image: Image): Engine {
   for (let chunk = image.take(); chunk !== undefined; chunk = image.take()) chunks.push(Buffer.concat(chunk));
   image.close();
   const other = new Engine([1, 2]);
-  other.begin(image.revision, image.now, [0], engine.version, engine.wallAheadMs);
+  other.beginLoading(image.revision, image.now, [0], engine.version, engine.wallAheadMs);
   for (const chunk of chunks) loadChunk(other, chunk);
   return other;
 }

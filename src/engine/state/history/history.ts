@@ -44,15 +44,15 @@ export class History {
   /** The first revision whose changes are known. */
   readonly #firstKnown: number[] = Array.from({ length: limits.databases }, () => 0);
   /** A bit set of the databases that may still have rows of compacted changes, for `removeCompacted`. */
-  #dusty = 0;
+  #hasCompactedRows = 0;
   /** The revision of the last change, and the number of its changes so far. */
   #revision = 0;
   #changes = 0;
 
-  constructor(tablesOfEngine: Tables, context: ApplyContext) {
-    this.#tables = tablesOfEngine;
+  constructor(store: Tables, context: ApplyContext) {
+    this.#tables = store;
     this.#context = context;
-    this.#rows = new Rows(tablesOfEngine);
+    this.#rows = new Rows(store);
   }
 
   isKept(db: number): boolean {
@@ -94,14 +94,14 @@ export class History {
   #begin(db: number, oldest: number, firstKnown: number): void {
     const row = rowValue.clear().number(oldest).number(firstKnown);
     this.#tables.set(tables.kept, rowKey.clear().byte(db), row);
-    this.#begins(db, oldest, firstKnown);
+    this.#setStart(db, oldest, firstKnown);
   }
 
-  #begins(db: number, oldest: number, firstKnown: number): void {
+  #setStart(db: number, oldest: number, firstKnown: number): void {
     this.#oldest[db] = oldest;
     this.#firstKnown[db] = firstKnown;
     this.kept |= 1 << db;
-    this.#dusty |= 1 << db;
+    this.#hasCompactedRows |= 1 << db;
   }
 
   /** Reads from the rows which databases have a history, after a snapshot was loaded or a transaction undone. */
@@ -109,12 +109,12 @@ export class History {
     this.kept = 0;
     this.#oldest.fill(0);
     this.#revision = 0;
-    this.#dusty = allDatabases;
+    this.#hasCompactedRows = allDatabases;
     const rows = this.#rows;
     for (rows.seek(tables.kept, rowKey.clear()); rows.isAt(tables.kept); rows.next()) {
       const db = rows.readKey(found).bytes[found.from]!;
       rows.readValue(found);
-      this.#begins(db, readNumber(found, 0), readNumber(found, 6));
+      this.#setStart(db, readNumber(found, 0), readNumber(found, 6));
     }
   }
 
@@ -136,9 +136,9 @@ export class History {
    * instead.
    */
   clears(keyspace: Keyspace, version: number): void {
-    const isMuch =
+    const isTooLarge =
       keyspace.records > limits.keysPerSlice || clearedBytes(keyspace, version) > clearedBytesMax;
-    if (isMuch) this.restart(keyspace.db);
+    if (isTooLarge) this.restart(keyspace.db);
     else keyspace.walk(0, Number.POSITIVE_INFINITY, (handle) => this.replaces(keyspace, handle));
   }
 
@@ -162,7 +162,7 @@ export class History {
       .number(revision)
       .number(this.#changes++);
     this.#tables.add(tables.changes, rowKey, rowValue.clear().rest(bytes, from, to));
-    this.tidy(2);
+    this.removeCompacted(2);
     this.wake();
   }
 
@@ -228,12 +228,12 @@ export class History {
    * Removes the rows of up to `limit` compacted changes. Each new change removes two and each entry a few
    * more, so all members have the same rows, and old ones are removed faster than new ones arrive.
    */
-  tidy(most: number): void {
-    for (let removed = 0; this.#dusty !== 0; ) {
-      const db = 31 - Math.clz32(this.#dusty & -this.#dusty);
-      while (removed < most && this.#removeOldest(db)) removed++;
-      if (removed === most) return;
-      this.#dusty &= ~(1 << db);
+  removeCompacted(limit: number): void {
+    for (let removed = 0; this.#hasCompactedRows !== 0; ) {
+      const db = 31 - Math.clz32(this.#hasCompactedRows & -this.#hasCompactedRows);
+      while (removed < limit && this.#removeOldest(db)) removed++;
+      if (removed === limit) return;
+      this.#hasCompactedRows &= ~(1 << db);
     }
   }
 

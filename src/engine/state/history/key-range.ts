@@ -82,12 +82,12 @@ export function countPartAt(
   spend: Spend = uncounted,
 ): PartCount {
   let difference = 0;
-  let looked = 0;
+  let checked = 0;
   let next: Buffer | undefined;
   const changed = history.changedAfter(keyspace.db, revision, { from, to }, spend);
   for (; changed.key !== undefined; changed.next()) {
     const { key, version } = changed;
-    if (looked++ === changedKeysMax) {
+    if (checked++ === changedKeysMax) {
       next = key;
       break;
     }
@@ -143,32 +143,32 @@ export function forEachKeyAt(
   spend: Spend = uncounted,
 ): void {
   const changed = history.changedAfter(keyspace.db, revision, range, spend);
-  let goesOn = true;
+  let continues = true;
   // Keys that have expired since then still existed at that revision.
   forEachRecord(keyspace, range, false, true, visitCurrent, spend);
-  if (goesOn) visitChangedBefore(undefined);
+  if (continues) visitChangedBefore(undefined);
 
   function visitCurrent(key: Span, version: KeyVersion): boolean {
     if (!visitChangedBefore(key)) return false;
-    if (changed.key === undefined || !isEqual(key, changed.key)) goesOn = visit(key, version);
-    else goesOn = visitChanged(changed.key);
-    return goesOn;
+    if (changed.key === undefined || !isEqual(key, changed.key)) continues = visit(key, version);
+    else continues = visitChanged(changed.key);
+    return continues;
   }
 
   /** Visits the changed keys that sort before the current key `next`. */
   function visitChangedBefore(next: Span | undefined): boolean {
-    while (goesOn && changed.key !== undefined) {
+    while (continues && changed.key !== undefined) {
       const { key } = changed;
       if (next !== undefined && key.compare(next.bytes, next.from, next.to) >= 0) return true;
-      goesOn = visitChanged(key);
+      continues = visitChanged(key);
     }
-    return goesOn;
+    return continues;
   }
 
   function visitChanged(key: Buffer): boolean {
-    const isGoingOn = !changed.version.exists || visit(past.set(key, 0, key.length), changed.version);
+    const wantsMore = !changed.version.exists || visit(past.set(key, 0, key.length), changed.version);
     changed.next();
-    return isGoingOn;
+    return wantsMore;
   }
 }
 

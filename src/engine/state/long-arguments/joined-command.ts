@@ -6,22 +6,22 @@ import type { LongArgument } from "./long-arguments.ts";
  * The bytes to reserve before a long argument, for the command's other arguments and for a record's header
  * and key. `index` is the index of the long argument and `key` that of the key.
  */
-export function roomBefore(args: Arguments, index: number, key: number): number {
-  return aligned(bytesBeside(args, 0, index) + headerBytesMax) + args.lengthOf(key);
+export function reservedBytes(args: Arguments, index: number, key: number): number {
+  return aligned(bytesExcept(args, 0, index) + headerBytesMax) + args.lengthOf(key);
 }
 
 /**
  * Joins a long argument with the other arguments of its command, which are in `args` from `at` on. `index` is
  * its position among them. Returns undefined if they do not fit before it.
  */
-export function joinWords(
+export function joinArguments(
   args: Arguments,
   at: number,
   index: number,
   argument: LongArgument,
 ): Arguments | undefined {
   const { bytes, from } = argument;
-  if (bytesBeside(args, at, at + index) > from) return undefined;
+  if (bytesExcept(args, at, at + index) > from) return undefined;
   const joined = new Arguments();
   joined.count = args.count - at;
   joined.reserve(joined.count);
@@ -44,7 +44,7 @@ export function fitsRecord({ from, wordBytes }: LongArgument, keyBytes: number):
 }
 
 /** The total size of the arguments from `at` on, except the one at `index`. */
-function bytesBeside(args: Arguments, at: number, index: number): number {
+function bytesExcept(args: Arguments, at: number, index: number): number {
   let bytes = 0;
   for (let i = at; i < args.count; i++) if (i !== index) bytes += args.lengthOf(i);
   return bytes;

@@ -7,7 +7,7 @@ import { Rows, type Tables, tables } from "../tables/tables.ts";
 import type { ScriptFlag } from "./flags.ts";
 
 /** What FUNCTION LIST reports about a function. */
-export interface FunctionFacts {
+export interface FunctionInfo {
   readonly name: string;
   readonly description?: string;
   readonly flags: readonly ScriptFlag[];
@@ -21,7 +21,7 @@ export interface CompiledLibrary {
 
 export interface Library {
   readonly name: string;
-  readonly functions: readonly FunctionFacts[];
+  readonly functions: readonly FunctionInfo[];
   readonly bytes: number;
   /** Compiled when one of its functions is first called on this member. */
   program: CompiledLibrary | undefined;
@@ -30,7 +30,7 @@ export interface Library {
 /** A function that can be called. */
 export interface KnownFunction {
   readonly library: Library;
-  readonly facts: FunctionFacts;
+  readonly facts: FunctionInfo;
 }
 
 /**
@@ -46,9 +46,9 @@ export class Functions {
   readonly #rows: Rows;
   #bytes = 0;
 
-  constructor(tablesOfEngine: Tables) {
-    this.#tables = tablesOfEngine;
-    this.#rows = new Rows(tablesOfEngine);
+  constructor(store: Tables) {
+    this.#tables = store;
+    this.#rows = new Rows(store);
   }
 
   get libraries(): ReadonlyMap<string, Library> {
@@ -84,7 +84,7 @@ export class Functions {
    * Returns the error that prevents adding a library, or "" if there is none. `replaced` is the library that
    * it would replace.
    */
-  refusalOf(functions: readonly FunctionFacts[], bytes: number, replaced: Library | undefined): string {
+  refusalOf(functions: readonly FunctionInfo[], bytes: number, replaced: Library | undefined): string {
     const taken = functions.find(({ name }) => {
       const known = this.find(name);
       return known !== undefined && known.library !== replaced;
@@ -95,9 +95,9 @@ export class Functions {
   }
 
   /** Adds a library, replacing one with the same name. */
-  add(name: string, functions: readonly FunctionFacts[], code: string, program: CompiledLibrary): void {
+  add(name: string, functions: readonly FunctionInfo[], code: string, program: CompiledLibrary): void {
     this.delete(name);
-    this.#note({ name, functions, bytes: code.length, program });
+    this.#index({ name, functions, bytes: code.length, program });
     const bytes = Buffer.from(`${JSON.stringify(functions)}\n${code}`, "latin1");
     this.#tables.set(tables.functions, keyOf(name), value.clear().rest(bytes, 0, bytes.length));
   }
@@ -126,12 +126,12 @@ export class Functions {
       const name = rows.readKey(found).copy().toString("latin1");
       const { bytes, from, to } = rows.readValue(found);
       const end = bytes.indexOf("\n", from);
-      const functions = JSON.parse(bytes.toString("latin1", from, end)) as FunctionFacts[];
-      this.#note({ name, functions, bytes: to - end - 1, program: undefined });
+      const functions = JSON.parse(bytes.toString("latin1", from, end)) as FunctionInfo[];
+      this.#index({ name, functions, bytes: to - end - 1, program: undefined });
     }
   }
 
-  #note(library: Library): void {
+  #index(library: Library): void {
     this.#libraries.set(library.name, library);
     for (const facts of library.functions) this.#functions.set(facts.name.toLowerCase(), { library, facts });
     this.#bytes += library.bytes;

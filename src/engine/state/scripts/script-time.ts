@@ -32,9 +32,9 @@ export class ScriptTime {
   readonly #used = new Set<string>();
   #usedBytes = 0;
 
-  constructor(tablesOfEngine: Tables) {
-    this.#tables = tablesOfEngine;
-    this.#rows = new Rows(tablesOfEngine);
+  constructor(store: Tables) {
+    this.#tables = store;
+    this.#rows = new Rows(store);
   }
 
   get limitMs(): number {
@@ -86,14 +86,14 @@ export class ScriptTime {
     if (memory !== undefined)
       this.reason = `TOO_LARGE the script allocates more than ${memory}: ${undone}. Split its work`;
     else if (steps === stoppedSteps && this.#isStopped(name, now, isRead)) this.reason = stoppedBefore;
-    else this.reason = this.#usualReason;
+    else this.reason = this.#defaultReason;
     // Earlier scripts may have used up the transaction's time, so this one is not penalized.
     if (steps <= Math.max(stoppedSteps, this.steps / 2)) return;
     if (isRead) remember(this.#stoppedReads, name, now);
     else this.#culprit = name;
   }
 
-  get #usualReason(): string {
+  get #defaultReason(): string {
     const orRaise =
       this.#limitMs < limits.scriptMsMax ? `, or raise that setting up to ${limits.scriptMsMax}` : "";
     return `TOO_LARGE the script takes longer than ${this.#limitMs} ms (busy-reply-threshold): ${undone}. Split its work${orRaise}`;
@@ -101,7 +101,7 @@ export class ScriptTime {
 
   /** Records the stopped script after its transaction was undone for taking too long. */
   undone(now: number): void {
-    this.reason ||= this.#usualReason;
+    this.reason ||= this.#defaultReason;
     if (this.#culprit === undefined) return;
     remember(this.#stopped, this.#culprit, now);
     this.#culprit = undefined;
@@ -110,8 +110,8 @@ export class ScriptTime {
 
   /** Reads the row, after a snapshot was loaded or a transaction undone. */
   reload(): void {
-    const isThere = this.#rows.seek(tables.scriptTime, noKey);
-    const text = isThere ? this.#rows.readValue(found).copy().toString("latin1") : `[${limits.scriptMs},[]]`;
+    const exists = this.#rows.seek(tables.scriptTime, noKey);
+    const text = exists ? this.#rows.readValue(found).copy().toString("latin1") : `[${limits.scriptMs},[]]`;
     const [limitMs, stopped] = JSON.parse(text) as [number, [string, number, number?][]];
     this.#limitMs = limitMs;
     this.#stopped = new Map(

@@ -36,9 +36,9 @@ export class Scripts {
   #evaluatedBytes = 0;
   #loadedBytes = 0;
 
-  constructor(tablesOfEngine: Tables) {
-    this.#tables = tablesOfEngine;
-    this.#rows = new Rows(tablesOfEngine);
+  constructor(store: Tables) {
+    this.#tables = store;
+    this.#rows = new Rows(store);
   }
 
   get count(): number {
@@ -62,8 +62,8 @@ export class Scripts {
   }
 
   /** Whether SCRIPT LOAD may add another script of this length. */
-  hasRoomFor(bytes: number): boolean {
-    return this.#loadedBytes + bytes + bytesBeside <= limits.scriptsBytesMax;
+  canLoad(bytes: number): boolean {
+    return this.#loadedBytes + bytes + overheadBytes <= limits.scriptsBytesMax;
   }
 
   /** Adds a script, or records its use. `isLoaded` is true for SCRIPT LOAD. */
@@ -74,7 +74,7 @@ export class Scripts {
       return;
     }
     if (known !== undefined) this.#remove(name, known);
-    this.#note(name, { bytes: text.length, isLoaded, usedAt: ++this.#lastUse });
+    this.#index(name, { bytes: text.length, isLoaded, usedAt: ++this.#lastUse });
     this.#write(name, text);
     while (
       this.#evaluated.size > limits.scriptsEvaluatedMax ||
@@ -121,13 +121,13 @@ export class Scripts {
       scripts.push([name, { bytes: length - headBytes, isLoaded, usedAt: readNumber(found, 0) }]);
     }
     scripts.sort(([, a], [, b]) => a.usedAt - b.usedAt);
-    for (const [name, script] of scripts) this.#note(name, script);
+    for (const [name, script] of scripts) this.#index(name, script);
     this.#lastUse = scripts.at(-1)?.[1].usedAt ?? 0;
   }
 
-  #note(name: string, script: KnownScript): void {
+  #index(name: string, script: KnownScript): void {
     this.#known.set(name, script);
-    if (script.isLoaded) this.#loadedBytes += script.bytes + bytesBeside;
+    if (script.isLoaded) this.#loadedBytes += script.bytes + overheadBytes;
     else {
       this.#evaluated.set(name, script);
       this.#evaluatedBytes += script.bytes;
@@ -137,7 +137,7 @@ export class Scripts {
   #remove(name: string, { isLoaded, bytes }: KnownScript): void {
     this.#known.delete(name);
     this.#tables.delete(tables.scripts, keyOf(name));
-    if (isLoaded) this.#loadedBytes -= bytes + bytesBeside;
+    if (isLoaded) this.#loadedBytes -= bytes + overheadBytes;
     else {
       this.#evaluated.delete(name);
       this.#evaluatedBytes -= bytes;
@@ -159,7 +159,7 @@ function keyOf(name: string): RowKey {
 
 const headBytes = 7;
 /** The overhead of a loaded script in bytes. */
-const bytesBeside = 256;
+const overheadBytes = 256;
 const row: RowKey = new RowKey();
 const value: RowKey = new RowKey();
 const found: Span = new Span();

@@ -11,9 +11,9 @@ export class SessionOwners {
   readonly #tables: Tables;
   readonly #rows: Rows;
 
-  constructor(tablesOfEngine: Tables) {
-    this.#tables = tablesOfEngine;
-    this.#rows = new Rows(tablesOfEngine);
+  constructor(store: Tables) {
+    this.#tables = store;
+    this.#rows = new Rows(store);
   }
 
   set(id: number, user: Buffer): void {

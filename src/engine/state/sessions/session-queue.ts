@@ -13,20 +13,20 @@ export class SessionQueue {
 
   add(session: Session): void {
     this.#heap.push(session);
-    this.#rise(session, this.#heap.length - 1);
+    this.#siftUp(session, this.#heap.length - 1);
   }
 
   /** Moves a session whose deadline became later. */
-  putOff(session: Session): void {
-    this.#sink(session, session.place);
+  postponed(session: Session): void {
+    this.#siftDown(session, session.heapIndex);
   }
 
   remove(session: Session): void {
     const last = this.#heap.pop()!;
     if (last === session) return;
-    const { place } = session;
-    this.#rise(last, place);
-    this.#sink(last, last.place);
+    const { heapIndex: place } = session;
+    this.#siftUp(last, place);
+    this.#siftDown(last, last.heapIndex);
   }
 
   clear(): void {
@@ -34,7 +34,7 @@ export class SessionQueue {
   }
 
   /** Puts a session at this index or closer to the root. */
-  #rise(session: Session, place: number): void {
+  #siftUp(session: Session, place: number): void {
     let at = place;
     while (at > 0) {
       const above = (at - 1) >> 1;
@@ -46,7 +46,7 @@ export class SessionQueue {
   }
 
   /** Puts a session at this index or closer to the leaves. */
-  #sink(session: Session, place: number): void {
+  #siftDown(session: Session, place: number): void {
     const heap = this.#heap;
     let at = place;
     for (;;) {
@@ -62,7 +62,7 @@ export class SessionQueue {
 
   #put(session: Session, place: number): void {
     this.#heap[place] = session;
-    session.place = place;
+    session.heapIndex = place;
   }
 }
 

@@ -29,7 +29,7 @@ export class Session {
   /** Bytes of memory that `replies` take. */
   replyBytes = 0;
   /** The session's index in the SessionQueue heap. */
-  place = 0;
+  heapIndex = 0;
 
   constructor(id: number, ttlMs: number, deadline: number) {
     this.id = id;
@@ -106,9 +106,9 @@ export class Sessions {
   use(session: Session, low: number): void {
     this.saver?.save(session);
     session.deadline = this.#context.now + session.ttlMs;
-    this.#queue.putOff(session);
+    this.#queue.postponed(session);
     if (low <= session.low) return;
-    for (const sequence of passedBy(session, low)) this.#forget(session, sequence);
+    for (const sequence of sequencesBelow(session, low)) this.#forget(session, sequence);
     session.low = low;
   }
 
@@ -138,9 +138,9 @@ export class Sessions {
   }
 
   /** Removes up to `most` expired sessions. Returns how many were removed. */
-  expire(most: number): number {
+  expire(limit: number): number {
     let removed = 0;
-    for (; removed < most; removed++) {
+    for (; removed < limit; removed++) {
       const { first } = this.#queue;
       if (first === undefined || first.deadline > this.#context.now) break;
       this.close(first);
@@ -203,7 +203,7 @@ export class Sessions {
  * The sequence numbers below `low` that may have a reply. Iterates over the numbers or the replies, whichever
  * are fewer.
  */
-function passedBy(session: Session, low: number): number[] {
+function sequencesBelow(session: Session, low: number): number[] {
   const from = session.low;
   const { replies } = session;
   if (low - from > replies.size) return [...replies.keys()].filter((sequence) => sequence < low);

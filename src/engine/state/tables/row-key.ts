@@ -8,11 +8,11 @@ import { Span } from "../../storage/trees/item.ts";
  *     text      its bytes with each 0 as 0 255, then 0 0; so "a" followed by any part sorts before "a!"
  */
 export class RowKey extends Span {
-  #room: Buffer = Buffer.alloc(256);
+  #buffer: Buffer = Buffer.alloc(256);
 
   constructor() {
     super();
-    this.set(this.#room, 0, 0);
+    this.set(this.#buffer, 0, 0);
   }
 
   clear(): this {
@@ -22,7 +22,7 @@ export class RowKey extends Span {
 
   byte(value: number): this {
     this.#grow(1);
-    this.#room[this.to++] = value;
+    this.#buffer[this.to++] = value;
     return this;
   }
 
@@ -37,8 +37,8 @@ export class RowKey extends Span {
   text(bytes: Buffer, from: number, to: number): this {
     this.#grow(2 * (to - from) + 2);
     for (let i = from; i < to; i++) {
-      this.#room[this.to++] = bytes[i]!;
-      if (bytes[i] === 0) this.#room[this.to++] = 255;
+      this.#buffer[this.to++] = bytes[i]!;
+      if (bytes[i] === 0) this.#buffer[this.to++] = 255;
     }
     this.view.setUint16(this.to, 0);
     this.to += 2;
@@ -48,16 +48,16 @@ export class RowKey extends Span {
   /** Appends bytes without escaping, as the last part of the key. */
   rest(bytes: Buffer, from: number, to: number): this {
     this.#grow(to - from);
-    copyBytes(bytes, from, to, this.#room, this.to);
+    copyBytes(bytes, from, to, this.#buffer, this.to);
     this.to += to - from;
     return this;
   }
 
   #grow(bytes: number): void {
-    if (this.to + bytes <= this.#room.length) return;
+    if (this.to + bytes <= this.#buffer.length) return;
     const grown = Buffer.alloc((this.to + bytes) * 2);
-    this.#room.copy(grown, 0, 0, this.to);
-    this.#room = grown;
+    this.#buffer.copy(grown, 0, 0, this.to);
+    this.#buffer = grown;
     this.set(grown, 0, this.to);
   }
 }

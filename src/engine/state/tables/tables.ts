@@ -83,7 +83,7 @@ export class Tables {
 
   /** The approximate memory of the history: its rows and the free space in their nodes. */
   get historyBytes(): number {
-    return Math.min(this.#side.usedBytes, Math.ceil(this.#historyBytes * roomPerByte));
+    return Math.min(this.#side.usedBytes, Math.ceil(this.#historyBytes * memoryPerByte));
   }
 
   /** Opens the current rows in `reader`, which is valid until the next change. */
@@ -93,9 +93,9 @@ export class Tables {
 
   /** Adds a row, or gives it another value. */
   set(table: Table, key: Span, value: Span): void {
-    const isThere = this.#seek(table, key);
+    const exists = this.#seek(table, key);
     this.#item.value.assign(value);
-    if (isThere) this.#side.tree.replace(this.#item);
+    if (exists) this.#side.tree.replace(this.#item);
     else this.#side.tree.insert(this.#item);
   }
 
@@ -128,8 +128,7 @@ export class Tables {
 
   /** Seeks a row that is about to change, or the position where it belongs. */
   #seek(table: Table, key: Span): boolean {
-    if (this.#context.isUndoable && this.#side.changesInTransaction())
-      this.#historyBytesBefore = this.#historyBytes;
+    if (this.#context.isUndoable && this.#side.beforeChange()) this.#historyBytesBefore = this.#historyBytes;
     this.#item.high = table;
     this.#item.key.assign(key);
     return this.#side.tree.seek(this.#item);
@@ -148,8 +147,8 @@ export class Tables {
   }
 
   /** Frees a little memory that nothing needs any more. */
-  tidy(): void {
-    this.#side.tidy(limits.nodesFreedPerWrite);
+  collectGarbage(): void {
+    this.#side.collectGarbage(limits.nodesFreedPerWrite);
   }
 
   clear(): void {
@@ -190,7 +189,7 @@ export function areRows(bytes: Buffer): boolean {
 
 const loaded: Pack = new Pack();
 /** Bytes of memory for each byte of a row. */
-const roomPerByte = 1.2;
+const memoryPerByte = 1.2;
 
 /**
  * Reads rows in order:

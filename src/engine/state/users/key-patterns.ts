@@ -4,7 +4,7 @@ import type { KeyRange } from "../history/key-range.ts";
 
 interface Pattern {
   readonly glob: Glob;
-  readonly rights: number;
+  readonly access: number;
   /**
    * Whether the pattern ends with a star, so that if it matches a text it matches everything that starts with
    * that text.
@@ -18,10 +18,10 @@ interface Pattern {
 export class KeyPatterns {
   readonly #patterns: readonly Pattern[];
 
-  constructor(rightsByPattern: ReadonlyMap<string, number>) {
-    this.#patterns = [...rightsByPattern].map(([text, rights]) => ({
+  constructor(accessByPattern: ReadonlyMap<string, number>) {
+    this.#patterns = [...accessByPattern].map(([text, access]) => ({
       glob: new Glob(Buffer.from(text, "latin1")),
-      rights,
+      access,
       // A star after "[" may be a member of a character class.
       isOpenEnded: /^(?:[^\\[]|\\.)*\*$/s.test(text),
       prefix: /^[^\\[?*]*\*$/.test(text) ? Buffer.from(text.slice(0, -1), "latin1") : undefined,
@@ -30,40 +30,40 @@ export class KeyPatterns {
 
   /** Whether the key bytes[from, to) may be used. */
   allowsKey(bytes: Uint8Array, from: number, to: number, rights: number): boolean {
-    return this.#patterns.some((pattern) => gives(pattern, rights) && pattern.glob.matches(bytes, from, to));
+    return this.#patterns.some((pattern) => grants(pattern, rights) && pattern.glob.matches(bytes, from, to));
   }
 
   /** Whether one pattern allows every key that begins with a prefix. */
   allowsPrefix(prefix: Buffer, rights: number): boolean {
     return this.#patterns.some(
       (pattern) =>
-        pattern.isOpenEnded && gives(pattern, rights) && pattern.glob.matches(prefix, 0, prefix.length),
+        pattern.isOpenEnded && grants(pattern, rights) && pattern.glob.matches(prefix, 0, prefix.length),
     );
   }
 
   /** Whether one pattern allows every key that a range can have. */
   allowsRange(range: KeyRange, rights: number): boolean {
     const { from, to } = range;
-    if (to?.equals(keyBehind(from))) return this.allowsKey(from, 0, from.length, rights);
+    if (to?.equals(keyAfter(from))) return this.allowsKey(from, 0, from.length, rights);
     return this.allowsPrefix(sharedPrefix(range), rights);
   }
 
   /** The first key after `allowed` that has to be checked again. */
-  nextDoubtful(allowed: Buffer, rights: number): Buffer {
+  nextToCheck(allowed: Buffer, rights: number): Buffer {
     for (const pattern of this.#patterns) {
       const { prefix } = pattern;
-      if (gives(pattern, rights) && prefix?.equals(allowed.subarray(0, prefix.length)))
-        return prefixEnd(prefix) ?? keyBehind(allowed);
+      if (grants(pattern, rights) && prefix?.equals(allowed.subarray(0, prefix.length)))
+        return prefixEnd(prefix) ?? keyAfter(allowed);
     }
-    return keyBehind(allowed);
+    return keyAfter(allowed);
   }
 }
 
-function gives(pattern: Pattern, rights: number): boolean {
-  return (pattern.rights & rights) === rights;
+function grants(pattern: Pattern, rights: number): boolean {
+  return (pattern.access & rights) === rights;
 }
 
-function keyBehind(key: Buffer): Buffer {
+function keyAfter(key: Buffer): Buffer {
   return Buffer.concat([key, Buffer.alloc(1)]);
 }
 

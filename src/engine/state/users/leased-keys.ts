@@ -8,15 +8,15 @@ import type { KeyPatterns } from "./key-patterns.ts";
 export class LeasedKeys {
   readonly #rows: Rows;
 
-  constructor(tablesOfEngine: Tables) {
-    this.#rows = new Rows(tablesOfEngine);
+  constructor(store: Tables) {
+    this.#rows = new Rows(store);
   }
 
   /**
    * Whether all keys of a lease may be accessed, in any database. All keys with an allowed prefix are skipped
    * in one step.
    */
-  areAllowed(id: LeaseId, patterns: KeyPatterns, rights: number): boolean {
+  areAllowed(id: LeaseId, patterns: KeyPatterns, access: number): boolean {
     const rows = this.#rows;
     // A row has the lease, one byte for the database, and the key.
     const keyAt = id.length + 1;
@@ -25,8 +25,8 @@ export class LeasedKeys {
       if (!rows.isAt(tables.leased)) return true;
       const row = rows.readKey(found).copy();
       if (!id.equals(row.subarray(0, id.length))) return true;
-      if (!patterns.allowsKey(row, keyAt, row.length, rights)) return false;
-      next = Buffer.concat([row.subarray(0, keyAt), patterns.nextDoubtful(row.subarray(keyAt), rights)]);
+      if (!patterns.allowsKey(row, keyAt, row.length, access)) return false;
+      next = Buffer.concat([row.subarray(0, keyAt), patterns.nextToCheck(row.subarray(keyAt), access)]);
     }
   }
 }

@@ -93,10 +93,10 @@ export class Permissions {
     if (this.#rules.allowsKeys) return undefined;
     const useByOptions = version >= broughtBy.containment ? command.keyUseByOptions?.(args, 0) : undefined;
     for (const spec of keySpecsOf(command)) {
-      const rights = rightsFor(useByOptions ?? spec.use);
+      const access = accessFor(useByOptions ?? spec.use);
       if (spec.use === "not_key") continue;
       for (const at of keyPositions(spec, args, 0) ?? [])
-        if (!this.#keys.allowsKey(args.bytes, args.start[at]!, args.end[at]!, rights))
+        if (!this.#keys.allowsKey(args.bytes, args.start[at]!, args.end[at]!, access))
           return { reason: "key", at };
     }
     const at = reachedKeyChecks[command.id]?.(args, this.#keys, this.#leased);
@@ -141,16 +141,16 @@ const unknownName = "Unknown command or category name in ACL";
 const ofSubcommand = "Allowing first-arg of a subcommand is not supported";
 
 /** The access (READ, WRITE) that a command needs to a key, given the flags of its key specification. */
-function rightsFor(use: KeyUse): number {
-  let rights = rightsByUse.get(use);
-  if (rights === undefined) {
-    rights = (use.includes("access") ? READ : 0) | (/insert|delete|update/.test(use) ? WRITE : 0);
-    rightsByUse.set(use, rights);
+function accessFor(use: KeyUse): number {
+  let access = accessByUse.get(use);
+  if (access === undefined) {
+    access = (use.includes("access") ? READ : 0) | (/insert|delete|update/.test(use) ? WRITE : 0);
+    accessByUse.set(use, access);
   }
-  return rights;
+  return access;
 }
 
-const rightsByUse: Map<KeyUse, number> = new Map();
+const accessByUse: Map<KeyUse, number> = new Map();
 
 function patternOf(text: string): Pattern {
   return { glob: new Glob(Buffer.from(text, "latin1")), text };

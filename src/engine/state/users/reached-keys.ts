@@ -3,7 +3,7 @@ import { viewOf } from "../../../base/words.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import type { Command, KeyReach } from "../../../protocol/commands/row.ts";
 import { commands } from "../../../protocol/commands/table.ts";
-import { readRangeWords } from "../history/range-words.ts";
+import { parseKeyRange } from "../history/range-arguments.ts";
 import type { KeyPatterns } from "./key-patterns.ts";
 import type { LeasedKeys } from "./leased-keys.ts";
 import { READ, WRITE } from "./selector-rules.ts";
@@ -31,7 +31,7 @@ export const reachedKeyChecks: readonly (Check | undefined)[] = commands.map(
 );
 
 function range(args: Arguments, patterns: KeyPatterns): number | undefined {
-  const words = readRangeWords(args, 1);
+  const words = parseKeyRange(args, 1);
   return words === undefined || patterns.allowsRange(words.range, READ) ? undefined : 2;
 }
 

@@ -55,9 +55,9 @@ export class SelectorRules {
     if (this.allowsKeys) return afterAllKeys;
     const parts = /^(?:~|%(R|W|RW|WR)~)(.*)$/is.exec(rule);
     if (parts === null || hasSpace(parts[2]!)) return wrongSyntax;
-    const rights = parts[1]?.toUpperCase() ?? "RW";
+    const access = parts[1]?.toUpperCase() ?? "RW";
     const pattern = parts[2]!;
-    const added = (rights.includes("R") ? READ : 0) | (rights.includes("W") ? WRITE : 0);
+    const added = (access.includes("R") ? READ : 0) | (access.includes("W") ? WRITE : 0);
     this.keys.set(pattern, (this.keys.get(pattern) ?? 0) | added);
     return "";
   }

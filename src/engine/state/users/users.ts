@@ -5,7 +5,7 @@ import { RowKey } from "../tables/row-key.ts";
 import { Rows, type Tables, tables } from "../tables/tables.ts";
 import { LeasedKeys } from "./leased-keys.ts";
 import type { Denial } from "./permissions.ts";
-import { type User, userOf } from "./rights.ts";
+import { type User, userOf } from "./user.ts";
 
 /** An access that was denied to a script. */
 export interface DeniedToScript {
@@ -28,18 +28,18 @@ export class Users {
   /** Called when a script is denied access. Local to this member. */
   onDenied: (denied: DeniedToScript) => void = () => {};
   /** A cache of compiled users whose scripts have run. It is valid while `changes` equals `#compiledAt`. */
-  readonly #ready: Map<string, User> = new Map();
-  #readySince = 0;
+  readonly #compiled: Map<string, User> = new Map();
+  #compiledAt = 0;
   readonly #tables: Tables;
   readonly #rows: Rows;
   readonly leasedKeys: LeasedKeys;
   readonly sessionOwners: SessionOwners;
 
-  constructor(tablesOfEngine: Tables) {
-    this.#tables = tablesOfEngine;
-    this.#rows = new Rows(tablesOfEngine);
-    this.leasedKeys = new LeasedKeys(tablesOfEngine);
-    this.sessionOwners = new SessionOwners(tablesOfEngine);
+  constructor(store: Tables) {
+    this.#tables = store;
+    this.#rows = new Rows(store);
+    this.leasedKeys = new LeasedKeys(store);
+    this.sessionOwners = new SessionOwners(store);
   }
 
   /** The rules of a user; undefined: there is no such user. Names and rules are latin1 text. */
@@ -50,13 +50,13 @@ export class Users {
 
   /** The compiled permissions of a user. A deleted user has none. */
   rightsOf(name: string): User {
-    if (this.#readySince !== this.changes) this.#ready.clear();
-    this.#readySince = this.changes;
-    const ready = this.#ready.get(name);
+    if (this.#compiledAt !== this.changes) this.#compiled.clear();
+    this.#compiledAt = this.changes;
+    const ready = this.#compiled.get(name);
     if (ready !== undefined) return ready;
     const rules = this.find(name) ?? (name === defaultUser ? defaultRules : undefined);
     const user = userOf(name, rules ?? "", this.leasedKeys);
-    if (rules !== undefined) this.#ready.set(name, user);
+    if (rules !== undefined) this.#compiled.set(name, user);
     return user;
   }
 

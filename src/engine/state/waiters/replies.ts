@@ -5,10 +5,10 @@ import type { State } from "../state.ts";
 import type { Waiter } from "./waiter.ts";
 
 /** Times out up to `limit` waiters whose deadline has passed. */
-export function endWaiters(state: State, most: number): void {
+export function endWaiters(state: State, limit: number): void {
   const { waiters } = state;
-  for (let ended = 0; ended < most; ended++) {
-    const waiter = waiters.firstOver();
+  for (let ended = 0; ended < limit; ended++) {
+    const waiter = waiters.firstTimedOut();
     if (waiter === undefined) return;
     endWaiter(state, waiter, (out) => out.nullArray());
   }

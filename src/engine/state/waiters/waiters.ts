@@ -76,10 +76,10 @@ export class Waiters {
   readonly #rows: Rows;
   #ready: ReadyKey[] = [];
 
-  constructor(tablesOfEngine: Tables, context: ApplyContext) {
-    this.#tables = tablesOfEngine;
+  constructor(store: Tables, context: ApplyContext) {
+    this.#tables = store;
     this.#context = context;
-    this.#rows = new Rows(tablesOfEngine);
+    this.#rows = new Rows(store);
   }
 
   /**
@@ -154,8 +154,8 @@ export class Waiters {
   /** The waiter with this session and sequence number. */
   findNumbered(session: number, sequence: number): Waiter | undefined {
     if (this.count === 0) return undefined;
-    const isThere = this.#rows.seek(tables.numberedWaits, row.clear().number(session).number(sequence));
-    return isThere ? this.find(readNumber(this.#rows.readValue(found), 0)) : undefined;
+    const exists = this.#rows.seek(tables.numberedWaits, row.clear().number(session).number(sequence));
+    return exists ? this.find(readNumber(this.#rows.readValue(found), 0)) : undefined;
   }
 
   /** The consumer groups that have blocked readers on this key. */
@@ -192,8 +192,8 @@ export class Waiters {
     rows.seek(tables.awaited, row.number(after + 1));
     if (!rows.isAt(tables.awaited) || !rows.readKey(found).beginsWith(row, length)) return undefined;
     const id = readNumber(found, length);
-    const place = readNumber(rows.readValue(found), 0);
-    return { waiter: this.find(id)!, key: place };
+    const index = readNumber(rows.readValue(found), 0);
+    return { waiter: this.find(id)!, key: index };
   }
 
   /** All waiters, in the order in which they began. */
@@ -207,7 +207,7 @@ export class Waiters {
   }
 
   /** The waiter that timed out first; undefined if none has. */
-  firstOver(): Waiter | undefined {
+  firstTimedOut(): Waiter | undefined {
     if (this.earliest > this.#context.now) return undefined;
     this.#rows.seek(tables.waitEnds, row.clear());
     return this.find(readNumber(this.#rows.readKey(found), 6));

@@ -357,7 +357,7 @@ test("waiters are part of a snapshot and of the state hash", () => {
   clients.engine.run("RPUSH", "l", 1);
   while (image.next(1));
   const other = new Engine([1, 2]);
-  other.begin(image.revision, image.now, [], engine.version);
+  other.beginLoading(image.revision, image.now, [], engine.version);
   for (let chunk = image.take(); chunk !== undefined; chunk = image.take())
     loadChunk(other, Buffer.concat(chunk));
   image.close();

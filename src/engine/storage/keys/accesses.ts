@@ -39,14 +39,14 @@ export class Accesses {
    * Accesses to report to the other members, each as hash (4 bytes), database (1 byte) and `lfu` counter (1
    * byte).
    */
-  readonly #news = Buffer.alloc(newsMax * newsItemBytes);
-  #newsBytes = 0;
+  readonly #report = Buffer.alloc(reportKeysMax * reportItemBytes);
+  #reportBytes = 0;
   /** The time from which steps and minutes count. While it is -Infinity, the first known time sets it. */
   #sinceMs = Number.NEGATIVE_INFINITY;
-  #draw = 0x9e3779b9;
+  #seed = 0x9e3779b9;
 
   get residentBytes(): number {
-    return this.kind === undefined ? 0 : this.#news.length;
+    return this.kind === undefined ? 0 : this.#report.length;
   }
 
   /**
@@ -56,28 +56,28 @@ export class Accesses {
   begin(kind: "lru" | "lfu" | undefined, nowMs: number): void {
     this.kind = kind;
     this.#sinceMs = nowMs - memoryMs;
-    this.#newsBytes = 0;
+    this.#reportBytes = 0;
   }
 
   /** Records that the key with this hash was created. */
   created({ uses }: Keys, hash: number, nowMs: number): void {
-    uses.setUse(hash, this.#cell(counterFirst, nowMs));
+    uses.setUse(hash, this.#cell(initialCounter, nowMs));
   }
 
   /** Records that the key with this hash was read or written. */
   used(keys: Keys, hash: number, nowMs: number): void {
     if (this.isMuted) return;
     const before = this.#cellOf(keys, hash);
-    const counter = this.kind === "lru" ? 0 : this.#counted(before, nowMs);
+    const counter = this.kind === "lru" ? 0 : this.#incremented(before, nowMs);
     const cell = this.#cell(counter, nowMs);
     if (cell === before) return;
     keys.uses.setUse(hash, cell);
-    if (!this.isShared || this.#newsBytes === this.#news.length) return;
-    if (this.kind === "lru" && cell >>> newsStepBits === before >>> newsStepBits) return;
-    viewOf(this.#news).setInt32(this.#newsBytes, hash, true);
-    this.#news[this.#newsBytes + 4] = keys.db;
-    this.#news[this.#newsBytes + 5] = counter;
-    this.#newsBytes += newsItemBytes;
+    if (!this.isShared || this.#reportBytes === this.#report.length) return;
+    if (this.kind === "lru" && cell >>> reportStepBits === before >>> reportStepBits) return;
+    viewOf(this.#report).setInt32(this.#reportBytes, hash, true);
+    this.#report[this.#reportBytes + 4] = keys.db;
+    this.#report[this.#reportBytes + 5] = counter;
+    this.#reportBytes += reportItemBytes;
   }
 
   /** Sets the idle time or frequency of a key that was restored or moved here. Either is -1 if unknown. */
@@ -90,7 +90,7 @@ export class Accesses {
   /** Applies the accesses that `takeNews` returned on any member. */
   heard(databases: readonly Keys[], news: Buffer, nowMs: number): void {
     if (this.kind === undefined) return;
-    for (let at = 0; at + newsItemBytes <= news.length; at += newsItemBytes) {
+    for (let at = 0; at + reportItemBytes <= news.length; at += reportItemBytes) {
       const hash = viewOf(news).getInt32(at, true);
       const keys = databases[news[at + 4]!];
       if (keys === undefined || hash < 0) continue;
@@ -101,8 +101,8 @@ export class Accesses {
 
   /** Returns and clears the accesses to report to the other members. */
   takeNews(): Buffer {
-    const news = Buffer.from(this.#news.subarray(0, this.#newsBytes));
-    this.#newsBytes = 0;
+    const news = Buffer.from(this.#report.subarray(0, this.#reportBytes));
+    this.#reportBytes = 0;
     return news;
   }
 
@@ -124,7 +124,7 @@ export class Accesses {
 
   /** The cell of a key. A key without one counts as created when the policy was set. */
   #cellOf({ uses }: Keys, hash: number): number {
-    return uses.useOf(hash) || this.#cell(counterFirst, Number.NEGATIVE_INFINITY);
+    return uses.useOf(hash) || this.#cell(initialCounter, Number.NEGATIVE_INFINITY);
   }
 
   /** The cell for a use at this time. */
@@ -148,11 +148,11 @@ export class Accesses {
   }
 
   /** The counter after one more access. The higher it is, the less likely it grows. */
-  #counted(cell: number, nowMs: number): number {
+  #incremented(cell: number, nowMs: number): number {
     const counter = this.#decayed(cell, nowMs);
     if (counter === 255) return 255;
-    const above = Math.max(0, counter - counterFirst);
-    return this.#chance() * (above * this.logFactor + 1) < 1 ? counter + 1 : counter;
+    const above = Math.max(0, counter - initialCounter);
+    return this.#random() * (above * this.logFactor + 1) < 1 ? counter + 1 : counter;
   }
 
   #decayed(cell: number, nowMs: number): number {
@@ -164,11 +164,11 @@ export class Accesses {
   }
 
   /** A pseudorandom number from 0 to 1, by Marsaglia's xorshift. */
-  #chance(): number {
-    this.#draw ^= this.#draw << 13;
-    this.#draw ^= this.#draw >>> 17;
-    this.#draw ^= this.#draw << 5;
-    return (this.#draw >>> 0) / 2 ** 32;
+  #random(): number {
+    this.#seed ^= this.#seed << 13;
+    this.#seed ^= this.#seed >>> 17;
+    this.#seed ^= this.#seed << 5;
+    return (this.#seed >>> 0) / 2 ** 32;
   }
 }
 
@@ -176,10 +176,10 @@ const stepMs = 16;
 /** The longest idle time before `begin` that a restored key can have: 30 days. */
 const memoryMs = 2_592_000_000;
 /** Limits the reports of an LRU access to about one per key and second. */
-const newsStepBits = 6;
-const newsItemBytes = 6;
+const reportStepBits = 6;
+const reportItemBytes = 6;
 /** The most keys in one report to the other members. */
-const newsMax = 4_096;
+const reportKeysMax = 4_096;
 const minuteMask = 0xffffff;
 /** The counter of a new key. As in Redis, it is above 0 so that the key is not evicted at once. */
-const counterFirst = 5;
+const initialCounter = 5;

@@ -1,5 +1,5 @@
 import type { Arena } from "../memory/arena.ts";
-import { compareKeys, deadlineOf, heapPlaceOf, setHeapPlace } from "../memory/record.ts";
+import { compareKeys, deadlineOf, heapIndexOf, setHeapIndex } from "../memory/record.ts";
 
 /**
  * Records with a deadline of one kind (deadline.ts), in a 4-ary min-heap. The heap
@@ -22,7 +22,7 @@ export class DeadlineHeap {
 
   readonly #arena: Arena;
   /** The handles of the heap in fixed-size chunks, so that growing never copies them. */
-  readonly #pieces: Int32Array[] = [];
+  readonly #chunks: Int32Array[] = [];
   #size = 0;
 
   constructor(arena: Arena) {
@@ -34,38 +34,38 @@ export class DeadlineHeap {
   }
 
   get residentBytes(): number {
-    return this.#pieces.length * pieceSlots * 4;
+    return this.#chunks.length * chunkSlots * 4;
   }
 
   /** Adds a record. Its deadline is written already, and has the kind of this heap. */
   add(handle: number): void {
-    if (this.#size >> pieceBits >= this.#pieces.length) this.#pieces.push(new Int32Array(pieceSlots));
+    if (this.#size >> chunkBits >= this.#chunks.length) this.#chunks.push(new Int32Array(chunkSlots));
     this.#size++;
-    this.#rise(this.#size - 1, handle, pointOf(this.#arena, handle));
-    this.#lookAtFirst();
+    this.#siftUp(this.#size - 1, handle, timeOf(this.#arena, handle));
+    this.#updateEarliest();
   }
 
   /** Removes a record, which must still have its deadline. */
   remove(handle: number): void {
-    const place = heapPlaceOf(this.#arena, handle);
+    const index = heapIndexOf(this.#arena, handle);
     this.#size--;
     const last = this.at(this.#size);
-    if (place !== this.#size) this.#settle(place, last);
+    if (index !== this.#size) this.#settle(index, last);
     // Keep one spare chunk, so that a heap whose size oscillates around a chunk boundary does not allocate
     // each time.
-    if (this.#pieces.length > (this.#size >> pieceBits) + 2) this.#pieces.pop();
-    this.#lookAtFirst();
+    if (this.#chunks.length > (this.#size >> chunkBits) + 2) this.#chunks.pop();
+    this.#updateEarliest();
   }
 
   /** Restores the heap order after the deadline of a record has changed. */
   changed(handle: number): void {
-    this.#settle(heapPlaceOf(this.#arena, handle), handle);
-    this.#lookAtFirst();
+    this.#settle(heapIndexOf(this.#arena, handle), handle);
+    this.#updateEarliest();
   }
 
   /** Updates the handle of a record that was moved in memory with its header. */
   moved(handle: number): void {
-    this.#put(heapPlaceOf(this.#arena, handle), handle);
+    this.#put(heapIndexOf(this.#arena, handle), handle);
   }
 
   /** The record with the earliest deadline, 0 if there is none. */
@@ -74,97 +74,97 @@ export class DeadlineHeap {
   }
 
   /** Counts and visits up to `limit` records whose deadline has passed at `now`. */
-  countUpTo(now: number, most: number, visit?: (handle: number) => void): number {
+  countUpTo(now: number, limit: number, visit?: (handle: number) => void): number {
     if (this.earliest > now) return 0;
     let counted = 0;
     const open = [0];
-    while (open.length > 0 && counted < most) {
-      const place = open.pop()!;
-      if (place >= this.#size || pointOf(this.#arena, this.at(place)) > now) continue;
+    while (open.length > 0 && counted < limit) {
+      const index = open.pop()!;
+      if (index >= this.#size || timeOf(this.#arena, this.at(index)) > now) continue;
       counted++;
-      visit?.(this.at(place));
-      for (let child = place * 4 + 1; child <= place * 4 + 4; child++) open.push(child);
+      visit?.(this.at(index));
+      for (let child = index * 4 + 1; child <= index * 4 + 4; child++) open.push(child);
     }
     return counted;
   }
 
   clear(): void {
-    this.#pieces.length = 0;
+    this.#chunks.length = 0;
     this.#size = 0;
     this.earliest = Number.POSITIVE_INFINITY;
   }
 
   #settle(place: number, handle: number): void {
-    const deadline = pointOf(this.#arena, handle);
+    const deadline = timeOf(this.#arena, handle);
     if (place > 0 && this.#isBefore(handle, deadline, this.at((place - 1) >> 2))) {
-      this.#rise(place, handle, deadline);
+      this.#siftUp(place, handle, deadline);
     } else {
-      this.#sink(place, handle, deadline);
+      this.#siftDown(place, handle, deadline);
     }
   }
 
-  #rise(from: number, handle: number, deadline: number): void {
-    let place = from;
-    while (place > 0) {
-      const parent = (place - 1) >> 2;
+  #siftUp(from: number, handle: number, deadline: number): void {
+    let index = from;
+    while (index > 0) {
+      const parent = (index - 1) >> 2;
       const above = this.at(parent);
       if (!this.#isBefore(handle, deadline, above)) break;
-      this.#put(place, above);
-      place = parent;
+      this.#put(index, above);
+      index = parent;
     }
-    this.#put(place, handle);
+    this.#put(index, handle);
   }
 
-  #sink(from: number, handle: number, deadline: number): void {
-    let place = from;
+  #siftDown(from: number, handle: number, deadline: number): void {
+    let index = from;
     for (;;) {
-      const first = place * 4 + 1;
+      const first = index * 4 + 1;
       if (first >= this.#size) break;
       let best = this.at(first);
-      let bestPlace = first;
-      let bestDeadline = pointOf(this.#arena, best);
+      let bestIndex = first;
+      let bestDeadline = timeOf(this.#arena, best);
       const stop = Math.min(first + 4, this.#size);
       for (let child = first + 1; child < stop; child++) {
         const other = this.at(child);
-        const otherDeadline = pointOf(this.#arena, other);
+        const otherDeadline = timeOf(this.#arena, other);
         if (otherDeadline > bestDeadline || !this.#isBefore(other, otherDeadline, best)) continue;
         best = other;
-        bestPlace = child;
+        bestIndex = child;
         bestDeadline = otherDeadline;
       }
       if (!this.#isBefore(best, bestDeadline, handle, deadline)) break;
-      this.#put(place, best);
-      place = bestPlace;
+      this.#put(index, best);
+      index = bestIndex;
     }
-    this.#put(place, handle);
+    this.#put(index, handle);
   }
 
   #isBefore(a: number, deadlineA: number, b: number, deadlineB?: number): boolean {
-    const other = deadlineB ?? pointOf(this.#arena, b);
+    const other = deadlineB ?? timeOf(this.#arena, b);
     return deadlineA < other || (deadlineA === other && compareKeys(this.#arena, a, b) < 0);
   }
 
   at(place: number): number {
-    return this.#pieces[place >> pieceBits]![place & pieceMask]!;
+    return this.#chunks[place >> chunkBits]![place & chunkMask]!;
   }
 
   #put(place: number, handle: number): void {
-    this.#pieces[place >> pieceBits]![place & pieceMask] = handle;
-    setHeapPlace(this.#arena, handle, place);
+    this.#chunks[place >> chunkBits]![place & chunkMask] = handle;
+    setHeapIndex(this.#arena, handle, place);
   }
 
-  #lookAtFirst(): void {
-    this.earliest = this.#size === 0 ? Number.POSITIVE_INFINITY : pointOf(this.#arena, this.at(0));
+  #updateEarliest(): void {
+    this.earliest = this.#size === 0 ? Number.POSITIVE_INFINITY : timeOf(this.#arena, this.at(0));
   }
 }
 
 /**
  * The deadline without its sign. The sign only gives the kind, which is the same for all records of a heap.
  */
-function pointOf(arena: Arena, handle: number): number {
+function timeOf(arena: Arena, handle: number): number {
   return Math.abs(deadlineOf(arena, handle));
 }
 
-const pieceBits = 14;
-const pieceSlots = 1 << pieceBits;
-const pieceMask = pieceSlots - 1;
+const chunkBits = 14;
+const chunkSlots = 1 << chunkBits;
+const chunkMask = chunkSlots - 1;

@@ -15,7 +15,7 @@ import { broughtBy } from "../../version.ts";
  */
 
 /** The deadline of a key that expires at the wall time `wallMs`, under this engine version. */
-export function calendarDeadline(wallMs: number, version: number): number {
+export function absoluteDeadline(wallMs: number, version: number): number {
   return version < broughtBy.calendarDeadlines ? wallMs : -wallMs;
 }
 

@@ -3,8 +3,8 @@ import type { Arena } from "../memory/arena.ts";
 import {
   deadlineOf,
   firstWord,
-  heapPlaceOf,
-  setHeapPlace,
+  heapIndexOf,
+  setHeapIndex,
   wordsOf,
   writeDeadline,
 } from "../memory/record.ts";
@@ -19,43 +19,43 @@ import { DeadlineHeap } from "./deadline-heap.ts";
 export class Deadlines {
   readonly #arena: Arena;
   readonly #context: ApplyContext;
-  readonly #spans: DeadlineHeap;
-  readonly #points: DeadlineHeap;
+  readonly #relative: DeadlineHeap;
+  readonly #absolute: DeadlineHeap;
 
   constructor(arena: Arena, context: ApplyContext) {
     this.#arena = arena;
     this.#context = context;
-    this.#spans = new DeadlineHeap(arena);
-    this.#points = new DeadlineHeap(arena);
+    this.#relative = new DeadlineHeap(arena);
+    this.#absolute = new DeadlineHeap(arena);
   }
 
   get size(): number {
-    return this.#spans.size + this.#points.size;
+    return this.#relative.size + this.#absolute.size;
   }
 
   get residentBytes(): number {
-    return this.#spans.residentBytes + this.#points.residentBytes;
+    return this.#relative.residentBytes + this.#absolute.residentBytes;
   }
 
   /** The earliest deadline, in cluster time; Infinity if there is none. */
   get earliest(): number {
-    return Math.min(this.#spans.earliest, this.earliestPoint);
+    return Math.min(this.#relative.earliest, this.earliestAbsolute);
   }
 
   /** The earliest absolute deadline, in cluster time; Infinity if there is none. */
-  get earliestPoint(): number {
-    return this.#points.earliest - this.#context.wallAheadMs;
+  get earliestAbsolute(): number {
+    return this.#absolute.earliest - this.#context.wallAheadMs;
   }
 
   /** The record with the earliest deadline, 0 if there is none. */
   first(): number {
-    return this.earliestPoint < this.#spans.earliest ? this.#points.first() : this.#spans.first();
+    return this.earliestAbsolute < this.#relative.earliest ? this.#absolute.first() : this.#relative.first();
   }
 
   /** Counts and visits up to `limit` records whose deadline has passed at the cluster time `timeMs`. */
-  countUpTo(timeMs: number, most: number, visit?: (handle: number) => void): number {
-    const spans = this.#spans.countUpTo(timeMs, most, visit);
-    return spans + this.#points.countUpTo(timeMs + this.#context.wallAheadMs, most - spans, visit);
+  countUpTo(timeMs: number, limit: number, visit?: (handle: number) => void): number {
+    const relative = this.#relative.countUpTo(timeMs, limit, visit);
+    return relative + this.#absolute.countUpTo(timeMs + this.#context.wallAheadMs, limit - relative, visit);
   }
 
   /** Counts up to `limits.expiredPerTick` expired records. Sets `metOverdue` if more have expired by the estimate. */
@@ -76,9 +76,9 @@ export class Deadlines {
   sample(random: number, count: number, visit: (handle: number) => void): void {
     const { size } = this;
     for (let i = 0; i < Math.min(count, size); i++) {
-      const place = (random + i) % size;
-      const ofSpans = place < this.#spans.size;
-      visit(ofSpans ? this.#spans.at(place) : this.#points.at(place - this.#spans.size));
+      const position = (random + i) % size;
+      const isRelative = position < this.#relative.size;
+      visit(isRelative ? this.#relative.at(position) : this.#absolute.at(position - this.#relative.size));
     }
   }
 
@@ -115,13 +115,13 @@ export class Deadlines {
   /** Copies the deadline from the old version of a record to the new one, and replaces the old one in the heap. */
   inherit(from: number, to: number): void {
     writeDeadline(wordsOf(this.#arena, to), firstWord(to), deadlineOf(this.#arena, from));
-    setHeapPlace(this.#arena, to, heapPlaceOf(this.#arena, from));
+    setHeapIndex(this.#arena, to, heapIndexOf(this.#arena, from));
     this.moved(to);
   }
 
   clear(): void {
-    this.#spans.clear();
-    this.#points.clear();
+    this.#relative.clear();
+    this.#absolute.clear();
   }
 
   #write(handle: number, deadline: number): void {
@@ -130,6 +130,6 @@ export class Deadlines {
   }
 
   #heapOf(deadline: number): DeadlineHeap {
-    return deadline > 0 ? this.#spans : this.#points;
+    return deadline > 0 ? this.#relative : this.#absolute;
   }
 }

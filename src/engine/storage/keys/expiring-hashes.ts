@@ -1,5 +1,5 @@
 import { bytesOf, keyLength, keyStart, valueLength, valueStart, viewOfPage } from "../memory/record.ts";
-import { deadlineShape, seekPoint, seekSpan, setDeadline } from "../trees/deadline-order.ts";
+import { deadlineShape, seekAbsolute, seekRelative, setDeadline } from "../trees/deadline-order.ts";
 import { countOf, isTree, kinds, openTree, smallHeadBytes, smallShapes } from "../trees/head.ts";
 import { Item, Span } from "../trees/item.ts";
 import { Pack } from "../trees/pack.ts";
@@ -23,8 +23,8 @@ export class ExpiringHashes {
    * The earliest relative deadline in cluster time, and the earliest absolute one in wall time; Infinity if
    * there is none.
    */
-  #span = Number.POSITIVE_INFINITY;
-  #point = Number.POSITIVE_INFINITY;
+  #relative = Number.POSITIVE_INFINITY;
+  #absolute = Number.POSITIVE_INFINITY;
   /** The tree at the start of the running transaction; undefined while it is unchanged. */
   #before: (Pick<Tree, "root" | "height" | "count"> & { readonly size: number }) | undefined;
 
@@ -35,43 +35,43 @@ export class ExpiringHashes {
 
   /** The earliest deadline, in cluster time; Infinity if there is none. */
   get earliest(): number {
-    return Math.min(this.#span, this.earliestPoint);
+    return Math.min(this.#relative, this.earliestAbsolute);
   }
 
   /** The earliest absolute deadline, in cluster time; Infinity if there is none. */
-  get earliestPoint(): number {
-    return this.#point - this.#keyspace.context.wallAheadMs;
+  get earliestAbsolute(): number {
+    return this.#absolute - this.#keyspace.context.wallAheadMs;
   }
 
   /** The record of the hash with the earliest deadline. There must be one. */
   first(): number {
     const tree = this.#tree;
-    if (this.earliestPoint < this.#span) seekPoint(tree);
-    else seekSpan(tree);
+    if (this.earliestAbsolute < this.#relative) seekAbsolute(tree);
+    else seekRelative(tree);
     tree.leaf.readKey(tree.leaf.at, key);
     return this.#keyspace.locate(key.bytes, key.from, key.to);
   }
 
   /** Adds a hash with its current deadlines. */
   enter(handle: number): void {
-    const changed = this.#forEach(handle, (isThere) => {
-      if (!isThere) this.#tree.insert(entry);
-      return !isThere;
+    const changed = this.#forEach(handle, (exists) => {
+      if (!exists) this.#tree.insert(entry);
+      return !exists;
     });
     if (changed) this.size++;
   }
 
   /** Removes a hash. Its deadlines must be the same as at `enter`. */
   leave(handle: number): void {
-    const changed = this.#forEach(handle, (isThere) => {
-      if (isThere) this.#tree.remove();
-      return isThere;
+    const changed = this.#forEach(handle, (exists) => {
+      if (exists) this.#tree.remove();
+      return exists;
     });
     if (changed) this.size--;
   }
 
   /** Seeks the entry of each kind that a hash has or would have. Returns whether `change` has changed one of them. */
-  #forEach(handle: number, change: (isThere: boolean) => boolean): boolean {
+  #forEach(handle: number, change: (exists: boolean) => boolean): boolean {
     const { arena, context } = this.#keyspace;
     const tree = this.#tree;
     const { root, height, count } = tree;
@@ -89,8 +89,8 @@ export class ExpiringHashes {
   }
 
   #readEarliest(): void {
-    this.#span = seekSpan(this.#tree) || Number.POSITIVE_INFINITY;
-    this.#point = -seekPoint(this.#tree) || Number.POSITIVE_INFINITY;
+    this.#relative = seekRelative(this.#tree) || Number.POSITIVE_INFINITY;
+    this.#absolute = -seekAbsolute(this.#tree) || Number.POSITIVE_INFINITY;
     endsAt(this.#keyspace.context, this.earliest);
   }
 
@@ -124,7 +124,7 @@ function earliestOf({ arena, nodes }: Keyspace, handle: number): readonly [span:
   const start = valueStart(arena, handle);
   if (isTree(arena, handle)) {
     openTree(byDeadline, nodes, view, start, true);
-    return [seekSpan(byDeadline), seekPoint(byDeadline)];
+    return [seekRelative(byDeadline), seekAbsolute(byDeadline)];
   }
   const count = countOf(arena, handle);
   const end = start + valueLength(arena, handle);

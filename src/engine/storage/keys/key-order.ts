@@ -44,7 +44,7 @@ export class KeyOrder {
     if (this.isComplete) return true;
     const found: number[] = [];
     const next = this.#keyspace.walk(this.#from, count, (handle) => found.push(handle));
-    this.#note();
+    this.#beforeChange();
     for (const handle of found) this.#insert(this.#read(handle));
     this.#from = next < 0 ? Number.POSITIVE_INFINITY : next;
     return this.isComplete;
@@ -53,14 +53,14 @@ export class KeyOrder {
   /** Indexes a key that was added to the keyspace. */
   enter(hash: number, handle: number): void {
     if (hash >= this.#from) return;
-    this.#note();
+    this.#beforeChange();
     this.#insert(this.#read(handle));
   }
 
   /** Removes a key that is about to leave the keyspace. */
   leave(hash: number, handle: number): void {
     if (hash >= this.#from) return;
-    this.#note();
+    this.#beforeChange();
     item.key.assign(this.#read(handle));
     if (this.#tree.seek(item)) this.#tree.remove();
   }
@@ -104,8 +104,8 @@ export class KeyOrder {
     return readKeyOf(this.#keyspace.arena, handle, key);
   }
 
-  #note(): void {
-    if (this.#keyspace.context.isUndoable && this.#side.changesInTransaction()) this.#fromBefore = this.#from;
+  #beforeChange(): void {
+    if (this.#keyspace.context.isUndoable && this.#side.beforeChange()) this.#fromBefore = this.#from;
   }
 
   /** Ends a transaction that succeeded. */

@@ -218,7 +218,7 @@ test("memory of deleted keys is given back while writes go on, also from pages t
   for (let i = 0; i < 300_000; i++) put(keyspace, `key:${i}`, "x".repeat(60));
   for (let i = 0; i < 300_000; i++) {
     if (i % 10 !== 0) keyspace.remove(find(keyspace, `key:${i}`));
-    keyspace.tidy();
+    keyspace.defragment();
   }
   const { residentBytes, usedBytes } = keyspace.arena;
   // The tidier leaves a quarter of the memory, or 8 MiB, in free places.
@@ -233,7 +233,7 @@ test("tidying keeps deadlines in order", () => {
   for (let i = 0; i < 200_000; i++) put(keyspace, `key:${i}`, "x".repeat(60), 1000 + i);
   for (let i = 0; i < 200_000; i++) {
     if (i % 7 !== 0) keyspace.remove(find(keyspace, `key:${i}`));
-    keyspace.tidy();
+    keyspace.defragment();
   }
   for (let i = 0; i < 200_000; i += 7) {
     assert.equal(keyspace.earliestDeadline, 1000 + i);

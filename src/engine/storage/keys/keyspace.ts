@@ -21,7 +21,7 @@ import {
   valueStart,
   wordsOf,
 } from "../memory/record.ts";
-import { dropNodes, mayExpireInPart } from "../trees/head.ts";
+import { dropNodes, mayHaveFieldTtls } from "../trees/head.ts";
 import { Nodes } from "../trees/nodes.ts";
 import type { Accesses, Uses } from "./accesses.ts";
 import { type ApplyContext, hasExpired } from "./apply-context.ts";
@@ -341,7 +341,7 @@ export class Keyspace {
     const handle = this.store.load(facts, bytes, keyFrom, keyTo, valueTo);
     this.#link(hash, handle, facts.deadline);
     if (this.order !== undefined) this.order.enter(hash, handle);
-    if (mayExpireInPart(this.arena, handle)) this.expiring.enter(handle);
+    if (mayHaveFieldTtls(this.arena, handle)) this.expiring.enter(handle);
     return handle;
   }
 
@@ -384,16 +384,16 @@ export class Keyspace {
   }
 
   /** Frees a few dropped nodes and moves a few records out of sparse pages, after each write. Returns the bytes moved. */
-  tidy(): number {
-    if (this.nodes.hasGarbage) this.nodes.tidy(limits.nodesFreedPerWrite);
-    return this.store.tidier.step();
+  defragment(): number {
+    if (this.nodes.hasGarbage) this.nodes.collectGarbage(limits.nodesFreedPerWrite);
+    return this.store.defragmenter.step();
   }
 
   /** Does a larger step of background work, for a tick without writes. Returns false if there is none. */
-  tidyTurn(): boolean {
+  maintain(): boolean {
     if (this.order?.isComplete === false) this.order.build(keysOrderedPerStep);
-    else if (this.nodes.hasGarbage) this.nodes.tidy(limits.nodesFreedPerTick);
-    else if (this.store.tidier.isBusy) this.store.tidier.turn();
+    else if (this.nodes.hasGarbage) this.nodes.collectGarbage(limits.nodesFreedPerTick);
+    else if (this.store.defragmenter.isBusy) this.store.defragmenter.tick();
     else return false;
     return true;
   }

@@ -2,6 +2,7 @@ import { assert } from "../../../base/assert.ts";
 import { limits } from "../../../base/limits.ts";
 import { copyRange, viewOf } from "../../../base/words.ts";
 import { Arena } from "../memory/arena.ts";
+import { Defragmenter } from "../memory/defragmenter.ts";
 import { pagesAmple } from "../memory/demand.ts";
 import type { PagePool } from "../memory/pages.ts";
 import {
@@ -28,7 +29,6 @@ import {
   writeModified,
 } from "../memory/record.ts";
 import { slabBytesMax } from "../memory/size-classes.ts";
-import { Tidier } from "../memory/tidier.ts";
 import type { ApplyContext } from "./apply-context.ts";
 import { Deadlines } from "./deadlines.ts";
 import type { Index } from "./index.ts";
@@ -58,7 +58,7 @@ export class RecordStore {
   readonly finder: KeyFinder;
   readonly index: Index;
   readonly deadlines: Deadlines;
-  readonly tidier: Tidier;
+  readonly defragmenter: Defragmenter;
   readonly #context: ApplyContext;
   readonly #pages: PagePool;
 
@@ -69,7 +69,7 @@ export class RecordStore {
     this.finder = new KeyFinder(this.arena, segments, hashKey);
     this.index = this.finder.index;
     this.deadlines = new Deadlines(this.arena, context);
-    this.tidier = new Tidier(this.arena, context, (from) => this.#relocate(from));
+    this.defragmenter = new Defragmenter(this.arena, context, (from) => this.#relocate(from));
   }
 
   get residentBytes(): number {
@@ -217,7 +217,7 @@ export class RecordStore {
     this.arena.clear();
     this.index.clear();
     this.deadlines.clear();
-    this.tidier.forget();
+    this.defragmenter.reset();
   }
 
   /** Moves a record to another page unchanged. Returns its size in bytes, or 0 if no other page has space. */
@@ -226,7 +226,7 @@ export class RecordStore {
     const shape = wordsOf(arena, handle)[firstWord(handle)]!;
     const bytes = recordBytes(shape, keyLength(arena, handle), shape & lengthMask);
     // With few pages left, do not take one that was promised to a proposed command.
-    if (!arena.hasPlace(bytes) && this.#pages.leastLeft <= pagesAmple(this.#pages)) return 0;
+    if (!arena.hasFreeSlot(bytes) && this.#pages.leastLeft <= pagesAmple(this.#pages)) return 0;
     const moved = arena.allocate(bytes);
     if (moved >>> 17 === handle >>> 17) {
       arena.free(moved);

@@ -1,6 +1,6 @@
 import { assert } from "../../../base/assert.ts";
 import { makePage, type Page, type PagePool, pageBytes, pageOf } from "./pages.ts";
-import { classBytes, classes, classOf, placeBytes, slabBytesMax } from "./size-classes.ts";
+import { classBytes, classes, classOf, slabBytesMax, slotBytes } from "./size-classes.ts";
 
 /**
  * A slab allocator: gives each record a slot in a large buffer, addressed by a 32-bit handle. Handle 0 is null.
@@ -71,7 +71,7 @@ export class Arena {
 
   /** Takes ownership of a buffer as the slot of a large record. Returns 0 if no page number is left. */
   adopt(bytes: Buffer): number {
-    return this.#placeLarge(this.#takeNumber(), () => pageOf(bytes));
+    return this.#installLarge(this.#takeNumber(), () => pageOf(bytes));
   }
 
   free(handle: number): void {
@@ -102,7 +102,7 @@ export class Arena {
   }
 
   /** Whether `size` bytes, at most slabBytesMax, fit without taking another page. */
-  hasPlace(size: number): boolean {
+  hasFreeSlot(size: number): boolean {
     return this.#open[classOf(size)]!.length > 0;
   }
 
@@ -154,8 +154,8 @@ export class Arena {
    * Finds a page whose records fill less than `fraction` of it. Checks `count` pages per call and continues
    * from there in the next call. Returns 0 if none of them is sparse.
    */
-  sparsePage(fraction: number, looks: number): number {
-    for (let i = 0; i < looks; i++) {
+  sparsePage(fraction: number, count: number): number {
+    for (let i = 0; i < count; i++) {
       this.#cursor = this.#cursor + 1 < this.bytes.length ? this.#cursor + 1 : 1;
       const page = this.#pages[this.#cursor];
       if (page === undefined || page.sizeClass < 0 || page.top < pageBytes / 2) continue;
@@ -221,10 +221,10 @@ export class Arena {
   }
 
   #allocateLarge(size: number): number {
-    return this.#placeLarge(this.#takeNumber(), () => makePage(placeBytes(size)));
+    return this.#installLarge(this.#takeNumber(), () => makePage(slotBytes(size)));
   }
 
-  #placeLarge(number: number, make: () => Page): number {
+  #installLarge(number: number, make: () => Page): number {
     if (number === 0) return 0;
     const large = make();
     this.#install(number, large, largeClass);
@@ -257,7 +257,7 @@ export class Arena {
       open: true,
       isLent: false,
     };
-    this.#pool.counted();
+    this.#pool.recount();
   }
 
   #retire(number: number, page: PageInfo): void {
@@ -267,7 +267,7 @@ export class Arena {
     this.words[number] = noWords;
     this.views[number] = noView;
     this.#vacant.push(number);
-    this.#pool.counted();
+    this.#pool.recount();
   }
 
   #takeNumber(): number {

@@ -30,7 +30,7 @@ export function pageOf(bytes: Buffer): Page {
 }
 
 /** An arena, as the pool sees it: it takes pages and numbers them itself. */
-interface Taker {
+interface PageUser {
   readonly pagesLeft: number;
 }
 
@@ -43,7 +43,7 @@ export class PagePool {
   /** Memory that the empty pages take. */
   spareBytes = 0;
 
-  readonly #takers: Taker[] = [];
+  readonly #users: PageUser[] = [];
   readonly #spares: Page[] = [];
 
   /** `numbers` is limited by the 15 bits that a handle has for it. Tests give a smaller one to run out of pages. */
@@ -53,21 +53,21 @@ export class PagePool {
   }
 
   /** Registers an arena when it takes its first page. Most arenas never do, so `recount` can skip them. */
-  join(taker: Taker): void {
-    this.#takers.push(taker);
+  join(user: PageUser): void {
+    this.#users.push(user);
   }
 
   /** Unregisters an arena that holds no pages any more. */
-  leave(taker: Taker): void {
-    const place = this.#takers.indexOf(taker);
-    if (place >= 0) this.#takers.splice(place, 1);
-    this.counted();
+  leave(user: PageUser): void {
+    const index = this.#users.indexOf(user);
+    if (index >= 0) this.#users.splice(index, 1);
+    this.recount();
   }
 
   /** Recomputes `leastLeft`. An arena calls this after it has taken or returned a page number. */
-  counted(): void {
+  recount(): void {
     let least = this.numbers - 1;
-    for (const { pagesLeft } of this.#takers) least = Math.min(least, pagesLeft);
+    for (const { pagesLeft } of this.#users) least = Math.min(least, pagesLeft);
     this.leastLeft = least;
   }
 

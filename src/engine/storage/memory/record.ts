@@ -164,12 +164,12 @@ export function writeDeadline(words: Int32Array, at: number, deadline: number): 
   words[at + headerWords + 1] = Math.floor(deadline / 2 ** 32);
 }
 
-export function heapPlaceOf(arena: Arena, handle: number): number {
+export function heapIndexOf(arena: Arena, handle: number): number {
   return wordsOf(arena, handle)[firstWord(handle) + headerWords + 2]!;
 }
 
-export function setHeapPlace(arena: Arena, handle: number, place: number): void {
-  wordsOf(arena, handle)[firstWord(handle) + headerWords + 2] = place;
+export function setHeapIndex(arena: Arena, handle: number, index: number): void {
+  wordsOf(arena, handle)[firstWord(handle) + headerWords + 2] = index;
 }
 
 export function modifiedOf(arena: Arena, handle: number): number {

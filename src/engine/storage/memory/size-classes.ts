@@ -22,7 +22,7 @@ export function classOf(size: number): number {
 }
 
 /** The size of the slot that a new record of `size` bytes gets. */
-export function placeBytes(size: number): number {
+export function slotBytes(size: number): number {
   return size > slabBytesMax ? Math.ceil(size / largeStepBytes) * largeStepBytes : classBytes[classOf(size)]!;
 }
 

@@ -19,26 +19,26 @@ export function setDeadline(item: Item, deadline: number, key: Span): void {
 }
 
 /** Seeks the earliest relative deadline and returns it, or 0 if there is none. */
-export function seekSpan(tree: Tree): number {
-  goTo(tree, 0);
+export function seekRelative(tree: Tree): number {
+  seekDeadline(tree, 0);
   return tree.settle() ? deadlineIn(tree) : 0;
 }
 
 /** Seeks the earliest absolute deadline and returns it, or 0 if there is none. */
-export function seekPoint(tree: Tree): number {
+export function seekAbsolute(tree: Tree): number {
   if (tree.root === 0) return 0;
-  goTo(tree, 0);
+  seekDeadline(tree, 0);
   return tree.back() ? deadlineIn(tree) : 0;
 }
 
 /** Counts the deadlines that have passed at a cluster time, which is an integer of ms. */
 export function countPassed(tree: Tree, timeMs: number, wallAheadMs: number): number {
   if (tree.root === 0) return 0;
-  return goTo(tree, timeMs + 1) - goTo(tree, -timeMs - wallAheadMs);
+  return seekDeadline(tree, timeMs + 1) - seekDeadline(tree, -timeMs - wallAheadMs);
 }
 
 /** Seeks the first entry with this deadline or a greater one, and returns its rank. */
-function goTo(tree: Tree, deadline: number): number {
+function seekDeadline(tree: Tree, deadline: number): number {
   setScore(probe, deadline);
   tree.seek(probe);
   return tree.rank;

@@ -81,7 +81,7 @@ export function itemBytesAt(kind: number): number {
 }
 
 /** What identifies a tree, apart from its nodes. */
-export interface TreeFacts {
+export interface TreeRoot {
   readonly root: number;
   readonly height: number;
   readonly count: number;
@@ -104,8 +104,8 @@ export function writeTrees(
   arena: Arena,
   handle: number,
   kind: number,
-  { root, height, count }: TreeFacts,
-  second: TreeFacts,
+  { root, height, count }: TreeRoot,
+  second: TreeRoot,
   itemBytes: number,
 ): void {
   const view = viewOfPage(arena, handle);
@@ -181,7 +181,7 @@ const encodings: readonly (readonly string[])[] = [
 export const timedEncoding = 2;
 
 /** Whether a key holds a hash of which some fields may expire. */
-export function mayExpireInPart(arena: Arena, handle: number): boolean {
+export function mayHaveFieldTtls(arena: Arena, handle: number): boolean {
   if (!isCollection(arena, handle)) return false;
   const form = formOf(arena, handle);
   return (form & 7) === kinds.hash && (form & (timedEncoding << encodingShift)) !== 0;
@@ -207,7 +207,7 @@ export function isCollectionHead(bytes: Buffer, from: number, to: number): boole
  */
 export function dropNodes(keyspace: Keyspace, handle: number): void {
   const { arena, nodes } = keyspace;
-  if (mayExpireInPart(arena, handle)) keyspace.expiring.leave(handle);
+  if (mayHaveFieldTtls(arena, handle)) keyspace.expiring.leave(handle);
   const form = formOf(arena, handle);
   if ((form & treeBit) === 0) return;
   const view = viewOfPage(arena, handle);

@@ -28,7 +28,7 @@ export class Node extends Pack {
   }
 
   /** Writes the number of items and their bytes into the header, after a change. */
-  keep(): void {
+  writeHeader(): void {
     const start = this.first - nodeHeaderBytes;
     this.view.setUint16(start + 6, this.count, true);
     this.view.setUint32(start + 8, this.end - this.first, true);
@@ -156,10 +156,10 @@ export class Nodes {
   /** Trees that the running transaction has dropped, in the format of `#garbage`. */
   readonly #dropped: number[] = [];
   /** Nodes that only the running image needs. */
-  #ofImage: number[] = [];
+  #heldByImage: number[] = [];
   readonly #held = new HeldNodes();
   /** Nodes to be freed, three numbers each: the node, the levels below it, and the bytes of its items' prefixes. */
-  #bin: number[] = [];
+  #garbage: number[] = [];
 
   constructor(pages: PagePool, readers: Readers) {
     this.#arena = new Arena(pages);
@@ -208,7 +208,7 @@ export class Nodes {
 
   /** Ends a long read. The nodes that only it needed are freed, a few with each write. */
   endRead(hold: Hold): void {
-    for (const handle of this.#held.end(hold)) this.#bin.push(handle, 0, unread);
+    for (const handle of this.#held.end(hold)) this.#garbage.push(handle, 0, unread);
   }
 
   /** Whether a long read is running. */
@@ -238,7 +238,7 @@ export class Nodes {
 
   /** Frees a whole tree, a few nodes with each write. */
   drop(root: number, height: number, { prefixBytes }: Shape): void {
-    const list = this.#readers.context.isUndoable ? this.#dropped : this.#bin;
+    const list = this.#readers.context.isUndoable ? this.#dropped : this.#garbage;
     if (root !== 0) list.push(root, height, prefixBytes);
   }
 
@@ -246,7 +246,7 @@ export class Nodes {
   commit(): void {
     if (this.#made.size + this.#replaced.length + this.#dropped.length === 0) return;
     for (const handle of this.#replaced) this.#free(handle);
-    for (const number of this.#dropped) this.#bin.push(number);
+    for (const number of this.#dropped) this.#garbage.push(number);
     this.#forgetTransaction();
   }
 
@@ -264,43 +264,44 @@ export class Nodes {
 
   /** Frees the nodes that only the image needed, now that it has ended: a few with each write. */
   imageEnded(): void {
-    for (const handle of this.#ofImage) this.#bin.push(handle, 0, 0);
-    this.#ofImage = [];
+    for (const handle of this.#heldByImage) this.#garbage.push(handle, 0, 0);
+    this.#heldByImage = [];
   }
 
   get hasGarbage(): boolean {
-    return this.#bin.length > 0;
+    return this.#garbage.length > 0;
   }
 
   /** Frees up to `limit` nodes of dropped trees. */
-  tidy(most: number): void {
-    for (let freed = 0; freed < most && this.#bin.length > 0; freed++) {
-      const prefixBytes = this.#bin.pop()!;
-      const levels = this.#bin.pop()!;
-      const handle = this.#bin.pop()!;
-      if (levels > 0) this.#binChildren(handle, levels - 1, prefixBytes as Shape["prefixBytes"]);
+  collectGarbage(limit: number): void {
+    for (let freed = 0; freed < limit && this.#garbage.length > 0; freed++) {
+      const prefixBytes = this.#garbage.pop()!;
+      const levels = this.#garbage.pop()!;
+      const handle = this.#garbage.pop()!;
+      if (levels > 0) this.#discardChildren(handle, levels - 1, prefixBytes as Shape["prefixBytes"]);
       this.#free(handle, prefixBytes !== unread);
     }
   }
 
-  #binChildren(handle: number, levels: number, prefixBytes: Shape["prefixBytes"]): void {
+  #discardChildren(handle: number, levels: number, prefixBytes: Shape["prefixBytes"]): void {
     this.open(parent, handle, { prefixBytes, isValued: true });
-    for (; parent.slot < parent.count; parent.forward()) this.#bin.push(parent.child, levels, prefixBytes);
+    for (; parent.slot < parent.count; parent.forward())
+      this.#garbage.push(parent.child, levels, prefixBytes);
   }
 
   /** Frees all memory. No tree is valid after this. */
   clear(): void {
     this.#arena.clear();
     this.#forgetTransaction();
-    this.#ofImage = [];
+    this.#heldByImage = [];
     this.#held.clear();
-    this.#bin = [];
+    this.#garbage = [];
   }
 
   /** Frees a node unless an image needs it or, if `mayBeRead`, a long read does. */
   #free(handle: number, mayBeRead: boolean = this.isHeld): void {
     const { saver } = this.#readers;
-    if (saver !== undefined && this.#revisionOf(handle) <= saver.revision) this.#ofImage.push(handle);
+    if (saver !== undefined && this.#revisionOf(handle) <= saver.revision) this.#heldByImage.push(handle);
     else if (mayBeRead && this.#revisionOf(handle) <= this.#held.upTo) this.#held.add(handle);
     else this.#arena.free(handle);
   }

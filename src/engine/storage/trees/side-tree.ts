@@ -23,7 +23,7 @@ export class SideTree implements Readers {
   constructor(pages: PagePool, shape: Shape) {
     this.#nodes = new Nodes(pages, this);
     this.#shape = shape;
-    this.#goBackTo(emptyRoot);
+    this.#restore(emptyRoot);
   }
 
   get residentBytes(): number {
@@ -41,7 +41,7 @@ export class SideTree implements Readers {
   }
 
   /** Must be called before each change in a transaction. Returns whether this is the first one. */
-  changesInTransaction(): boolean {
+  beforeChange(): boolean {
     if (this.#before !== undefined) return false;
     const { root, height, count } = this.tree;
     this.#before = { root, height, count };
@@ -61,7 +61,7 @@ export class SideTree implements Readers {
   undo(): boolean {
     if (this.#before === undefined) return false;
     this.#nodes.undo();
-    this.#goBackTo(this.#before);
+    this.#restore(this.#before);
     this.#endTransaction();
     return true;
   }
@@ -83,17 +83,17 @@ export class SideTree implements Readers {
   }
 
   /** Frees a few nodes that nothing needs any more. */
-  tidy(most: number): void {
-    if (this.#nodes.hasGarbage) this.#nodes.tidy(most);
+  collectGarbage(limit: number): void {
+    if (this.#nodes.hasGarbage) this.#nodes.collectGarbage(limit);
   }
 
   clear(): void {
     this.#nodes.clear();
-    this.#goBackTo(emptyRoot);
+    this.#restore(emptyRoot);
     this.#endTransaction();
   }
 
-  #goBackTo({ root, height, count }: Root): void {
+  #restore({ root, height, count }: Root): void {
     this.tree.open(this.#nodes, this.#shape, root, height, count);
   }
 }

@@ -1,6 +1,6 @@
-import { Border, upperShapes } from "./border.ts";
 import { Item, type Shape } from "./item.ts";
 import { childrenMin, Node, type Nodes, nodeBytesMax, nodeHeaderBytes } from "./nodes.ts";
+import { innerShapes, Separator } from "./separator.ts";
 
 /**
  * Builds a tree from sorted elements, filling each node once from left to right. This is several times faster
@@ -44,7 +44,7 @@ export class TreeBuilder {
     if (this.count > 0 && leaf.size + bytes > nodeBytesMax) {
       leaf.readItem(leaf.at, last);
       border.between(last, item, this.#shape.prefixBytes);
-      this.#goOn(0, nodeHeaderBytes + bytes);
+      this.#startNext(0, nodeHeaderBytes + bytes);
     }
     append(leaf, item);
     this.count++;
@@ -57,22 +57,22 @@ export class TreeBuilder {
   }
 
   /** Starts the next node of a level because the last one is full. `border` is its separator. */
-  #goOn(level: number, bytes: number): void {
+  #startNext(level: number, bytes: number): void {
     const node = this.#path[level]!;
-    if (level === this.height) this.#raise(node.handle);
+    if (level === this.height) this.#addRoot(node.handle);
     this.#close(level, node);
     const parent = this.#path[level + 1]!;
-    if (parent.size + parent.bytesFor(border) > parent.capacity) this.#makeRoom(level + 1);
+    if (parent.size + parent.bytesFor(border) > parent.capacity) this.#makeSpace(level + 1);
     this.#open(level, node, bytes);
-    append(parent, border.leadTo(node.handle, 0));
+    append(parent, border.pointTo(node.handle, 0));
   }
 
   /** Makes space for `border` in an inner node, or starts the next node. */
-  #makeRoom(level: number): void {
+  #makeSpace(level: number): void {
     const node = this.#path[level]!;
     const bytes = node.bytesFor(border);
     if (node.count >= childrenMin) {
-      this.#goOn(level, nodeHeaderBytes + bytes);
+      this.#startNext(level, nodeHeaderBytes + bytes);
       return;
     }
     // The keys are long, so move the node to a larger slot.
@@ -86,22 +86,22 @@ export class TreeBuilder {
   }
 
   /** Puts a new root above the old one. */
-  #raise(below: number): void {
+  #addRoot(below: number): void {
     const root = new Node();
     this.#path.push(root);
     this.#before.push(0);
     this.#open(this.height, root, 0);
-    append(root, first.leadTo(below, 0));
+    append(root, first.pointTo(below, 0));
   }
 
   #open(level: number, node: Node, bytes: number): void {
     const handle = this.#nodes.allocate(Math.max(bytes, nodeBytesMax));
-    this.#nodes.open(node, handle, level === 0 ? this.#shape : upperShapes[this.#shape.prefixBytes]);
+    this.#nodes.open(node, handle, level === 0 ? this.#shape : innerShapes[this.#shape.prefixBytes]);
   }
 
   /** Finishes a node, and stores its element count in its parent. */
   #close(level: number, node: Node): void {
-    node.keep();
+    node.writeHeader();
     const parent = this.#path[level + 1];
     if (parent === undefined) return;
     const below = level === 0 ? node.count : this.#before[level]!;
@@ -123,6 +123,6 @@ function itemBytes({ key, value }: Item): number {
 }
 
 const last: Item = new Item();
-const border: Border = new Border();
+const border: Separator = new Separator();
 /** The separator of the first node of a level. */
-const first: Border = new Border();
+const first: Separator = new Separator();

@@ -1,7 +1,7 @@
 import { copyRange } from "../../../base/words.ts";
-import { Border, upperShapes } from "./border.ts";
 import { Item, type Shape } from "./item.ts";
 import { childrenMin, Node, type Nodes, nodeBytesMax, nodeHeaderBytes } from "./nodes.ts";
+import { innerShapes, Separator } from "./separator.ts";
 
 /**
  * A counted B+ tree, which holds the elements of a large collection in order. It finds the rank of an
@@ -32,14 +32,14 @@ export class Tree {
 
   #nodes!: Nodes;
   #shape!: Shape;
-  #upper!: Shape;
+  #innerShape!: Shape;
   /** The number of elements before the leaf of the path. */
   #before = 0;
 
   open(nodes: Nodes, shape: Shape, root: number, height: number, count: number): void {
     this.#nodes = nodes;
     this.#shape = shape;
-    this.#upper = upperShapes[shape.prefixBytes];
+    this.#innerShape = innerShapes[shape.prefixBytes];
     this.root = root;
     this.height = height;
     this.count = count;
@@ -119,36 +119,36 @@ export class Tree {
   /** Inserts an element before the current one, and leaves the cursor on it. */
   insert(item: Item): void {
     if (this.root === 0) {
-      this.root = this.#nodes.allocate(nodeHeaderBytes + itemRoom);
+      this.root = this.#nodes.allocate(nodeHeaderBytes + initialItemBytes);
       this.height = 0;
       this.#before = 0;
       this.#open(0, this.root);
     }
     const { rank } = this;
-    this.#own();
-    while (!this.#makeRoom(0, item)) {
+    this.#copyOnWrite();
+    while (!this.#makeSpace(0, item)) {
       // A node was split, so the path is stale.
       if (this.#shape.prefixBytes === 0) this.seekRank(rank);
       else this.seek(item);
-      this.#own();
+      this.#copyOnWrite();
     }
     this.leaf.insert(item);
-    this.leaf.keep();
-    this.#counted(1);
+    this.leaf.writeHeader();
+    this.#addToCounts(1);
   }
 
   /** Replaces the current item with one that has the same position in the order. */
   replace(item: Item): void {
-    this.#own();
+    this.#copyOnWrite();
     const { leaf } = this;
-    if (this.#isAlone && this.#nodes.isShared(leaf.handle)) {
-      this.#putInstead(item);
+    if (this.#hasOneLargeElement && this.#nodes.isShared(leaf.handle)) {
+      this.#replaceLeaf(item);
       return;
     }
     if (leaf.overwrite(item)) return;
     leaf.remove();
-    leaf.keep();
-    this.#counted(-1);
+    leaf.writeHeader();
+    this.#addToCounts(-1);
     this.insert(item);
     if (this.leaf.size * 2 < this.leaf.capacity) this.#move(0, this.leaf.size);
   }
@@ -157,20 +157,20 @@ export class Tree {
    * Removes up to `limit` elements from the current one on, within the same leaf, and returns their number.
    * The cursor is invalid afterwards.
    */
-  remove(most: number = 1): number {
-    this.#own();
+  remove(limit: number = 1): number {
+    this.#copyOnWrite();
     const { leaf } = this;
-    if (this.#isAlone) {
-      this.#counted(-1);
-      this.#dissolve(0);
+    if (this.#hasOneLargeElement) {
+      this.#addToCounts(-1);
+      this.#removeNode(0);
       return 1;
     }
-    const removed = Math.min(most, leaf.count - leaf.slot);
+    const removed = Math.min(limit, leaf.count - leaf.slot);
     leaf.remove(removed - 1);
-    leaf.keep();
-    this.#counted(-removed);
-    if (leaf.count === 0) this.#dissolve(0);
-    else if (leaf.size < nodeBytesMax / 4) this.#join();
+    leaf.writeHeader();
+    this.#addToCounts(-removed);
+    if (leaf.count === 0) this.#removeNode(0);
+    else if (leaf.size < nodeBytesMax / 4) this.#mergeWithNext();
     else if (leaf.size * 2 < leaf.capacity) this.#move(0, leaf.size);
     return removed;
   }
@@ -190,20 +190,20 @@ export class Tree {
    * Removes the highest node that starts with the current element and has at most `limit` elements. Returns
    * their number, or 0 if there is no such node.
    */
-  #removeWhole(most: number): number {
+  #removeWhole(limit: number): number {
     const { path, height } = this;
-    if (height === 0 || this.leaf.slot > 0 || path[1]!.below > most) return 0;
+    if (height === 0 || this.leaf.slot > 0 || path[1]!.below > limit) return 0;
     let level = 1;
-    while (level < height && path[level]!.slot === 0 && path[level + 1]!.below <= most) level++;
-    this.#own(level);
+    while (level < height && path[level]!.slot === 0 && path[level + 1]!.below <= limit) level++;
+    this.#copyOnWrite(level);
     const parent = path[level]!;
     const { child, below } = parent;
-    this.#counted(-below, level);
+    this.#addToCounts(-below, level);
     this.#nodes.drop(child, level - 1, this.#shape);
     parent.remove();
-    parent.keep();
-    if (parent.count === 0) this.#dissolve(level);
-    else this.#lower();
+    parent.writeHeader();
+    if (parent.count === 0) this.#removeNode(level);
+    else this.#collapseRoot();
     return below;
   }
 
@@ -212,7 +212,7 @@ export class Tree {
    * must not change the element's position in the order.
    */
   edit(more: number = 0): void {
-    this.#own(1);
+    this.#copyOnWrite(1);
     const { leaf } = this;
     // The length of a value takes up to four more bytes when it grows.
     const size = more === 0 ? leaf.size : leaf.size + more + 4;
@@ -224,7 +224,7 @@ export class Tree {
     else if (this.#nodes.isShared(leaf.handle)) this.#move(0, size);
     if (more === 0) return;
     leaf.lengthenValue(more);
-    leaf.keep();
+    leaf.writeHeader();
   }
 
   /** Extends the value of the current element when its leaf has no space for that. */
@@ -245,7 +245,7 @@ export class Tree {
       node = new Node();
       this.path[level] = node;
     }
-    this.#nodes.open(node, handle, level === 0 ? this.#shape : this.#upper);
+    this.#nodes.open(node, handle, level === 0 ? this.#shape : this.#innerShape);
     return node;
   }
 
@@ -253,13 +253,13 @@ export class Tree {
    * Whether the leaf holds a single large element. Such a leaf takes no other element, so that it is never
    * copied when a neighbour changes or it is replaced.
    */
-  get #isAlone(): boolean {
+  get #hasOneLargeElement(): boolean {
     const { leaf } = this;
     return leaf.count === 1 && leaf.size > 2 * nodeBytesMax;
   }
 
   /** Replaces the current leaf, which has a single element, with a new leaf for `item`. */
-  #putInstead(item: Item): void {
+  #replaceLeaf(item: Item): void {
     const { leaf } = this;
     const { handle } = leaf;
     const added = this.#nodes.allocate(nodeHeaderBytes + leaf.bytesFor(item));
@@ -267,12 +267,12 @@ export class Tree {
     else this.path[1]!.setChild(added, this.path[1]!.below);
     this.#open(0, added);
     leaf.insert(item);
-    leaf.keep();
+    leaf.writeHeader();
     this.#nodes.release(handle);
   }
 
   /** Copies the nodes of the path that a transaction or an image still needs, down to the level `lowest`. */
-  #own(lowest: number = this.#isAlone ? 1 : 0): void {
+  #copyOnWrite(lowest: number = this.#hasOneLargeElement ? 1 : 0): void {
     for (let level = this.height; level >= lowest; level--) {
       const node = this.path[level]!;
       if (this.#nodes.isShared(node.handle)) this.#move(level, node.size);
@@ -299,12 +299,12 @@ export class Tree {
     copyRange(node.bytes, node.view, from, to, spare.bytes, spare.view, spare.first);
     spare.count = count;
     spare.end = spare.first + to - from;
-    spare.keep();
+    spare.writeHeader();
     return handle;
   }
 
   /** Adds `change` to the element counts along the path, from the level `lowest` up. */
-  #counted(change: number, lowest: number = 1): void {
+  #addToCounts(change: number, lowest: number = 1): void {
     this.count += change;
     for (let level = lowest; level <= this.height; level++) this.path[level]!.addBelow(change);
   }
@@ -313,8 +313,8 @@ export class Tree {
    * Makes space for an item in a node of the path. Returns false if a node was split; the caller must then
    * seek again.
    */
-  #makeRoom(level: number, item: Item): boolean {
-    if (level === 0 && this.#isAlone) return this.#addLeaf(item);
+  #makeSpace(level: number, item: Item): boolean {
+    if (level === 0 && this.#hasOneLargeElement) return this.#addLeaf(item);
     const node = this.path[level]!;
     const bytes = node.bytesFor(item);
     const size = node.size + bytes;
@@ -351,7 +351,7 @@ export class Tree {
    * moves the cursor there. Returns false if an inner node was split instead.
    */
   #addLeaf(item: Item): boolean {
-    if (this.height === 0) this.#raise();
+    if (this.height === 0) this.#addRoot();
     const { leaf } = this;
     const isAfter = leaf.slot > 0;
     if (isAfter) {
@@ -362,7 +362,7 @@ export class Tree {
       leaf.readItem(leaf.first, neighbour);
       border.between(item, neighbour, this.#shape.prefixBytes);
     }
-    if (!this.#makeRoom(1, border)) return false;
+    if (!this.#makeSpace(1, border)) return false;
     const added = this.#nodes.allocate(Math.max(nodeHeaderBytes + leaf.bytesFor(item), nodeBytesMax));
     const parent = this.path[1]!;
     const { below } = parent;
@@ -382,8 +382,8 @@ export class Tree {
   /** Inserts a child after the current one, with `border` as its separator, and moves to it. */
   #addChild(parent: Node, handle: number, below: number): void {
     parent.forward();
-    parent.insert(border.leadTo(handle, below));
-    parent.keep();
+    parent.insert(border.pointTo(handle, below));
+    parent.writeHeader();
   }
 
   /**
@@ -391,7 +391,7 @@ export class Tree {
    * that instead.
    */
   #split(level: number, slot: number): void {
-    if (level === this.height) this.#raise();
+    if (level === this.height) this.#addRoot();
     const node = this.path[level]!;
     node.toSlot(slot - 1);
     node.readItem(node.at, neighbour);
@@ -400,33 +400,33 @@ export class Tree {
     node.readItem(cut, next);
     if (level === 0) border.between(neighbour, next, this.#shape.prefixBytes);
     else border.assign(next);
-    if (!this.#makeRoom(level + 1, border)) return;
-    let behind = node.count - slot;
+    if (!this.#makeSpace(level + 1, border)) return;
+    let rightCount = node.count - slot;
     if (level > 0) {
-      behind = 0;
-      for (; node.slot < node.count; node.forward()) behind += node.below;
+      rightCount = 0;
+      for (; node.slot < node.count; node.forward()) rightCount += node.below;
     }
-    const right = this.#copy(node, cut, node.end, node.count - slot, spared(node.end - cut));
-    const left = this.#copy(node, node.first, cut, slot, spared(cut - node.first));
+    const right = this.#copy(node, cut, node.end, node.count - slot, withHeadroom(node.end - cut));
+    const left = this.#copy(node, node.first, cut, slot, withHeadroom(cut - node.first));
     const parent = this.path[level + 1]!;
-    parent.setChild(left, parent.below - behind);
-    this.#addChild(parent, right, behind);
+    parent.setChild(left, parent.below - rightCount);
+    this.#addChild(parent, right, rightCount);
     this.#nodes.release(node.handle);
   }
 
   /** Puts a new root above the old one. */
-  #raise(): void {
+  #addRoot(): void {
     const below = this.root;
     this.root = this.#nodes.allocate(nodeHeaderBytes + 64);
     this.height++;
     const root = this.#open(this.height, this.root);
     border.clear();
-    root.insert(border.leadTo(below, this.count));
-    root.keep();
+    root.insert(border.pointTo(below, this.count));
+    root.writeHeader();
   }
 
   /** Takes an empty node out of the tree. */
-  #dissolve(level: number): void {
+  #removeNode(level: number): void {
     this.#nodes.release(this.path[level]!.handle);
     if (level === this.height) {
       this.root = 0;
@@ -435,18 +435,18 @@ export class Tree {
     }
     const parent = this.path[level + 1]!;
     parent.remove();
-    parent.keep();
-    if (parent.count === 0) this.#dissolve(level + 1);
-    else this.#lower();
+    parent.writeHeader();
+    if (parent.count === 0) this.#removeNode(level + 1);
+    else this.#collapseRoot();
   }
 
   /** Merges a small leaf with the next one, if together they fit in half a node. */
-  #join(): void {
+  #mergeWithNext(): void {
     const parent = this.path[1];
     if (this.height === 0 || parent === undefined || parent.slot + 1 >= parent.count) return;
     const { below } = parent;
     parent.forward();
-    const behind = parent.below;
+    const rightCount = parent.below;
     this.#nodes.open(other, parent.child, this.#shape);
     const size = this.leaf.size + other.size;
     if (size > nodeBytesMax / 2) {
@@ -454,21 +454,21 @@ export class Tree {
       return;
     }
     parent.remove();
-    parent.keep();
+    parent.writeHeader();
     parent.back();
-    this.#move(0, spared(size));
+    this.#move(0, withHeadroom(size));
     const { leaf } = this;
     other.bytes.copy(leaf.bytes, leaf.end, other.first, other.end);
     leaf.end += other.end - other.first;
     leaf.count += other.count;
-    leaf.keep();
-    parent.setChild(leaf.handle, below + behind);
+    leaf.writeHeader();
+    parent.setChild(leaf.handle, below + rightCount);
     this.#nodes.release(other.handle);
-    this.#lower();
+    this.#collapseRoot();
   }
 
   /** Removes roots that have a single child. */
-  #lower(): void {
+  #collapseRoot(): void {
     while (this.height > 0 && this.path[this.height]!.count === 1) {
       const root = this.path[this.height]!;
       root.toSlot(0);
@@ -484,32 +484,32 @@ export class Tree {
 /** Copies a tree, possibly into another keyspace. Returns the root of the copy. */
 export function copyTree(from: Nodes, to: Nodes, shape: Shape, root: number, height: number): number {
   const node = new Node();
-  from.open(node, root, height === 0 ? shape : upperShapes[shape.prefixBytes]);
+  from.open(node, root, height === 0 ? shape : innerShapes[shape.prefixBytes]);
   const copy = to.allocate(node.size);
   const target = new Node();
   to.open(target, copy, shape);
   node.bytes.copy(target.bytes, target.first, node.first, node.end);
   target.end = target.first + node.end - node.first;
   target.count = node.count;
-  target.keep();
+  target.writeHeader();
   if (height === 0) return copy;
-  to.open(target, copy, upperShapes[shape.prefixBytes]);
+  to.open(target, copy, innerShapes[shape.prefixBytes]);
   for (; target.slot < target.count; target.forward())
     target.setChild(copyTree(from, to, shape, target.child, height - 1), target.below);
   return copy;
 }
 
 /** The slot size for a growing node with `bytes` of items: an eighth more. */
-function spared(bytes: number): number {
+function withHeadroom(bytes: number): number {
   return nodeHeaderBytes + bytes + (bytes >> 3);
 }
 
 /** Bytes for the first items of a new tree. */
-const itemRoom = 64;
+const initialItemBytes = 64;
 
 // Scratch objects, each used within a single step.
 const spare: Node = new Node();
 const other: Node = new Node();
 const neighbour: Item = new Item();
 const next: Item = new Item();
-const border: Border = new Border();
+const border: Separator = new Separator();

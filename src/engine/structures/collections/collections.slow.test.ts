@@ -170,7 +170,7 @@ function goOn(taken: Taken, engine: Engine, steps: number): Taken | undefined {
   if (goesOn) return taken;
   image.close();
   const other = new EngineClient(new Engine([1, 2]));
-  other.engine.begin(image.revision, image.now, [0], engine.version, 0);
+  other.engine.beginLoading(image.revision, image.now, [0], engine.version, 0);
   for (const chunk of chunks) loadChunk(other.engine, chunk);
   assert.equal(stateHash(other.engine), taken.hash);
   assert.deepEqual(sorted(contents(other)), expected(taken.model));
@@ -212,7 +212,7 @@ test("random changes, undone transactions and images leave what a simple model h
     while (taken !== undefined) taken = goOn(taken, engine, 50);
     assert.deepEqual(sorted(contents(client)), expected(model));
     client.run("DEL", ...names);
-    for (let i = 0; i < 100; i++) engine.tidy();
+    for (let i = 0; i < 100; i++) engine.maintain();
     assert.equal(engine.keyspaces[0]!.nodes.usedBytes, 0, "no node is left behind");
   }
 });
@@ -239,7 +239,7 @@ test("a large collection keeps its elements when its key is renamed, copied or m
   assert.equal(client.run("SCAN", 0, "TYPE", "zset"), '["0", ["zset"]]');
   assert.equal(client.run("SCAN", 0, "TYPE", "string"), '["0", []]');
   client.run("SET", "zset", "v");
-  for (let i = 0; i < 100; i++) client.engine.tidy();
+  for (let i = 0; i < 100; i++) client.engine.maintain();
   for (const { nodes } of client.engine.keyspaces) assert.equal(nodes.usedBytes, 0, "no node is left behind");
 });
 
@@ -262,7 +262,7 @@ test("a new collection takes the place of whatever its key held, in one change",
   }
   assert.equal(client.run("TTL", "key"), "-1");
   assert.deepEqual(events, ["set", "expire", "probe", "probe", "probe", "probe"]);
-  for (let i = 0; i < 100; i++) client.engine.tidy();
+  for (let i = 0; i < 100; i++) client.engine.maintain();
   assert.equal(client.engine.keyspaces[0]!.nodes.usedBytes, 0, "no node is left behind");
 });
 

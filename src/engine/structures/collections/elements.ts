@@ -64,7 +64,7 @@ export class Elements {
   /**
    * Set while changes go to a private copy of the trees instead of the key's record. See `openPrivateCopy`.
    */
-  #aside: "unchanged" | "changed" | undefined = undefined;
+  #privateCopy: "unchanged" | "changed" | undefined = undefined;
   /** Bytes of elements that the command is about to add. */
   #expected = 0;
   /** The deadline that the key gets if the first element creates it. */
@@ -113,22 +113,22 @@ export class Elements {
    * Opens the large collection that `other` has open, for a write in slices. Such a write is a transaction,
    * so it changes copies of the nodes. Readers see the old nodes until `publish`. Not for hashes.
    */
-  openAside(x: Writer, other: Elements): void {
+  openPrivateCopy(x: Writer, other: Elements): void {
     this.openAt(x, other.keyspace, other.#handle, other.#key);
-    this.#aside = "unchanged";
+    this.#privateCopy = "unchanged";
   }
 
   /** Stores the changes made since `openPrivateCopy` in the key. */
-  putInPlace(): void {
-    const aside = this.#aside;
-    if (aside === undefined) return;
-    this.#aside = undefined;
+  publish(): void {
+    const privateCopy = this.#privateCopy;
+    if (privateCopy === undefined) return;
+    this.#privateCopy = undefined;
     // The record may have moved before the first slice.
     const { args } = this.#x;
     this.#handle = this.keyspace.locate(args.bytes, args.start[this.#key]!, args.end[this.#key]!);
-    if (aside === "unchanged") return;
+    if (privateCopy === "unchanged") return;
     this.touch();
-    this.#keepTree();
+    this.#saveTree();
   }
 
   /** Opens the collection of a record to read it. */
@@ -219,7 +219,7 @@ export class Elements {
   find(): boolean {
     if (this.count === 0) return false;
     if (this.isTree) {
-      this.#giveHash(this.item);
+      this.#setHash(this.item);
       return this.#tree.seek(this.item);
     }
     return this.kind === kinds.zset ? this.#small.seek(this.item) : this.#small.search(this.item.key);
@@ -267,17 +267,17 @@ export class Elements {
       if (size <= limits.smallCollectionBytesMax) {
         this.#resize(size);
         this.#small.insert(item);
-        this.#keepSmall();
+        this.#saveSmall();
         return;
       }
-      this.#unpack();
+      this.#convertToTree();
     }
     this.touch();
     this.#tree.insert(item);
     this.#treeBytes += this.pack.bytesFor(item);
     if (wasTree) this.#enter(item);
     else this.#enterNew(item);
-    this.#keepTree();
+    this.#saveTree();
   }
 
   /** Replaces the current element with `item`, which has the same position in the order. */
@@ -288,7 +288,7 @@ export class Elements {
       this.#treeBytes += this.pack.bytesFor(this.item) - this.#bytesOfNext(1);
       this.#tree.replace(this.item);
       this.#enter(this.item);
-      this.#keepTree();
+      this.#saveTree();
       return;
     }
     if (this.#small.overwrite(this.item)) return;
@@ -311,18 +311,18 @@ export class Elements {
       return;
     }
     const tree = this.#tree;
-    if (this.#staysInPlace()) tree.replace(item);
+    if (this.#keepsOrder()) tree.replace(item);
     else {
       tree.remove();
       tree.seek(item);
       tree.insert(item);
     }
     this.#enter(item);
-    this.#keepTree();
+    this.#saveTree();
   }
 
   /** Whether a higher score leaves the current element before its successor, as is common with counters. */
-  #staysInPlace(): boolean {
+  #keepsOrder(): boolean {
     const { leaf } = this.#tree;
     if (this.count === 1) return true;
     if (leaf.slot + 1 === leaf.count || leaf.compare(leaf.at, this.item) > 0) return false;
@@ -334,28 +334,28 @@ export class Elements {
    * The cursor is invalid afterwards. Removing the last element deletes the key. Hash fields must be removed
    * one at a time.
    */
-  remove(most: number = 1): number {
+  remove(limit: number = 1): number {
     this.touch();
     if (this.isTree) {
       if (this.kind === kinds.hash) this.#second.leaveDeadline(this.pack);
-      this.#treeBytes -= this.#bytesOfNext(most);
-      const removed = this.#tree.remove(most);
-      this.#keepTree();
+      this.#treeBytes -= this.#bytesOfNext(limit);
+      const removed = this.#tree.remove(limit);
+      this.#saveTree();
       return removed;
     }
-    const removed = Math.min(most, this.#small.count - this.#small.slot);
+    const removed = Math.min(limit, this.#small.count - this.#small.slot);
     this.#small.remove(removed - 1);
     if (this.#small.count > 0) this.#resize(smallHeadBytes + this.#small.end - this.#small.first);
-    this.#keepSmall();
+    this.#saveSmall();
     return removed;
   }
 
   /** The size of up to `limit` elements from the current one on, within its pack. */
-  #bytesOfNext(most: number): number {
+  #bytesOfNext(limit: number): number {
     const { pack } = this;
-    if (most >= pack.count - pack.slot) return pack.end - pack.at;
+    if (limit >= pack.count - pack.slot) return pack.end - pack.at;
     let end = pack.at;
-    for (let left = most; left > 0; left--) end = pack.after(end);
+    for (let left = limit; left > 0; left--) end = pack.after(end);
     return end - pack.at;
   }
 
@@ -370,7 +370,7 @@ export class Elements {
    * Removes all elements and the key. Unlike `clear`, it notifies listeners of a change before the deletion.
    */
   empty(): void {
-    this.putInPlace();
+    this.publish();
     this.touch();
     this.clear();
   }
@@ -395,7 +395,7 @@ export class Elements {
       tree.leaf.forward();
       this.#enterNew(moving);
     }
-    this.#keepTree();
+    this.#saveTree();
   }
 
   /** Finds a member of a small sorted set, which is in the order of scores. */
@@ -408,7 +408,7 @@ export class Elements {
    */
   touch(): void {
     if (this.#isTouched) return;
-    if (this.#aside !== undefined) this.#aside = "changed";
+    if (this.#privateCopy !== undefined) this.#privateCopy = "changed";
     else this.#resize(valueLength(this.keyspace.arena, this.#handle));
   }
 
@@ -480,7 +480,7 @@ export class Elements {
     );
   }
 
-  #keepSmall(): void {
+  #saveSmall(): void {
     const { count } = this.#small;
     this.count = count;
     const { arena } = this.keyspace;
@@ -488,10 +488,10 @@ export class Elements {
     if (count === 0) this.clear();
   }
 
-  #keepTree(): void {
+  #saveTree(): void {
     const tree = this.#tree;
     this.count = tree.count;
-    if (this.#aside !== undefined) return;
+    if (this.#privateCopy !== undefined) return;
     writeTrees(this.keyspace.arena, this.#handle, this.kind, tree, this.members, this.#treeBytes);
     if (tree.count === 0) this.clear();
   }
@@ -503,7 +503,7 @@ export class Elements {
   }
 
   /** Converts a small collection that has grown too large to a tree, and seeks the position of `item`. */
-  #unpack(): void {
+  #convertToTree(): void {
     const small = this.#small;
     const tree = this.#tree;
     const { slot, count } = small;
@@ -517,7 +517,7 @@ export class Elements {
       small.readItem(small.at, moving);
       if (this.kind === kinds.list) tree.seekRank(tree.count);
       else {
-        this.#giveHash(moving);
+        this.#setHash(moving);
         tree.seek(moving);
       }
       tree.insert(moving);
@@ -531,13 +531,13 @@ export class Elements {
     this.#writeForm();
     if (this.kind === kinds.list) tree.seekRank(slot);
     else {
-      this.#giveHash(this.item);
+      this.#setHash(this.item);
       tree.seek(this.item);
     }
   }
 
   /** Sets and hashes that are trees are in the order of hashes. */
-  #giveHash(item: Item): void {
+  #setHash(item: Item): void {
     if (this.kind !== kinds.zset) item.high = this.hashOf(item.key);
   }
 

@@ -78,7 +78,7 @@ function loaded(engine: Engine): Engine {
   for (let chunk = image.take(); chunk !== undefined; chunk = image.take()) chunks.push(Buffer.concat(chunk));
   image.close();
   const other = new Engine([1, 2]);
-  other.begin(image.revision, image.now, [0], engine.version, engine.wallAheadMs);
+  other.beginLoading(image.revision, image.now, [0], engine.version, engine.wallAheadMs);
   for (const chunk of chunks) loadChunk(other, chunk);
   return other;
 }
@@ -192,7 +192,7 @@ test("members remove the same expired fields with each entry, and leave nothing 
   }
   assert.equal(client.run("DBSIZE"), "0");
   for (const engine of [client.engine, other]) {
-    for (let i = 0; i < 100; i++) engine.tidy();
+    for (let i = 0; i < 100; i++) engine.maintain();
     assert.equal(engine.keyspaces[0]!.nodes.usedBytes, 0, "no node is left behind");
   }
 });

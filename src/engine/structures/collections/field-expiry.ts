@@ -2,7 +2,7 @@ import { Arguments } from "../../../protocol/arguments.ts";
 import { hasExpired } from "../../storage/keys/apply-context.ts";
 import { clusterTimeOf } from "../../storage/keys/deadline.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
-import { countPassed, seekPoint, seekSpan } from "../../storage/trees/deadline-order.ts";
+import { countPassed, seekAbsolute, seekRelative } from "../../storage/trees/deadline-order.ts";
 import { kinds } from "../../storage/trees/head.ts";
 import { Elements, type Writer } from "./elements.ts";
 
@@ -31,13 +31,13 @@ function countUpTo({ isTree, members, pack, count, keyspace }: Elements, timeMs:
  * Removes up to `limit` expired fields from the hash with the earliest deadline, and the key with its last
  * field. Returns their number.
  */
-export function removeExpiredFields(keyspace: Keyspace, most: number): number {
+export function removeExpiredFields(keyspace: Keyspace, limit: number): number {
   const { expiring } = keyspace;
   const handle = expiring.first();
-  elements.openAt(nobody, keyspace, handle, 0);
+  elements.openAt(noCommand, keyspace, handle, 0);
   expiring.leave(handle);
   let removed = 0;
-  for (; removed < most && seekExpired(); removed++) elements.remove();
+  for (; removed < limit && seekExpired(); removed++) elements.remove();
   if (elements.count > 0) expiring.enter(elements.handle);
   return removed;
 }
@@ -46,7 +46,10 @@ export function removeExpiredFields(keyspace: Keyspace, most: number): number {
 function seekExpired(): boolean {
   const { keyspace, members, item, count } = elements;
   if (elements.isTree) {
-    if (!hasExpired(keyspace.context, seekSpan(members)) && !hasExpired(keyspace.context, seekPoint(members)))
+    if (
+      !hasExpired(keyspace.context, seekRelative(members)) &&
+      !hasExpired(keyspace.context, seekAbsolute(members))
+    )
       return false;
     members.leaf.readKey(members.leaf.at, item.key);
     return elements.find();
@@ -61,4 +64,4 @@ function seekExpired(): boolean {
 
 const elements: Elements = new Elements(kinds.hash);
 /** A stand-in for the running command, since fields expire without one. */
-const nobody: Writer = { args: new Arguments(), changed: false };
+const noCommand: Writer = { args: new Arguments(), changed: false };

@@ -93,7 +93,7 @@ function inOrder(keyspace: Keyspace, handle: number, kind: Kind): Pack {
   }
   order.sort();
   const isSorted = kind === kinds.zset;
-  const bytes = Buffer.allocUnsafeSlow(small.end - small.first + count * roomForHash);
+  const bytes = Buffer.allocUnsafeSlow(small.end - small.first + count * hashAndScoreBytes);
   const pack = new Pack();
   pack.open(bytes, viewOf(bytes), 0, 0, 0, isSorted ? secondShapes[kind]! : treeShapes[kind]!);
   for (const place of order) {
@@ -125,4 +125,4 @@ const scoreView: DataView = viewOf(score);
 /** More than a small collection can have. */
 const slotsMax = 65_536;
 /** The size of a hash and a score with its length. A score takes less than that in a small sorted set. */
-const roomForHash = 13;
+const hashAndScoreBytes = 13;

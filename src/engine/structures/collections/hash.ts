@@ -118,9 +118,9 @@ export class Hash {
   /** Gives a field a value and a deadline; 0: none. Returns whether the field is new. */
   set(field: Span, value: Span, deadline: number = 0): boolean {
     this.elements.item.key.assign(field);
-    const isThere = this.elements.find();
-    const isNew = !isThere || !this.isLive;
-    this.#write(isThere, field, value, deadline);
+    const exists = this.elements.find();
+    const isNew = !exists || !this.isLive;
+    this.#write(exists, field, value, deadline);
     return isNew;
   }
 
@@ -141,10 +141,10 @@ export class Hash {
 
   /** Gives a field that `find` has found another deadline; 0: none. */
   expire(field: Span, deadline: number): void {
-    this.readValue(present);
+    this.readValue(current);
     // Copy the value, since a deadline takes space and moves it within its pack.
-    const value = present.copy();
-    this.#write(true, field, present.set(value, 0, value.length), deadline);
+    const value = current.copy();
+    this.#write(true, field, current.set(value, 0, value.length), deadline);
   }
 
   /** Removes a field. Returns false if there is none. */
@@ -186,4 +186,4 @@ export class Hash {
   }
 }
 
-const present: Span = new Span();
+const current: Span = new Span();

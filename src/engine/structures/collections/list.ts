@@ -45,7 +45,7 @@ export class List {
 
   /** Whether the current element is equal to another one. */
   isAt(element: Span): boolean {
-    const { length } = this.read(present);
+    const { length } = this.read(current);
     const { pack } = this.elements;
     return length === element.length && pack.compareKey(pack.at, element) === 0;
   }
@@ -72,4 +72,4 @@ export class List {
 }
 
 /** The element that is compared. */
-const present: Span = new Span();
+const current: Span = new Span();

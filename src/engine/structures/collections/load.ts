@@ -6,7 +6,7 @@ import {
   type Kind,
   kindOf,
   kinds,
-  mayExpireInPart,
+  mayHaveFieldTtls,
   openTree,
   treeHeadBytes,
   treeShapes,
@@ -76,7 +76,7 @@ export function appendElements(keyspace: Keyspace, key: Buffer, bytes: Buffer): 
   }
   const elements = new Elements(kind);
   elements.openRecord(keyspace, handle);
-  const isTimed = mayExpireInPart(keyspace.arena, handle);
+  const isTimed = mayHaveFieldTtls(keyspace.arena, handle);
   if (isTimed) keyspace.expiring.leave(handle);
   elements.append(from);
   if (isTimed) keyspace.expiring.enter(handle);

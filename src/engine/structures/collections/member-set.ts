@@ -56,8 +56,8 @@ export class MemberSet {
     const { pack } = elements;
     elements.seekRank(0);
     for (; pack.slot < pack.count; pack.forward()) {
-      pack.readKey(pack.at, present);
-      const order = compareNumbers(present, member);
+      pack.readKey(pack.at, current);
+      const order = compareNumbers(current, member);
       if (order >= 0) return order === 0;
     }
     return false;
@@ -95,7 +95,7 @@ export class MemberSet {
   /** The hash of the current member. */
   get hash(): number {
     const { elements } = this;
-    return elements.isTree ? elements.hash : elements.hashOf(this.read(present));
+    return elements.isTree ? elements.hash : elements.hashOf(this.read(current));
   }
 
   /** Moves to the first member. Returns false if there is none. */
@@ -133,4 +133,4 @@ function compareNumbers(a: Span, b: Span): number {
 
 const MINUS = 45;
 /** The member that is compared. */
-const present: Span = new Span();
+const current: Span = new Span();

@@ -68,7 +68,7 @@ test("a member that begins with a snapshot counts the bytes that the others have
     const image = new Image(c.engine);
     while (image.next(1_000));
     const other = new EngineClient(new Engine([1, 2]));
-    other.engine.begin(image.revision, image.now, [], c.engine.version);
+    other.engine.beginLoading(image.revision, image.now, [], c.engine.version);
     for (let chunk = image.take(); chunk !== undefined; chunk = image.take())
       loadChunk(other.engine, Buffer.concat(chunk));
     image.close();

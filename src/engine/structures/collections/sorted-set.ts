@@ -97,7 +97,7 @@ export class SortedSet {
     const { item } = elements;
     const isNew = !this.#isFound;
     const isLarge = elements.encoding === 1 || (isNew && this.#makesLarge(member));
-    if (!isNew && elements.isTree) this.#goTo(member);
+    if (!isNew && elements.isTree) this.#seekMember(member);
     item.key.assign(member);
     // Redis keeps the sign of zero only in its large encoding.
     setScore(item, isLarge ? score : score + 0);
@@ -132,7 +132,7 @@ export class SortedSet {
     if (!this.find(member)) return false;
     const { elements } = this;
     if (elements.isTree) {
-      this.#goTo(member);
+      this.#seekMember(member);
       elements.removeMember();
     }
     elements.remove();
@@ -171,12 +171,12 @@ export class SortedSet {
   }
 
   /** Removes the elements of a leaf from the tree of members, from the current one on. Returns how many they are. */
-  #removeMembers(most: number): number {
+  #removeMembers(limit: number): number {
     const { elements } = this;
     const { pack } = elements;
     const { slot, at } = pack;
     let removed = 0;
-    for (; removed < most && pack.slot < pack.count; removed++, pack.forward()) {
+    for (; removed < limit && pack.slot < pack.count; removed++, pack.forward()) {
       pack.readKey(pack.at, value);
       elements.findMember(value);
       elements.removeMember();
@@ -188,11 +188,11 @@ export class SortedSet {
 
   /** The number of elements before a member that `find` has found. */
   rankOf(member: Span): number {
-    if (this.elements.isTree) this.#goTo(member);
+    if (this.elements.isTree) this.#seekMember(member);
     return this.elements.rank;
   }
 
-  #goTo(member: Span): void {
+  #seekMember(member: Span): void {
     const { item } = this.elements;
     item.high = this.#high;
     item.low = this.#low;
@@ -229,7 +229,7 @@ export class SortedSet {
       if (isStart && !this.#isLater(elements.count - 1, member, isAbove)) return elements.count;
       return this.#rankAmongScores(member, isAbove);
     }
-    this.#goTo(member);
+    this.#seekMember(member);
     const { rank } = elements;
     if (!isAbove || !elements.isAtElement) return rank;
     const { pack, item } = elements;

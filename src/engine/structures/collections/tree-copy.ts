@@ -1,10 +1,10 @@
 import { limits } from "../../../base/limits.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import { valueStart, viewOfPage } from "../../storage/memory/record.ts";
-import { upperShapes } from "../../storage/trees/border.ts";
 import { isTree, kindOf, savedTreeBytes, secondShapes, treeShapes } from "../../storage/trees/head.ts";
 import type { Shape } from "../../storage/trees/item.ts";
 import { Node } from "../../storage/trees/nodes.ts";
+import { innerShapes } from "../../storage/trees/separator.ts";
 import { copyTree } from "../../storage/trees/tree.ts";
 
 /** One tree of a collection. `at` is the offset of its height and root in the collection's header. */
@@ -64,7 +64,7 @@ export class TreeCopy {
     // With height 0 only this node is copied, and it still points to the old children.
     const copy = copyTree(this.#from.nodes, this.#to.nodes, shape, handle, 0);
     const node = new Node();
-    this.#to.nodes.open(node, copy, upperShapes[shape.prefixBytes]);
+    this.#to.nodes.open(node, copy, innerShapes[shape.prefixBytes]);
     this.#bytes += node.size;
     for (; height > 0 && node.slot < node.count; node.forward())
       node.setChild(yield* this.#copy(node.child, height - 1, shape), node.below);

@@ -61,7 +61,7 @@ const hash = new Int32Array(2);
 const indexBits = 14;
 
 /** Finds the register and the rank of an element. Returns both in one number: see `indexOf` and `rankOf`. */
-export function placeOf(bytes: DataView, start: number, end: number): number {
+export function registerAndRankOf(bytes: DataView, start: number, end: number): number {
   murmurHash64(bytes, start, end - start, seed, hash);
   const [low, high] = [hash[0]!, hash[1]!];
   const first = low >>> indexBits;
@@ -69,12 +69,12 @@ export function placeOf(bytes: DataView, start: number, end: number): number {
   return (low & (registerCount - 1)) | ((zeros + 1) << indexBits);
 }
 
-export function indexOf(place: number): number {
-  return place & (registerCount - 1);
+export function indexOf(packed: number): number {
+  return packed & (registerCount - 1);
 }
 
-export function rankOf(place: number): number {
-  return place >>> indexBits;
+export function rankOf(packed: number): number {
+  return packed >>> indexBits;
 }
 
 /** The number of zeros below the lowest 1; 32 for a word without any. */

@@ -1,5 +1,5 @@
 import { estimateOf } from "./estimate.ts";
-import { indexOf, placeOf, rankOf, registerCount } from "./registers.ts";
+import { indexOf, rankOf, registerAndRankOf, registerCount } from "./registers.ts";
 import { Sketch } from "./sketch.ts";
 
 const elementsMax = 10_000;
@@ -18,7 +18,7 @@ export function testSketches(): string | undefined {
   const element = new DataView(new ArrayBuffer(8));
   for (let count = 1, checked = 1; count <= elementsMax; count++) {
     element.setUint32(0, count, true);
-    const place = placeOf(element, 0, 8);
+    const place = registerAndRankOf(element, 0, 8);
     for (const sketch of [sparse, dense]) sketch.raise(indexOf(place), rankOf(place));
     if (count !== checked) continue;
     checked *= 10;

@@ -20,17 +20,17 @@ import type { Stream } from "./stream.ts";
 export function addEntry(stream: Stream, entry: NewEntry): void {
   stream.touch();
   const { facts } = stream;
-  if (stream.lastBlock() && hasRoom(stream, entry)) appendTo(stream, entry);
+  if (stream.lastBlock() && fitsInLastBlock(stream, entry)) appendTo(stream, entry);
   else addBlock(stream, entry);
   facts.length++;
   facts.countAdded();
   facts.lastId.assign(entry.id);
-  stream.keep();
-  stream.tellWaiters();
+  stream.save();
+  stream.wakeWaiters();
 }
 
 /** Opens the current block, which is the last one, and returns whether an entry fits in it. */
-function hasRoom({ tree }: Stream, { texts, first, fields }: NewEntry): boolean {
+function fitsInLastBlock({ tree }: Stream, { texts, first, fields }: NewEntry): boolean {
   block.open(tree.leaf);
   let size = block.size;
   for (let i = first; i < first + 2 * fields; i++) size += texts.end[i]! - texts.start[i]!;

@@ -25,9 +25,9 @@ export class EntryWalk {
       this.block.last();
       while (this.id.compare(from) > 0 && this.block.back());
     } else this.block.first();
-    let isThere = !this.block.isDeleted || this.next();
-    while (isThere && this.id.compare(from) < 0) isThere = this.next();
-    return isThere;
+    let isFound = !this.block.isDeleted || this.next();
+    while (isFound && this.id.compare(from) < 0) isFound = this.next();
+    return isFound;
   }
 
   /** Moves to the last entry that has this id or an earlier one. */
@@ -36,9 +36,9 @@ export class EntryWalk {
     if (stream.facts.length === 0 || !stream.seekBlock(from)) return false;
     this.block.open(stream.tree.leaf);
     this.block.last();
-    let isThere = !this.block.isDeleted || this.back();
-    while (isThere && this.id.compare(from) > 0) isThere = this.back();
-    return isThere;
+    let isFound = !this.block.isDeleted || this.back();
+    while (isFound && this.id.compare(from) > 0) isFound = this.back();
+    return isFound;
   }
 
   /** Finds the entry with an id. */

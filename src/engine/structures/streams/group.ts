@@ -69,7 +69,7 @@ export class Group {
   /** Records that a consumer has received an entry after all that the group had before. */
   advance(stream: Stream, id: StreamId, firstId: StreamId): void {
     const isCounted = this.entriesRead !== unknown && this.lastId.compare(firstId) >= 0;
-    if (isCounted && !hasGapBehind(stream, this.lastId))
+    if (isCounted && !hasGapAfter(stream, this.lastId))
       this.entriesRead = addInt64(this.entriesRead, 1) ?? unknown;
     else if (stream.facts.added !== 0) this.entriesRead = entriesUpTo(stream, id, firstId);
     this.lastId.assign(id);
@@ -80,7 +80,7 @@ export class Group {
     const { length, added, deletedId } = stream.facts;
     if (added === 0 || length === 0) return 0;
     if (this.lastId.compare(firstId) < 0 && deletedId.compare(firstId) < 0) return length;
-    const isKnown = this.entriesRead !== unknown && !hasGapBehind(stream, this.lastId);
+    const isKnown = this.entriesRead !== unknown && !hasGapAfter(stream, this.lastId);
     const read = isKnown ? this.entriesRead : entriesUpTo(stream, this.lastId, firstId);
     return read === unknown ? undefined : difference(added, read);
   }
@@ -109,7 +109,7 @@ export function readFirstId(stream: Stream, into: StreamId): StreamId {
 }
 
 /** Whether an entry after this id may have been deleted. */
-function hasGapBehind({ facts }: Stream, id: StreamId): boolean {
+function hasGapAfter({ facts }: Stream, id: StreamId): boolean {
   return facts.length > 0 && !facts.deletedId.isZero && id.compare(facts.deletedId) <= 0;
 }
 
@@ -121,9 +121,9 @@ function entriesUpTo({ facts }: Stream, id: StreamId, firstId: StreamId): Int64 
   if (length === 0 && order <= 0) return added;
   if (!id.isZero && id.compare(deletedId) < 0) return unknown;
   if (order >= 0) return order === 0 ? added : unknown;
-  const place = id.compare(firstId);
-  if (place > 0 || !(deletedId.isZero || deletedId.compare(firstId) < 0)) return unknown;
-  return difference(added, place === 0 ? length - 1 : length);
+  const orderToFirst = id.compare(firstId);
+  if (orderToFirst > 0 || !(deletedId.isZero || deletedId.compare(firstId) < 0)) return unknown;
+  return difference(added, orderToFirst === 0 ? length - 1 : length);
 }
 
 function difference(a: Int64, b: Int64): Int64 {

@@ -1,5 +1,5 @@
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
-import { placeBytes } from "../../storage/memory/size-classes.ts";
+import { slotBytes } from "../../storage/memory/size-classes.ts";
 import { Block } from "./block.ts";
 import { blocksPart } from "./rows.ts";
 import { Stream } from "./stream.ts";
@@ -14,11 +14,11 @@ export function rowBytesOf(keyspace: Keyspace, handle: number): number {
   const others = stream.rowsBefore(blocksPart);
   const blocks = tree.count - others;
   if (blocks === 0) return others * bytesPerRow;
-  const looked = Math.min(blocks - 1, samples);
+  const sampled = Math.min(blocks - 1, samples);
   let bytes = 0;
   stream.firstBlock();
-  for (let left = looked; left > 0; left--, tree.leaf.forward(), tree.settle()) bytes += blockBytes();
-  const full = looked === 0 ? 0 : Math.round((bytes / looked) * (blocks - 1));
+  for (let left = sampled; left > 0; left--, tree.leaf.forward(), tree.settle()) bytes += blockBytes();
+  const full = sampled === 0 ? 0 : Math.round((bytes / sampled) * (blocks - 1));
   stream.lastBlock();
   return full + blockBytes() + others * bytesPerRow;
 }
@@ -26,11 +26,11 @@ export function rowBytesOf(keyspace: Keyspace, handle: number): number {
 function blockBytes(): number {
   block.open(stream.tree.leaf);
   // A block that grows has an eighth to spare, most of which it uses.
-  return placeBytes(block.size + (block.size >> 4) + bytesAround);
+  return slotBytes(block.size + (block.size >> 4) + blockOverheadBytes);
 }
 
 /** The overhead of a block: its node, its row, and the inner item that points to it. */
-const bytesAround = 60;
+const blockOverheadBytes = 60;
 /** Half the size of a pending entry's two rows, in its group and with its consumer. */
 const bytesPerRow = 40;
 /** The number of blocks that MEMORY USAGE samples, as in Redis. */

@@ -6,7 +6,7 @@ import { Item, type Span } from "../../storage/trees/item.ts";
 import type { Pack } from "../../storage/trees/pack.ts";
 import { Tree } from "../../storage/trees/tree.ts";
 import type { CommandContext } from "../command-context.ts";
-import { StreamFacts } from "./facts.ts";
+import { StreamMetadata } from "./metadata.ts";
 import { blocksPart, IdKey, noKey } from "./rows.ts";
 
 /**
@@ -19,7 +19,7 @@ import { blocksPart, IdKey, noKey } from "./rows.ts";
  * A stream without entries exists until its key is deleted.
  */
 export class Stream {
-  readonly facts: StreamFacts = new StreamFacts();
+  readonly facts: StreamMetadata = new StreamMetadata();
   readonly tree: Tree = new Tree();
   /** The row to search for or to write. */
   readonly row: Item = new Item();
@@ -97,19 +97,19 @@ export class Stream {
     this.#handle = keyspace.putCollection(bytes, from, to, headBytes, headBytes, this.#deadline);
     const { arena } = keyspace;
     viewOfPage(arena, this.#handle).setUint8(valueStart(arena, this.#handle), kinds.stream | treeBit);
-    this.keep();
+    this.save();
   }
 
   /**
    * Wakes the commands that are blocked on the stream, after it has gained an entry or lost a group. Call
    * `touch` first.
    */
-  tellWaiters(): void {
+  wakeWaiters(): void {
     this.keyspace.observer.ready(this.#handle);
   }
 
   /** Writes the metadata and the root into the key's record. Must be called after changes. */
-  keep(): void {
+  save(): void {
     const { arena } = this.keyspace;
     const { tree } = this;
     const view = viewOfPage(arena, this.#handle);
@@ -148,9 +148,9 @@ export class Stream {
   }
 
   /** Writes the row that `seek` was just called for. `exists` is the result of that call. */
-  write(isThere: boolean, value: Span): void {
+  write(exists: boolean, value: Span): void {
     this.row.value.assign(value);
-    if (isThere) this.tree.replace(this.row);
+    if (exists) this.tree.replace(this.row);
     else this.tree.insert(this.row);
   }
 
@@ -187,7 +187,7 @@ export class Stream {
       tree.insert(row);
       tree.leaf.forward();
     }
-    this.keep();
+    this.save();
   }
 }
 

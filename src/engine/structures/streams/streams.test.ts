@@ -88,7 +88,7 @@ function goOn(taken: Taken, engine: Engine, steps: number): Taken | undefined {
   if (goesOn) return taken;
   image.close();
   const other = new EngineClient(new Engine([1, 2]));
-  other.engine.begin(image.revision, image.now, [0], engine.version, 0);
+  other.engine.beginLoading(image.revision, image.now, [0], engine.version, 0);
   for (const chunk of chunks) loadChunk(other.engine, chunk);
   assert.equal(stateHash(other.engine), taken.hash);
   assert.equal(other.run("XRANGE", "s", "-", "+"), taken.shown);
@@ -131,7 +131,7 @@ test("random changes, undone transactions and images leave what a simple model h
     while (taken !== undefined) taken = goOn(taken, engine, 50);
     check(client, model);
     client.run("DEL", "s");
-    for (let i = 0; i < 100; i++) engine.tidy();
+    for (let i = 0; i < 100; i++) engine.maintain();
     assert.equal(engine.keyspaces[0]!.nodes.usedBytes, 0, "no node is left behind");
   }
 });
@@ -146,12 +146,12 @@ test("a long stream is trimmed and deleted at once, and its memory is given back
   const { usedBytes } = nodes;
   assert.equal(client.run("XTRIM", "s", "MAXLEN", 50), "29950");
   assert.ok(nodes.usedBytes > usedBytes / 2, "nodes are freed with later writes");
-  for (let i = 0; i < 100; i++) client.engine.tidy();
+  for (let i = 0; i < 100; i++) client.engine.maintain();
   assert.ok(nodes.usedBytes < 8_192);
   assert.equal(client.run("XRANGE", "s", "-", "+", "COUNT", 1).includes('"29950"'), true);
   add(20_000);
   client.run("DEL", "s");
-  for (let i = 0; i < 100; i++) client.engine.tidy();
+  for (let i = 0; i < 100; i++) client.engine.maintain();
   assert.equal(nodes.usedBytes, 0);
 });
 

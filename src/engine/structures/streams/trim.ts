@@ -13,7 +13,7 @@ export class Trim {
   /** Entries with this id or a later one stay. */
   readonly id: StreamId = new StreamId();
   /** Whether only whole blocks are removed (`~`), so that a few more entries may stay. */
-  isRough = false;
+  isApproximate = false;
   /** The most entries to remove; 0 for no limit. Only with `isApproximate`. */
   limit = 0;
   references: References = "keepref";
@@ -36,7 +36,7 @@ export function trimStream(stream: Stream, trim: Trim): number {
   const first = stream.rowsBefore(blocksPart);
   findWhole(stream, trim, first);
   removeWhole(stream, first);
-  if (!trim.isRough && facts.length > 0) trimBlock(stream, trim);
+  if (!trim.isApproximate && facts.length > 0) trimBlock(stream, trim);
   return length - facts.length;
 }
 
@@ -51,7 +51,7 @@ export function trimBlocksBefore(stream: Stream, trim: Trim, end: StreamId): num
   takeFromFront(stream, first, (entries) => {
     if (trim.limit > 0 && whole.entries + entries > trim.limit) return false;
     block.last();
-    return block.id.compare(end) < 0 && mayGo(stream, trim);
+    return block.id.compare(end) < 0 && canRemoveBlock(stream, trim);
   });
   removeWhole(stream, first);
   return whole.entries;
@@ -71,7 +71,11 @@ function findWhole(stream: Stream, trim: Trim, first: number): void {
   whole.blocks = 0;
   whole.entries = 0;
   if (trim.limit > 0) {
-    takeFromFront(stream, first, (entries) => whole.entries + entries <= trim.limit && mayGo(stream, trim));
+    takeFromFront(
+      stream,
+      first,
+      (entries) => whole.entries + entries <= trim.limit && canRemoveBlock(stream, trim),
+    );
     return;
   }
   if (trim.by === "id") {
@@ -86,7 +90,7 @@ function findWhole(stream: Stream, trim: Trim, first: number): void {
 }
 
 /** Whether the current block may be removed as a whole. */
-function mayGo({ facts }: Stream, { by, length, id }: Trim): boolean {
+function canRemoveBlock({ facts }: Stream, { by, length, id }: Trim): boolean {
   if (by === "length") return facts.length - whole.entries - block.count >= length;
   block.last();
   return block.id.compare(id) < 0;
@@ -95,12 +99,12 @@ function mayGo({ facts }: Stream, { by, length, id }: Trim): boolean {
 /**
  * Selects blocks from the front while `accepts`, which receives a block's number of entries, returns true.
  */
-function takeFromFront(stream: Stream, first: number, goes: (entries: number) => boolean): void {
+function takeFromFront(stream: Stream, first: number, accepts: (entries: number) => boolean): void {
   const { tree } = stream;
   tree.seekRank(first);
   for (; tree.settle(); tree.leaf.forward()) {
     block.open(tree.leaf);
-    if (!goes(block.count)) return;
+    if (!accepts(block.count)) return;
     whole.blocks++;
     whole.entries += block.count;
   }
@@ -152,21 +156,21 @@ function trimBlock(stream: Stream, { by, length, id }: Trim): void {
   const { facts, tree } = stream;
   stream.firstBlock();
   block.open(tree.leaf);
-  const places: number[] = [];
+  const offsets: number[] = [];
   const most = by === "length" ? facts.length - length : block.count;
   block.first();
   do {
-    if (places.length >= most || (by === "id" && block.id.compare(id) >= 0)) break;
-    if (!block.isDeleted) places.push(block.at - block.from);
+    if (offsets.length >= most || (by === "id" && block.id.compare(id) >= 0)) break;
+    if (!block.isDeleted) offsets.push(block.at - block.from);
   } while (block.next());
-  if (places.length === 0) return;
+  if (offsets.length === 0) return;
   stream.touch();
-  facts.length -= places.length;
+  facts.length -= offsets.length;
   // The last entries of the block may have been deleted before.
-  if (places.length === block.count) tree.remove();
+  if (offsets.length === block.count) tree.remove();
   else {
     tree.edit();
-    for (const at of places) markDeleted(tree.leaf, at);
+    for (const at of offsets) markDeleted(tree.leaf, at);
   }
 }
 

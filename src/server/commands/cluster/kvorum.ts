@@ -8,7 +8,7 @@ import type { Arguments } from "../../../protocol/arguments.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import type { Member } from "../../../raft/configuration.ts";
 import type { NodeStatus } from "../../../raft/raw-node.ts";
-import type { Administration, Trouble } from "../../../replica/contract.ts";
+import type { Administration, Unavailability } from "../../../replica/contract.ts";
 import { leaderAddress, roleOf } from "../../cluster/node-status.ts";
 import type { ClientContext, HealthView, LocalHandler } from "../../context.ts";
 import { errorOf, syntaxError } from "../parsing.ts";
@@ -198,7 +198,7 @@ function writeField(out: ReplyWriter, name: string, value: string | number): voi
   else out.bulkText(value);
 }
 
-function stateOf(trouble: Trouble | undefined): string {
+function stateOf(trouble: Unavailability | undefined): string {
   if (trouble === undefined) return "ok";
   const { everything, everyWrite, growth } = trouble;
   return everything ?? everyWrite ?? growth ?? "ok";

@@ -10,7 +10,7 @@ import { StreamId } from "../../../base/stream-id.ts";
  *    40  i64  how many entries were ever added
  *    48  u32  the number that the last group or consumer got (rows.ts)
  */
-export class StreamFacts {
+export class StreamMetadata {
   length = 0;
   readonly lastId: StreamId = new StreamId();
   readonly deletedId: StreamId = new StreamId();

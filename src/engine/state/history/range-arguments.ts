@@ -6,7 +6,7 @@ import type { KeyRange } from "./key-range.ts";
  * Parses a key range from argument `index` on: PREFIX prefix, or FROM key [TO key]. `next` is the index of
  * the following argument. Returns undefined for anything else.
  */
-export function readRangeWords(
+export function parseKeyRange(
   args: Arguments,
   index: number,
 ): { readonly range: KeyRange; readonly next: number } | undefined {

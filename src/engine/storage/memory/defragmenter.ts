@@ -14,15 +14,15 @@ const sparseFraction = 0.75;
 const movesPerStep = 4;
 const bytesPerStep = 1 << 14;
 /** The most steps in one tick: about 10 µs. A tick also ends after `bytesPerTick`. */
-const stepsPerTurn = 16;
-const bytesPerTurn = 1 << 16;
+const stepsPerTick = 16;
+const bytesPerTick = 1 << 16;
 
 /**
  * Releases memory after records were deleted or resized: moves the records of a sparse page into free slots
  * of other pages until the page is empty. It does one step per write and several per tick, since writes may
  * stop after those that left the gaps.
  */
-export class Tidier {
+export class Defragmenter {
   readonly #arena: Arena;
   readonly #context: { readonly isTight: boolean };
   readonly #relocate: (handle: number) => number;
@@ -63,12 +63,12 @@ export class Tidier {
     return 0;
   }
 
-  turn(): void {
+  tick(): void {
     let moved = 0;
-    for (let steps = 0; steps < stepsPerTurn && moved < bytesPerTurn; steps++) moved += this.step();
+    for (let steps = 0; steps < stepsPerTick && moved < bytesPerTick; steps++) moved += this.step();
   }
 
-  forget(): void {
+  reset(): void {
     this.#page = 0;
   }
 

@@ -2,7 +2,7 @@ import { Item, type Shape, type Span } from "./item.ts";
 import { compareScores } from "./scores.ts";
 
 /** The shapes of a tree's inner nodes, by prefix size. */
-export const upperShapes: Readonly<Record<Shape["prefixBytes"], Shape>> = {
+export const innerShapes: Readonly<Record<Shape["prefixBytes"], Shape>> = {
   0: { prefixBytes: 0, isValued: true },
   4: { prefixBytes: 4, isValued: true },
   8: { prefixBytes: 8, isValued: true },
@@ -12,7 +12,7 @@ export const upperShapes: Readonly<Record<Shape["prefixBytes"], Shape>> = {
  * A separator that is about to be written to an inner node. Its key is the smallest that may be under a
  * child, and its value is that child's handle and element count.
  */
-export class Border extends Item {
+export class Separator extends Item {
   readonly #child: Buffer = Buffer.alloc(8);
   readonly #view: DataView = new DataView(this.#child.buffer, this.#child.byteOffset, 8);
 
@@ -21,7 +21,7 @@ export class Border extends Item {
     this.value.set(this.#child, 0, 8, this.#view);
   }
 
-  leadTo(handle: number, below: number): this {
+  pointTo(handle: number, below: number): this {
     this.#view.setUint32(0, handle, true);
     this.#view.setUint32(4, below, true);
     return this;

@@ -27,7 +27,7 @@ export interface FormLimits {
  * converts back. The result under these thresholds is therefore replicated state, and the same on all
  * members.
  */
-export const usualForms: Readonly<FormLimits> = {
+export const defaultEncodingLimits: Readonly<FormLimits> = {
   hashEntries: 512,
   hashBytes: 64,
   intsetEntries: 512,
@@ -39,22 +39,23 @@ export const usualForms: Readonly<FormLimits> = {
 };
 
 /** The name of the encoding that Redis would give a collection under these thresholds. */
-export function formNameOf(keyspace: Keyspace, handle: number, forms: Readonly<FormLimits>): string {
+export function encodingNameOf(keyspace: Keyspace, handle: number, forms: Readonly<FormLimits>): string {
   const { arena } = keyspace;
   const kind = kindOf(arena, handle) as Kind;
   if (kind === kinds.stream) return "stream";
   const elements = elementsByKind[kind]!;
   elements.openRecord(keyspace, handle);
   if (kind === kinds.list) return isLong(elements, forms.listSize) ? "quicklist" : "listpack";
-  const usual = collectionEncodingOf(arena, handle);
+  const byDefault = collectionEncodingOf(arena, handle);
   const own = limitsOf(kind, forms);
-  const [entries, bytes, intsetEntries] = limitsOf(kind, usualForms);
-  if (own[0] === entries && own[1] === bytes && own[2] === intsetEntries) return usual;
-  const names = formNames[kind]!;
+  const [entries, bytes, intsetEntries] = limitsOf(kind, defaultEncodingLimits);
+  if (own[0] === entries && own[1] === bytes && own[2] === intsetEntries) return byDefault;
+  const names = encodingNames[kind]!;
   // A collection that has outgrown the defaults has also outgrown lower thresholds, even if it has shrunk
   // since.
-  const least = own[0] <= entries && own[1] <= bytes && own[2] <= intsetEntries ? names.indexOf(usual) : 0;
-  const name = names[Math.max(least, formNumber(elements, own))]!;
+  const least =
+    own[0] <= entries && own[1] <= bytes && own[2] <= intsetEntries ? names.indexOf(byDefault) : 0;
+  const name = names[Math.max(least, encodingIndex(elements, own))]!;
   return name === "listpack" && kind === kinds.hash && (elements.encoding & timedEncoding) !== 0
     ? "listpackex"
     : name;
@@ -68,7 +69,7 @@ function limitsOf(kind: Kind, forms: Readonly<FormLimits>): readonly [number, nu
 }
 
 /** The encodings of each kind, smallest first. */
-const formNames: readonly (readonly string[])[] = [
+const encodingNames: readonly (readonly string[])[] = [
   [],
   [],
   ["intset", "listpack", "hashtable"],
@@ -77,7 +78,7 @@ const formNames: readonly (readonly string[])[] = [
 ];
 
 /** The index in `encodingNames` of the smallest encoding that fits. */
-function formNumber(elements: Elements, limits: readonly [number, number, number]): number {
+function encodingIndex(elements: Elements, limits: readonly [number, number, number]): number {
   const [entriesMax, bytesMax, intsetEntriesMax] = limits;
   if (elements.kind === kinds.set && elements.count <= intsetEntriesMax && isOfNumbers(elements)) return 0;
   return fits(elements, entriesMax, bytesMax) ? 1 : 2;
@@ -85,25 +86,25 @@ function formNumber(elements: Elements, limits: readonly [number, number, number
 
 /** Whether a collection has at most `entriesMax` elements, none longer than `bytesMax`. */
 function fits(elements: Elements, entriesMax: number, bytesMax: number): boolean {
-  if (elements.count > Math.min(entriesMax, entriesLookedAt)) return false;
+  if (elements.count > Math.min(entriesMax, entriesCheckedMax)) return false;
   const isValued = elements.kind === kinds.hash;
   for (elements.seekRank(0); elements.isAtElement; elements.forward()) {
     const { pack } = elements;
-    pack.readKey(pack.at, present);
-    if (present.length > bytesMax) return false;
+    pack.readKey(pack.at, current);
+    if (current.length > bytesMax) return false;
     if (!isValued) continue;
-    pack.readValue(pack.at, present);
-    if (present.length > bytesMax) return false;
+    pack.readValue(pack.at, current);
+    if (current.length > bytesMax) return false;
   }
   return true;
 }
 
 function isOfNumbers(elements: Elements): boolean {
-  if (elements.count > entriesLookedAt) return false;
+  if (elements.count > entriesCheckedMax) return false;
   for (elements.seekRank(0); elements.isAtElement; elements.forward()) {
     const { pack } = elements;
-    pack.readKey(pack.at, present);
-    if (parseInt64(present.bytes, present.from, present.to) === undefined) return false;
+    pack.readKey(pack.at, current);
+    if (parseInt64(current.bytes, current.from, current.to) === undefined) return false;
   }
   return true;
 }
@@ -115,9 +116,9 @@ function isLong(elements: Elements, listSize: number): boolean {
   packed.clear();
   for (elements.seekRank(0); elements.isAtElement && packed.out.end < bytesMax; elements.forward()) {
     const { pack } = elements;
-    pack.readKey(pack.at, present);
-    if (present.length >= bytesMax) return true;
-    packed.text(present.bytes, present.from, present.to);
+    pack.readKey(pack.at, current);
+    if (current.length >= bytesMax) return true;
+    packed.text(current.bytes, current.from, current.to);
   }
   return packed.out.end >= bytesMax;
 }
@@ -126,13 +127,13 @@ function isLong(elements: Elements, listSize: number): boolean {
  * A larger collection never has a compact encoding, whatever the settings. Checking this many elements takes
  * a millisecond.
  */
-const entriesLookedAt = 20_000;
+const entriesCheckedMax = 20_000;
 const leastBytesMax = 4_096;
 /** The size limit of one pack of a list when `listSize` is a number of elements. */
 const safeBytesMax = 8_192;
 /** Measures how many bytes elements take in Redis. */
 const packed: ListpackWriter = new ListpackWriter();
-const present: Span = new Span();
+const current: Span = new Span();
 const elementsByKind: readonly (Elements | undefined)[] = [
   undefined,
   new Elements(kinds.list),
