@@ -31,9 +31,10 @@ export const dumpCommands: EngineCommands = {
 };
 
 /**
- * Redis rejects payloads of a later RDB version than its own. Version 9 suits Redis 5 and later, but hash
- * field TTLs need version 12. A session may store the reply to a transaction, and sessions are replicated
- * state. So changing these versions, or the encodings that `rdb` chooses, needs a new engine version.
+ * The RDB version that DUMP writes by default. Redis rejects payloads of a later version than its own:
+ * version 9 suits Redis 5 and later, but hash field TTLs need version 12. The reply to a transaction may be
+ * stored in a client session, which is replicated state. So changing these versions, or the encodings that
+ * the `rdb` module chooses, requires a new engine version.
  */
 const usualVersion = 9;
 const versionWithDeadlines = 12;
@@ -55,7 +56,8 @@ function dump(x: Execution): void {
   const version = hasFieldDeadlines(x, handle) ? versionWithDeadlines : usualVersion;
   try {
     const payload = encodeDump(version, (value) => {
-      // Only in a transaction or a script can the reply become part of the state.
+      // Only the reply of a transaction or script can become replicated state, so only there must it match
+      // the rounding of older releases.
       value.roundsLargeIntegers = x.state.isInTransaction && roundsIntegers(x);
       giveValue(x, handle, value);
     });
@@ -134,7 +136,10 @@ function streamAt(x: Execution, index: number): ReturnType<typeof takeStream> {
   return takeStream(input, bytes[start[index]!]!, size);
 }
 
-/** Whether DUMP and RESTORE must change integers near 2^53 as members of release 0.1.0 do: see `Text.roundsLargeIntegers`. */
+/**
+ * Whether DUMP and RESTORE must round integers near 2^53, to get the same result as cluster members on
+ * release 0.1.0. See `Text.roundsLargeIntegers`.
+ */
 function roundsIntegers({ state }: Execution): boolean {
   return state.version < broughtBy.containment;
 }
@@ -167,7 +172,7 @@ function putChecked(x: Execution, old: number, deadline: number): void {
 
 function* putInSlices(x: Execution, budget: Budget, deadline: number, given: typeof options): Steps {
   const { args } = x;
-  // The first slice runs in the same event loop iteration as the validation of the payload.
+  // Yield first, because this event loop iteration has already spent its time on validating the payload.
   yield;
   const value = new GatheredValue(x);
   decodeDump(args.bytes, args.start[3]!, args.end[3]!, value, undefined, roundsIntegers(x));

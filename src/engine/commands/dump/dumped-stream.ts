@@ -53,7 +53,10 @@ export function writeStream(x: Execution, out: Output, size: DumpSize): void {
   for (const name of names) writeGroup(x, out, name, size);
 }
 
-/** Returns the keys of all rows in part `part` of the open stream. */
+/**
+ * Returns copies of the row keys in one section of the open stream's tree: the names of the groups, or of a
+ * group's consumers.
+ */
 function namesAt(part: number): Span[] {
   const names: Span[] = [];
   const { leaf } = stream.tree;
@@ -130,7 +133,8 @@ export function putStream(x: Execution, from: StreamValue, deadline: number): vo
 }
 
 /**
- * Appends a stream to the one at the first key. Replies with an error unless its ids continue that stream.
+ * Appends the decoded stream `from` to the stream at the first key, and writes the reply. It is an error if
+ * the IDs of `from` do not come after that stream's last ID.
  */
 export function continueStream(x: Execution, from: StreamValue): void {
   if (!stream.open(x, 1)) wrongType(x);

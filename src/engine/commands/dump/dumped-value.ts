@@ -118,7 +118,9 @@ export class DumpSize {
     this.addBytes(bytes);
   }
 
-  /** Counts bytes of elements that were counted already. */
+  /**
+   * Adds `bytes` to the size without counting another element. Throws KvorumError if that exceeds a limit.
+   */
   addBytes(bytes: number): void {
     this.#bytes += bytes;
     this.#x.work += bytes * stepsPerDumpedByte;

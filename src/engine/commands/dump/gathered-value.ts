@@ -7,8 +7,8 @@ import { storeHash, storeList, storeSet, storeSortedSet } from "../shared/stored
 import { ScoredMembers } from "../sorted-set/scored-members.ts";
 
 /**
- * Collects a large collection that RESTORE has validated, and then stores it in slices. Not for hashes with
- * field TTLs.
+ * Collects a large collection that RESTORE has validated, and then stores it in time slices. It does not
+ * support hashes with field TTLs.
  */
 export class GatheredValue implements ValueSink {
   readonly #x: Execution;

@@ -105,7 +105,7 @@ export class RestoredValue implements ValueSink {
   /** The deadline of the key, or 0 for none. */
   #deadline = 0;
 
-  /** Prepares for a value for the first key of the command `x`. */
+  /** Prepares to store a value at the first key of the command `x`, with the expiry time `deadline`. */
   begins(x: Execution, deadline: number): void {
     this.#x = x;
     this.#deadline = deadline;

@@ -50,15 +50,15 @@ export function distanceWithin({ center, radius, width, height }: Area, place: P
   return radius !== undefined && distance > radius ? -1 : distance;
 }
 
-/** The scores in [first, end). */
+/** A range of sorted set scores, [first, end). */
 export interface Scores {
   readonly first: number;
   readonly end: number;
 }
 
 /**
- * The score ranges that points in an area may have: that of the center's cell, and those of the eight
- * neighbours that the area overlaps. Unsorted results are in the order of these cells.
+ * Returns the score ranges to search for points in an area: that of the center's geohash cell, and those of
+ * its eight neighbours that the area overlaps. Unsorted results follow the order of these ranges.
  */
 export function scoresWithin(area: Area): Scores[] {
   const bounds = boundsOf(area);
@@ -136,7 +136,7 @@ function boundsOf({ center: { longitude, latitude }, radius, width, height }: Ar
 
 const mapWidthHalf = 20037726.37;
 
-/** The geohash precision, in steps, at which an area covers only a few cells. */
+/** Returns the geohash precision, in bits per coordinate, at which the area covers only a few cells. */
 function stepsFor({ center: { latitude }, radius, width, height }: Area): number {
   let size = radius ?? Math.sqrt((width / 2) * (width / 2) + (height / 2) * (height / 2));
   if (size === 0) return stepsMax;

@@ -10,7 +10,10 @@ import { distanceOf } from "./area.ts";
 import { cellAt, lowerBits, placeOf, scoreOf, stepsMax, upperBits } from "./geohash.ts";
 import { readPlace, readUnit, replyDistance, replyPlace } from "./text.ts";
 
-/** Commands on named members of a geospatial index, which is a sorted set whose scores encode coordinates. */
+/**
+ * Commands on individual members of a geospatial index, which is a sorted set whose scores encode
+ * coordinates.
+ */
 export const geoCommands: EngineCommands = {
   geoadd: { run: geoadd, since: 4, allocates: "elements", event: ["zset", "zadd"] },
   geodist: { run: geodist, since: 4, allocates: "none", event: "none" },
@@ -90,16 +93,16 @@ function geohash(x: Execution): void {
 const alphabet = "0123456789bcdefghjkmnpqrstuvwxyz";
 
 /**
- * Returns the standard geohash string. Its latitudes extend to the poles, so the cell differs from the one of
- * the score.
+ * Converts a score to a standard geohash string. The standard covers latitudes up to ±90° and scores only up
+ * to about ±85°, so the point is encoded again.
  */
 function standardHashOf(score: number): string {
   const { west, south } = cellAt(placeOf(score), stepsMax, 90);
-  // At the eastern edge there would be one bit too many.
+  // Mask to 52 bits: a point at exactly 180° east would overflow by one bit.
   const bits = (upperBits(west, south) & 0xfffff) * 2 ** 32 + lowerBits(west, south);
   let text = "";
   for (let letter = 0; letter < 10; letter++)
     text += alphabet[Math.floor(bits / 2 ** (47 - letter * 5)) % 32]!;
-  // The eleventh letter would need 55 bits.
+  // An eleventh character would need 55 bits and there are only 52, so it is always "0", as in Redis.
   return `${text}0`;
 }

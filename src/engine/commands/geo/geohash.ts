@@ -13,12 +13,12 @@ export interface Place {
 /** The latitude limit of the Web Mercator projection, which cannot show the poles. */
 export const latitudeMax = 85.05112878;
 export const longitudeMax = 180;
-/** How often the map is halved in each direction for a score. */
+/** The precision of a score: how many times the map is halved along each axis. */
 export const stepsMax = 26;
 
 /**
- * A cell, given by the number of cells west and south of it in a map that was halved `steps` times in each
- * direction.
+ * A cell of the geohash grid, which has 2^`steps` cells along each axis. `west` is its column, counted from
+ * the west, and `south` its row, counted from the south.
  */
 export interface Cell {
   readonly west: number;
@@ -26,7 +26,7 @@ export interface Cell {
   readonly steps: number;
 }
 
-/** The cell that contains a point, in a map whose latitudes end at `limit`. */
+/** Returns the cell that contains a point, in a grid that covers the latitudes from -`limit` to `limit`. */
 export function cellAt({ longitude, latitude }: Place, steps: number, limit: number = latitudeMax): Cell {
   const cells = 2 ** steps;
   return {
@@ -36,7 +36,7 @@ export function cellAt({ longitude, latitude }: Place, steps: number, limit: num
   };
 }
 
-/** The score of a point. */
+/** Encodes a point as a sorted set score. */
 export function scoreOf(place: Place): number {
   return firstScore(cellAt(place, stepsMax));
 }
@@ -46,7 +46,7 @@ export function firstScore({ west, south, steps }: Cell, more: 0 | 1 = 0): numbe
   return (upperBits(west, south) * 2 ** 32 + lowerBits(west, south) + more) * 4 ** (stepsMax - steps);
 }
 
-/** Bits 32 and up of the two numbers interleaved. */
+/** Interleaves the bits of the two cell coordinates, and returns bits 32 and up of the result. */
 export function upperBits(west: number, south: number): number {
   return lowerBits(west >>> 16, south >>> 16);
 }
@@ -55,7 +55,7 @@ export function lowerBits(west: number, south: number): number {
   return ((spread(west) << 1) | spread(south)) >>> 0;
 }
 
-/** Puts a zero between each two of the lowest 16 bits. */
+/** Moves the lowest 16 bits of `number` to the even bit positions. */
 function spread(number: number): number {
   let bits = number & 0xffff;
   bits = (bits | (bits << 8)) & 0x00ff00ff;
@@ -64,7 +64,7 @@ function spread(number: number): number {
   return (bits | (bits << 1)) & 0x55555555;
 }
 
-/** The opposite of `spread`. */
+/** The inverse of `spread`: packs the even bits of `number` into 16 bits. */
 function gather(number: number): number {
   let bits = number & 0x55555555;
   bits = (bits | (bits >>> 1)) & 0x33333333;
@@ -74,8 +74,8 @@ function gather(number: number): number {
 }
 
 /**
- * The point that a score represents: the middle of its cell. Every score has one, as in Redis, which uses 64
- * bits of it.
+ * Decodes a score to the center of its cell. Any score is accepted, even one that GEOADD did not produce:
+ * like Redis, this decodes it as a 64-bit integer.
  */
 export function placeOf(score: number): Place {
   const lower = score >>> 0;
@@ -88,7 +88,10 @@ export function placeOf(score: number): Place {
   };
 }
 
-/** Bits 32 to 63 of a score converted to an integer, with the CPU's result for a value that does not fit. */
+/**
+ * Returns bits 32 to 63 of a score converted to a 64-bit integer. A score out of range gives the same result
+ * as the CPU's conversion in Redis.
+ */
 function upperHalf(score: number): number {
   if (score >= 2 ** 64) return 0;
   return score < -(2 ** 63) ? 0x80000000 : Math.floor(Math.trunc(score) / 2 ** 32) >>> 0;

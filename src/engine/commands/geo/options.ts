@@ -18,11 +18,11 @@ export type SearchForm = "search" | "place" | "member";
 /** The parsed arguments of a geospatial search. */
 export class Search {
   center: Place | undefined;
-  /** Sizes of a circle or of a box, in `unit`. */
+  /** The radius of a circle, or undefined for a box with `width` and `height`. All are in `unit`. */
   radius: number | undefined;
   width = 0;
   height = 0;
-  /** The unit of lengths, in meters. */
+  /** The length of the requested unit in meters, such as 1000 for KM. */
   unit = 1;
   hasDistance = false;
   hasHash = false;
@@ -32,7 +32,7 @@ export class Search {
   count: number = Number.POSITIVE_INFINITY;
   /** ANY: the first `count` matches suffice, even if they are not the nearest. */
   isAny = false;
-  /** Index of the destination key, or 0 if the result is the reply. */
+  /** The argument index of the destination key, or 0 if the result is not stored. */
   storeKey = 0;
   /** STOREDIST: the stored scores are distances instead of geohashes. */
   storesDistance = false;
@@ -41,8 +41,8 @@ export class Search {
   readonly #zset: SortedSet;
   readonly #isSearch: boolean;
   /**
-   * Which options specified the center and the shape. Set even if the key is absent and they cannot be
-   * resolved.
+   * Which options specified the center (`#from`) and the shape (`#by`). They are set even if the key is
+   * missing, when FROMMEMBER cannot be resolved.
    */
   #from: "" | "member" | "place" = "";
   #by: "" | "radius" | "box" = "";
@@ -73,7 +73,10 @@ export class Search {
     return next > 0 && this.#isWhole();
   }
 
-  /** Reads the center and the radius of GEORADIUS and GEORADIUSBYMEMBER. Returns the next argument, or 0 after an error. */
+  /**
+   * Reads the center and the radius of GEORADIUS and GEORADIUSBYMEMBER. Returns the index of the next
+   * argument, or 0 after replying with an error.
+   */
   #readCircle(form: SearchForm): number {
     const isMember = form === "member";
     const radius = isMember ? 3 : 4;
@@ -83,7 +86,10 @@ export class Search {
     return isRead && this.#readRadius(radius) ? radius + 2 : 0;
   }
 
-  /** Reads the option at an argument. Returns the argument after it, or 0 after an error. */
+  /**
+   * Reads the option at argument `at`. Returns the index of the next argument, or 0 after replying with an
+   * error.
+   */
   #readOption(at: number): number {
     const { args } = this.#x;
     if (args.is(at, "withdist")) this.hasDistance = true;
@@ -105,7 +111,7 @@ export class Search {
     return true;
   }
 
-  /** STORE key or STOREDIST key of GEORADIUS. */
+  /** Reads `STORE key` or `STOREDIST key` of GEORADIUS. Returns the same as `#readOption`. */
   #readStore(at: number): number {
     const { args, command } = this.#x;
     const storesDistance = args.is(at, "storedist");

@@ -198,5 +198,5 @@ class FoundPlaces extends ScoredMembers {
   }
 }
 
-/** The most bytes around a member in a reply, with all WITH options. */
+/** The maximum bytes that a reply adds per member: RESP framing and the output of all WITH options. */
 const bytesPerPlace = 150;

@@ -18,7 +18,7 @@ export function readPlace(x: Execution, first: number): Place | undefined {
   return undefined;
 }
 
-/** Prints a number as `%f` of C does. */
+/** Formats a number with six decimal places, like `%f` in C. */
 function sixPlaces(value: number): string {
   if (!Number.isFinite(value)) return value > 0 ? "inf" : "-inf";
   if (Math.abs(value) >= 1e21) return `${BigInt(value)}.000000`;
@@ -33,7 +33,10 @@ const units: ReadonlyMap<string, number> = new Map([
   ["mi", 1609.34],
 ]);
 
-/** Reads a unit of length, in meters. Replies with an error and returns undefined on invalid input. */
+/**
+ * Reads a unit of length and returns its size in meters. Replies with an error and returns undefined on
+ * invalid input.
+ */
 export function readUnit(x: Execution, index: number): number | undefined {
   const unit = units.get(x.args.text(index).toLowerCase());
   if (unit === undefined) x.out.error("ERR unsupported unit provided. please use M, KM, FT, MI");

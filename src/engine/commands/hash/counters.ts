@@ -16,7 +16,7 @@ import {
   writeInteger,
 } from "../string/counters.ts";
 
-/** Commands that add to a number in a field of a hash. The field keeps its deadline. */
+/** Commands that increment a number in a hash field. The field keeps its TTL. */
 export const hashCounterCommands: EngineCommands = {
   hincrby: { run: hincrby, since: 4, allocates: "elements", event: ["hash", "hincrby"] },
   hincrbyfloat: { run: hincrbyfloat, since: 4, allocates: "elements", event: ["hash", "hincrbyfloat"] },
@@ -56,7 +56,10 @@ function hincrbyfloat(x: Execution): void {
   x.out.bulkText(text);
 }
 
-/** Finds the field that the request names. Returns false if there is none. */
+/**
+ * Looks up the field in argument 2 and reads its value into `value`. Returns false if the field does not
+ * exist.
+ */
 function findValue(x: Execution): boolean {
   if (!hash.find(readArgument(x, 2, field))) return false;
   hash.readValue(value);

@@ -5,7 +5,10 @@ import { absoluteDeadline } from "../../storage/keys/deadline.ts";
 import { readInteger } from "../shared/arguments.ts";
 import { refuseTime } from "../string/options.ts";
 
-/** How a request gives a time: in seconds or ms, and as a Unix time (`isPoint`) or relative to now. */
+/**
+ * The format of a time argument: its unit in ms, and whether it is a Unix time (`isAbsolute`) or relative to
+ * now.
+ */
 export interface TimeUnit {
   readonly ms: number;
   readonly isPoint: boolean;
@@ -16,7 +19,10 @@ export const milliseconds: TimeUnit = { ms: 1, isPoint: false };
 export const atSecond: TimeUnit = { ms: 1000, isPoint: true };
 export const atMillisecond: TimeUnit = { ms: 1, isPoint: true };
 
-/** The unit of EX, PX, EXAT or PXAT; undefined for other words. */
+/**
+ * Returns the time format of the option EX, PX, EXAT or PXAT in argument `index`, or undefined for any other
+ * argument.
+ */
 export function unitAt({ args }: Execution, index: number): TimeUnit | undefined {
   if (args.is(index, "ex")) return seconds;
   if (args.is(index, "px")) return milliseconds;
@@ -25,7 +31,8 @@ export function unitAt({ args }: Execution, index: number): TimeUnit | undefined
 }
 
 /**
- * Reads the deadline of a field, which may have passed. Replies with an error and returns 0 on invalid input.
+ * Reads the expiry time of a hash field, which may be in the past. Replies with an error and returns 0 on
+ * invalid input.
  */
 export function readFieldDeadline(x: Execution, index: number, { ms, isPoint }: TimeUnit): number {
   const time = readInteger(x, index);

@@ -70,7 +70,10 @@ function expire(x: Execution, unit: TimeUnit): void {
   hash.release();
 }
 
-/** Reports the changes as "hdel", as Redis does when a deadline in the past deletes fields. */
+/**
+ * Changes the command's keyspace event to "hdel", as Redis does when an expiry time in the past deletes
+ * fields.
+ */
 export function namesDeletion(x: Execution): void {
   setEvent(x, "hdel");
 }
@@ -89,7 +92,10 @@ function expireField(
   return isOver ? deleted : done;
 }
 
-/** Sets the deadline of the current field. Its value is moved when it gains or loses a deadline. */
+/**
+ * Sets the expiry time of the current field, or removes it if `deadline` is 0. Adding or removing a TTL
+ * copies the value, which counts as work.
+ */
 function setDeadline(x: Execution, deadline: number): void {
   hash.readValue(value);
   x.work += value.length;

@@ -11,13 +11,13 @@ export interface FieldOptions {
   /** Index of the first field, and the index after the last field or value. */
   first: number;
   end: number;
-  /** NX, XX, GT or LT, as `conditionAt` gives them, or 0 for none. */
+  /** The flag of NX, XX, GT or LT as returned by `conditionAt`, or 0 for none. */
   condition: number;
-  /** HSETEX sets the fields only if all of them exist, or none of them. */
+  /** The condition of HSETEX: set the fields only if all of them exist (FXX) or none does (FNX). */
   existence: "fxx" | "fnx" | undefined;
-  /** 0 if there is no deadline. */
+  /** The expiry time given with EX, PX, EXAT or PXAT, or 0 for none. */
   deadline: number;
-  /** KEEPTTL or PERSIST was given instead of a deadline. */
+  /** Whether KEEPTTL or PERSIST was given instead of an expiry time. */
   hasDeadlineWord: boolean;
 }
 
@@ -100,7 +100,10 @@ function readFieldList(x: Execution, index: number, found: FieldOptions, syntax:
   return found.end > args.count ? refuse(x, "ERR wrong number of arguments") : found.end;
 }
 
-/** Reads EX, PX, EXAT or PXAT with its time, or `word`. */
+/**
+ * Reads EX, PX, EXAT or PXAT with its time, or the keyword `word`. Returns the index of the next argument, or
+ * 0 after replying with an error.
+ */
 function readDeadline(x: Execution, index: number, found: FieldOptions, word: "persist" | "keepttl"): number {
   const unit = unitAt(x, index);
   if (unit === undefined && !x.args.is(index, word)) return refuseUnknown(x, index);

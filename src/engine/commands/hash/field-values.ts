@@ -14,7 +14,7 @@ import { readFields } from "./field-arguments.ts";
 import { namesDeletion } from "./field-expiry.ts";
 import { type FieldOptions, getSyntax, readFieldOptions, setSyntax } from "./field-options.ts";
 
-/** Commands that read or write fields of a hash, and set or remove their deadlines or the fields themselves. */
+/** HGETDEL, HGETEX and HSETEX, which read or write hash fields and also delete them or change their TTLs. */
 export const fieldValueCommands: EngineCommands = {
   hgetdel: { run: hgetdel, since: 4, allocates: "elements", event: ["hash", "hdel"] },
   hgetex: { run: hgetex, since: 4, allocates: "elements", event: ["hash", "hexpire"] },
@@ -48,8 +48,8 @@ function hgetex(x: Execution): void {
 }
 
 /**
- * Whether the values of fields are too long for one reply. If so, replies with an error, before anything is
- * changed.
+ * Checks whether the values of the fields in arguments [first, end) are too long for one reply. If so,
+ * replies with an error and returns true. Call it before changing anything.
  */
 function areTooLong(x: Execution, first: number, end: number): boolean {
   if (!hash.elements.isTree) return false;

@@ -12,7 +12,7 @@ import { wrongType } from "../shared/errors.ts";
 import { findKey, openToRead, openToWrite, readKey } from "../shared/lookup.ts";
 import { replySpan } from "../shared/reply.ts";
 
-/** Commands on fields of a hash that the request names. */
+/** Hash commands that work on individual fields, and HLEN. */
 export const hashCommands: EngineCommands = {
   hset: { run: hset, since: 4, allocates: "elements", event: ["hash", "hset"] },
   hsetnx: { run: hsetnx, since: 4, allocates: "elements", event: ["hash", "hset"] },
@@ -82,8 +82,8 @@ function setFields(x: Execution): number {
 }
 
 /**
- * Opens the hash of the first key, whose record was found already. Replies with an error and returns false on
- * invalid input.
+ * Opens the hash at the first key, given its record `handle`. Replies with an error and returns false if the
+ * key holds another type.
  */
 function openFound(x: Execution, handle: number): boolean {
   const isOpen = hash.openAt(x, 1, handle);
@@ -148,7 +148,10 @@ function hdel(x: Execution): void {
   x.out.integer(removed);
 }
 
-/** Counts the work of changing `fields` fields. Those of a large hash are far apart in memory. */
+/**
+ * Counts the work of changing `fields` fields. Only a large hash costs extra, because its fields are
+ * scattered in memory.
+ */
 function countChanges(x: Execution, fields: number): void {
   if (hash.elements.isTree) x.work += stepsOfChanges(fields);
 }

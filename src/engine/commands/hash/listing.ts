@@ -79,8 +79,8 @@ function hgetall(x: Execution): void {
 }
 
 /**
- * Fast path that copies all fields and values of a small hash straight from its pack. Returns false, and
- * writes nothing, if it does not apply.
+ * Fast path that copies all fields and values of a small hash straight from its compact encoding. Returns
+ * false, and writes nothing, if it does not apply.
  */
 function writeAtOnce(out: ReplyWriter): boolean {
   const { isTree, count, encoding, pack } = hash.elements;
@@ -108,7 +108,10 @@ function list(x: Execution, write: Write, writeOf: Listing["write"]): void {
   writeAll(x, start, write);
 }
 
-/** Replies with `write` of each field, in slices. Fields that expire meanwhile are still included. */
+/**
+ * Replies in time slices, calling `begin` for the header and `write` for each field. Fields that expire while
+ * the command runs are still included.
+ */
 function listFields(x: Execution, begin: Listing["begin"], write: Listing["write"]): void {
   const { elements } = hash;
   const isOver = expiredAsOf(x.state.context);
@@ -123,7 +126,10 @@ function listFields(x: Execution, begin: Listing["begin"], write: Listing["write
   });
 }
 
-/** Calls `write` for each field. The reply begins at `start`. */
+/**
+ * Calls `write` for each field, and stops with an error if the reply, which begins at offset `start`, becomes
+ * too long.
+ */
 function writeAll(x: Execution, start: number, write: Write): void {
   x.work += hash.count * stepsPerElement;
   for (let isThere = hash.first(); isThere; isThere = hash.next()) {

@@ -22,7 +22,10 @@ const hash = new Hash();
 const field = new Span();
 const value = new Span();
 
-/** Whether a deadline had passed when the command began. Fields that expire between two slices may still be drawn. */
+/**
+ * Tests whether an expiry time had passed when the command began. Fields that expire while it runs may still
+ * be returned.
+ */
 type IsOver = (deadline: number) => boolean;
 
 interface Draws {

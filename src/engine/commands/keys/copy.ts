@@ -17,7 +17,10 @@ import type { TreeCopy } from "../../structures/collections/tree-copy.ts";
 import { readArgument } from "../shared/arguments.ts";
 import { findKey } from "../shared/lookup.ts";
 
-/** Copies a key's value and deadline to the key that argument `key` names, in this or another database. `trees` are copied already. */
+/**
+ * Copies the value and TTL of record `handle` to the key in argument `key`, in database `target`. For a large
+ * collection, `trees` holds the trees that the caller has already copied.
+ */
 export function copyRecord(
   x: Execution,
   handle: number,
@@ -34,7 +37,7 @@ export function copyRecord(
 export function renameRecord(x: Execution, handle: number, key: number): void {
   const { keyspace } = x;
   const copy = copyValue(x, handle, keyspace, key);
-  // The copy may have moved the record.
+  // Look up the source again, because allocating the copy may have moved its record.
   const source = findKey(x, 1);
   if (mayHaveFieldTtls(keyspace.arena, source)) {
     keyspace.expiring.leave(source);
@@ -45,7 +48,10 @@ export function renameRecord(x: Execution, handle: number, key: number): void {
   if (owner !== undefined) x.state.leases.attach(x.db, readArgument(x, key, renamed), owner);
 }
 
-/** The lease of the first key, which RENAME and MOVE preserve like its TTL. */
+/**
+ * Returns the lease of the command's first key, if any. RENAME and MOVE preserve the lease as they do the
+ * TTL.
+ */
 export function leaseOf({ args, db, keyspace }: Execution): LeaseId | undefined {
   return keyspace.leases.ownerOf(db, args.bytes, args.start[1]!, args.end[1]!);
 }
@@ -56,7 +62,7 @@ const renamed: Span = new Span();
 function copyValue(x: Execution, handle: number, target: Keyspace, key: number): number {
   const { args } = x;
   const { arena } = x.keyspace;
-  // The etcd mark belongs to the key, not to its value.
+  // The flag that marks a key as written through etcd belongs to the key, so it is not copied with the value.
   const flags = isEtcdKey(arena, handle) ? 0 : flagsOf(arena, handle);
   const start = valueStart(arena, handle);
   const length = valueLength(arena, handle);

@@ -91,7 +91,8 @@ function finishMove(x: Execution, source: number, target: Keyspace, trees: TreeC
 }
 
 /**
- * Copies the trees of the first key, large ones in slices. Then `finish` changes the keys and replies with.
+ * Copies the trees that hold the first key's collection, in time slices if they are large. Then calls
+ * `finish`, which updates the keys and writes the reply.
  */
 function copyTrees(x: Execution, source: number, target: Keyspace, finish: typeof finishCopy): void {
   const { keyspace } = x;
@@ -108,7 +109,10 @@ function copyTrees(x: Execution, source: number, target: Keyspace, finish: typeo
   });
 }
 
-/** `source` is the record of the first key, or 0 if it may move between slices. */
+/**
+ * The job of `copyTrees`. `source` is the record handle of the first key, or 0 if the record may move between
+ * time slices and must be looked up again.
+ */
 function* copyAndFinish(
   x: Execution,
   source: number,
@@ -175,12 +179,18 @@ function clear(x: Execution, db: number): void {
   addWork(x, steps);
 }
 
-/** Steps to detach the keys of a database from their leases, and to check the blocked commands. */
+/**
+ * Returns the work steps to empty a database: detaching its keys from their leases, and checking the blocked
+ * commands.
+ */
 function stepsToEmpty({ state }: Execution, db: number): number {
   return state.leases.countKeysIn(db) * stepsPerChange + state.waiters.count * stepsPerElement;
 }
 
-/** Checks the argument ASYNC or SYNC. Both do the same here, since a database is emptied at once and quickly. */
+/**
+ * Validates the optional ASYNC or SYNC argument, and replies with an error if it is invalid. Both modes
+ * behave the same, since emptying a database is always immediate and fast.
+ */
 function hasFlushMode(x: Execution): boolean {
   const { args } = x;
   if (args.count === 1 || (args.count === 2 && (args.is(1, "async") || args.is(1, "sync")))) return true;
@@ -188,5 +198,5 @@ function hasFlushMode(x: Execution): boolean {
   return false;
 }
 
-/** The key that MOVE has moved. */
+/** A reusable span for the name of the key that MOVE attaches to its lease. */
 const moved: Span = new Span();

@@ -3,7 +3,7 @@ import type { Execution } from "../../executor/execution.ts";
 import { peekKey } from "../shared/peek.ts";
 import { removeRecord } from "../shared/values.ts";
 
-/** Internal commands that members write to the log to keep memory within its limits. */
+/** Internal commands that cluster members write to the Raft log to keep memory within its limits. */
 export const evictionCommands: EngineCommands = {
   "kvorum|evict": {
     run: evict,
@@ -17,9 +17,9 @@ export const evictionCommands: EngineCommands = {
 };
 
 /**
- * KVORUM EVICT [ALLKEYS | VOLATILE] key … The keys were chosen before the preceding entries were applied. A
- * key is spared if it has since been attached to a lease or written by etcd or, with VOLATILE, has lost its
- * TTL.
+ * KVORUM EVICT [ALLKEYS | VOLATILE] key …: evicts the keys. They were chosen before the preceding log entries
+ * were applied, so each is checked again. A key is kept if it has since been attached to a lease or written
+ * through etcd or, with VOLATILE, has lost its TTL.
  */
 function evict(x: Execution): void {
   const { args, state, keyspace } = x;
@@ -38,12 +38,12 @@ function evict(x: Execution): void {
 }
 
 /**
- * Defragmentation steps per evicted key. New keys of another size cannot reuse its slot, and closing a gap in
- * nearly full pages takes many moves.
+ * Defragmentation steps to run per evicted key. New keys of another size cannot reuse the freed slot, and
+ * compacting nearly full pages takes many record moves.
  */
 const tidyStepsPerKey = 12;
 
-/** KVORUM USED: records which keys were read on a member, for the eviction policy. */
+/** KVORUM USED: records which keys were read on one cluster member, for the eviction policy. */
 function used({ args, state, out, now }: Execution): void {
   state.accesses.heard(state.keyspaces, args.bytes.subarray(args.start[2], args.end[2]), now);
   out.ok();
@@ -57,5 +57,5 @@ function forget({ args, state: { history, revision }, db, out }: Execution): voi
   out.ok();
 }
 
-/** Changes that one KVORUM FORGET frees: about 3 ms. */
+/** The maximum number of history changes that one KVORUM FORGET frees, which takes about 3 ms. */
 const changesFreedAtOnce = 1_500;

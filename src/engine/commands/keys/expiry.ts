@@ -48,7 +48,7 @@ function expire(x: Execution, unitMs: number, isPoint: boolean): void {
   x.out.integer(allowed ? 1 : 0);
 }
 
-/** The condition that an argument names, or 0 if it names none. */
+/** Returns the flag for NX, XX, GT or LT in argument `index`, or 0 if the argument is none of them. */
 export function conditionAt({ args }: Execution, index: number): number {
   if (args.is(index, "nx")) return NX;
   if (args.is(index, "xx")) return XX;
@@ -114,7 +114,10 @@ function readEnd(x: Execution, unitMs: number, isPoint: boolean): number | undef
 /** The lowest number of seconds that Redis accepts: as milliseconds, it still fits into 64 bits. */
 const secondsMin = -9_223_372_036_854_775n;
 
-/** Replies with the wall time from `sinceMs` to the key's deadline. Seconds are rounded to the nearest. */
+/**
+ * Replies with the wall-clock time from `sinceMs` until the key expires, in units of `unitMs` and rounded to
+ * the nearest. The reply is -2 for a missing key and -1 for a key without a TTL.
+ */
 function replyTime(x: Execution, sinceMs: number, unitMs: number): void {
   const handle = inspectKey(x, 1);
   const deadline = handle === 0 ? 0 : deadlineOf(x.keyspace.arena, handle);

@@ -30,7 +30,7 @@ import { readInteger } from "../shared/arguments.ts";
 import { syntaxError } from "../shared/errors.ts";
 import { inspectKey, peekKey } from "../shared/peek.ts";
 
-/** Commands that report how a value is stored, in the terms of Redis. */
+/** OBJECT and MEMORY USAGE, which report how a value is stored, using the encoding names of Redis. */
 export const introspectCommands: EngineCommands = {
   "object|encoding": { run: encoding, since: 1, allocates: "none", event: "none" },
   "object|freq": { run: freq, since: 1, allocates: "none", event: "none" },
@@ -58,7 +58,10 @@ function encoding(x: Execution): void {
   x.out.bulkText(encodingOf(keyspace, handle, state.isInTransaction ? defaultEncodingLimits : state.forms));
 }
 
-/** The encoding of a list follows from its first 8 KiB as a listpack, which hold at most this many elements. */
+/**
+ * The maximum number of list elements examined to determine the encoding. Only the first 8 KiB in listpack
+ * format matter, and they hold at most this many.
+ */
 const measuredElementsMax = 4_096;
 
 /** The name of the encoding that Redis would use for a value. */
@@ -73,8 +76,8 @@ export function encodingOf(keyspace: Keyspace, handle: number, forms: Readonly<F
 }
 
 /**
- * OBJECT FREQ. Only an LFU policy counts accesses. The counts are local to a member, so a transaction must
- * not see them.
+ * OBJECT FREQ. Only an LFU policy counts accesses. The counts differ between cluster members, so inside a
+ * transaction, which must be deterministic, the reply is an error.
  */
 function freq(x: Execution): void {
   const { accesses } = x.state;
@@ -89,8 +92,8 @@ const notTracked =
   "switching between policies at runtime LRU and LFU data will take some time to adjust.";
 
 /**
- * OBJECT IDLETIME. Only an LRU policy records reads; otherwise the last write counts. In a transaction it is
- * 0, since the times are local to a member.
+ * OBJECT IDLETIME. Only an LRU policy records reads; otherwise the idle time runs from the last write. Inside
+ * a transaction the reply is 0, since access times differ between cluster members.
  */
 function idletime(x: Execution): void {
   const { accesses, writeTimes } = x.state;
@@ -145,20 +148,20 @@ function memoryUsage(x: Execution): void {
 }
 
 /**
- * Bytes of a record, of its index entry, and of its entry in the deadline heap. Counts the slot that a new
- * record of this size would get, because a record that has shrunk may have a larger slot on some members than
- * on others.
+ * Returns the bytes used by a record, its collection trees, its index entry and its entry in the expiry heap.
+ * It counts the slot that a new record of this size would get, because a record that has shrunk may occupy a
+ * larger slot on some cluster members than on others.
  */
 function bytesTakenBy(x: Execution, handle: number): number {
   const { arena } = x.keyspace;
-  // The brief flag differs between members, depending on their release and on the snapshot that they started
-  // from.
+  // Ignore `briefFlag`, which selects a shorter record layout. It differs between cluster members, depending
+  // on their release and on the snapshot that they started from.
   const shape = wordsOf(arena, handle)[firstWord(handle)]! & ~briefFlag;
   const place = slotBytes(recordBytes(shape, keyLength(arena, handle), valueLength(arena, handle)));
   const elements = treeBytesOf(x.keyspace, handle);
   return place + elements + entryBytes + (deadlineOf(arena, handle) === 0 ? 0 : heapEntryBytes);
 }
 
-/** Bytes of the index for one key: a slot of 8 bytes at the usual load. */
+/** The bytes that one key takes in the hash index: an 8-byte slot at the typical load factor. */
 const entryBytes = 10;
 const heapEntryBytes = 4;

@@ -40,7 +40,10 @@ function keys(x: Execution): void {
   });
 }
 
-/** Finds all keys before it writes any, since the length of the array comes first. */
+/**
+ * Writes the reply of KEYS. All keys are collected before any is written, since the reply begins with the
+ * array length.
+ */
 function* listKeys(walk: KeyWalk, glob: Glob, out: ReplyWriter): Steps {
   for (;;) {
     const isOver = walk.go(limits.keysPerSlice);
@@ -56,7 +59,10 @@ function* listKeys(walk: KeyWalk, glob: Glob, out: ReplyWriter): Steps {
 }
 
 const headerBytes = 32;
-/** Bytes copied into the reply in one slice: about 2 ms, and more than one slice of the walk collects. */
+/**
+ * The bytes copied into the reply per time slice. This takes about 2 ms, and is more than the scan collects
+ * in one slice.
+ */
 const writtenBytesMax = 4 * limits.outputHighWaterBytes;
 const tooLarge = `TOO_LARGE KEYS would answer more than ${limits.outputBytesMax} bytes, use SCAN`;
 
@@ -72,8 +78,8 @@ function randomkey(x: Execution): void {
 }
 
 /**
- * Picks one of the records that follow a random hash. Always taking the first would favour keys after a wide
- * gap.
+ * Returns the handle of a random record, or 0 if none is found. It picks among several records that follow a
+ * random hash, because always taking the first would favour keys after a wide gap in the hashes.
  */
 function randomRecord(x: Execution): number {
   const { keyspace } = x;

@@ -12,12 +12,14 @@ import { kindOf } from "../../storage/trees/head.ts";
  * Other commands may run between two batches.
  */
 export class KeyWalk {
-  /** The cursor for the next piece; 0 when the walk is over. */
+  /** The scan cursor of the next batch, or 0 when the iteration is complete. */
   cursor: number;
-  /** Number of collected keys. `bytes` is their size as bulks. */
+  /** The number of collected keys. `bytes` is their size as RESP bulk strings. */
   count = 0;
   bytes = 0;
-  /** Collects only keys that hold this kind of value (head.ts): 0 for strings; undefined: any. */
+  /**
+   * If set, only keys of this value type are collected. It is one of `kinds` in head.ts, or 0 for strings.
+   */
   kind: number | undefined;
 
   readonly #keyspace: Keyspace;
@@ -52,7 +54,7 @@ export class KeyWalk {
     return this.cursor === 0;
   }
 
-  /** Steps of work of the walk so far: costs.ts. */
+  /** The work done so far, in the steps defined in costs.ts. */
   get work(): number {
     return this.#keysPassed * stepsPerWalkedKey + this.#steps * stepsPerPatternStep;
   }
@@ -61,7 +63,9 @@ export class KeyWalk {
     return this.#glob?.steps ?? 0;
   }
 
-  /** Writes collected keys, about `bytesMax` bytes a call. Returns true when all are written. */
+  /**
+   * Writes the collected keys to `out`, about `bytesMax` bytes per call. Returns true when all are written.
+   */
   writeTo(out: ReplyWriter, bytesMax: number): boolean {
     const writer = this.#writer;
     for (let written = 0; this.#chunks.length > 0; ) {
@@ -109,5 +113,8 @@ export function readPattern(x: Execution, index: number): Glob | undefined {
 
 export const patternTooCostly: string = `TOO_LARGE the pattern takes more than ${limits.globStepsMax} steps on one key`;
 
-/** Keys between two checks of the limits: under 10 ms, even with the worst pattern on the worst keys. */
+/**
+ * The number of keys visited between two checks of the limits. They take under 10 ms even with a worst-case
+ * pattern and keys.
+ */
 const pieceKeys = 4;

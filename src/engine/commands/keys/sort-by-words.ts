@@ -10,7 +10,7 @@ export interface Worded {
   wordAt(index: number, place: number): number;
 }
 
-/** Items with equal keys, which stay in index order. */
+/** Sort keys that are all equal, so that the items stay in index order. */
 export const unordered: Worded = { leastWords: 0, wordAt: () => 0 };
 
 /** Returns the indexes below `count`, sorted by the keys of their items. It is a stable radix sort. */
@@ -29,8 +29,8 @@ export function* sortByWords(
 function* sort(order: Uint32Array, things: Worded, budget: Budget): Steps {
   const words = new Uint32Array(order.length);
   const sorting: Sorting = { order, words, order2: new Uint32Array(0), words2: new Uint32Array(0) };
-  // A stack of runs whose keys are equal so far. Each has its start, its end, and the position of the next
-  // word.
+  // A stack of ranges whose keys are equal so far. Each takes three numbers: start, end, and the position of
+  // the next word to compare.
   const runs = [0, order.length, 0];
   while (runs.length > 0) {
     const place = runs.pop()!;
@@ -76,14 +76,14 @@ interface Sorting {
   readonly order: Uint32Array;
   /** The current word of each item in `order`, at the same position. */
   readonly words: Uint32Array;
-  /** Scratch arrays for one pass. */
+  /** Scratch arrays for one pass of the radix sort. */
   order2: Uint32Array;
   words2: Uint32Array;
 }
 
 /**
- * Sorts a run by its current words, one digit at a time, lowest first. `differing` has the bits that are not
- * equal in all of them.
+ * Sorts the range [from, to) by its current words, with a least-significant-digit radix sort. `differing` is
+ * a mask of the bits that vary among these words; digits without such bits are skipped.
  */
 function* sortRun(sorting: Sorting, from: number, to: number, differing: number, budget: Budget): Steps {
   const { order, words } = sorting;

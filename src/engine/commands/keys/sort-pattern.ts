@@ -5,18 +5,21 @@ import { kindOf } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { Hash } from "../../structures/collections/hash.ts";
 
-/** A pattern of BY or GET. The element replaces the first "*", and "#" is the element itself. */
+/**
+ * A BY or GET pattern of SORT. The element replaces the first "*" to form a key name, and "#" is the element
+ * itself.
+ */
 export class Pattern {
-  /** The pattern has no "*". For BY, that disables sorting. */
+  /** Whether the pattern has no "*". For BY, that disables sorting. */
   readonly isConstant: boolean;
-  /** The pattern names other keys. */
+  /** Whether applying the pattern reads other keys. */
   readonly readsKeys: boolean;
   /** Length of the pattern in bytes. */
   readonly length: number;
   readonly #isElement: boolean;
   readonly #before: Buffer;
   readonly #after: Buffer;
-  /** The field of a hash, after "->"; undefined: the key holds a string. */
+  /** The hash field named after "->", or undefined if the pattern refers to string keys. */
   readonly #field: Buffer | undefined;
 
   constructor(pattern: Buffer) {
@@ -32,7 +35,10 @@ export class Pattern {
     this.#field = hasField ? pattern.subarray(arrow + 2) : undefined;
   }
 
-  /** Sets `element` to the value that the pattern names for it. Returns false if there is none. */
+  /**
+   * Applies the pattern to `element`, and points `element` at the resulting value. Returns false if the key
+   * or field is missing or has the wrong type.
+   */
   read(x: Execution, element: Span): boolean {
     if (this.#isElement) return true;
     if (this.isConstant) return false;

@@ -34,17 +34,18 @@ interface SortOptions {
   offset: number;
   count: number;
   by: Pattern | undefined;
-  /** The elements stay in their order, since BY names one key for all of them. */
+  /** Whether sorting is skipped, because the BY pattern has no "*". */
   isUnsorted: boolean;
   readonly gets: Pattern[];
-  /** Index of the STORE key, or 0 if the result is the reply. */
+  /** The argument index of the STORE key, or 0 without STORE. */
   store: number;
 }
 
 function sort(x: Execution): void {
   const options = readOptions(x);
   if (options === undefined) return;
-  // Not gated by the engine version: earlier releases corrupt their index with such a key.
+  // This check applies to all engine versions, because an overlong key corrupts the index of earlier
+  // releases.
   if (options.store > 0 && x.args.lengthOf(options.store) > limits.keyBytesMax) {
     x.out.error(`TOO_LARGE a key may have ${limits.keyBytesMax} bytes`);
     return;
@@ -55,7 +56,8 @@ function sort(x: Execution): void {
     wrongType(x);
     return;
   }
-  // The order of a set differs from that in Redis, and a stored result or a script must not depend on it.
+  // A set's iteration order differs from that in Redis, and a stored result or a script must not depend on
+  // it. So sort it lexicographically.
   if (kind === kinds.set && options.isUnsorted && (options.store > 0 || x.out === client.out))
     Object.assign(options, { isUnsorted: false, isAlpha: true, by: undefined });
   runJob(x, new SortTask(x, kind, handle, options));
@@ -97,8 +99,8 @@ class SortTask implements RetryJob {
     this.#collection = new Elements(kind);
     this.#collection.openRecord(x.keyspace, handle);
     this.#count = this.#collection.count;
-    // A read in slices cannot tell whether the keys after its patterns change, so it must read them all at
-    // once.
+    // A read that runs in time slices cannot detect changes to the keys that its patterns refer to, so it
+    // must run without yielding.
     if (readsKeys(options) && !x.command.isWrite && x.maySlice) this.atOnceMax = sortAtOnceMax;
     else {
       // Each GET adds one result per element. The values of other keys may have any length.
@@ -147,7 +149,8 @@ class SortTask implements RetryJob {
     };
     const answers = chosen.length * parts;
     if (target > 0) {
-      // A list that is being built cannot be abandoned, so it is measured first. In a transaction, the work limit bounds it.
+      // Building the list cannot be aborted halfway, so check its size first. In a transaction, the work
+      // limit already caps the size.
       if (gets.length > 0 && x.maySlice && isContained(x) && !(yield* fits(answers, read, budget))) {
         x.out.error(tooManyBytes);
         return;
@@ -165,8 +168,8 @@ class SortTask implements RetryJob {
   }
 
   /**
-   * Copies the next elements and computes their weights, until the budget is spent. Returns false if a weight
-   * is not a number.
+   * Copies the next elements and computes their sort keys, until the time slice's budget is spent. Returns
+   * false if a numeric sort key is not a number.
    */
   #weigh(x: Execution, budget: Budget): boolean {
     const { isAlpha, isUnsorted, by, store: target } = this.#options;
@@ -215,7 +218,10 @@ class SortTask implements RetryJob {
   }
 }
 
-/** Whether the patterns would be applied too often, or would build too many bytes of key names. */
+/**
+ * Whether the BY and GET patterns would exceed the limit on lookups, or on the total bytes of the key names
+ * that they form.
+ */
 function hasTooManyLookups(elements: number, { by, gets, count }: SortOptions): boolean {
   const chosen = count < 0 ? elements : Math.min(elements, count);
   const nameBytes = elements * (by?.length ?? 0) + chosen * sumOf(gets.map(({ length }) => length));
@@ -224,7 +230,10 @@ function hasTooManyLookups(elements: number, { by, gets, count }: SortOptions): 
   );
 }
 
-/** Whether the values that `read` gives for 0 to `count` - 1 fit into limits.sortBytesMax. */
+/**
+ * Whether the values that `read` returns for the indexes below `count` total at most `limits.sortBytesMax`
+ * bytes.
+ */
 function* fits(count: number, read: (index: number, into: Span) => boolean, budget: Budget): Steps<boolean> {
   for (let i = 0, bytes = 0; i < count; i++) {
     if (read(i, span)) bytes += span.length;
@@ -273,7 +282,7 @@ function readOptions(x: Execution): SortOptions | undefined {
   return options;
 }
 
-/** Cuts a text off at its first zero byte. */
+/** Truncates `text` at its first zero byte. */
 function cutAtZero(text: Span): void {
   const zero = text.bytes.subarray(text.from, text.to).indexOf(0);
   if (zero >= 0) text.to = text.from + zero;

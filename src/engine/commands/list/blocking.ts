@@ -62,8 +62,8 @@ function popping(end: End): Blocking & { run: Handler } {
 }
 
 /**
- * Pops an element from a list, and replies with the key with it. Returns false, and writes no reply, if the
- * list is empty.
+ * Pops an element from the list in argument `key`, and replies with the key and the element. Returns false,
+ * and writes no reply, if the list is empty.
  */
 function popOne(x: Execution, key: number, end: End): boolean {
   if (!list.open(x, key)) {

@@ -47,7 +47,9 @@ function lindex(x: Execution): void {
   replySpan(x, element);
 }
 
-/** Converts an index, which counts from the end if it is negative, to a rank. */
+/**
+ * Converts an index, which counts from the end if it is negative, to a zero-based position in the open list.
+ */
 function placeOf(index: Int64): number {
   return Number(index) + (index < 0 ? list.count : 0);
 }
@@ -95,10 +97,15 @@ function* keep(x: Execution, opened: List, from: number, to: number): Steps {
   x.out.ok();
 }
 
-/** The elements [from, to) that LRANGE or LTRIM names. `first` and `last` are as the client gave them. */
+/**
+ * The range of the running LRANGE or LTRIM. `first` and `last` are the client's indexes, and [from, to) are
+ * the resolved positions.
+ */
 const range: { first: Int64; last: Int64; from: number; to: number } = { first: 0, last: 0, from: 0, to: 0 };
 
-/** Reads two indexes. Replies with an error and returns false on invalid input. */
+/**
+ * Reads the start and stop indexes into `range`. Replies with an error and returns false on invalid input.
+ */
 function readRange(x: Execution): boolean {
   const first = readInteger(x, 2);
   const last = first === undefined ? undefined : readInteger(x, 3);

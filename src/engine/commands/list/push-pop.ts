@@ -37,7 +37,9 @@ const list = new List();
 const target = new List();
 const element = new Span();
 
-/** Adds the elements one after the other, so LPUSH reverses their order. */
+/**
+ * Pushes the elements one by one, so LPUSH reverses their order. `creates` is false for LPUSHX and RPUSHX.
+ */
 function push(x: Execution, end: End, creates: boolean): void {
   if (!openToWrite(x, list)) return;
   const { args } = x;
@@ -76,8 +78,8 @@ function rankAt(end: End): number {
 
 /**
  * Pops up to `most` elements from the open list and replies with them as an array, in the order in which they
- * are popped. Unless `key` is 0, that argument precedes them. If the reply would be too long, replies with an
- * error and removes nothing.
+ * are popped. If `key` is not 0, the reply is a pair of the key in that argument and the array. If the reply
+ * would be too long, replies with an error and removes nothing.
  */
 function take(x: Execution, end: End, most: number, key: number): void {
   const count = Math.min(most, list.count);
@@ -121,7 +123,7 @@ function lmpop(x: Execution): void {
   if (wanted !== undefined && !popFirst(x, wanted)) x.out.nullArray();
 }
 
-/** Which elements LMPOP takes, and from which lists: those that the arguments [firstKey, endKey) name. */
+/** The parsed arguments of LMPOP and BLMPOP. The keys are the arguments [firstKey, endKey). */
 export interface ListPop {
   readonly firstKey: number;
   readonly endKey: number;
@@ -201,7 +203,7 @@ export function move(x: Execution, from: End, to: End): boolean {
   list.readAt(rankAt(from), element);
   x.work += element.length;
   const isSame = sameArguments(x, 1, 2);
-  // The insertion may overwrite the bytes of the element.
+  // Copy the element, because inserting into the same list may overwrite its bytes.
   if (isSame) element.set(element.copy(), 0, element.length);
   replySpan(x, element);
   // Push before popping, so that rotating a list of one element keeps the key and its TTL. Redis reports the

@@ -22,8 +22,9 @@ const list = new List();
 const element = new Span();
 
 /**
- * How many elements of the open list a search visits at most until it has found `matches` that equal argument
- * `index`. Queues mostly find theirs near an end, and then need no slices.
+ * Returns an upper bound on the elements of the open list that a search must visit to find `matches` elements
+ * equal to argument `index`. For a long list it probes the first elements: in a queue the match is usually
+ * near an end, and then the command need not run in time slices.
  */
 function reachOf(x: Execution, index: number, matches: number, isFromEnd: boolean): number {
   const { count } = list;
@@ -43,7 +44,10 @@ function step(opened: List, passed: number, isFromEnd: boolean): void {
   else opened.next();
 }
 
-/** Steps to compare an element with the one that is sought. Most differ in their length or in their first bytes. */
+/**
+ * Returns the work steps to compare an element with the search value. The cost per byte is low, because most
+ * elements differ in their length or first bytes.
+ */
 function stepsToCompare({ length }: Span): number {
   return stepsPerElement + (length >>> 5);
 }
@@ -89,7 +93,7 @@ function lrem(x: Execution): void {
   });
 }
 
-/** Removes up to `most` elements that are equal to that of the request, from the front or from the end. */
+/** Removes up to `most` elements that equal argument 3, searching from the head or from the tail. */
 function* removeEqual(x: Execution, budget: Budget, opened: List, most: number, isFromEnd: boolean): Steps {
   const { elements } = opened;
   const sought = readArgument(x, 3, new Span());
@@ -137,7 +141,7 @@ function lpos(x: Execution): void {
 function* answerMatches(x: Execution, budget: Budget, opened: List, search: Search): Steps {
   const { out } = x;
   const found = yield* findMatches(x, budget, opened, search);
-  // Each index is framed by a colon and a line end.
+  // In RESP, each index takes its digits plus a colon and CRLF.
   if (found.length * (String(opened.count).length + 3) > limits.listingBytesMax) {
     out.error(tooLong("lpos", "use COUNT"));
     return;
@@ -194,7 +198,7 @@ function readSearch(x: Execution): Search | undefined {
   return search;
 }
 
-/** Reads which match LPOS wants. Replies with an error and returns undefined on invalid input. */
+/** Reads the value of LPOS's RANK option. Replies with an error and returns undefined on invalid input. */
 function readRank(x: Execution, index: number): number | undefined {
   const rank = readInteger(x, index);
   if (rank === undefined) return undefined;

@@ -29,7 +29,7 @@ import {
 
 /** An operation that combines several sets into one. See merged-sets.ts. */
 interface Operation {
-  /** The work for sets of these sizes, in lookups. */
+  /** Estimates the work, as a number of member lookups, for input sets of the given sizes. */
   readonly elements: (counts: readonly number[]) => number;
   /** Collects the members of the result in `task.result`. Returns false after replying with an error. */
   readonly gather: (task: SetTask, budget: Budget) => Gathering;
@@ -74,12 +74,12 @@ function storing(operation: Operation): Handler {
   };
 }
 
-/** What a command does with the result instead of replying with its members. */
+/** The final step of a command that does not reply with the members, such as storing or counting them. */
 type Ending = (task: SetTask, budget: Budget) => Steps | [];
 
 /**
- * Opens the sets of several keys and executes the command. If a key holds another type, replies with an
- * error.
+ * Opens the `keys` input sets from argument `firstKey` on, and runs the operation. If a key holds another
+ * type, replies with an error.
  */
 function begin(
   x: Execution,
@@ -113,7 +113,7 @@ class SetTask implements RetryJob {
   readonly sets: MemberSet[] = [];
   counts: readonly number[] = [];
   readonly result: MemberTable = new MemberTable();
-  /** Objects for the sets of later commands. */
+  /** A pool of `MemberSet` objects for reuse by later commands. */
   readonly #spares: MemberSet[] = [];
   #operation!: Operation;
   #ending: Ending | undefined;
@@ -159,7 +159,7 @@ class SetTask implements RetryJob {
     for (const [i, set] of this.sets.entries()) set.open(x, this.firstKey + i);
   }
 
-  /** Makes the task ready for another command. */
+  /** Resets the task for reuse by another command. */
   close(): void {
     for (let set = this.sets.pop(); set !== undefined; set = this.sets.pop())
       if (this.#spares.length < sparesMax) this.#spares.push(set);
@@ -229,7 +229,10 @@ function sintercard(x: Execution): void {
   });
 }
 
-/** Reads LIMIT; 0 or absent: none. Replies with an error and returns undefined on invalid input. */
+/**
+ * Reads `[LIMIT limit]` and returns the limit, or infinity if it is 0 or omitted. Replies with an error and
+ * returns undefined on invalid input.
+ */
 function readLimit(x: Execution, first: number): number | undefined {
   const { args } = x;
   let most = 0;
@@ -246,8 +249,9 @@ function readLimit(x: Execution, first: number): number | undefined {
 }
 
 /**
- * Visits the members of a set until `visit` returns false, and returns false in that case. `visit` looks up
- * each member in `lookups` other sets.
+ * Reads each member of `set` into `member` and calls `visit`. Stops and returns false if `visit` returns
+ * false. `lookups` is the number of other sets in which `visit` looks up each member, and is used to count
+ * the work.
  */
 function* eachMember(set: MemberSet, lookups: number, budget: Budget, visit: () => boolean): Gathering {
   set.elements.seekRank(0);
@@ -262,7 +266,7 @@ function* eachMember(set: MemberSet, lookups: number, budget: Budget, visit: () 
   return true;
 }
 
-/** Visits the members of all sets, each once, in the order of their hashes: `eachMerged`. */
+/** Visits each distinct member of the input sets once, in hash order. See `eachMerged`. */
 function merged({ x, sets }: SetTask, budget: Budget, visit: (merge: HashMerge) => boolean): Gathering {
   return eachMerged(x, sets.length, (i) => sets[i]!.elements.handle, budget, visit);
 }
@@ -289,12 +293,13 @@ function intersect(task: SetTask, budget: Budget): Gathering {
 }
 
 /**
- * Calls `take` for each member that all sets have, with its hash, until it returns false, and returns false
- * in that case.
+ * Calls `take` with the hash of each member of the intersection. Stops and returns false if `take` returns
+ * false.
  */
 function eachCommon(task: SetTask, budget: Budget, take: (hash: number) => boolean): Gathering {
   const { sets, counts } = task;
-  // Iterate over the smallest set, and check the next smallest first, since they most likely lack a member.
+  // Iterate over the smallest set, and check the others from small to large, since smaller sets are more
+  // likely to lack a member.
   const [smallest, ...others] = sets.toSorted((a, b) => a.count - b.count);
   const lookups = Math.max(1, others.length);
   if (isQuicker(smallest!.count * lookups, counts)) {
@@ -331,5 +336,5 @@ function subtract(task: SetTask, budget: Budget): Gathering {
   });
 }
 
-/** The most MemberSet objects that are kept for reuse. */
+/** The maximum number of `MemberSet` objects kept for reuse. */
 const sparesMax = 16;

@@ -10,12 +10,13 @@ import { sortByWords, type Worded } from "../keys/sort-by-words.ts";
  */
 export class GatheredMembers {
   count = 0;
-  /** Bytes of all members. */
+  /** The total size of all members in bytes. */
   bytes = 0;
-  /** The hash of each member, if its caller has given one. */
+  /** The hash of each member, or 0 if none was passed to `add`. */
   hashes: Int32Array = new Int32Array(64);
   /**
-   * A member never spans two chunks, so a chunk is never copied. A member longer than a chunk gets its own.
+   * The buffers that hold the members' bytes. A member never spans two chunks, so growing never copies a
+   * chunk. A member longer than a chunk gets a chunk of its own.
    */
   readonly #chunks: Buffer[] = [];
   readonly #views: DataView[] = [];
@@ -78,8 +79,8 @@ export class GatheredMembers {
   }
 
   /**
-   * Word `place` of a member's sort key: three of its bytes, and their count in the lowest byte. The words
-   * sort like the members.
+   * Returns the 32-bit word at position `place` of a member's radix sort key. It holds up to three bytes of
+   * the member, and their count in the lowest byte, so comparing the words orders the members bytewise.
    */
   wordAt(index: number, place: number): number {
     const at = this.#starts[index]! + place * 3;
@@ -118,7 +119,7 @@ export class GatheredMembers {
   }
 }
 
-/** Steps to read a member, to compute its hash, and to gather it. */
+/** Returns the work steps to read a member, hash it and copy it into a `GatheredMembers`. */
 export function stepsToGather({ length }: Span): number {
   return 3 * stepsPerElement + length * (1 + stepsPerHashedByte);
 }
@@ -139,6 +140,6 @@ class ByHash implements Worded {
 
 const firstChunkBytes = 16_384;
 const chunkBytes = 1_048_576;
-/** More memory than this is not kept for the next command. */
+/** The largest chunk, in bytes, that `clear` keeps for reuse by the next command. */
 const keptBytes = 65_536;
 const membersKept = 4_096;

@@ -1,7 +1,7 @@
 import type { Span } from "../../storage/trees/item.ts";
 import { GatheredMembers } from "./gathered-members.ts";
 
-/** Gathered members without duplicates, indexed by a hash table. */
+/** A temporary list of members with a hash table that detects duplicates. */
 export class MemberTable extends GatheredMembers {
   /** An open-addressing table of member indexes plus 1. A free slot is 0. */
   #slots = new Int32Array(0);
@@ -53,5 +53,5 @@ export class MemberTable extends GatheredMembers {
   }
 }
 
-/** A larger table is not kept for the next command. */
+/** The largest hash table, in slots, that `clear` keeps for reuse by the next command. */
 const slotsKept = 16_384;

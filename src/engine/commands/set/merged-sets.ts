@@ -17,8 +17,8 @@ export function workOfMerge(counts: readonly number[]): number {
 }
 
 /**
- * The cost of an intersection by the cheaper way. The members of the smallest set can be looked up in the
- * others.
+ * The cost of an intersection by the cheaper method: merging, or looking up the members of the smallest set
+ * in the others.
  */
 export function workOfIntersection(counts: readonly number[]): number {
   const smallest = counts.reduce((least, count) => Math.min(least, count), Number.POSITIVE_INFINITY);
@@ -26,13 +26,17 @@ export function workOfIntersection(counts: readonly number[]): number {
 }
 
 /**
- * The cost of a difference by the cheaper way. The members of the first set can be looked up in the others.
+ * The cost of a difference by the cheaper method: merging, or looking up the members of the first set in the
+ * others.
  */
 export function workOfDifference(counts: readonly number[]): number {
   return Math.min(counts[0]! * Math.max(1, counts.length - 1), workOfMerge(counts));
 }
 
-/** Estimates the bytes that `lookups` read in the sets with these records. The handle of an absent key is 0. */
+/**
+ * Estimates how many bytes an operation that costs `lookups` reads from the sets in the records `handles`.
+ * The handle of a missing key is 0.
+ */
 export function bytesOfLookups(
   { keyspace: { arena } }: Execution,
   handles: readonly number[],
@@ -45,12 +49,15 @@ export function bytesOfLookups(
   return bytes;
 }
 
-/** The size of a job with `lookups`, in elements. Storing a result takes several times as long as finding it. */
+/**
+ * Converts a cost in lookups to the element count that decides whether a job runs in time slices. A write
+ * counts four times, since storing a result takes several times as long as computing it.
+ */
 export function elementsOfLookups({ command }: Execution, lookups: number): number {
   return command.isWrite ? 4 * lookups : lookups;
 }
 
-/** Steps to read a member and look it up in `sets` sets. */
+/** Returns the work steps to read a member and look it up in `sets` sets. */
 export function stepsToLookUp({ length }: Span, sets: number): number {
   return sets * (stepsPerLookup + length * stepsPerHashedByte) + length;
 }
@@ -65,8 +72,9 @@ export function sumOf(counts: readonly number[]): number {
 }
 
 /**
- * Visits each distinct member of all sets or sorted sets until `visit` returns false, and returns false in
- * that case. `handleOf` returns the current record of a set by its index, or 0 if its key is absent.
+ * Visits each distinct member of several sets or sorted sets, in hash order. Stops and returns false if
+ * `visit` returns false. `handleOf` returns the current record handle of a set by its index, or 0 if its key
+ * is missing.
  */
 export function* eachMerged(
   { keyspace }: Execution,
@@ -81,7 +89,7 @@ export function* eachMerged(
     if (handle === 0) continue;
     const walk = new HashWalk(keyspace, handle, i);
     merge.add(walk);
-    // The members of a small set were just sorted by hash.
+    // Opening a small set has sorted its members by hash, so count that work.
     const ordered = isTree(keyspace.arena, handle) ? 1 : walk.pack.count;
     if (budget.spend(ordered * stepsPerLookup)) yield;
   }
@@ -97,5 +105,8 @@ const member: Span = new Span();
 
 /** How many members a merge visits in the time of one lookup in a large set. */
 export const mergedPerLookup = 8;
-/** Up to this many members in total, sorting small sets by hash does not pay off. */
+/**
+ * Up to this many members in total, lookups are always used: sorting small sets by hash for a merge would
+ * cost more.
+ */
 export const fewMembers = 1_000;

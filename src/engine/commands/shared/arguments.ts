@@ -25,8 +25,8 @@ export function readCount(x: Execution, index: number, least: number, error: str
 }
 
 /**
- * The keyspace of the database that an argument names. If there is none, replies with an error and returns
- * undefined.
+ * Reads argument `index` as a database number and returns that database's keyspace. Replies with an error and
+ * returns undefined if the number is invalid.
  */
 export function readDatabase(x: Execution, index: number): Keyspace | undefined {
   const number = readInteger(x, index);
@@ -40,7 +40,7 @@ export function readDatabase(x: Execution, index: number): Keyspace | undefined 
   return keyspace;
 }
 
-/** Sets a span to the bytes of an argument. */
+/** Points `into` at the bytes of argument `index`, without copying them, and returns it. */
 export function readArgument({ args }: Execution, index: number, into: Span): Span {
   return into.set(args.bytes, args.start[index]!, args.end[index]!);
 }

@@ -8,9 +8,9 @@ import type { Elements } from "../../structures/collections/elements.ts";
 import { replySpan } from "./reply.ts";
 
 /**
- * Writes the elements of a reply, and rejects a reply that becomes too long. It counts the bytes itself,
- * because members that only apply a write discard the reply as it is written, and all members must reach the
- * same result.
+ * Writes the elements of a reply, and replaces the reply with an error if it becomes too long. It counts the
+ * bytes itself, because cluster members without a client for a write discard the reply as it is written, and
+ * all members must reach the same result.
  */
 export class ElementReply {
   /** The advice that ends the error message. */
@@ -23,7 +23,7 @@ export class ElementReply {
     this.#advice = advice;
   }
 
-  /** Begins a reply. The caller then writes its header, and `write` the elements. */
+  /** Begins a reply. The caller writes the header next, and then the elements with `write`. */
   begin(x: Execution): void {
     this.#x = x;
     this.#start = x.out.length;
@@ -31,8 +31,8 @@ export class ElementReply {
   }
 
   /**
-   * Writes an element. If the reply would be too long, or the command is out of work, an error replaces it
-   * and the result is false.
+   * Writes an element. If the reply would be too long, or the transaction or script has exceeded its work
+   * limit, replaces the reply with an error and returns false.
    */
   write(element: Span): boolean {
     const x = this.#x;
@@ -46,8 +46,8 @@ export class ElementReply {
   }
 
   /**
-   * Writes `count` elements of a list or a set, from the current one on, or ends with an error as `write`
-   * does.
+   * Writes `count` elements of a list or a set, starting at the current one. Like `write`, it may replace the
+   * reply with an error.
    */
   writeMany(elements: Elements, count: number): void {
     for (let left = count; left > 0 && elements.isAtElement; ) {
@@ -63,9 +63,10 @@ export class ElementReply {
   }
 
   /**
-   * Fast path that copies short elements straight from a pack. Returns false, and writes nothing, if they are
-   * not short or would exceed a limit: tree leaves differ between members, which must all stop at the same
-   * element.
+   * Fast path that copies `count` short elements straight from a pack (a compact collection or a tree leaf).
+   * Returns false, and writes nothing, if they are not short or would exceed a limit. The slow path then
+   * finds the exact element: leaf boundaries differ between cluster members, which must all stop at the same
+   * one.
    */
   #writeAtOnce(pack: Pack, count: number): boolean {
     const end = pack.prefixBytes === 0 ? pack.afterShortTexts(pack.at, count) : 0;
@@ -96,12 +97,12 @@ export function tooLong(name: string, advice: string): string {
   return `TOO_LARGE ${name.toUpperCase()} would answer more than ${limits.listingBytesMax} bytes, ${advice}`;
 }
 
-/** The most bytes of framing around an element in a reply. */
+/** The maximum bytes of RESP framing around one element of a reply. */
 export const bulkBytes = 16;
 
 /**
- * Whether the reply that begins at `start` is too long, or the command is out of work. If so, replaces the
- * reply with an error.
+ * Checks whether the reply that begins at offset `start` is too long, or the transaction or script has
+ * exceeded its work limit. If so, replaces the reply with an error and returns true.
  */
 export function isTooLong(x: Execution, start: number, advice: string): boolean {
   if (x.out.bulkBytes <= limits.listingBytesMax) return givesUp(x, start);

@@ -7,7 +7,10 @@ import type { Elements } from "../../structures/collections/elements.ts";
 import { patternTooCostly } from "../keys/key-walk.ts";
 import type { ScanOptions } from "./scan-options.ts";
 
-/** What `scanElements` needs of a collection. If `isTree` is true, the elements are in hash order. */
+/**
+ * The part of a collection cursor that `scanElements` uses. If `isTree` is true, the elements are in hash
+ * order.
+ */
 export type Scanned = Pick<
   Elements,
   "isTree" | "seekHash" | "seekRank" | "isAtElement" | "hash" | "forward" | "pack"

@@ -3,9 +3,10 @@ import type { Steps } from "../../executor/long/budget.ts";
 import { runJob } from "../../executor/long/runner.ts";
 
 /**
- * Wraps the handler of a command that reads a range of keys. The first one in a database builds the ordered index of its keys: a
- * read waits for that in slices, while a write or a transaction builds it at once. `prepare` may return further work for a read
- * to do first, as a function that does one slice and returns true after the last one.
+ * Wraps the handler of a command that reads a range of keys. The first such command in a database builds the
+ * ordered key index. A read builds it in time slices, between which other commands run; a write or a
+ * transaction builds it in one go. `prepare` may return more work that a read must do first, as a function
+ * that runs one slice and returns true after the last.
  */
 export function inOrder(run: Handler, prepare: (x: Execution) => Slice = nothingToPrepare): Handler {
   function* steps(x: Execution): Steps {
@@ -23,5 +24,5 @@ function nothingToPrepare(): Slice {
   return () => true;
 }
 
-/** Keys that one slice adds to the ordered index: about 5 ms. */
+/** The number of keys added to the ordered index per time slice, which takes about 5 ms. */
 const keysOrderedPerSlice = 3_000;

@@ -12,7 +12,7 @@ import { tooLong } from "./element-reply.ts";
 
 /** The part of a large collection that a command returns, and how it is written. */
 export interface Listing {
-  /** The elements with the ranks [from, to). */
+  /** The reply holds the elements with ranks in [from, to). */
   readonly from: number;
   readonly to: number;
   readonly isReversed?: boolean;
@@ -20,11 +20,14 @@ export interface Listing {
   readonly advice: string;
   /** Writes the header of the reply. */
   readonly begin: (out: ReplyWriter) => void;
-  /** Writes the current element of a pack. */
+  /** Writes the element at the current position of `pack`. */
   readonly write: (out: ReplyWriter, pack: Pack) => void;
 }
 
-/** Replies with many elements of a tree, as they are now. For commands for which `runsRangeInSlices` is true. */
+/**
+ * Replies with a range of a large collection in time slices, between which other commands run. The reply
+ * shows the collection as it was at the call. Use it when `runsRangeInSlices` returns true.
+ */
 export function listInSlices(x: Execution, { kind, handle }: Elements, listing: Listing): void {
   const cursor = new Elements(kind);
   cursor.openRecord(x.keyspace, handle);
@@ -35,13 +38,13 @@ export function listInSlices(x: Execution, { kind, handle }: Elements, listing: 
   });
 }
 
-/** Writes a member, a field or an element of a list. */
+/** Writes the key of the current element of `pack`: a set member, a hash field or a list element. */
 export function writeKey(out: ReplyWriter, pack: Pack): void {
   pack.readKey(pack.at, part);
   out.bulk(part.bytes, part.from, part.to, part.view);
 }
 
-/** Writes the value of a field. */
+/** Writes the value of the current hash field of `pack`. */
 export function writeValue(out: ReplyWriter, pack: Pack): void {
   pack.readValue(pack.at, part);
   out.bulk(part.bytes, part.from, part.to, part.view);
@@ -50,8 +53,8 @@ export function writeValue(out: ReplyWriter, pack: Pack): void {
 const part = new Span();
 
 /**
- * How many elements of a collection are between the ranks in arguments 2 and 3, as for LRANGE. It is 0 if
- * they are not numbers.
+ * Returns how many elements a collection of `count` elements has between the start and stop indexes in
+ * arguments 2 and 3, as for LRANGE. Returns 0 if the indexes are not numbers.
  */
 export function countBetweenRanks([count = 0]: readonly number[], args: Arguments): number {
   const [from, to] = [2, 3].map((index) => {
@@ -61,7 +64,10 @@ export function countBetweenRanks([count = 0]: readonly number[], args: Argument
   return Math.max(0, Math.min(count, to + 1) - Math.max(0, from)) || 0;
 }
 
-/** The reply is streamed to the client, so one that might exceed the limit is measured first. */
+/**
+ * Writes the listing in time slices. The reply is streamed to the client and cannot be taken back, so one
+ * that might exceed the size limit is measured first.
+ */
 function* list({ out, command }: Execution, budget: Budget, cursor: Elements, listing: Listing): Steps {
   const { from, to, isReversed, begin, write, advice } = listing;
   const count = to - from;
@@ -104,5 +110,5 @@ function* list({ out, command }: Execution, budget: Budget, cursor: Elements, li
   while (!writeSlice(out)) yield;
 }
 
-/** The most bytes around an element in a reply: lengths, line ends, and the score of a member. */
+/** The maximum bytes that a reply adds per element: length prefixes, line endings and a sorted set score. */
 const framingBytes = 64;

@@ -3,7 +3,7 @@ import { isCollection } from "../../storage/memory/record.ts";
 import type { Stream } from "../../structures/streams/stream.ts";
 import { wrongType } from "./errors.ts";
 
-/** The record of the key that an argument names, or 0 if the key is absent. */
+/** Returns the record handle of the key in argument `index`, or 0 if the key does not exist. */
 export function findKey(x: Execution, index: number): number {
   const { args } = x;
   return x.keyspace.find(args.bytes, args.start[index]!, args.end[index]!);
@@ -36,7 +36,7 @@ function asString(x: Execution, handle: number): number | undefined {
   return undefined;
 }
 
-/** A collection of any kind, which has no elements if the key is absent. */
+/** A cursor on a collection of any type. A missing key opens as an empty collection. */
 interface Collection {
   readonly elements: { readonly count: number };
   open(x: Execution, key: number): boolean;

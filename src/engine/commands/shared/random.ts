@@ -6,8 +6,8 @@ import { readInteger } from "./arguments.ts";
 import { syntaxError } from "./errors.ts";
 
 /**
- * Returns a pseudo-random 32-bit number. It derives from the cluster time and the count of draws, so that a
- * transaction gets the same numbers on every member.
+ * Returns a pseudo-random 32-bit number. It is derived from the cluster time and the counter `x.draws`, so
+ * that a transaction gets the same numbers on every cluster member.
  */
 export function draw(x: Execution): number {
   x.draws = (x.draws + 1) | 0;
@@ -15,8 +15,8 @@ export function draw(x: Execution): number {
 }
 
 /**
- * Seeds the draws of a write from the revision, so that they are the same on every member even outside a
- * transaction. Call this before the first draw.
+ * Seeds the random number generator of a write command from the revision, so that every cluster member
+ * generates the same numbers even outside a transaction. Call this before generating the first number.
  */
 export function seedWrite(x: Execution): void {
   if (x.maySlice) x.draws = Math.imul(x.state.revision, 0x9e3779b1);
@@ -26,8 +26,8 @@ export function seedWrite(x: Execution): void {
 export function drawBelow(x: Execution, end: number): number {
   x.draws = (x.draws + 1) | 0;
   x.work += stepsPerDraw;
-  // Mix the count first, or a change of the count and of the time could cancel out and repeat an earlier
-  // number.
+  // Hash the counter first. Otherwise changes of the counter and of the time could cancel out and repeat an
+  // earlier number.
   return Math.floor((mix(mix(x.draws) + (x.now | 0)) / 2 ** 32) * end);
 }
 
@@ -51,8 +51,8 @@ export function* drawDifferent(
 }
 
 /**
- * Draws the same numbers as `drawDifferent`, but into a bitmap, because a large Set cannot grow or be sorted
- * in slices.
+ * Generates the same numbers as `drawDistinct`, but collects them in a bitmap, because growing or sorting a
+ * large Set would block the event loop.
  */
 function* drawMany(x: Execution, budget: Budget, count: number, end: number): Steps<Float64Array> {
   const bits = new Int32Array(Math.ceil(end / 32));

@@ -16,7 +16,7 @@ export function replyValue(x: Execution, handle: number): void {
   else if (x.out.lend(bytes, start, start + length)) arena.lend(handle);
 }
 
-/** Writes the value of a record as a bulk string, or null if there is none. */
+/** Writes a record's value as a bulk string, or null if `handle` is 0. */
 export function replyValueOrNull(x: Execution, handle: number): void {
   if (handle === 0) x.out.null();
   else replyValue(x, handle);

@@ -10,7 +10,7 @@ import { syntaxError } from "./errors.ts";
 export interface ScanOptions {
   glob: Glob | undefined;
   count: number;
-  /** The kind of value that TYPE of SCAN asks for; undefined: any. */
+  /** The value type selected by SCAN's TYPE option, or undefined for all types. */
   kind: number | undefined;
   /** Whether HSCAN returns values too. */
   hasValues: boolean;
@@ -38,8 +38,9 @@ function parseCursor(text: string): number | undefined {
 }
 
 /**
- * Reads MATCH and COUNT from argument `first` on, and the option that only one command has. Replies with an
- * error and returns undefined on invalid input.
+ * Reads the options MATCH and COUNT, starting at argument `first`. `own` names the extra option that this
+ * command accepts: TYPE for SCAN, NOVALUES for HSCAN. Replies with an error and returns undefined on invalid
+ * input.
  */
 export function readScanOptions(
   x: Execution,

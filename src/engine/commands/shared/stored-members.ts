@@ -16,9 +16,9 @@ import { findKey } from "./lookup.ts";
 import { removeRecord } from "./values.ts";
 
 /**
- * Stores gathered members as a new set, replacing the value of the key in argument `key`. Without members,
- * the key is deleted. A few short members are added one by one. Otherwise the tree is built separately, with
- * yields, and replaces the value at the end.
+ * Stores `members` as a new set under the key in argument `key`, replacing its value. If `members` is empty,
+ * the key is deleted. A small result is added member by member. A large one is built as a separate tree,
+ * yielding between time slices, and replaces the value at the end.
  */
 
 export function* storeSet(
@@ -131,7 +131,7 @@ export function* storeList(
   }
 }
 
-/** Adds an item to a tree that is being built, and returns the steps of work for that. */
+/** Adds an item to a tree that is being built, and returns the cost in work steps. */
 function add(tree: TreeBuilder, added: Item): number {
   tree.add(added);
   return stepsPerBuiltElement + added.key.length * stepsPerBuiltByte;
@@ -142,7 +142,10 @@ function isLargeResult(count: number, bytes: number): boolean {
   return count > few || bytes > few * shortBytes;
 }
 
-/** Opens a new collection for elements that are added next. Without elements, removes the key and returns false. */
+/**
+ * Creates an empty collection under the key in argument `key`, for the caller to fill with `count` elements.
+ * If `count` is 0, deletes the key instead and returns false.
+ */
 function begins(
   x: Execution,
   key: number,
@@ -157,14 +160,14 @@ function begins(
   return count > 0;
 }
 
-/** The most elements in a compact encoding, which is the limit of Redis for an intset. */
+/** The maximum number of elements in a compact encoding. It equals the Redis limit for an intset. */
 const few = 512;
-/** The longest element that Redis keeps in a compact encoding. */
+/** The maximum length in bytes of an element that Redis keeps in a compact encoding. */
 const shortBytes = 64;
 /** The encodings (head.ts) that OBJECT ENCODING reports for large collections. */
 const encodings = { list: 0, set: 2, hash: 1, zset: 1 } as const;
 
-// These objects are never used across a yield.
+// Reusable scratch objects. They hold no state across a yield, when another command may use them.
 const set: MemberSet = new MemberSet();
 const sorted: SortedSet = new SortedSet();
 const list: List = new List();

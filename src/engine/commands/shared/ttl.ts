@@ -3,25 +3,28 @@ import type { Execution } from "../../executor/execution.ts";
 import { clusterTimeOf } from "../../storage/keys/deadline.ts";
 import { deadlineOf, valueLength } from "../../storage/memory/record.ts";
 
-/** Whether a deadline, which must not be 0, has passed. */
+/** Whether the expiry time `deadline` has passed. It must not be 0, which means no TTL. */
 export function hasPassed(x: Execution, deadline: number): boolean {
   return clusterTimeOf(deadline, x.state.wallAheadMs) <= x.now;
 }
 
-/** Gives a record another deadline. Removes the record if the deadline has passed already. */
+/** Sets the expiry time of a record. Deletes the record if that time has already passed. */
 export function setDeadline(x: Execution, handle: number, deadline: number): void {
   if (hasPassed(x, deadline)) x.keyspace.remove(handle);
   else moveDeadline(x, handle, deadline);
   x.changed = true;
 }
 
-/** Changes a deadline and counts the work: a record's first deadline, or the loss of it, moves the record with its value. */
+/**
+ * Changes the expiry time of a record and counts the work. Adding or removing a TTL changes the record's
+ * layout, so the record may be reallocated and its value copied.
+ */
 function moveDeadline(x: Execution, handle: number, deadline: number): void {
   const moved = x.keyspace.expire(handle, deadline);
   if (moved !== handle) x.work += valueLength(x.keyspace.arena, moved);
 }
 
-/** Removes the deadline of a record. Returns false if it had none. */
+/** Removes the TTL of a record. Returns false if it had none. */
 export function clearDeadline(x: Execution, handle: number): boolean {
   if (deadlineOf(x.keyspace.arena, handle) === 0) return false;
   // GETEX … PERSIST reports the same event as PERSIST.

@@ -2,13 +2,13 @@ import type { Execution } from "../../executor/execution.ts";
 import { fitsRecord } from "../../state/long-arguments/joined-command.ts";
 import { markRaw, valueLength } from "../../storage/memory/record.ts";
 
-/** Sets the key that one argument names to the value that another one holds. */
+/** Sets the key in argument `key` to the string in argument `value`, and returns the record handle. */
 export function putArgument(x: Execution, key: number, value: number, deadline: number): number {
   const { args } = x;
   return putBytes(x, key, args.bytes, args.start[value]!, args.end[value]!, deadline);
 }
 
-/** Sets the key that an argument names to bytes [from, to). */
+/** Sets the key in argument `key` to bytes [from, to) of `value`, and returns the record handle. */
 export function putBytes(
   x: Execution,
   key: number,
@@ -28,11 +28,12 @@ export function putBytes(
     fitsRecord(adoptedBuffer, args.lengthOf(key))
   ) {
     const handle = x.keyspace.putAdopted(args.bytes, args.start[key]!, args.end[key]!, value, from, deadline);
-    // A snapshot may still read the parts.
+    // The record now uses the buffer of a large argument. If a snapshot in progress is still reading that
+    // buffer, mark the record so that it is not overwritten in place.
     if (x.state.image?.reads(adoptedBuffer) === true) x.keyspace.arena.lend(handle);
     return handle;
   }
-  // requestWork has counted the bytes of the request already.
+  // `requestWork` has already counted the bytes of the request.
   if (value !== args.bytes) x.work += to - from;
   return x.keyspace.put(args.bytes, args.start[key]!, args.end[key]!, value, from, to, deadline);
 }

@@ -27,7 +27,7 @@ const aggregates: ReadonlyMap<string, Aggregate> = new Map([
 export interface Options {
   readonly aggregate: Aggregate;
   readonly hasScores: boolean;
-  /** Writes the reply, if that is not the list of members. */
+  /** Writes the reply of a command that does not return the members, such as ZINTERCARD. */
   readonly ending?: (x: Execution) => void;
 }
 
@@ -65,8 +65,8 @@ export function readOptions(
 }
 
 /**
- * Reads the number of keys at an argument, and finds the keys. Replies with an error and returns undefined on
- * invalid input.
+ * Reads numkeys at argument `at`, and looks up the keys that follow. Replies with an error and returns
+ * undefined on invalid input.
  */
 export function readSources(x: Execution, at: number): Source[] | undefined {
   const { args, out, command } = x;
@@ -92,7 +92,10 @@ export function readSources(x: Execution, at: number): Source[] | undefined {
   return sources;
 }
 
-/** Reads `[LIMIT limit]`, or 0 for none. Replies with an error and returns undefined on invalid input. */
+/**
+ * Reads `[LIMIT limit]` and returns the limit, or 0 if there is none. Replies with an error and returns
+ * undefined on invalid input.
+ */
 export function readLimit(x: Execution, first: number): number | undefined {
   const { args } = x;
   let limit: number | undefined = 0;
@@ -107,7 +110,7 @@ export function readLimit(x: Execution, first: number): number | undefined {
   return limit;
 }
 
-/** Opposite infinities add up to zero, and infinity times zero is zero. */
+/** Replaces NaN with 0. As in Redis, the sum of opposite infinities and infinity times zero are both 0. */
 export function orZero(score: number): number {
   return Number.isNaN(score) ? 0 : score;
 }

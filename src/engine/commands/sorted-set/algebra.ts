@@ -34,9 +34,9 @@ import { ScoredSet } from "./scored-set.ts";
 
 /** An operation that combines several sorted sets into one. */
 interface Operation {
-  /** The work for sets of these sizes, in lookups. */
+  /** Estimates the work, as a number of member lookups, for input sets of the given sizes. */
   readonly elements: (counts: readonly number[]) => number;
-  /** Puts the members into the task's result. */
+  /** Computes the operation and collects its members in `task.result`. */
   readonly gather: (task: UnionTask, budget: Budget) => Gathering;
   readonly isWeighed: boolean;
 }
@@ -165,7 +165,10 @@ class UnionTask implements RetryJob {
   }
 }
 
-/** The sets from the smallest to the largest. Redis adds scores in this order, on which the last digits of a sum depend. */
+/**
+ * Sorts the inputs from smallest to largest. Redis adds scores in this order, which affects floating-point
+ * rounding.
+ */
 function bySize(sources: readonly Source[]): Source[] {
   return sources.toSorted((a, b) => a.count - b.count);
 }
@@ -189,7 +192,10 @@ function unite({ x, sources, result, options }: UnionTask, budget: Budget): Gath
   });
 }
 
-/** Combines the scores that a member has in several sets. `clean` is applied to each but the first. */
+/**
+ * Aggregates the weighted scores of the merge's current member over the sets that contain it. `clean` is
+ * applied to each weighted score except the first.
+ */
 function aggregateOf(
   { having, found }: HashMerge,
   sources: readonly Source[],
@@ -246,7 +252,7 @@ function hashOf({ keyspace }: Execution, { bytes, from, to }: Span): number {
   return keyspace.hashElement(bytes, from, to);
 }
 
-/** Visits the members of all sets, each once, in the order of their hashes: `eachMerged`. */
+/** Visits each distinct member of the input sets once, in hash order. See `eachMerged`. */
 function* merged(
   x: Execution,
   sources: readonly Source[],
@@ -257,8 +263,8 @@ function* merged(
 }
 
 /**
- * Visits the members of `sources` until `visit` returns false. `visit` looks up each member in `lookups`
- * other sets.
+ * Visits the members of `sources` until `visit` returns false. `lookups` is the number of other sets in which
+ * `visit` looks up each member, and is used to count the work.
  */
 function* eachMember(
   { keyspace }: Execution,

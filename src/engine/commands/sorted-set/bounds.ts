@@ -70,8 +70,8 @@ function readScore({ args }: Execution, index: number): ScoreBound | undefined {
 }
 
 /**
- * Reads the first and the last member: "[a", "(a", "-" or "+". Replies with an error and returns undefined on
- * invalid input.
+ * Reads the bounds of a lexicographical range: "[a", "(a", "-" or "+". Replies with an error and returns
+ * undefined on invalid input.
  */
 export function readMembers(x: Execution, first: number, last: number): Bounds | undefined {
   if (!isMemberBound(x, first) || !isMemberBound(x, last)) {
@@ -85,7 +85,10 @@ function isMemberBound({ args }: Execution, index: number): boolean {
   return /^[([]|^[+-](?:\0|$)/.test(args.text(index).slice(0, 2));
 }
 
-/** The rank at which a range begins for this bound or, with `isEnd`, the rank after its end. */
+/**
+ * Returns the rank of the first member within the lower bound in argument `index`. With `isEnd` it is an
+ * upper bound, and the result is the rank after the last member.
+ */
 function rankOfBound({ args }: Execution, zset: SortedSet, index: number, isEnd: boolean): number {
   const start = args.start[index]!;
   const sign = String.fromCharCode(args.bytes[start]!);

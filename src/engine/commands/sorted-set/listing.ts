@@ -97,7 +97,7 @@ function zscan(x: Execution): void {
 
 const noOptions: ScanOptions = { glob: undefined, count: 1, kind: undefined, hasValues: true };
 
-/** The members of a large sorted set in the order of their hashes. */
+/** A cursor over the members of a large sorted set in hash order, for ZSCAN. */
 const membersByHash: Scanned = {
   isTree: true,
   seekRank(): void {},
@@ -119,5 +119,5 @@ const membersByHash: Scanned = {
   },
 };
 
-/** Comes before all members with the same hash. */
+/** A search key that sorts before all members with the same hash. */
 const lowest = new Item();

@@ -10,13 +10,14 @@ import { listInSlices, writeKey } from "../shared/listing.ts";
 import type { Part } from "./bounds.ts";
 
 /**
- * Writes members of a sorted set, with or without their scores, and rejects a reply that becomes too long.
- * Like ElementReply, it counts the bytes itself.
+ * Writes members of a sorted set, with or without their scores, and replaces the reply with an error if it
+ * becomes too long. Like `ElementReply`, it counts the bytes itself, so that cluster members that discard the
+ * reply reach the same result.
  */
 export class MemberReply {
   #x!: Execution;
   #hasScores = false;
-  /** Whether each member is an array with its score. RESP2 has a flat array. */
+  /** Whether each member is written as a [member, score] pair. RESP2 normally uses one flat array. */
   #isNested = false;
   #start = 0;
   #bytes = 0;
@@ -41,8 +42,8 @@ export class MemberReply {
   }
 
   /**
-   * Writes a member. If the reply would be too long, or the command is out of work, an error replaces it and
-   * the result is false.
+   * Writes a member. If the reply would be too long, or the transaction or script has exceeded its work
+   * limit, replaces the reply with an error and returns false.
    */
   write({ bytes, from, to, view }: Span, score: number): boolean {
     const x = this.#x;
@@ -65,7 +66,7 @@ export class MemberReply {
   }
 }
 
-/** Replies with many members of a large sorted set in slices, as `MemberReply` replies with a few. */
+/** Replies with a large range of a sorted set in time slices, in the same format as `MemberReply`. */
 export function answerMembersInSlices(
   x: Execution,
   elements: Elements,
@@ -93,7 +94,7 @@ export function answerMembersInSlices(
 
 /**
  * Replies with an error, and returns true, if `count` members with `bytes` in total are too long for a reply.
- * A reply that is written in slices must check this first.
+ * A command that streams its reply in time slices must check this first.
  */
 export function isTooLong({ out, command }: Execution, bytes: number, count: number): boolean {
   if (bytes + count * bytesBeside <= limits.listingBytesMax) return false;
@@ -107,5 +108,5 @@ function tooLong(name: string): string {
 
 const advice = "ask for fewer members";
 
-/** The most bytes of framing around a member, including its score. */
+/** The maximum bytes that a reply adds per member: RESP framing and the score. */
 const bytesBeside = 50;

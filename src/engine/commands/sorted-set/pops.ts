@@ -40,7 +40,7 @@ function zmpop(x: Execution): void {
   if (wanted !== undefined && !popMembers(x, wanted)) x.out.nullArray();
 }
 
-/** Which members ZMPOP takes, and from which sorted sets: those that the arguments [firstKey, endKey) name. */
+/** The parsed arguments of ZMPOP and BZMPOP. The keys are the arguments [firstKey, endKey). */
 export interface MemberPop {
   readonly firstKey: number;
   readonly endKey: number;
@@ -75,8 +75,8 @@ function refuse({ out }: Execution): undefined {
 }
 
 /**
- * Pops members from the first of several sorted sets that has any, and replies with the key with them.
- * Returns false, and writes no reply, if none has members.
+ * Pops members from the first non-empty sorted set, and replies with its key and the members. Returns false,
+ * and writes no reply, if all sets are empty.
  */
 export function popMembers(x: Execution, { firstKey, endKey, isMax, most }: MemberPop): boolean {
   for (let key = firstKey; key < endKey; key++) {
@@ -93,13 +93,13 @@ export function popMembers(x: Execution, { firstKey, endKey, isMax, most }: Memb
 
 /** What is popped from one sorted set, and the shape of the reply. */
 interface Taking extends Pick<MemberPop, "most" | "isMax"> {
-  /** Each member is an array with its score. */
+  /** Whether each member is written as a [member, score] pair. */
   readonly isNested: boolean;
-  /** Index of the key that precedes the members in the reply, or 0 for none. */
+  /** The argument index of the key to write before the members, or 0 for none. */
   readonly key: number;
 }
 
-/** Pops members from the sorted set that is open, and replies with them with their scores. */
+/** Pops members from the open sorted set, and replies with the members and their scores. */
 function take(x: Execution, taking: Taking): void {
   const elements = Math.min(taking.most, zset.count);
   runJob(x, {

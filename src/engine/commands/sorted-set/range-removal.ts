@@ -6,8 +6,8 @@ import type { List } from "../../structures/collections/list.ts";
 import type { SortedSet } from "../../structures/collections/sorted-set.ts";
 
 /**
- * Removes `count` members of a sorted set from `rank` on. Removing all of them deletes the key at once, so
- * the caller must not yield afterwards.
+ * Removes `count` members of a sorted set, starting at `rank`. Removing all members deletes the key
+ * immediately, so the caller must not yield afterwards.
  */
 export function* removeMembers(x: Execution, zset: SortedSet, rank: number, count: number): Steps {
   if (count > 0 && count === zset.count) {
@@ -23,16 +23,18 @@ export function* removeMembers(x: Execution, zset: SortedSet, rank: number, coun
     );
     const { bytes } = elements;
     zset.removeRange(rank, some);
-    // Each member is looked up by its hash.
+    // Removing a member also hashes it, to find it in the member index.
     x.work += stepsOfChanges(some) + (bytes - elements.bytes) * stepsPerHashedByte;
     left -= some;
   }
 }
 
-/** Bytes of members whose hashes are computed in half a millisecond. */
+/** The maximum bytes of members removed per time slice. Hashing them takes about half a millisecond. */
 const bytesPerSlice = 262_144;
 
-/** Removes elements of a list, as `removeMembers` does those of a sorted set. */
+/**
+ * Removes `count` elements of a list, starting at index `rank`. This is the list version of `removeMembers`.
+ */
 export function* removeElements(list: List, rank: number, count: number): Steps {
   const most = count === list.count ? count : limits.elementsPerSlice;
   for (let left = count; left > 0; left -= most) {

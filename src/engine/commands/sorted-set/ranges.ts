@@ -16,7 +16,7 @@ import { answerMembersInSlices, MemberReply } from "./member-reply.ts";
 import { removeMembers } from "./range-removal.ts";
 import { ScoredMembers } from "./scored-members.ts";
 
-/** Commands on the members of a sorted set between two ranks, two scores or two members. */
+/** Commands on a range of a sorted set, given by rank, by score or lexicographically. */
 export const sortedSetRangeCommands: EngineCommands = {
   zrange: {
     run: (x) => range(x, undefined, false),
@@ -98,7 +98,7 @@ function range(x: Execution, order: Order | undefined, isReversed: boolean): voi
   zset.forEach(from, to, asked.isReversed, (member, score) => reply.write(member, score));
 }
 
-/** The elements that a request asks for, without those that LIMIT leaves out. */
+/** Returns the ranks that a range request selects, after applying LIMIT. */
 function partOf({ bounds, isReversed, offset, limit }: Range): Part {
   const { from, to } = bounds(zset);
   const length = to - from;
@@ -141,7 +141,7 @@ function* storeRange(x: Execution, budget: Budget, source: SortedSet, { from, to
   x.out.integer(result.count);
 }
 
-/** What the bounds of a range are. */
+/** How the bounds of a range are given: by rank, BYSCORE, or BYLEX ("member"). */
 type Order = "rank" | "score" | "member";
 
 /** The parsed arguments of ZRANGE and related commands. */
@@ -149,15 +149,17 @@ interface Range {
   readonly bounds: Bounds;
   readonly isReversed: boolean;
   readonly hasScores: boolean;
-  /** LIMIT. A negative offset leaves out all elements, a negative limit none. */
+  /**
+   * The offset and count of LIMIT. A negative offset selects nothing, and a negative count means no limit.
+   */
   readonly offset: number;
   readonly limit: number;
 }
 
 /**
- * Reads `key start stop [BYSCORE | BYLEX] [REV] [LIMIT offset count] [WITHSCORES]` from argument `key` on.
- * The names of the older commands imply the order and the direction. Replies with an error and returns
- * undefined if the arguments are invalid.
+ * Reads `key start stop [BYSCORE | BYLEX] [REV] [LIMIT offset count] [WITHSCORES]`, starting at argument
+ * `key`. Older commands such as ZREVRANGEBYSCORE imply the order and direction, and pass them as `named` and
+ * `isNamedReversed`. Replies with an error and returns undefined if the arguments are invalid.
  */
 function readRange(
   x: Execution,

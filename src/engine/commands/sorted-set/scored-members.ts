@@ -3,7 +3,7 @@ import type { Span } from "../../storage/trees/item.ts";
 import { sortByWords, type Worded } from "../keys/sort-by-words.ts";
 import { MemberTable } from "../set/member-table.ts";
 
-/** Gathered members with their scores, for a reply or a new sorted set. */
+/** A temporary collection of members with their scores, from which a reply or a new sorted set is built. */
 export class ScoredMembers extends MemberTable {
   scores: Float64Array = new Float64Array(64);
 
@@ -13,7 +13,8 @@ export class ScoredMembers extends MemberTable {
   }
 
   /**
-   * Adds a member that is not present yet. Returns true, so that a visitor can return its result to continue.
+   * Adds a member that is not present yet. Always returns true, so that a visitor callback can return the
+   * result to continue iterating.
    */
   addScored(member: Span, score: number, hash: number = 0): true {
     this.#makeRoom();
@@ -32,7 +33,7 @@ export class ScoredMembers extends MemberTable {
     this.scores[index] = index < before ? aggregate(this.scores[index]!, score) : score;
   }
 
-  /** The indexes of all members in the order of a sorted set. */
+  /** Returns the indexes of all members, sorted by score and then by member. */
   order(budget: Budget): Steps<Uint32Array> {
     return sortByWords(this.count, new ByScore(this), budget);
   }
@@ -49,7 +50,10 @@ export class ScoredMembers extends MemberTable {
 class ByScore implements Worded {
   readonly leastWords = 2;
   readonly #members: ScoredMembers;
-  /** The halves of the scores: the lower one first, since all platforms of Node.js are little-endian. */
+  /**
+   * The scores viewed as pairs of 32-bit words. The low word comes first, since Node.js is assumed to run
+   * little-endian.
+   */
   readonly #halves: Uint32Array;
 
   constructor(members: ScoredMembers) {
@@ -64,7 +68,8 @@ class ByScore implements Worded {
 }
 
 /**
- * One half of a double (`place` 0 is the upper one), transformed so that the halves sort like the doubles.
+ * Returns the high (`place` 0) or low (`place` 1) 32-bit word of a double, transformed so that comparing the
+ * words as unsigned integers orders the doubles.
  */
 export function orderedHalf(high: number, low: number, place: number): number {
   const isNegative = high >= signBit && !(high === signBit && low === 0);
@@ -74,5 +79,5 @@ export function orderedHalf(high: number, low: number, place: number): number {
 
 const signBit = 0x80000000;
 
-/** More scores than this are not kept for the next command. */
+/** The largest `scores` array that `clear` keeps for reuse by the next command. */
 const scoresKept = 16_384;

@@ -15,7 +15,10 @@ export class ScoredSet {
     return this.#isSorted ? this.#zset.count : this.#set.count;
   }
 
-  /** Opens the set of a record; 0: the key is absent. Returns false if the record holds another type. */
+  /**
+   * Opens the set in record `handle`, which is 0 for a missing key. Returns false if the record holds another
+   * type.
+   */
   open(keyspace: Keyspace, handle: number): boolean {
     this.#isSorted = handle === 0 || kindOf(keyspace.arena, handle) !== kinds.set;
     return (this.#isSorted ? this.#zset : this.#set).elements.openRecord(keyspace, handle);
@@ -34,7 +37,7 @@ export class ScoredSet {
     return true;
   }
 
-  /** The score of a member; undefined if it is none. */
+  /** Returns the score of `member`, or undefined if it is not in the set. */
   scoreOf(member: Span): number | undefined {
     if (!this.#isSorted) return this.#set.has(member) ? 1 : undefined;
     return this.#zset.find(member) ? this.#zset.score : undefined;

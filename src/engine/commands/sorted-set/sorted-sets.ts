@@ -11,7 +11,7 @@ import { readArgument } from "../shared/arguments.ts";
 import { syntaxError } from "../shared/errors.ts";
 import { openToRead, openToWrite } from "../shared/lookup.ts";
 
-/** Commands on members of a sorted set that the request names. */
+/** Sorted set commands that work on individual members, and ZCARD. */
 export const sortedSetCommands: EngineCommands = {
   zadd: { run: zadd, since: 4, allocates: "elements", event: ["zset", "zadd"] },
   zincrby: { run: zincrby, since: 4, allocates: "elements", event: ["zset", "zincr"] },
@@ -31,7 +31,7 @@ export const addOptions = { nx: 1, xx: 2, gt: 4, lt: 8, ch: 16, incr: 32 } as co
 const { nx, xx, gt, lt, ch, incr } = addOptions;
 const optionNames = Object.entries(addOptions);
 
-/** The option of ZADD that an argument is, or 0 for none. */
+/** Returns the bit of the ZADD option in argument `index`, or 0 if the argument is not an option. */
 export function addOptionAt(args: Arguments, index: number): number {
   // Usually the argument is a score, which does not begin with a letter.
   if (args.bytes[args.start[index]!]! < firstLetter) return 0;

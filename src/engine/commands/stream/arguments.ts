@@ -6,8 +6,8 @@ import { readInteger } from "../shared/arguments.ts";
 const invalidId = "ERR Invalid stream ID specified as stream command argument";
 
 /**
- * Reads an argument as an entry id. If only the time is given, the sequence is filled with the bits of
- * `missing`. Replies with an error and returns false if the id is invalid.
+ * Reads an argument as a stream entry ID. If it has no sequence part, the sequence is the lowest (`missing`
+ * is 0) or the highest (-1). Replies with an error and returns false if the ID is invalid.
  */
 export function readId(x: Execution, index: number, into: StreamId, missing: 0 | -1 = 0): boolean {
   const { bytes, start, end } = x.args;
@@ -146,7 +146,7 @@ function readNewId(x: Execution, index: number, addition: Addition): boolean {
   const isOpen = bytes[to - 1] === star && bytes[to - 2] === minus && to - from > 2;
   if (!isOpen) return readId(x, index, addition.id);
   addition.open = "sequence";
-  // A second dash would be one too many.
+  // The part before `-*` must be a plain timestamp, without another dash.
   if (bytes.indexOf(minus, from) === to - 2 && addition.id.parse(bytes, from, to - 2, 0)) return true;
   x.out.error(invalidId);
   return false;
@@ -173,7 +173,7 @@ function checkTrim(x: Execution, trim: Trim, hasLimit: boolean, isAddition: bool
 }
 
 const withoutMark = "syntax error, LIMIT cannot be used without the special ~ option";
-/** The default LIMIT of approximate trimming: the entries of 100 full blocks. */
+/** The default LIMIT of approximate trimming (`~`): the number of entries in 100 full blocks. */
 const usualLimit = 10_000;
 
 function refuse({ out }: Execution, problem: string): 0 {

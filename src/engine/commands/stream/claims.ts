@@ -19,7 +19,7 @@ import { openToWrite } from "../shared/lookup.ts";
 import { readEnd, readId } from "./arguments.ts";
 import { replyEntry, replyId } from "./reply.ts";
 
-/** Commands by which a consumer claims the pending entries of others. */
+/** XCLAIM and XAUTOCLAIM, which transfer pending entries to another consumer. */
 export const streamClaimCommands: EngineCommands = {
   xclaim: { run: xclaim, since: 7, allocates: "result", event: ["silent", "xclaim"] },
   xautoclaim: { run: xautoclaim, since: 7, allocates: "result", event: ["silent", "xautoclaim"] },
@@ -87,7 +87,8 @@ function xclaim(x: Execution): void {
 const lastId = new StreamId();
 
 /**
- * Reads the options of XCLAIM, from an argument on. Replies with an error and returns false on invalid input.
+ * Reads the options of XCLAIM, starting at argument `first`. Replies with an error and returns false on
+ * invalid input.
  */
 function readOptions(x: Execution, first: number): boolean {
   const { args, state, now } = x;
@@ -116,7 +117,8 @@ function readOptions(x: Execution, first: number): boolean {
       return false;
     }
   }
-  // An impossible time comes from a client whose clock is ahead.
+  // A negative or future delivery time is replaced by the current time, since the client's clock may be
+  // ahead.
   if (claim.deliveredAt < 0 || claim.deliveredAt > now) claim.deliveredAt = now;
   return true;
 }
@@ -138,7 +140,7 @@ function readIdle(x: Execution): boolean {
   return false;
 }
 
-/** Opens stream and group. If one is missing, replies with an error and returns false. */
+/** Opens the stream and the consumer group. If either is missing, replies with an error and returns false. */
 function openGroup(x: Execution): boolean {
   if (!openToWrite(x, stream)) return false;
   if (group.find(stream, readArgument(x, 2, groupName))) return true;
@@ -183,7 +185,8 @@ function take(x: Execution, id: StreamId, out: ReplyWriter): number {
     replyId(out, id);
     return 1;
   }
-  // XCLAIM may name one large entry many times. Such a reply closes the connection anyway, so the rest of it is not built.
+  // XCLAIM may name one large entry many times. A reply over the output limit closes the connection anyway,
+  // so stop building it.
   if (x.maySlice && out === x.out && out.bulkBytes > replyBulkBytesMax) {
     if (!out.muted) out.overflowed = true;
     return 1;
@@ -192,7 +195,10 @@ function take(x: Execution, id: StreamId, out: ReplyWriter): number {
   return replyEntry(out, walk.block);
 }
 
-/** `bulkBytes` counts 8 bytes for an empty bulk, which has 6: above this, a reply certainly exceeds limits.outputBytesMax. */
+/**
+ * The value of `bulkBytes` above which a reply certainly exceeds `limits.outputBytesMax`. `bulkBytes`
+ * overestimates by at most 8/6: it counts 8 bytes for an empty bulk string, which takes 6.
+ */
 const replyBulkBytesMax: number = (limits.outputBytesMax * 8) / 6;
 
 function xautoclaim(x: Execution): void {
@@ -271,5 +277,5 @@ function readMost(x: Execution): number | undefined {
   return most;
 }
 
-/** The same limit as in Redis. */
+/** The largest COUNT that XAUTOCLAIM accepts, as in Redis. */
 const countLargest: number = 2 ** 59 - 1;

@@ -17,7 +17,10 @@ import { syntaxError } from "../shared/errors.ts";
 import { openToWrite } from "../shared/lookup.ts";
 import { readIds } from "./arguments.ts";
 
-/** Commands that delete entries with regard to the groups of the stream, as Redis 8.6 does. */
+/**
+ * XDELEX and XACKDEL, which delete entries and take their references in consumer groups into account, as in
+ * Redis 8.6.
+ */
 export const streamDeletionCommands: EngineCommands = {
   xdelex: { run: xdelex, since: 7, allocates: "result", event: ["stream", "xdel"] },
   xackdel: { run: xackdel, since: 7, allocates: "result", event: ["stream", "xdel"] },
@@ -28,7 +31,7 @@ const group = new Group();
 const pending = new Pending();
 const name = new Span();
 
-/** The reply codes for an id. */
+/** The result codes that the reply contains for each ID. */
 const outcomes = { absent: -1, deleted: 1, kept: 2 } as const;
 type Outcome = (typeof outcomes)[keyof typeof outcomes];
 
@@ -39,7 +42,10 @@ const request = {
   ids: 0,
 };
 
-/** The last event that the command has reported. Subscribers get "xdel" only if an entry is deleted. */
+/**
+ * The last keyspace event that the running command has reported. Subscribers get "xdel" only if an entry is
+ * deleted.
+ */
 let lastEvent: "xack" | "xdel" | undefined;
 
 function xdelex(x: Execution): void {
@@ -96,7 +102,7 @@ function readOptions(x: Execution, first: number): boolean {
   return false;
 }
 
-/** Calls `each` forevery id, and replies with the outcomes. */
+/** Calls `each` for every ID in the request, and replies with the array of outcomes. */
 function answerEach(x: Execution, each: (id: StreamId, groups: readonly Reader[]) => Outcome): void {
   const { out } = x;
   const { firstId, ids: count } = request;
@@ -123,7 +129,7 @@ function remove(x: Execution, id: StreamId, groups: readonly Reader[]): Outcome 
   return outcomes.deleted;
 }
 
-/** Takes an id from the pending entries of a group. Returns whether the id was there. */
+/** Removes an ID from the pending entries list of a group. Returns whether the ID was pending. */
 function acknowledge(x: Execution, groupNumber: number, id: StreamId): boolean {
   if (!pending.find(stream, groupNumber, id)) return false;
   lastEvent ??= "xack";

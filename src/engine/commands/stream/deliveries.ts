@@ -86,7 +86,10 @@ function xreadgroup(x: Execution): void {
   }
 }
 
-/** Whether the group and consumer names, which are written to every stream, are short enough. If not, replies with an error. */
+/**
+ * Checks that the group and consumer names are short enough, given that the consumer is stored in each of the
+ * requested streams. If not, replies with an error and returns false.
+ */
 function hasShortNames(x: Execution, { group: at, keys }: Readonly<ReadOptions>): boolean {
   const bytes = (keys - 1) * (x.args.lengthOf(at) + x.args.lengthOf(at + 1));
   if (bytes <= limits.itemBytesMax || !isContained(x)) {
@@ -99,7 +102,10 @@ function hasShortNames(x: Execution, { group: at, keys }: Readonly<ReadOptions>)
   return false;
 }
 
-/** The command with GROUP as its first option, where `Waiters` looks for the name of the group. */
+/**
+ * Returns the command's arguments with GROUP moved to the first option, where `Waiters` expects the group
+ * name of a blocked client.
+ */
 function withGroupFirst({ args }: Execution, group: number): Arguments {
   if (group === groupAt) return args;
   const words = args.copiesOf();
@@ -138,8 +144,9 @@ function serve(x: Execution, key: number): boolean {
 }
 
 /**
- * Reads for each stream the id after which the consumer wants its pending entries again, or undefined for new
- * entries. Replies with an error and returns undefined if an id is invalid or a group is missing.
+ * Reads the ID argument of each stream. The result has, per stream, the ID after which pending entries are
+ * delivered again, or undefined for `>` (new entries). Replies with an error and returns undefined if an ID
+ * is invalid or a group is missing.
  */
 function readAfter(x: Execution, options: Readonly<ReadOptions>): (StreamId | undefined)[] | undefined {
   const { args, out } = x;
@@ -165,7 +172,7 @@ function readAfter(x: Execution, options: Readonly<ReadOptions>): (StreamId | un
     }
     const from = new StreamId().fill(-1);
     if (!args.is(i + keys, ">") && !readId(x, i + keys, from)) return undefined;
-    // As in Redis, the greatest id means new entries, too.
+    // As in Redis, the maximum ID is equivalent to `>`.
     after.push(from.isGreatest ? undefined : from);
   }
   return after;
@@ -219,7 +226,7 @@ function deliver(x: Execution, most: number, isAcknowledged: boolean): void {
   if (isAcknowledged) return;
   consumer.activeAt = x.now;
   for (let i = 0; i < count; i++) {
-    // After XGROUP SETID, another consumer may have the entry already.
+    // After XGROUP SETID, the entry may already be pending for another consumer.
     const before = pending.find(stream, group.number, id.read(idsView, i * streamIdBytes))
       ? pending.consumer
       : 0;
@@ -231,8 +238,8 @@ function deliver(x: Execution, most: number, isAcknowledged: boolean): void {
 }
 
 /**
- * Whether all pending entries that the consumer requests fit in one reply. If not, replies with an error,
- * because the consumer would mistake a part for the whole.
+ * Checks that all pending entries that the consumer requests fit in one reply. If not, replies with an error
+ * and returns false, because the consumer would mistake a truncated reply for a complete one.
  */
 function mayRepeat(
   x: Execution,
@@ -264,13 +271,13 @@ function mayRepeat(
   return true;
 }
 
-/** Discards the entries that are only measured. */
+/** A writer that discards its output, used to measure the size of a reply. */
 const nowhere = new ReplyWriter();
 nowhere.muted = true;
 
 /**
- * Delivers again up to `most` of the consumer's pending entries after the id `from`. `mayRepeat` has counted
- * the work.
+ * Redelivers up to `most` of the consumer's pending entries after the ID `from`. `canRedeliver` has already
+ * counted the work.
  */
 function repeat(x: Execution, from: StreamId, most: number): void {
   const present: number[] = [];
@@ -297,8 +304,8 @@ function keepPending(from: StreamId, most: number): number {
 }
 
 /**
- * Writes the entries with the collected ids, and returns their bytes. Calls `found` with the index of each
- * that is not deleted.
+ * Writes the first `count` entries whose IDs are in `ids`, and returns their size in bytes. Calls `found`
+ * with the index of each entry that has not been deleted.
  */
 function replyKept(out: ReplyWriter, count: number, found: (place: number) => void): number {
   let bytes = 0;
@@ -306,7 +313,7 @@ function replyKept(out: ReplyWriter, count: number, found: (place: number) => vo
   out.array(count);
   for (let i = 0; i < count; i++) {
     id.read(idsView, i * streamIdBytes);
-    // Pending entries often follow each other.
+    // Pending entries are often consecutive, so try the next entry before searching.
     isThere = (isThere && walk.next() && walk.id.compare(id) === 0) || walk.find(stream, id);
     if (isThere) {
       bytes += replyEntry(out, walk.block);
@@ -320,7 +327,9 @@ function replyKept(out: ReplyWriter, count: number, found: (place: number) => vo
   return bytes;
 }
 
-/** Ids that a command gathers before it changes rows. */
+/**
+ * A buffer of entry IDs. A command collects them first, because changing the stream invalidates its cursors.
+ */
 let ids: Buffer = Buffer.alloc(100 * streamIdBytes);
 let idsView: DataView = viewOf(ids);
 

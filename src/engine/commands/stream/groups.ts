@@ -98,7 +98,10 @@ function deleteConsumer(x: Execution): void {
   x.out.integer(pending);
 }
 
-/** Reads what follows the id. Replies with an error and returns false on invalid input. */
+/**
+ * Reads the options after the ID: MKSTREAM and ENTRIESREAD. Replies with an error and returns false on
+ * invalid input.
+ */
 function readOptions(x: Execution, isCreation: boolean): boolean {
   const { args } = x;
   options.makesStream = false;
@@ -119,8 +122,8 @@ function readOptions(x: Execution, isCreation: boolean): boolean {
 }
 
 /**
- * Opens the stream of XGROUP and reads the name of the group. If there is none, replies with an error and
- * returns false.
+ * Opens the stream of XGROUP and reads the group name. Replies with an error and returns false if the key
+ * holds another type, or is missing and `mayBeAbsent` is false.
  */
 function openStream(x: Execution, mayBeAbsent: boolean): boolean {
   readArgument(x, 3, name);
@@ -143,12 +146,14 @@ function openGroup(x: Execution): boolean {
   return false;
 }
 
-/** The error for a group that a stream does not have. */
+/** Returns the NOGROUP error message. `group` and `key` are argument indexes. */
 export function noGroupOf({ args }: Execution, group: number, key: number): string {
   return `NOGROUP No such consumer group '${args.quoted(group)}' for key name '${args.quoted(key)}'`;
 }
 
-/** Reads the id after which the group begins. Replies with an error and returns false on invalid input. */
+/**
+ * Reads the group's last delivered ID into `id`. Replies with an error and returns false on invalid input.
+ */
 function readStart(x: Execution, isCreation: boolean): boolean {
   const { args } = x;
   const countMax = isCreation ? 8 : 7;
@@ -161,7 +166,7 @@ function readStart(x: Execution, isCreation: boolean): boolean {
   return readId(x, 4, id);
 }
 
-/** The error of Redis for wrong arguments of a subcommand. */
+/** Replies with the Redis error for invalid subcommand arguments, and returns false. */
 export function refuseSyntax({ args, out }: Execution): false {
   const [name, subcommand] = [args.text(0).toUpperCase(), args.quoted(1).slice(0, 128)];
   out.error(`ERR unknown subcommand or wrong number of arguments for '${subcommand}'. Try ${name} HELP.`);

@@ -105,12 +105,15 @@ function consumers(x: Execution): void {
   });
 }
 
-/** The number of rows in part `part` of the stream. */
+/**
+ * Returns the number of rows in one section of the stream's tree, such as the entry blocks, the groups, or
+ * the consumers of a group.
+ */
 function rowsOf(part: number): number {
   return aside.rowsBefore(part + 1) - aside.rowsBefore(part);
 }
 
-/** Visits all groups in name order. If `visit` moves `stream`, it must move it back. */
+/** Visits all groups in name order. If `visit` moves the cursor `stream`, it must restore the position. */
 function forEachGroup(visit: () => void): void {
   stream.seek(groupsPart);
   for (; stream.isAt(groupsPart); stream.tree.leaf.forward()) {
@@ -160,16 +163,22 @@ function info(x: Execution): void {
   );
 }
 
-/** Entries that XINFO STREAM has listed, pending ones too. */
+/** The number of entries, including pending entries, that the running XINFO STREAM has listed. */
 let listed = 0;
 
-/** Counts one more entry. Returns false if the reply will be refused, so that the rest need not be written. */
+/**
+ * Counts one more listed entry. Returns false once a limit is exceeded: an error will replace the reply, so
+ * the rest need not be written.
+ */
 function mayList(x: Execution): boolean {
   x.work += 4 * stepsPerElement;
   return ++listed <= limits.streamListingMax && x.out.bulkBytes <= limits.listingBytesMax && !isOutOfWork(x);
 }
 
-/** Reads `FULL [COUNT count]`. If it is something else, replies with an error and returns undefined. */
+/**
+ * Reads `FULL [COUNT count]` and returns the count. Replies with an error and returns undefined on invalid
+ * input.
+ */
 function readMost(x: Execution): number | undefined {
   const { args } = x;
   const isRight = args.is(3, "full") && (args.count === 4 || (args.count === 6 && args.is(4, "count")));

@@ -33,7 +33,9 @@ const key = new Span();
 const idKey = new IdKey();
 const id = new StreamId();
 
-/** The requested range. */
+/**
+ * The arguments of the extended form of XPENDING. `consumer` is an argument index, or 0 for all consumers.
+ */
 const range = { first: new StreamId(), last: new StreamId(), most: 0, minIdle: 0, consumer: 0 };
 
 function xpending(x: Execution): void {
@@ -141,7 +143,7 @@ function replyRange(x: Execution): void {
   out.enclose(start, count);
 }
 
-/** Reads the id in the key of the current row. */
+/** Reads the entry ID at the current position of `stream` into `id`, and returns it. */
 function readId(): StreamId {
   const { leaf } = stream.tree;
   leaf.readKey(leaf.at, key);

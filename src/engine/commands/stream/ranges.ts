@@ -91,9 +91,12 @@ function replySome(x: Execution, rest: Rest, fields: number): boolean {
   return false;
 }
 
-/** Continues a long range in slices, which see the stream as it is now. `written` is the reply so far. */
+/**
+ * Continues a long range in time slices, which see the stream as it was at this call. `written` is the reply
+ * so far.
+ */
 function replyInSlices(x: Execution, begun: Rest, written: Buffer): void {
-  // The next command reuses the module's stream, walk and ids.
+  // Other commands reuse the module-level `stream`, `walk` and IDs between slices, so the job needs its own.
   const rest: Rest = { ...begun, walk: new EntryWalk(), end: new StreamId().assign(begun.end) };
   const own = new Stream();
   own.open(x, 1);

@@ -5,14 +5,17 @@ import { syntaxError } from "../shared/errors.ts";
 
 /** The options of XREAD and XREADGROUP. */
 export interface ReadOptions {
-  /** The most entries per stream, or 0 for all. */
+  /** COUNT: the maximum number of entries per stream, or 0 for no limit. */
   most: number;
   /** How long to block in ms if there are no entries: 0 is forever, -1 is not at all. */
   blockMs: number;
-  /** The argument that names the first stream, and the number of streams. As many ids follow. */
+  /**
+   * The argument index of the first stream key. `keys` is the number of keys, which are followed by as many
+   * IDs.
+   */
   firstKey: number;
   keys: number;
-  /** The argument that names the group, before the consumer, or 0 for none. */
+  /** The argument index of the group name, or 0 without GROUP. The consumer name follows it. */
   group: number;
   /** NOACK: entries need no acknowledgement. */
   isAcknowledged: boolean;
@@ -58,7 +61,7 @@ export function readReadOptions(x: Execution): Readonly<ReadOptions> | undefined
   return options;
 }
 
-/** Reads a time to wait in ms. Replies with an error and returns undefined on invalid input. */
+/** Reads the BLOCK timeout in ms. Replies with an error and returns undefined on invalid input. */
 function readTimeout(x: Execution, index: number): number | undefined {
   const { args } = x;
   const blockMs = parseInt64(args.bytes, args.start[index]!, args.end[index]!);

@@ -19,8 +19,8 @@ function writeHalf(at: number, high: number, low: number): number {
 }
 
 /**
- * Writes an entry with its fields and values. Returns its approximate size in a reply, even if the reply is
- * discarded, so that all members that apply a write count the same.
+ * Writes an entry with its fields and values, and returns its approximate size in bytes. The size is computed
+ * even if `out` discards the reply, so that all cluster members count the same work for a write.
  */
 export function replyEntry(out: ReplyWriter, block: Block): number {
   let bytes = bytesAround;
@@ -38,11 +38,11 @@ export function replyEntry(out: ReplyWriter, block: Block): number {
   return bytes;
 }
 
-/** Bytes around an entry, and around a field with its value. */
+/** The estimated bytes of RESP framing per entry, and per field-value pair. */
 const bytesAround = 16;
 
 const dash = 45;
-/** A buffer for two numbers of 20 digits. */
+/** A scratch buffer for formatting an ID, which is two numbers of up to 20 digits. */
 const text: Buffer = Buffer.alloc(48);
 const textView: DataView = viewOf(text);
 const part: EntryText = new EntryText();

@@ -54,8 +54,8 @@ function xadd(x: Execution): void {
 }
 
 /**
- * Completes the id of a new entry. If there is none that is greater than the last one, replies with an error
- * and returns false.
+ * Generates the missing parts of the new entry's ID. Replies with an error and returns false if the ID cannot
+ * be greater than the stream's last ID.
  */
 function chooseId({ out, now, state }: Execution): boolean {
   const { id, open } = addition;
@@ -68,7 +68,8 @@ function chooseId({ out, now, state }: Execution): boolean {
   const isSameTime = id.msHigh === lastId.msHigh && id.msLow === lastId.msLow;
   if (open === "id" ? id.compare(lastId) <= 0 : open === "sequence" && isSameTime) {
     id.assign(lastId).forward();
-    // The sequence may have overflowed into the next ms, which the client did not ask for.
+    // The sequence may have overflowed into the next millisecond, which is an error if the client gave the
+    // timestamp.
     if (open === "id" || id.msLow === lastId.msLow) return true;
   } else if (id.compare(lastId) > 0) return true;
   out.error("ERR The ID specified in XADD is equal or smaller than the target stream top item");
@@ -124,10 +125,10 @@ function xsetid(x: Execution): void {
   x.out.ok();
 }
 
-/** Marks an error that has already been written. */
+/** Returned by `readSetIdArguments` when it has already written the error reply. */
 const answered = "answered";
 
-/** Reads the arguments of XSETID into `wanted`. Returns what is wrong, or "". */
+/** Reads the arguments of XSETID into `wanted`. Returns an error message, or "" if they are valid. */
 function readSettings(x: Execution): string {
   const { args } = x;
   wanted.added = -1;

@@ -8,7 +8,7 @@ import { replyValue } from "../shared/reply.ts";
 import { removeRecord } from "../shared/values.ts";
 
 /**
- * Commands that compare a key's value or modified revision before they act. Unlike a value, a revision
+ * Commands for compare-and-swap on a key's value or modification revision. Unlike a value, a revision
  * identifies one write, so it reveals that a key was changed and changed back, or deleted and created again.
  */
 export const compareCommands: EngineCommands = {
@@ -17,7 +17,9 @@ export const compareCommands: EngineCommands = {
   delifeq: { run: delifeq, since: 1, allocates: "none", event: ["generic", "del"] },
 };
 
-/** Replies with a value with its revision, which SET … IFREV and DELEX … IFREV compare. */
+/**
+ * GETREV: replies with the value and its modification revision, for use with SET … IFREV and DELEX … IFREV.
+ */
 function getrev(x: Execution): void {
   const handle = readString(x, 1);
   if (handle === undefined) return;
@@ -83,19 +85,18 @@ export function valueIs(x: Execution, handle: number, index: number): boolean {
   return bytesOf(arena, handle).compare(args.bytes, args.start[index]!, args.end[index]!, start, end) === 0;
 }
 
-/** Whether a key has this modified revision. Revision 0 asks whether the key is absent. */
+/** Whether record `handle` was last modified at `revision`. Revision 0 matches a missing key. */
 export function revisionIs(x: Execution, handle: number, revision: number): boolean {
   return revision === (handle === 0 ? 0 : modifiedOf(x.keyspace.arena, handle));
 }
 
 /**
- * Reads a revision, 0 or more, from an argument. Replies with an error and returns undefined on invalid
- * input.
+ * Reads an argument as a non-negative revision. Replies with an error and returns undefined on invalid input.
  */
 export function readRevision(x: Execution, index: number): number | undefined {
   const revision = readInteger(x, index);
   if (revision === undefined) return undefined;
-  // Revisions have 48 bits. A number that a double rounds is larger, and equals no revision.
+  // Losing precision is harmless: revisions have 48 bits, so a number above 2^53 cannot match one.
   if (revision >= 0) return Number(revision);
   x.out.error(notAnInteger);
   return undefined;

@@ -18,7 +18,7 @@ import { findString } from "../shared/lookup.ts";
 import { replyInteger } from "../shared/reply.ts";
 import { putBytes } from "../shared/values.ts";
 
-/** Commands that add to a number in a string. */
+/** Commands that increment or decrement a number stored as a string. */
 export const counterCommands: EngineCommands = {
   incr: { run: incr, since: 1, allocates: "request", event: ["string", "incrby"] },
   decr: { run: decr, since: 1, allocates: "request", event: ["string", "incrby"] },
@@ -62,7 +62,7 @@ function add(x: Execution, step: Int64): void {
   replyInteger(x, sum);
 }
 
-/** Adds two integers. If the sum has more than 64 bits, replies with an error and returns undefined. */
+/** Adds two integers. If the sum overflows 64 bits, replies with an error and returns undefined. */
 export function sumOfIntegers(x: Execution, old: Int64, step: Int64): Int64 | undefined {
   const sum = addInt64(old, step);
   if (sum === undefined) x.out.error("ERR increment or decrement would overflow");
@@ -75,7 +75,7 @@ export function writeInteger(value: Int64): number {
   return writeText(digits, 0, value.toString());
 }
 
-/** Holds the digits of one 64-bit number. */
+/** A scratch buffer for the decimal digits of one 64-bit integer. */
 export const digits: Buffer = Buffer.alloc(24);
 
 function integerOf(x: Execution, handle: number): Int64 | undefined {
@@ -103,8 +103,8 @@ function incrbyfloat(x: Execution): void {
 export const notAFloat = "ERR value is not a valid float";
 
 /**
- * Adds two floating point numbers, and prints the sum. If it is infinite, replies with an error and returns
- * undefined.
+ * Adds two floating point numbers and returns the formatted sum. If it is not finite, replies with an error
+ * and returns undefined.
  */
 export function sumOfFloats(x: Execution, old: LongDouble, step: LongDouble): string | undefined {
   const sum = addLongDouble(old, step);
@@ -125,7 +125,8 @@ export function readLongDouble(
   to: number,
 ): LongDouble | undefined {
   const value = parseLongDouble(bytes, from, to);
-  // A number whose exponent is out of range is computed before it is rejected. Such a text ends with a digit.
+  // A number whose exponent is out of range is fully computed before it is rejected, so it is charged the
+  // maximum work. Rejected input that ends with a digit is assumed to be such a number.
   const isOutOfRange = value === undefined && to > from && bytes[to - 1]! >= 48 && bytes[to - 1]! <= 57;
   const places = isOutOfRange ? placesMax : value?.mantissa ? Math.abs(value.exponent) : 0;
   const size = Math.min(places, placesMax) + 4 * Math.min(to - from, placesMax);
@@ -134,7 +135,10 @@ export function readLongDouble(
 }
 
 const placesMax = 16_384;
-/** Binary places of exponent and digits that are included in the base cost of the command. */
+/**
+ * The size of a number (its binary exponent plus 4 bits per character) up to which parsing is covered by the
+ * command's base cost.
+ */
 const ordinarySize = 256;
 
 function longDoubleOf(x: Execution, handle: number): LongDouble | undefined {
@@ -143,7 +147,9 @@ function longDoubleOf(x: Execution, handle: number): LongDouble | undefined {
   return readLongDouble(x, bytesOf(arena, handle), start, start + valueLength(arena, handle));
 }
 
-/** Writes a sum to the first key. A key that exists keeps its deadline. */
+/**
+ * Stores the first `length` bytes of `bytes` as the value of the first key. An existing key keeps its TTL.
+ */
 function setNumber(x: Execution, handle: number, bytes: Buffer, length: number): void {
   if (handle === 0) putBytes(x, 1, bytes, 0, length, 0);
   else x.keyspace.replace(handle, bytes, 0, length);

@@ -53,7 +53,7 @@ function isShortEnough(x: Execution, size: number): boolean {
   return false;
 }
 
-/** Writes an argument over the first key's value from `offset` on. The value grows as far as needed. */
+/** Copies argument `index` into the first key's value at `offset`, growing the value if needed. */
 function overwrite(x: Execution, handle: number, offset: number, index: number): void {
   const { args } = x;
   const { arena } = x.keyspace;

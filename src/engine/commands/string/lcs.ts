@@ -79,8 +79,9 @@ function valueAt(x: Execution, index: number): Buffer | undefined {
 }
 
 /**
- * Computes for the first i bytes of a and the first j bytes of b the length of their longest common subsequence, at
- * lengths[i × (b.length + 1) + j]. 16 bits hold it: it is at most the shorter length, whose square is under lcsCellsMax.
+ * Fills the dynamic programming table. `lengths[i × (b.length + 1) + j]` is the length of the longest common
+ * subsequence of the first i bytes of `a` and the first j bytes of `b`. 16 bits suffice, since a length
+ * cannot exceed that of the shorter input, whose square is below `limits.lcsCellsMax`.
  */
 function fillTable(a: Buffer, b: Buffer): Uint16Array {
   const width = b.length + 1;

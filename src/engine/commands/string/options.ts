@@ -29,15 +29,15 @@ export const optionsOfGetex: number = PERSIST | times;
 /** The parsed options of SET or GETEX. The next command reuses the object. */
 export const options = {
   flags: 0,
-  /** Index of the argument after EX, PX, EXAT or PXAT; 0 where none of them was given. */
+  /** The index of the argument after EX, PX, EXAT or PXAT, or 0 if none of them was given. */
   time: 0,
   /** Index of the argument after IFEQ, or the revision after IFREV. */
   comparison: 0,
 };
 
 /**
- * Reads options from argument `first` on into `options`. Replies with an error and returns false on invalid
- * input.
+ * Parses the options from argument `first` on into `options`. `allowed` is the bit mask of accepted options.
+ * Replies with an error and returns false on invalid input.
  */
 export function parseOptions(x: Execution, first: number, allowed: number): boolean {
   const { args } = x;
@@ -65,8 +65,8 @@ export function parseOptions(x: Execution, first: number, allowed: number): bool
 }
 
 /**
- * Replaces the index of IFREV's argument by its revision. Replies with an error and returns false on invalid
- * input.
+ * Parses the argument of IFREV, and replaces its index in `options.comparison` with the revision. Replies
+ * with an error and returns false on invalid input.
  */
 function takesRevision(x: Execution): boolean {
   const revision = readRevision(x, options.comparison);
@@ -74,7 +74,10 @@ function takesRevision(x: Execution): boolean {
   return revision !== undefined;
 }
 
-/** The deadline that EX, PX, EXAT or PXAT names. Replies with an error and returns 0 on invalid input. */
+/**
+ * Returns the expiry time given with EX, PX, EXAT or PXAT. Replies with an error and returns 0 on invalid
+ * input.
+ */
 export function deadlineFromOptions(x: Execution): number {
   const { flags, time } = options;
   const unitMs = (flags & (EX | EXAT)) !== 0 ? 1000 : 1;
@@ -82,8 +85,8 @@ export function deadlineFromOptions(x: Execution): number {
 }
 
 /**
- * Reads a positive expiry time in units of `unitMs`, as a Unix time if `isPoint` and otherwise relative to
- * now, and returns the deadline. Replies with an error and returns 0 if it is invalid.
+ * Reads a positive time in units of `unitMs`, and returns the expiry time. It is a Unix time if `isAbsolute`
+ * is true, and otherwise relative to now. Replies with an error and returns 0 if it is invalid.
  */
 export function readDeadline(x: Execution, index: number, unitMs: number, isPoint: boolean): number {
   const time = readInteger(x, index);
@@ -122,7 +125,7 @@ function rivalsOf(option: number): number {
   }
 }
 
-/** The option that an argument names; 0 where it names none. */
+/** Returns the flag of the option in argument `i`, or 0 if the argument is not an option. */
 function optionAt(args: Arguments, i: number): number {
   switch (args.lengthOf(i)) {
     case 2:

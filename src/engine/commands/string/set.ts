@@ -22,7 +22,7 @@ import {
   XX,
 } from "./options.ts";
 
-/** SET with its older forms, and GETEX, which shares the options for deadlines. */
+/** SET and its variants, and GETEX, which shares SET's expiry options. */
 export const setCommands: EngineCommands = {
   set: { run: set, since: 1, allocates: "request", event: ["string", "set"] },
   setnx: { run: setnx, since: 1, allocates: "request", event: ["string", "set"] },
@@ -63,15 +63,15 @@ function setIf(x: Execution, flags: number, comparison: number, deadline: number
   const keeps = (flags & KEEPTTL) !== 0 && old !== 0;
   const written = keeps ? putArgument(x, 1, 2, deadlineOf(x.keyspace.arena, old)) : setUntil(x, 2, deadline);
   if ((flags & GET) !== 0) return;
-  // Reply with the revision for the client's next IFREV, or with 0 if the deadline has passed and left no
-  // key.
+  // Reply with the new revision, which the client needs for its next IFREV. It is 0 if the expiry time was in
+  // the past, so that no key was stored.
   if ((flags & IFREV) !== 0) x.out.integer(written === 0 ? 0 : modifiedOf(x.keyspace.arena, written));
   else x.out.ok();
 }
 
 /**
- * The record that SET replaces. GET and IFEQ want a string: for another type, replies with an error and
- * returns undefined.
+ * Returns the handle of the record that SET replaces, or 0 for a missing key. GET and IFEQ require a string:
+ * for another type, replies with an error and returns undefined.
  */
 function findOld(x: Execution, flags: number): number | undefined {
   if ((flags & GET) !== 0) return readString(x, 1);
@@ -86,7 +86,10 @@ function isAllowed(x: Execution, flags: number, comparison: number, old: number)
   return true;
 }
 
-/** Sets the first key until a deadline and returns its record. If the deadline has passed, removes the key and returns 0. */
+/**
+ * Sets the first key to argument `value` with the expiry time `deadline` (0 for none), and returns its record
+ * handle. If that time has passed, deletes the key and returns 0.
+ */
 function setUntil(x: Execution, value: number, deadline: number): number {
   if (deadline === 0) return putArgument(x, 1, value, 0);
   if (!hasPassed(x, deadline)) return putWithDeadline(x, value, deadline);

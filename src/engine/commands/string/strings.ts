@@ -47,10 +47,13 @@ function mget(x: Execution): void {
   for (let i = 1; i < count; i++) replyValueOrNull(x, found[i]!);
 }
 
-/** The most bytes of framing around a value in a reply. */
+/** The maximum bytes of RESP framing around a value in a reply. */
 const bulkHeaderBytes = 32;
 
-/** The records that the running MGET has found. It sums their lengths before it writes any. */
+/**
+ * The record handles that the running MGET has found. It keeps them to check the total size before writing
+ * any value.
+ */
 let found = new Int32Array(64);
 
 function getdel(x: Execution): void {
