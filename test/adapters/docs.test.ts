@@ -6,11 +6,11 @@ import { test } from "node:test";
 
 const root = join(import.meta.dirname, "../../..");
 
-test("what docs/guides/adapters.md shows is what the compiler takes", () => {
+test("the examples in docs/guides/adapters.md type-check", () => {
   const page = readFileSync(join(root, "docs/guides/adapters.md"), "utf8");
   const snippets = [...page.matchAll(/^```ts\n(.*?)^```/gms)].map((match) => match[1]!);
   assert.equal(snippets.length, 3);
-  // Beside node_modules, and inside of the package, so that `kvorum` is this one.
+  // The directory is inside the package, next to node_modules, so that `kvorum` resolves to this package.
   const folder = mkdtempSync(join(root, "dist/docs-"));
   try {
     for (const [i, snippet] of snippets.entries()) writeFileSync(join(folder, `${i}.ts`), snippet);

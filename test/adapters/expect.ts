@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 
-/** The matchers that `@keyv/test-suite` uses. What is not here is no function, and its test fails. */
+/**
+ * The matchers that `@keyv/test-suite` uses. Any other matcher is undefined, so a test that calls it fails.
+ */
 export function expect(actual: unknown): Matchers {
   return {
     toBe: (expected) => assert.ok(Object.is(actual, expected), `${String(actual)} is ${String(expected)}`),

@@ -32,7 +32,7 @@ after(async () => {
   await node[Symbol.asyncDispose]();
 });
 
-/** An application of which every instance could be a process of its own: all they share is the store. */
+/** An application whose instances could be separate processes: they share only the store. */
 class Application {
   readonly #server: Server;
   /** The browser. */
@@ -68,7 +68,7 @@ class Application {
     return response.text();
   }
 
-  /** As the same browser that a balancer sends to another instance. */
+  /** The same browser, routed to another instance by a load balancer. */
   follow(other: Application): void {
     this.#cookie = other.#cookie;
   }
@@ -86,7 +86,7 @@ async function onlySession(): Promise<string> {
   return keys[0]!;
 }
 
-test("who logs in is known, also to another instance, until the logout", async () => {
+test("a login is valid on every instance until logout", async () => {
   await using one = new Application();
   await using two = new Application();
   assert.equal(await one.get("/who"), "nobody");
@@ -99,7 +99,7 @@ test("who logs in is known, also to another instance, until the logout", async (
   assert.deepEqual(await gather(client.scan({ match: `${prefix}*` })), []);
 });
 
-test("a session without an end lives for a day; one with an end as long as its cookie", async () => {
+test("a session expires with its cookie, or after a day if the cookie has no expiry", async () => {
   await using app = new Application();
   await app.get("/login?user=bob");
   const dayMs = 86_400_000;
@@ -113,7 +113,7 @@ test("a session without an end lives for a day; one with an end as long as its c
   await short.get("/logout");
 });
 
-test("a request that changes nothing moves the end, and leaves the data alone", async () => {
+test("a request that changes nothing extends the expiry and leaves the data alone", async () => {
   await using app = new Application(60_000);
   await app.get("/login?user=carol");
   const key = await onlySession();
@@ -125,7 +125,7 @@ test("a request that changes nothing moves the end, and leaves the data alone", 
   await app.get("/logout");
 });
 
-test("a session that has expired is nobody's", async () => {
+test("an expired session is no longer logged in", async () => {
   await using app = new Application(60_000);
   await app.get("/login?user=dan");
   const key = await onlySession();
@@ -134,7 +134,7 @@ test("a session that has expired is nobody's", async () => {
   assert.equal(await app.get("/who"), "nobody");
 });
 
-test("a session gets a new id, and the old one is of no use", async () => {
+test("regenerating a session id invalidates the old id", async () => {
   await using app = new Application();
   await app.get("/login?user=eve");
   const key = await onlySession();
@@ -143,7 +143,7 @@ test("a session gets a new id, and the old one is of no use", async () => {
   await app.get("/logout");
 });
 
-test("all, length and clear see the sessions of the prefix alone", async () => {
+test("all, length and clear see only the sessions under the prefix", async () => {
   await client.set("sessionless", "stays");
   const cookie = { originalMaxAge: null };
   for (const sid of ["a", "b"])
@@ -165,19 +165,19 @@ test("all, length and clear see the sessions of the prefix alone", async () => {
   assert.equal(await client.get("sessionless"), "stays");
 });
 
-/** What a method of a store calls back with. */
+/** Resolves with the result that a store method passes to its callback. */
 function result<T>(call: (callback: (error?: unknown, value?: T) => void) => void): Promise<T> {
   return new Promise((resolve, reject) => {
     call((error, value) => (error ? reject(error) : resolve(value as T)));
   });
 }
 
-test("a session that was only touched for long outlives being saved in the middle of a request", async () => {
+test("a session kept alive only by touches survives a save in the middle of a request", async () => {
   const maxAge = 60_000;
   await using app = new Application(maxAge);
   await app.get("/login?user=frank");
   const key = await onlySession();
-  // As after 70 s with a request that changed nothing after 50 s.
+  // Simulates the state after 70 s, with a request at 50 s that changed nothing.
   const { cookie, ...data } = JSON.parse((await client.get(key))!);
   const expires = new Date(Date.now() - 10_000).toISOString();
   await client.set(key, JSON.stringify({ ...data, cookie: { ...cookie, expires } }), { ttl: 40_000 });
@@ -188,11 +188,11 @@ test("a session that was only touched for long outlives being saved in the middl
   await app.get("/logout");
 });
 
-test("a session comes back as it was set, and a touch moves the end of its cookie alone", async () => {
+test("a session round-trips, and a touch changes only the expiry of its cookie", async () => {
   const session = (maxAge: number, user = "a") => {
     return { cookie: { originalMaxAge: maxAge, expires: new Date(Date.now() + maxAge) }, user };
   };
-  /** What `get` and `all` give for the only session, and in how many ms its cookie ends. */
+  /** Returns the only session as `get` and `all` report it, and the ms until its cookie expires. */
   const read = async () => {
     const got = await result<SessionData | null>((done) => store.get("a", done));
     const all = await result<StoredSession[] | null>((done) => store.all(done));
@@ -217,7 +217,7 @@ test("a session comes back as it was set, and a touch moves the end of its cooki
   await result<void>((done) => store.destroy("a", done));
 });
 
-test("ttl is for sessions whose cookie has no end: a number, also in text; 0 is for ever", async () => {
+test("ttl applies to cookies without an expiry, may be a numeric string, and 0 means no expiry", async () => {
   const endless = { cookie: { originalMaxAge: null }, user: "a" };
   const ending = { cookie: { originalMaxAge: 1, expires: new Date(Date.now() + 500_000) }, user: "b" };
   const invalid = { cookie: { originalMaxAge: null, expires: new Date(Number.NaN) }, user: "c" };
@@ -254,7 +254,7 @@ test("ttl is for sessions whose cookie has no end: a number, also in text; 0 is 
   await result<void>((done) => new KvorumStore({ keys: client.prefix("one:") }).clear(done));
 });
 
-test("options of connect-redis are refused, and the error names those that there are", () => {
+test("connect-redis options are rejected, and the error lists the valid options", () => {
   for (const options of [
     { client, prefix: "sess:" },
     { keys: client, prefix: "sess:" },
@@ -270,7 +270,7 @@ test("options of connect-redis are refused, and the error names those that there
   assert.ok(new KvorumStore({ keys: client, ...{ prefix: undefined } }));
 });
 
-test("a ttl that is in seconds, as connect-redis has it, is warned of", async () => {
+test("a ttl in seconds, as in connect-redis, causes a warning", async () => {
   const warnings: string[] = [];
   const listen = (warning: Error): unknown => warnings.push(warning.message);
   process.on("warning", listen);
@@ -290,7 +290,7 @@ test("a ttl that is in seconds, as connect-redis has it, is warned of", async ()
   );
 });
 
-test("with disableTouch, requests that change nothing leave the end where it is", async () => {
+test("with disableTouch, requests that change nothing do not extend the expiry", async () => {
   const still = new KvorumStore({ keys: client.prefix("one:"), disableTouch: true });
   const session = { cookie: { originalMaxAge: 90_000, expires: new Date(Date.now() + 90_000) }, user: "a" };
   await result<void>((done) => still.set("a", session, done));
@@ -300,7 +300,7 @@ test("with disableTouch, requests that change nothing leave the end where it is"
   await result<void>((done) => still.clear(done));
 });
 
-test("a prefix with characters of patterns is taken as it is", async () => {
+test("glob characters in a prefix are treated literally", async () => {
   const odd = new KvorumStore({ keys: client.prefix("s[ab]*?:") });
   const session = { cookie: { originalMaxAge: null }, user: "x" };
   await client.set("sa1:1", "stays");
@@ -314,14 +314,14 @@ test("a prefix with characters of patterns is taken as it is", async () => {
   assert.equal(await client.get("sa1:1"), "stays");
 });
 
-test("a cluster that cannot be reached is an error of the request", async () => {
+test("an unreachable cluster fails the request", async () => {
   await using gone = new KvClient({ addresses: ["127.0.0.1:1"], timeout: 50 });
   const lost = new KvorumStore({ keys: gone });
   const error = await new Promise((resolve) => lost.get("a", resolve));
   assert.match(String(error), /KvClientError/);
 });
 
-test("sessions that are too much for one reply are counted and listed all the same", async () => {
+test("sessions that do not fit in one reply are still counted and listed", async () => {
   await new Promise((resolve) => store.clear(resolve));
   const text = JSON.stringify({ cookie: {}, user: "x".repeat(5_000_000) });
   for (const id of ["a", "b"]) await client.set(prefix + id, text);

@@ -52,7 +52,7 @@ test("Keyv finds what the first release wrote", async () => {
   assert.deepEqual(await keyvOf({ namespace: "" }).get("none"), [1]);
 });
 
-test("who misses a key that the first release stored without its namespace is told where it is", async () => {
+test("a miss on a key that the first release stored without its namespace reports where the key is", async () => {
   const warnings: string[] = [];
   const listen = (warning: Error): unknown => warnings.push(warning.message);
   process.on("warning", listen);

@@ -22,7 +22,7 @@ after(async () => {
   await node[Symbol.asyncDispose]();
 });
 
-/** The suite is written for vitest, of which it uses these. */
+/** The suite is written for vitest. These are the parts of vitest that it uses. */
 function asVitest(): Parameters<typeof suite>[0] {
   const it = (name: string, body: (t: object) => unknown): void => {
     test(name, async () => {
@@ -42,14 +42,14 @@ function asVitest(): Parameters<typeof suite>[0] {
   return { it, beforeEach, afterEach } as unknown as Parameters<typeof suite>[0];
 }
 
-/** One store for each use, as the suite asks for it; its options outlive it. */
+/** The suite requires a new store for each use. The options outlive the store. */
 const opts = new KvorumKeyv(undefined as never).opts;
 function store(): KvorumKeyv {
   const made = new KvorumKeyv(client.prefix("cache:"));
   return Object.assign(made, { opts });
 }
 
-/** As programs have it that came from `@keyv/redis`. */
+/** The configuration of programs that migrated from `@keyv/redis`. */
 class BareKeyv extends Keyv {
   constructor(options: KeyvOptions) {
     super({ ...options, useKeyPrefix: false });
@@ -65,7 +65,7 @@ describe("@keyv/test-suite, useKeyPrefix: false: iterators", () =>
 for (const useKeyPrefix of [true, false]) {
   const options = { useKeyPrefix, throwOnErrors: true };
 
-  test(`namespaces have keys of their own, and clear deletes those alone: useKeyPrefix ${useKeyPrefix}`, async () => {
+  test(`namespaces have separate keys, and clear deletes only its own: useKeyPrefix ${useKeyPrefix}`, async () => {
     const [users, orders, none] = ["users", "orders", ""].map(
       (namespace) => new Keyv({ store: store(), namespace, ...options }),
     ) as [Keyv, Keyv, Keyv];
@@ -111,7 +111,7 @@ for (const useKeyPrefix of [true, false]) {
     assert.deepEqual(await gather(client.scan({ match: "cache:*" })), []);
   });
 
-  test(`a namespace that is changed later holds for everything: useKeyPrefix ${useKeyPrefix}`, async () => {
+  test(`a namespace that is changed later applies to every operation: useKeyPrefix ${useKeyPrefix}`, async () => {
     const keyv = new Keyv({ store: store(), namespace: "", ...options });
     await keyv.set("a", 0);
     for (const [value, namespace] of ["one", "two"].entries()) {
@@ -129,7 +129,7 @@ for (const useKeyPrefix of [true, false]) {
   });
 }
 
-test("a namespace is not cleared with one that its name begins with", async () => {
+test("clearing a namespace does not clear another whose name begins with it", async () => {
   const [app, users] = ["app", "app:users"].map(
     (namespace) => new BareKeyv({ store: store(), namespace }),
   ) as [Keyv, Keyv];
@@ -141,7 +141,7 @@ test("a namespace is not cleared with one that its name begins with", async () =
   await users.clear();
 });
 
-test("Keyvs that share a store keep their keys apart, as long as Keyv puts the namespace in front of them", async () => {
+test("Keyvs that share a store keep their keys apart, as long as Keyv prefixes them with the namespace", async () => {
   const shared = store();
   const [users, orders, none] = ["users", "orders", ""].map(
     (namespace) => new Keyv({ store: shared, namespace }),
@@ -181,7 +181,7 @@ test("any number of Keyvs may share a store", async () => {
   assert.deepEqual(warnings, []);
 });
 
-test("options of @keyv/redis are refused, and the error says what takes their place", () => {
+test("@keyv/redis options are rejected, and the error names their replacements", () => {
   for (const keys of [
     "redis://127.0.0.1:6379",
     { url: "redis://127.0.0.1:6379" },
@@ -193,7 +193,7 @@ test("options of @keyv/redis are refused, and the error says what takes their pl
     assert.throws(() => new KvorumKeyv(client, options as never), /`namespace`.* are options of Keyv/);
 });
 
-test("a ttl of 0 is none, one in text is its number, and one that is no number is refused", async () => {
+test("a ttl of 0 means no expiry, a numeric string is accepted, and a non-number is rejected", async () => {
   const keyv = new Keyv({ store: store(), namespace: "n", throwOnErrors: true });
   const raw = store();
   for (const never of [0, "0", "", null, undefined, Number.POSITIVE_INFINITY, Number.MAX_SAFE_INTEGER]) {
@@ -217,7 +217,7 @@ test("a value that Keyv does not serialize is refused with the reason", async ()
   await assert.rejects(keyv.set("a", 1), /Keyv needs `serialize`/);
 });
 
-test("what has a ttl expires in the cluster, and what has none does not", async () => {
+test("keys with a ttl expire in the cluster, and keys without one do not", async () => {
   const keyv = new Keyv({ store: store(), namespace: "n" });
   await keyv.set("short", 1, 60_000);
   await keyv.set("long", 1);
@@ -227,7 +227,7 @@ test("what has a ttl expires in the cluster, and what has none does not", async 
   await keyv.clear();
 });
 
-test("many at once: set, get, has, delete", async () => {
+test("batch set, get, has and delete", async () => {
   const keyv = new Keyv({ store: store(), namespace: "many" });
   const entries = [
     { key: "a", value: 1 },
@@ -240,7 +240,7 @@ test("many at once: set, get, has, delete", async () => {
   assert.deepEqual(await keyv.getMany(["a", "b"]), [undefined, undefined]);
 });
 
-test("clear deletes more keys than one command names, and nothing beside them", async () => {
+test("clear deletes more keys than fit in one command, and no others", async () => {
   const keyv = new Keyv({ store: store(), namespace: "big*" });
   await client.set("cache:bigger", "stays");
   const entries = Array.from({ length: 1_201 }, (_, i) => ({ key: `k${i}`, value: i }));
@@ -249,7 +249,7 @@ test("clear deletes more keys than one command names, and nothing beside them", 
   assert.deepEqual(await gather(client.scan({ match: "cache:big*" })), ["cache:bigger"]);
 });
 
-test("more entries than the client lets wait at once", async () => {
+test("a batch may exceed the client's limit of pending operations", async () => {
   const keyv = new Keyv({ store: store(), namespace: "many", throwOnErrors: true });
   const entries = Array.from({ length: 70_000 }, (_, i) => ({ key: `k${i}`, value: i }));
   const keys = entries.map(({ key }) => key);
@@ -259,7 +259,7 @@ test("more entries than the client lets wait at once", async () => {
   assert.deepEqual(await gather(client.scan({ match: "cache:many:*" })), []);
 });
 
-test("a cluster that cannot be reached is an error of Keyv, and no crash", async () => {
+test("an unreachable cluster causes a Keyv error, not a crash", async () => {
   await using gone = new KvClient({ addresses: ["127.0.0.1:1"], timeout: 50 });
   const keyv = new Keyv({ store: new KvorumKeyv(gone) });
   const errors: unknown[] = [];

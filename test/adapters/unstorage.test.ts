@@ -6,7 +6,7 @@ import { kvorumDriver } from "../../src/adapters/unstorage.ts";
 import { KvClient } from "../../src/client/api/client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 
-/** What unstorage's own suite of drivers checks, which is not published, and what it does not. */
+/** Covers the checks of unstorage's own driver suite, which is not published, and further cases. */
 let node: SpawnedNode;
 let client: KvClient;
 let storage: Storage;
@@ -34,7 +34,7 @@ test("a snapshot is restored", async () => {
   assert.deepEqual(await snapshot(storage, ""), { initial: "works" });
 });
 
-test("at first there is nothing", async () => {
+test("a new storage is empty", async () => {
   assert.equal(await storage.hasItem("s1:a"), false);
   assert.equal(await storage.getItem("s2:a"), null);
   assert.equal(await storage.getItemRaw("s2:a"), null);
@@ -42,7 +42,7 @@ test("at first there is nothing", async () => {
   await storage.clear();
 });
 
-test("items that were set are there, under their keys without a query", async () => {
+test("items are stored under their keys, without the query string", async () => {
   await storage.setItem("s1:a", "test_data");
   await storage.setItem("s2:a", "test_data");
   await storage.setItem("s3:a?q=1", "test_data");
@@ -54,7 +54,7 @@ test("items that were set are there, under their keys without a query", async ()
   assert.equal(await client.get("app:s1:a"), "test_data");
 });
 
-test("keys are given out down to a depth", async () => {
+test("keys are listed up to a maximum depth", async () => {
   const keys = ["d0_0", "d0:d1_0", "d0:d1_1", "d0:d1:d2_0", "d0:d1:d2_1"];
   for (const key of keys) await storage.setItem(key, "x");
   assert.deepEqual(await storage.getKeys(undefined, { maxDepth: 0 }), ["d0_0"]);
@@ -62,7 +62,7 @@ test("keys are given out down to a depth", async () => {
   assert.deepEqual(await sorted(storage.getKeys(undefined, { maxDepth: 2 })), [...keys].sort());
 });
 
-test("objects, what has toJSON, numbers and truth values survive", async () => {
+test("objects, values with toJSON, numbers and booleans round-trip", async () => {
   const twice = { toJSON: () => ({ serialized: "works" }) };
   const values: Readonly<Record<string, object | number | boolean>> = {
     o: { json: 1 },
@@ -81,7 +81,7 @@ test("what cannot be serialized is refused", async () => {
   await assert.rejects(storage.setItem("bad", new Test()), /Cannot stringify value/);
 });
 
-test("bytes survive as they are", async () => {
+test("bytes round-trip unchanged", async () => {
   const bytes = new Uint8Array([0, 1, 2, 0xff, 0xfe]);
   await storage.setItemRaw("raw.bin", bytes);
   assert.deepEqual(Buffer.from((await storage.getItemRaw("raw.bin")) as Buffer), Buffer.from(bytes));
@@ -115,7 +115,7 @@ test("raw items are the bytes of any buffer and of any view of it", async () => 
   assert.equal(await storage.hasItem("text"), false);
 });
 
-test("what would not come back as it is, is refused as a raw item", async () => {
+test("a value that would not round-trip is rejected as a raw item", async () => {
   for (const [value, type] of [
     [{ a: 1 }, "Object"],
     [[1, 2], "Array"],
@@ -130,7 +130,7 @@ test("what would not come back as it is, is refused as a raw item", async () => 
   assert.equal(await storage.hasItem("raw"), false);
 });
 
-test("keys with unusual characters are found, and cleared by their base alone", async () => {
+test("keys with unusual characters are found, and cleared only by their own base", async () => {
   const keys = ["a*:1", "a[b]:1", "ab:1", "a\\b:1", "a b:ü🙂", "__proto__:x"];
   for (const key of keys) await storage.setItem(key, key);
   const stored = ["a*:1", "a[b]:1", "ab:1", "a:b:1", "a b:ü🙂", "__proto__:x"];
@@ -144,7 +144,7 @@ test("keys with unusual characters are found, and cleared by their base alone", 
   );
 });
 
-test("meta data of a program's own is beside the ttl, and goes with the item where that is asked for", async () => {
+test("custom metadata is returned with the ttl, and is removed with the item on request", async () => {
   const mtime = new Date(0);
   await storage.setItem("a", "x", { ttl: 60 });
   await storage.setMeta("a", { mtime, by: "Alice" });
@@ -156,7 +156,7 @@ test("meta data of a program's own is beside the ttl, and goes with the item whe
   assert.deepEqual({ ...(await storage.getMeta("a")) }, {});
 });
 
-test("a listener hears of the changes that its own storage makes", async () => {
+test("a listener is notified of the changes that its own storage makes", async () => {
   const changes: string[] = [];
   const unwatch = await storage.watch((event, key) => changes.push(`${event} ${key}`));
   await storage.setItem("a", 1);
@@ -167,7 +167,7 @@ test("a listener hears of the changes that its own storage makes", async () => {
   assert.deepEqual(changes, ["update a", "update b", "remove a"]);
 });
 
-test("many at once", async () => {
+test("batch operations", async () => {
   await storage.setItems([
     { key: "t:1", value: "one" },
     { key: "t:2?q=1", value: "two" },
@@ -179,7 +179,7 @@ test("many at once", async () => {
   ]);
 });
 
-test("items are removed, alone and all of a mount", async () => {
+test("items are removed individually and by mount", async () => {
   storage.mount("a", kvorumDriver({ keys: client.prefix("mount:") }));
   for (const key of ["a:1", "a:2", "b:1"]) await storage.setItem(key, "x");
   await storage.removeItem("a:1");
@@ -190,7 +190,7 @@ test("items are removed, alone and all of a mount", async () => {
   await storage.unmount("a");
 });
 
-test("a ttl is in seconds: the item's own, or the driver's; it is told", async () => {
+test("a ttl is in seconds, comes from the item or the driver, and is reported", async () => {
   await storage.setItem("own", "x", { ttl: 60 });
   const { ttl = 0 } = await storage.getMeta("own");
   assert.ok(ttl > 30 && ttl <= 60, String(ttl));
@@ -201,7 +201,7 @@ test("a ttl is in seconds: the item's own, or the driver's; it is told", async (
   await short.clear();
 });
 
-test("a ttl of 0 is none, whatever the driver's own; one in text is its number", async () => {
+test("a ttl of 0 means no expiry and overrides the driver's, and a numeric string is accepted", async () => {
   const short = createStorage({ driver: kvorumDriver({ keys: client.prefix("short:"), ttl: 30 }) });
   for (const [options, mostMs] of [
     ...[0, "0", "", false, Number.POSITIVE_INFINITY, Number.MAX_SAFE_INTEGER].map(
@@ -236,7 +236,7 @@ test("a ttl of 0 is none, whatever the driver's own; one in text is its number",
   await short.clear();
 });
 
-test("options of the driver for Redis are refused, and the error names those that there are", () => {
+test("options of the Redis driver are rejected, and the error lists the valid options", () => {
   for (const options of [
     { url: "redis://127.0.0.1:6379" },
     { keys: client, base: "app" },
@@ -251,7 +251,7 @@ test("options of the driver for Redis are refused, and the error names those tha
   assert.throws(() => kvorumDriver({ keys: client, ttl: "1h" as never }), /ttl must be a number of seconds/);
 });
 
-test("two storages of one client, and a mount, keep out of each other", async () => {
+test("two storages on one client, and a mount, are isolated from each other", async () => {
   const other = createStorage({ driver: kvorumDriver({ keys: client.prefix("other:") }) });
   storage.mount("mounted", kvorumDriver({ keys: client.prefix("mount:") }));
   await other.setItem("a", "theirs");

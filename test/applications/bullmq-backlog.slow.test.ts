@@ -17,7 +17,7 @@ after(async () => {
   await node[Symbol.asyncDispose]();
 });
 
-/** Writes jobs as BullMQ keeps them, in a fraction of the time that it takes to add them and to do them. */
+/** Writes jobs directly in BullMQ's storage format, which is much faster than adding and processing them. */
 async function fill(state: "wait" | "completed", jobs: number): Promise<void> {
   using client = await RawClient.connect(node.port);
   await client.call("FLUSHALL");
@@ -29,7 +29,7 @@ async function fill(state: "wait" | "completed", jobs: number): Promise<void> {
     assert.equal(await client.call("EVAL", script, 1, `bull:mails:${state}`, from), 1);
 }
 
-test("a worker that keeps 100 completed jobs finishes one behind 5,000 others", async () => {
+test("a worker that keeps 100 completed jobs finishes one after 5,000 others", async () => {
   await fill("completed", 5_000);
   const worker = new Worker("mails", async () => {}, { ...options(), removeOnComplete: { count: 100 } });
   try {

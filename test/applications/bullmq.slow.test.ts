@@ -10,9 +10,10 @@ const delayMs = 1_500;
 const program: Application = async ({ addresses, loseLeader }) => {
   const [connection, other] = [addresses[0]!, addresses[1]!];
   const queue = new Queue("mails", { connection });
-  // By default it begins at `$`, and says that it is ready before that read has reached the store: it can miss the first job.
+  // By default it starts at `$` and reports ready before that read has reached the store, so it can miss the
+  // first job.
   const events = new QueueEvents("mails", { connection: other, lastEventId: "0" });
-  /** How often each job was done. */
+  /** How many times each job was processed. */
   const done = new Map<string, number>();
   const order: { readonly name: string; readonly at: number }[] = [];
   const work = async (job: { readonly id?: string; readonly name: string }): Promise<string> => {
@@ -52,7 +53,7 @@ const program: Application = async ({ addresses, loseLeader }) => {
       const some = Array.from({ length: 10 }, (_, n) => ({ name: "many", data: { n: i + n } }));
       for (const job of await queue.addBulk(some)) added.push(job.id!);
       if (i !== jobs / 2) continue;
-      // The leader dies between the runs of a repeated job, and while calls wait for their turn.
+      // The leader dies between the runs of a repeated job, and while calls are queued.
       await queue.upsertJobScheduler("tick", { every: 400, limit: 3 }, { name: "repeated" });
       limitedFrom = performance.now();
       await limited.addBulk(Array.from({ length: 10 }, () => ({ name: "call", data: {} })));
@@ -77,4 +78,4 @@ const program: Application = async ({ addresses, loseLeader }) => {
 };
 
 for (const { where, options, lend } of stores)
-  test(`bullmq does each job once ${where}`, options, () => lend(program));
+  test(`bullmq processes each job once ${where}`, options, () => lend(program));

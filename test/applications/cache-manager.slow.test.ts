@@ -44,4 +44,4 @@ const program: Application = async ({ address, loseLeader }) => {
 };
 
 for (const { where, options, lend } of stores)
-  test(`cache-manager computes what is not there, once ${where}`, options, () => lend(program));
+  test(`cache-manager computes a missing value once ${where}`, options, () => lend(program));

@@ -25,13 +25,13 @@ import { until } from "../support/until.ts";
 
 /** How a program reaches the leader in one mode. */
 interface Way {
-  /** A new client of ioredis, which is closed for the program. */
+  /** Creates an ioredis client. The test closes it for the program. */
   connect(): Redis | Cluster;
   /** Options for node-redis. */
   readonly nodeRedis: { name: string; sentinelRootNodes: Address[] } | Parameters<typeof createCluster>[0];
 }
 
-/** A program whose connections lead to the leader. `name` keeps its keys apart from those of other programs. */
+/** A program that connects to the leader. `name` keeps its keys apart from those of other programs. */
 type Program = (way: Way, name: string, loseLeader: () => Promise<void>) => Promise<void>;
 
 /** When the leader dies, one worker is in the middle of jobs, more jobs are queued, and another worker waits for its first one. */
@@ -42,7 +42,7 @@ const bullmq: Program = async ({ connect }, name, loseLeader) => {
   const added: string[] = [];
   const add = async (queue: Queue, count: number): Promise<void> => {
     const names = Array.from({ length: count }, (_, i) => `job-${added.length + i}`);
-    // With an id of its own, a job that the client sends again is added once.
+    // An explicit id ensures that a job is added only once if the client resends it.
     await queue.addBulk(names.map((jobId) => ({ name: jobId, data: {}, opts: { jobId } })));
     added.push(...names);
   };
@@ -96,7 +96,10 @@ const rateLimiter: Program = async ({ connect }, name, loseLeader) => {
   await assert.rejects(limiter.consume("visitor"), RateLimiterRes);
 };
 
-/** One server speaks, and the visitor of another one hears it. What is said while the adapter connects anew may be lost. */
+/**
+ * One server emits and a visitor of another receives. Events emitted while the adapter reconnects may be
+ * lost.
+ */
 function socketIo(adapterOf: (way: Way, name: string) => Parameters<Server["adapter"]>[0]): Program {
   return async (way, name, loseLeader) => {
     const listener = createServer().listen(0, "127.0.0.1");
@@ -139,7 +142,7 @@ const connectRedis: Program = async ({ nodeRedis }, name, loseLeader) => {
   }
 };
 
-/** The cache takes a failure for a miss, so a program sees no errors. */
+/** The cache treats a failure as a miss, so the program sees no errors. */
 const cacheManager: Program = async ({ nodeRedis }, namespace, loseLeader) => {
   const client = "name" in nodeRedis ? createSentinel(nodeRedis) : createCluster(nodeRedis);
   const store = new KeyvRedis(client as never);
@@ -153,7 +156,7 @@ const cacheManager: Program = async ({ nodeRedis }, namespace, loseLeader) => {
   }
 };
 
-/** During an election node-redis lets its callers fail. */
+/** During an election, node-redis rejects calls. */
 async function retried<T>(call: () => Promise<T>): Promise<T> {
   for (;;) {
     try {
@@ -178,14 +181,14 @@ const programs = {
   "cache-manager keeps its page": cacheManager,
 };
 
-test("applications lose their own connections with the leader", {
+test("applications recover when they lose their connections to the leader", {
   concurrency: true,
   timeout: 120_000,
 }, async (t) => {
   // On a busy machine members take seconds to compile the scripts of BullMQ.
   await using cluster = await startSentinels("--write-timeout", "60000");
   const leader = await cluster.leader("n1");
-  // The workers of BullMQ insist on this option.
+  // BullMQ workers require this option.
   const redisOptions = { maxRetriesPerRequest: null };
   const sentinels = ids.map((id) => sentinelOf(cluster, id));
   const members = ids.map((id) => cluster.addressOf(id));

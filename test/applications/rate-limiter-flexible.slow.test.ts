@@ -5,7 +5,7 @@ import { RateLimiterQueue, RateLimiterRedis, RateLimiterRes } from "rate-limiter
 import { createClient } from "redis";
 import { type Application, stores } from "./stores.ts";
 
-/** How many of so many requests at once are let through. */
+/** Returns how many of the given number of concurrent requests are allowed. */
 async function allowed(limiter: RateLimiterRedis, key: string, requests: number): Promise<number> {
   const results = await Promise.allSettled(Array.from({ length: requests }, () => limiter.consume(key)));
   for (const result of results)

@@ -6,7 +6,7 @@ import { type Application, stores } from "./stores.ts";
 
 const program: Application = async ({ addresses, loseLeader }) => {
   const clients = addresses.map((address) => new Redis(address));
-  // Many programs, each with a connection to one store: its members are no independent servers.
+  // Several programs, each connected to the same store: its members are not independent servers.
   const programs = clients.map((client) => new Redlock([client], { retryCount: 2_000, retryDelay: 20 }));
   try {
     const held = await programs[0]!.lock(["account:1", "account:2"], 60_000);
@@ -39,4 +39,4 @@ const program: Application = async ({ addresses, loseLeader }) => {
 };
 
 for (const { where, options, lend } of stores)
-  test(`redlock gives a lock to one at a time ${where}`, options, () => lend(program));
+  test(`redlock grants a lock to one holder at a time ${where}`, options, () => lend(program));

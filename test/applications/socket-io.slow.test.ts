@@ -46,7 +46,7 @@ for (const [name, adapterOf] of Object.entries(adapters)) {
         visitor.on("question", (answer: (i: number) => void) => answer(i));
         await visitor.emitWithAck("enter", i === 2 ? "cellar" : "hall");
       }
-      // Servers have to know of each other before they can ask all.
+      // The servers must discover each other before a request can reach all of them.
       for (const server of servers)
         while ((await server.fetchSockets().catch(() => [])).length < 3) await pause();
       const hears = async (expected: readonly string[][]): Promise<void> => {
@@ -69,7 +69,8 @@ for (const [name, adapterOf] of Object.entries(adapters)) {
     } finally {
       for (const visitor of visitors) visitor.disconnect();
       await Promise.all(servers.map((server) => server.close()));
-      // The adapter does not wait for the replies to its last commands. One that reads a stream with BLOCK gets none for long.
+      // The adapter does not wait for the replies to its last commands. One that reads a stream with BLOCK
+      // waits a long time for its reply.
       const answered = clients.map((client) => client.ping().catch(() => {}));
       await Promise.race([Promise.all(answered), new Promise((resolve) => setTimeout(resolve, 500))]);
       for (const client of clients) client.disconnect();

@@ -4,18 +4,18 @@ import { killAsLeader } from "../support/clients/leader.ts";
 import { Cluster } from "../support/cluster.ts";
 import { redis, startRedis } from "../support/redis-server.ts";
 
-/** Where an application finds its store. */
+/** The address of an application's store. */
 export interface Store {
-  /** What its users would put into the place of Redis' address. */
+  /** The address that users would configure instead of the Redis address. */
   readonly address: Address;
-  /** The same store at all its members. */
+  /** The addresses of all members of the store. */
   readonly addresses: readonly Address[];
   /** Kills the leader with SIGKILL, if there is one. */
   loseLeader(): Promise<void>;
 }
 
 const ids = ["n1", "n2", "n3"];
-/** A busy machine takes most of it to start the members. */
+/** On a busy machine, starting the members takes most of this time. */
 const timeout = 120_000;
 
 /** A program that was written for Redis. */
@@ -23,9 +23,9 @@ export type Application = (store: Store) => Promise<void>;
 
 interface Lender {
   readonly where: string;
-  /** For the test that uses the store. */
+  /** Options for the test that uses the store. */
   readonly options: TestOptions;
-  /** Starts a store, runs the program with it, and ends the store. */
+  /** Starts a store, runs the program with it, and stops the store. */
   lend(program: Application): Promise<void>;
 }
 
@@ -45,7 +45,7 @@ export const stores: readonly Lender[] = [
     options: { timeout },
     async lend(program) {
       await using cluster = await Cluster.start(...ids);
-      // A program starts at a store that is up: each member has connected to the leader.
+      // The program starts only when the store is up, that is, when each member has connected to the leader.
       for (const id of ids) await cluster.call(id, "DEL", "absent");
       const leader = await cluster.leader("n1");
       const survivors = ids.filter((id) => id !== leader);

@@ -13,7 +13,7 @@ function at(port: number): string[] {
   return ["-c", `127.0.0.1:${port}`];
 }
 
-/** Adds one to two counters, again and again, in one transaction each time. */
+/** Repeatedly increments two counters in one transaction. */
 async function countOn(client: RawClient, isOver: () => boolean): Promise<number> {
   let done = 0;
   while (!isOver()) {
@@ -26,7 +26,7 @@ async function countOn(client: RawClient, isOver: () => boolean): Promise<number
   return done;
 }
 
-test("a backup of a node under load is one of its states, and a new node starts from it", async () => {
+test("a backup of a node under load is consistent, and a new node starts from it", async () => {
   using folder = new TemporaryFolder();
   const file = join(folder.path, "backup.kvorum");
   let before = 0;
@@ -68,7 +68,7 @@ test("a backup of a node under load is one of its states, and a new node starts 
   }
 });
 
-test("a backup replaces no file, and a failed one leaves none behind", async () => {
+test("a backup never overwrites a file, and a failed one leaves no file", async () => {
   using folder = new TemporaryFolder();
   const file = join(folder.path, "backup.kvorum");
   await using node = await SpawnedNode.startIn(join(folder.path, "n1"));
@@ -85,7 +85,7 @@ test("a backup replaces no file, and a failed one leaves none behind", async () 
   assert.deepEqual(readdirSync(folder.path).sort(), ["backup.kvorum", "n1"]);
 });
 
-test("a damaged backup is refused before anything is written, and so is a directory with something in it", async () => {
+test("a damaged backup or a non-empty directory is rejected before anything is written", async () => {
   using folder = new TemporaryFolder();
   const file = join(folder.path, "backup.kvorum");
   const data = join(folder.path, "n1");
@@ -108,7 +108,7 @@ test("a damaged backup is refused before anything is written, and so is a direct
   assert.ok(!existsSync(empty));
 });
 
-test("BACKUP is for one snapshot a connection, read within its bounds, and ended once", async () => {
+test("BACKUP allows one snapshot per connection, checks read bounds, and ends only once", async () => {
   using folder = new TemporaryFolder();
   await using node = await SpawnedNode.startIn(join(folder.path, "n1"));
   using client = await RawClient.connect(node.port);

@@ -10,7 +10,7 @@ import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 
-/** What a node may do to who takes a backup from it: nothing must be left behind then. */
+/** Ways in which a node can fail during a backup. None of them may leave a file behind. */
 
 const piece = limits.backupDownloadBytes;
 const begun = `%3\r\n$2\r\nid\r\n:1\r\n$5\r\nbytes\r\n:${2 * piece}\r\n$5\r\nindex\r\n:1\r\n`;
@@ -19,7 +19,9 @@ function bulk(length: number): string {
   return `$${length}\r\n${"z".repeat(length)}\r\n`;
 }
 
-/** A server that lets everybody in and answers what follows with these, one a command; then it falls silent. */
+/**
+ * A server that accepts every client, sends the given replies, one per command, and then stops responding.
+ */
 class Impostor {
   readonly #server: net.Server;
   readonly port: number;
@@ -55,7 +57,7 @@ function backupFrom(port: number, file: string): Promise<Ending> {
   return runKvorum(["backup", file, "-c", `127.0.0.1:${port}`]);
 }
 
-/** Its bytes are damaged: only what is the size of a backup, and none. */
+/** The bytes are damaged: they have the size of a backup but are not one. */
 const damaged = [begun, bulk(piece), bulk(piece), "+OK\r\n"];
 
 const cases: readonly (readonly [what: string, replies: readonly string[], error: RegExp])[] = [
@@ -72,7 +74,7 @@ const cases: readonly (readonly [what: string, replies: readonly string[], error
 ];
 
 for (const [what, replies, error] of cases) {
-  test(`where ${what}, there is one line and no file`, async () => {
+  test(`when ${what}, the backup prints one line and leaves no file`, async () => {
     using folder = new TemporaryFolder();
     using server = await Impostor.start(...replies);
     const { code, stdout, stderr } = await backupFrom(server.port, join(folder.path, "file"));
@@ -84,7 +86,7 @@ for (const [what, replies, error] of cases) {
 }
 
 for (const signal of ["SIGINT", "SIGTERM"] as const) {
-  test(`${signal} in the midst leaves no file`, async () => {
+  test(`${signal} during a backup leaves no file`, async () => {
     using folder = new TemporaryFolder();
     using server = await Impostor.start(begun, bulk(piece));
     const file = join(folder.path, "file");
@@ -97,7 +99,7 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) {
   });
 }
 
-test("what a killed backup has left is named, and --force takes its place", async () => {
+test("the file left by a killed backup is reported, and --force replaces it", async () => {
   using folder = new TemporaryFolder();
   await using node = await SpawnedNode.startIn(join(folder.path, "n1"));
   const file = join(folder.path, "file");
@@ -117,7 +119,7 @@ test("what a killed backup has left is named, and --force takes its place", asyn
   assert.deepEqual(readdirSync(folder.path).sort(), ["file", "n1"]);
 });
 
-test("a node with a password gives its backup to who has it, and to nobody else", async () => {
+test("a backup of a node with a password requires that password", async () => {
   using folder = new TemporaryFolder();
   await using node = await SpawnedNode.startIn(join(folder.path, "n1"), "--requirepass", "secret");
   const file = join(folder.path, "file");
@@ -128,7 +130,7 @@ test("a node with a password gives its backup to who has it, and to nobody else"
   assert.deepEqual([refused.code, code], [1, 0]);
 });
 
-test("a place that cannot be written to is named before the node is asked for anything", async () => {
+test("an unwritable destination is reported before the node is contacted", async () => {
   using folder = new TemporaryFolder();
   using server = await Impostor.start();
   const { code, stderr } = await backupFrom(server.port, join(folder.path, "none", "file"));

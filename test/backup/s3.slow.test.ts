@@ -11,7 +11,7 @@ import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 
 test(
-  "backups go to a bucket of S3, the oldest are removed, and a cluster comes back from there",
+  "backups are uploaded to an S3 bucket, the oldest are removed, and a cluster is restored from there",
   s3Server,
   async () => {
     using folder = new TemporaryFolder();
@@ -21,7 +21,7 @@ test(
     mkdirSync(kept);
     writeFileSync(join(kept, "notes.txt"), "of somebody else");
     const own = (): string[] => readdirSync(kept).filter((name) => /^n1-.*\.kvorum$/.test(name));
-    // More than one part of an upload holds.
+    // More data than fits in one part of a multipart upload.
     const long = randomBytes(4_500_000).toString("hex");
     {
       const options = ["--data", join(folder.path, "n1"), "--backup-dir", "s3://backups/a folder"];
@@ -83,7 +83,7 @@ test(
 );
 
 test(
-  "a bucket that takes no backup is told in the log, the metrics and INFO, and the node goes on",
+  "a failed upload is reported in the log, the metrics and INFO, and the node keeps running",
   s3Server,
   async () => {
     using folder = new TemporaryFolder();

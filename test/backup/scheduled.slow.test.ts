@@ -10,7 +10,7 @@ import { TemporaryFolder } from "../support/temporary-folder.ts";
 
 const everySecond = ["--backup-interval", "1", "--backup-keep", "2"];
 
-test("a node writes backups by itself, keeps the newest, and leaves other files alone", async () => {
+test("a node writes backups on a schedule, keeps the newest, and leaves other files alone", async () => {
   using folder = new TemporaryFolder();
   const [data, backups] = [join(folder.path, "n1"), join(folder.path, "backups")];
   const files = (): string[] => readdirSync(backups).sort();
@@ -25,7 +25,7 @@ test("a node writes backups by itself, keeps the newest, and leaves other files 
     }
     for (const name of ["notes.txt", "n2-2020-01-01T00-00-00.000Z.kvorum"])
       writeFileSync(join(backups, name), "of somebody else");
-    // The first ones have given way to later ones.
+    // The first backups have been replaced by later ones.
     while (files().some((name) => seen.has(name)) || files().length > 5)
       await new Promise((resolve) => setTimeout(resolve, 50));
   }
@@ -41,7 +41,7 @@ test("a node writes backups by itself, keeps the newest, and leaves other files 
   assert.equal(String(await client.call("GET", "greeting")), "hello");
 });
 
-test("a backup that fails is told in the log and in the metrics, and the node goes on", async () => {
+test("a failed backup is reported in the log and the metrics, and the node keeps running", async () => {
   using folder = new TemporaryFolder();
   const backups = join(folder.path, "backups");
   writeFileSync(backups, "a file stands in the way");

@@ -7,7 +7,7 @@ import { runChaos } from "./run.ts";
 import { type StrikeName, strikes } from "./strikes.ts";
 import type { Sum } from "./sum.ts";
 
-/** Each strike by itself, for a round; `npm run chaos` goes on for longer, and mixes them. */
+/** Runs each fault alone for one round. `npm run chaos` runs longer and mixes faults. */
 const struck: readonly StrikeName[] = [
   "kill-leader",
   "kill-majority",
@@ -38,7 +38,7 @@ for (const name of struck) {
     assert.ok(sum.operations.known > 100, sum.inShort);
     assert.ok(sum.counted > 100, sum.inShort);
     assert.ok((sum.struck.get(name) ?? 0) > 0);
-    // Who was connected to a node that has ended is told so by the close alone.
+    // A client of a node that has exited sees only the closed connection.
     if (strikes[name].isHarmless)
       assert.deepEqual(
         [...sum.errors.keys()].filter((code) => code !== "closed"),

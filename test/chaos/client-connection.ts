@@ -3,14 +3,14 @@ import type { Reply } from "../../src/protocol/reply.ts";
 import { REPLY, ReplyDecoder } from "../../src/protocol/reply-decoder.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 
-/** One connection of a client; replies come in the order of what was sent. */
+/** One client connection. Replies arrive in the order of the requests. */
 export class ClientConnection {
   readonly node: string;
   readonly #socket: net.Socket;
   readonly #decoder = new ReplyDecoder("text");
   #waiting: ((reply: Reply | undefined) => void)[] = [];
   isOpen = true;
-  /** There is somebody at the other end: what is sent may arrive. */
+  /** Whether the connection is established, so that a request may reach the server. */
   isConnected = false;
 
   constructor(node: string, address: { readonly host: string; readonly port: number }) {
@@ -28,7 +28,7 @@ export class ClientConnection {
     return this.#waiting.length;
   }
 
-  /** Calls back with the reply; undefined where the connection ends without one. */
+  /** Calls back with the reply, or with undefined if the connection closes without one. */
   send(words: readonly string[], answered: (reply: Reply | undefined) => void): void {
     this.#waiting.push(answered);
     this.#socket.write(encodeRequest(words.map((word) => Buffer.from(word, "latin1"))));

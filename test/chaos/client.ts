@@ -15,11 +15,14 @@ export interface ClientParts {
   readonly workload: WorkloadOptions;
   readonly numbers: Numbers;
   readonly history: HistoryLog;
-  /** It numbers its writes, and sends them again until it knows what became of them. */
+  /** Whether the client numbers its writes and resends them until it knows their outcome. */
   readonly hasSession: boolean;
 }
 
-/** A client of the simulator's workload on real sockets: another node when one is gone or does not answer. */
+/**
+ * A client that runs the simulator's workload on real sockets. It switches to another node when one is down
+ * or does not reply.
+ */
 export class ChaosClient {
   readonly #parts: ClientParts;
   readonly #source: ActionSource;
@@ -36,7 +39,7 @@ export class ChaosClient {
     this.#session = parts.hasSession ? new ClientSession() : undefined;
   }
 
-  /** Ends behind `leave`, when nothing is under way any more. */
+  /** Resolves after `leave`, once no operation is in flight. */
   async run(): Promise<void> {
     const { workload, random } = this.#parts;
     while (!this.#isLeaving || !this.#isAtRest) {
@@ -111,7 +114,7 @@ export class ChaosClient {
     }
   }
 
-  /** MULTI, the parts, and EXEC in one piece: only the reply of EXEC tells. */
+  /** Sends MULTI, the commands and EXEC in one write. Only the reply to EXEC gives the outcome. */
   #sendTransaction(
     connection: ClientConnection,
     parts: readonly PartAction[],
@@ -129,7 +132,7 @@ export class ChaosClient {
     });
   }
 
-  /** Sends one command, and gives up the connection where the reply takes too long. */
+  /** Sends one command, and drops the connection if the reply takes too long. */
   #call(
     connection: ClientConnection,
     words: readonly string[],

@@ -11,26 +11,26 @@ import { Links, PeerProxy } from "./peer-proxy.ts";
 const program = join(import.meta.dirname, "node-process.js");
 const clientPort = 6379;
 const peerPort = 16379;
-/** Something that should have come by now never will. */
+/** The timeout after which an expected event is assumed never to happen. */
 const patienceMs = 60_000;
-/** Fleets of this process, so that no two have an address in common. */
+/** Counts the fleets of this process, so that no two share an address. */
 let fleets = 0;
 
-/** One process of a node, from its start to its end. */
+/** One process of a node, from start to exit. */
 interface Life {
   readonly process: ChildProcess;
   readonly serves: Promise<void>;
   readonly ended: Promise<void>;
   isPaused: boolean;
-  /** Its end was wanted. */
+  /** Whether the exit was intended. */
   isEnding: boolean;
   hasServed: boolean;
-  /** Its disk was not always well. */
+  /** Whether a disk fault was ever injected. */
   wasWounded: boolean;
 }
 
 /**
- * The nodes of a run: real processes on real disks, each behind a proxy for what members say to each other, or each in a
+ * The nodes of a run: real processes on real disks, each either behind a proxy for peer traffic or in its own
  * network namespace.
  */
 export class Fleet {
@@ -41,11 +41,11 @@ export class Fleet {
   readonly #namespaces: Namespaces | undefined;
   readonly #lives: Map<NodeId, Life> = new Map();
   readonly #proxies: Map<NodeId, PeerProxy> = new Map();
-  /** How each has come in. */
+  /** How each node joined the cluster. */
   readonly #places: Map<NodeId, readonly string[]> = new Map();
-  /** They were removed from the cluster, and do not come back. */
+  /** The nodes that were removed from the cluster. They never return. */
   readonly #retired: Set<NodeId> = new Set();
-  /** Nodes that have ended although nobody wanted it, with where they say why. */
+  /** The nodes that exited unexpectedly, with the location of their logs. */
   readonly deaths: string[] = [];
   readonly #orders: Map<number, (answer: Answer) => void> = new Map();
   #orderNumber = 0;
@@ -57,7 +57,7 @@ export class Fleet {
     this.#net = `127.${1 + (process.pid % 250)}.${(((process.pid >> 8) ^ 0x80) % 250) ^ (++fleets % 250)}`;
   }
 
-  /** Where clients find a node. */
+  /** The address at which clients reach a node. */
   addressOf(id: NodeId): { readonly host: string; readonly port: number } {
     const host = this.#namespaces?.clientHost(id) ?? `${this.#net}.${100 + numberOf(id)}`;
     return { host, port: clientPort };
@@ -67,24 +67,25 @@ export class Fleet {
     return [...this.#lives].filter(([, life]) => isAlive(life)).map(([id]) => id);
   }
 
-  /** Those that neither have ended nor stand still. */
+  /** The nodes that have neither exited nor been paused. */
   get awake(): NodeId[] {
     return this.alive.filter((id) => !this.#lives.get(id)!.isPaused);
   }
 
-  /** Where everybody finds what a node says to members. */
+  /** The advertised peer address of a node. */
   peerOf(id: NodeId): string {
     return `${this.#namespaces?.peerHost(id) ?? this.#proxyHost(id)}:${peerPort}`;
   }
 
-  /** One that no node has had. */
+  /** Returns an id that no node has used. */
   newId(): NodeId {
     return `n${this.#places.size + 1}`;
   }
 
   /**
-   * Begins to run a node; resolves when its process does. The first time it founds the cluster with the others, unless
-   * options say whom it joins. One that runs is left alone.
+   * Starts a node and resolves when its process is running. On its first start the node bootstraps the
+   * cluster with the others, unless the options name a member to join. Does nothing if the node is already
+   * running.
    */
   async start(id: NodeId, ...joins: readonly string[]): Promise<void> {
     if (this.alive.includes(id) || this.#retired.has(id)) return;
@@ -125,7 +126,10 @@ export class Fleet {
     if (this.#namespaces === undefined) await this.#proxyOf(id).open();
   }
 
-  /** Resolves when the node serves, or somebody wants its end; rejects when it ends by itself, or takes too long. */
+  /**
+   * Resolves when the node is serving or is being stopped on purpose. Rejects if it exits unexpectedly or
+   * times out.
+   */
   async serving(id: NodeId): Promise<void> {
     const { serves, ended } = this.#lives.get(id)!;
     await within(patienceMs, Promise.race([serves, ended]), `${id} does not serve: see ${id}.log`);
@@ -135,12 +139,12 @@ export class Fleet {
     await this.#end(id, "SIGKILL");
   }
 
-  /** As a program ends that is asked to. */
+  /** Stops the node gracefully. */
   async stop(id: NodeId): Promise<void> {
     await this.#end(id, "SIGTERM");
   }
 
-  /** It is about to be removed from the cluster, and then ends by itself. */
+  /** Marks the node as about to be removed from the cluster, after which it exits by itself. */
   retire(id: NodeId): void {
     this.#retired.add(id);
     this.#lives.get(id)!.isEnding = true;
@@ -156,7 +160,7 @@ export class Fleet {
     this.#lives.get(id)!.isPaused = false;
   }
 
-  /** Nothing goes between these and all others, in the directions that are named. */
+  /** Blocks traffic between these nodes and all others, in the given directions. */
   cut(ids: readonly NodeId[], directions: "both" | "out" | "in" = "both"): void {
     for (const id of ids)
       for (const other of this.#lives.keys()) {
@@ -166,7 +170,7 @@ export class Fleet {
       }
   }
 
-  /** Pulls the cable between the node and all others; only where it has a namespace. */
+  /** Takes down the link between the node and all others. Requires a network namespace. */
   unplug(id: NodeId): void {
     this.#namespaces!.unplug(id);
   }
@@ -184,7 +188,7 @@ export class Fleet {
     await this.#wound(id, { type: "clock", jumpMs });
   }
 
-  /** Rejects where the node does not lead, or the change did not come about. */
+  /** Rejects if the node is not the leader or the change fails. */
   async change(leader: NodeId, change: Change): Promise<void> {
     await this.#order(leader, { type: "change", change });
   }
@@ -193,7 +197,7 @@ export class Fleet {
     await this.#order(leader, { type: "transfer", to });
   }
 
-  /** Undefined where it does not answer in time, or is starting. */
+  /** Undefined if the node does not reply in time or is still starting. */
   async state(id: NodeId, hashes: boolean = false): Promise<NodeState | undefined> {
     try {
       return await this.#order(id, { type: "state", hashes }, 5_000);
@@ -202,18 +206,20 @@ export class Fleet {
     }
   }
 
-  /** Of all that are awake. */
+  /** Returns the reports of all nodes that are running and not paused. */
   async states(hashes: boolean = false): Promise<Map<NodeId, NodeState>> {
     const all = await Promise.all(this.awake.map(async (id) => [id, await this.state(id, hashes)] as const));
     return new Map(all.flatMap(([id, state]) => (state === undefined ? [] : [[id, state]])));
   }
 
-  /** Who leads, as soon as somebody does. */
+  /** Resolves with the leader as soon as there is one. */
   async leader(): Promise<NodeId> {
     return this.agree("nobody leads", () => true);
   }
 
-  /** Resolves with who leads, as soon as this holds there; rejects with the text where it never does. */
+  /**
+   * Resolves with the leader as soon as the condition holds there. Rejects with the given message on timeout.
+   */
   async agree(
     otherwise: string,
     holds: (state: NodeState, id: NodeId) => boolean | Promise<boolean>,
@@ -242,12 +248,16 @@ export class Fleet {
 
   #ended(id: NodeId, life: Life, how: number | NodeJS.Signals): void {
     this.#proxies.get(id)?.close();
-    // Whose disk fails while it starts says so, and ends; one that serves goes on, and answers what it can.
+    // A node whose disk fails during startup reports that and exits. A node that is already serving keeps
+    // running and replies to what it can.
     const isExcused = life.wasWounded && !life.hasServed;
     if (!life.isEnding && !isExcused) this.deaths.push(`${id} has ended by itself (${how}): see ${id}.log`);
   }
 
-  /** Where it has ended meanwhile, there is nothing to be broken or mended; one that stands still hears it later. */
+  /**
+   * If the node has exited meanwhile, there is nothing to break or repair. A paused node receives the order
+   * later.
+   */
   async #wound(id: NodeId, order: Order): Promise<void> {
     if (this.alive.includes(id)) await this.#order(id, order).catch(() => {});
   }
@@ -281,7 +291,7 @@ export class Fleet {
     return proxy;
   }
 
-  /** Where the node is heard: behind its proxy, or on its two cables, which are no loopback. */
+  /** Where the node listens: behind its proxy, or on its two namespace interfaces, which are not loopback. */
   #addresses(id: NodeId): string[] {
     const { host } = this.addressOf(id);
     const listen = ["--listen", `${host}:${clientPort}`];
@@ -311,7 +321,7 @@ export function pause(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }
 
-/** Rejects with this text where it takes longer. */
+/** Rejects with the given message on timeout. */
 async function within<T>(ms: number, promise: Promise<T>, text: string): Promise<T> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {

@@ -3,7 +3,7 @@ import type { Action, Operation, Reply } from "../../sim/history/history.ts";
 import { lineOf } from "../../sim/history/history-file.ts";
 import type { Numbered, Told } from "../../sim/history/wire.ts";
 
-/** An operation that is under way. */
+/** An operation in flight. */
 export interface Begun {
   readonly process: string;
   readonly position: number;
@@ -14,15 +14,15 @@ export interface Begun {
   readonly start: number;
 }
 
-/** What the clients of one round asked and were answered; and what of it people would have noticed. */
+/** The requests and replies of the clients in one round, and the effects that users would have noticed. */
 export class HistoryLog {
   readonly operations: Operation[] = [];
   readonly counts: Record<Operation["outcome"], number> = { known: 0, unknown: 0, failed: 0 };
-  /** By the first word of errors that nobody has asked for. */
+  /** Counts of unexpected errors, by their first word. */
   readonly errors: Map<string, number> = new Map();
   longestMs = 0;
 
-  /** Whole µs of one clock. */
+  /** The time in whole µs, from a single clock. */
   static now(): number {
     return Math.floor(performance.now() * 1000);
   }

@@ -3,16 +3,16 @@ import { type Reply, ReplyError } from "../../src/protocol/reply.ts";
 import { ClientConnection } from "./client-connection.ts";
 import { type Fleet, pause } from "./fleet.ts";
 
-/** Writes that one bookkeeper has under way. */
+/** The number of writes that one bookkeeper has in flight. */
 const burst = 16;
-/** Keys of one MGET when all is counted. */
+/** The number of keys per MGET in the final check. */
 const countedAtOnce = 500;
-/** Without a reply for so long, it closes its connection. */
+/** The bookkeeper closes its connection after this long without a reply. */
 const timeoutMs = 8_000;
 
 /**
- * Writes each key once, and remembers of which it was told that they are kept. All of those must be there at the end,
- * whatever happened meanwhile; what was refused must not.
+ * Writes each key once and records which writes were acknowledged. Whatever happens, all acknowledged keys
+ * must exist at the end, and refused ones must not.
  */
 export class Ledger {
   readonly #name: string;
@@ -33,7 +33,7 @@ export class Ledger {
     return this.#acknowledged.length;
   }
 
-  /** Ends behind `leave`; may be called again. */
+  /** Resolves after `leave`. May be called again. */
   async run(): Promise<void> {
     this.#isLeaving = false;
     while (!this.#isLeaving) {
@@ -47,7 +47,7 @@ export class Ledger {
     this.#isLeaving = true;
   }
 
-  /** Looks at one node whether everything is there: what is not, by its key. */
+  /** Checks all keys on one node and returns the problems, by key. */
   async missing(node: string): Promise<string[]> {
     const connection = new ClientConnection(node, this.#fleet.addressOf(node));
     const wrong: string[] = [];
@@ -71,7 +71,7 @@ export class Ledger {
     return wrong;
   }
 
-  /** Bursts to one node, until it is gone or does not take them. */
+  /** Sends bursts of writes to one node until it is down or rejects them. */
   async #write(node: string): Promise<void> {
     const connection = new ClientConnection(node, this.#fleet.addressOf(node));
     for (let isTaken = true; isTaken && connection.isOpen && !this.#isLeaving; ) {
@@ -98,7 +98,7 @@ export class Ledger {
   }
 }
 
-/** It says that nothing was applied. */
+/** This error guarantees that nothing was applied. */
 function isRefusal({ code }: ReplyError): boolean {
   return ["CLUSTERDOWN", "NOREPLICAS", "LOADING", "MISCONF", "BUSY", "OOM"].includes(code);
 }

@@ -6,10 +6,10 @@ import { Namespaces } from "./namespaces.ts";
 import { runChaos } from "./run.ts";
 import { type StrikeName, strikeNames, strikes } from "./strikes.ts";
 
-/** `npm run chaos`: a cluster of real processes, and somebody who breaks it. */
+/** `npm run chaos`: injects faults into a cluster of real processes. */
 const exitCodes = { done: 0, found: 1, wrongUsage: 2 } as const;
 
-/** What a mixture leaves out: it takes too long, or needs another kind of network. */
+/** Faults that a mixed run omits because they take too long or need another kind of network. */
 const apart: readonly StrikeName[] = ["pause-leader-long", "unplug"];
 
 const width = Math.max(...strikeNames.map((name) => name.length)) + 2;

@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 import type { NodeId } from "../../src/raft/types.ts";
 
-/** Of this process, so that no two have a name in common. */
+/** Counts the instances in this process, so that no two share a name. */
 let count = 0;
 
 /**
@@ -24,7 +24,7 @@ export class Namespaces {
     ip("addr", "add", `198.18.${this.#net}.254/24`, "dev", this.#bridge("clients"));
   }
 
-  /** Why there can be none here; undefined: there can. */
+  /** Returns why namespaces are unavailable here, or undefined if they are available. */
   static get whyNot(): string | undefined {
     if (process.platform !== "linux" || process.getuid?.() !== 0) return "needs Linux, and root";
     try {
@@ -41,12 +41,12 @@ export class Namespaces {
     return `198.18.${this.#net}.${numberOf(id)}`;
   }
 
-  /** Where other members do. */
+  /** Where other members reach the node. */
   peerHost(id: NodeId): string {
     return `198.19.${this.#net}.${numberOf(id)}`;
   }
 
-  /** What a program's own command line follows, so that it runs in the namespace of the node. */
+  /** The command-line prefix that runs a program in the node's namespace. */
   launcher(id: NodeId): readonly [program: string, ...args: string[]] {
     return ["ip", "netns", "exec", this.#names.get(id) ?? this.#add(id)];
   }

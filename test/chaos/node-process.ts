@@ -9,8 +9,8 @@ import type { Answer, NodeState, Numbered } from "./orders.ts";
 import { WoundedDisk } from "./wounded-disk.ts";
 
 /**
- * One node of a chaos run: what `kvorum start` runs, with a disk and a clock that can be told to be worse. Takes the
- * same flags, and orders from the process that has started it (orders.ts).
+ * One node of a chaos run: `kvorum start` with fault injection for the disk and the clock. It takes the same
+ * flags, and receives orders from its parent process (orders.ts).
  */
 const command = addSettingOptions(new Command("node")).exitOverride();
 command.parse();
@@ -35,10 +35,10 @@ process.on("message", (order: Numbered) => {
     (error: unknown) => tell({ number, error: String(error) }),
   );
 });
-// Whoever has started it is gone: nobody would ever end it.
+// The parent process is gone, so nothing else would ever stop this one.
 process.on("disconnect", () => ended("nobody gives orders any more"));
 process.on("SIGTERM", () => void node.stop());
-// Behind what a start says that was refused, which stops the node as well.
+// Runs after a failed start has reported its error. A failed start also stops the node.
 void node.stopped.then((ending) => setImmediate(() => ended(ending?.reason ?? "stopped")));
 node.ready.then(
   () => tell({ number: 0, state: stateOf(false) }),

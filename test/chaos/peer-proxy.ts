@@ -1,13 +1,16 @@
 import { once } from "node:events";
 import net from "node:net";
 
-/** Greetings name the member that dials: src/peers/hello.ts. */
+/** The handshake names the member that dials: see src/peers/hello.ts. */
 const dialerPattern = /"id":"(?<id>[^"]+)"/;
 const greetingBytesMax = 4096;
 
 export type LinkState = "open" | "cut" | "slow";
 
-/** What goes from one member to another one. What is cut waits, as what TCP repeats does. */
+/**
+ * The traffic from one member to another. While the link is cut, data is held back, as with TCP
+ * retransmission.
+ */
 class Link {
   #state: LinkState = "open";
   #changed: () => void = () => {};
@@ -25,14 +28,14 @@ class Link {
     });
   }
 
-  /** Resolves when the link has let so many bytes through. */
+  /** Resolves when the link has let the given number of bytes through. */
   async passes(bytes: number): Promise<void> {
     while (this.#state === "cut") await this.#isChanged;
     if (this.#state === "slow") await new Promise((resolve) => setTimeout(resolve, 30 + bytes / 1000));
   }
 }
 
-/** All ways between members, each by itself. */
+/** All links between members, each controlled separately. */
 export class Links {
   readonly #links: Map<string, Link> = new Map();
 
@@ -53,8 +56,9 @@ export class Links {
 }
 
 /**
- * Stands where others find a member, and passes on what members say to it and what it answers, as far as the links
- * let it through. It is there only while its member's process lives: else a dial is refused, as it would be.
+ * Listens on a member's advertised address and forwards peer traffic in both directions, as far as the links
+ * allow. It listens only while the member's process runs, so that dialing a dead member is refused as it
+ * would be without a proxy.
  */
 export class PeerProxy {
   readonly #id: string;
@@ -101,7 +105,7 @@ export class PeerProxy {
   }
 }
 
-/** Up to where a dialer has said who it is. */
+/** Reads until the dialer has identified itself. */
 async function firstBytes(socket: net.Socket): Promise<Buffer> {
   let bytes: Buffer = Buffer.alloc(0);
   while (!bytes.includes("\n") && bytes.length < greetingBytesMax) {
@@ -130,7 +134,7 @@ async function carry(from: net.Socket, to: net.Socket, link: Link): Promise<void
     await link.passes(0);
     to.end();
   } catch {
-    // An end without a farewell is passed on as one.
+    // An abrupt close is forwarded as an abrupt close.
     await link.passes(0);
     to.destroy();
   }

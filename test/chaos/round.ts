@@ -14,7 +14,10 @@ import { type StrikeName, strikes } from "./strikes.ts";
 export interface RoundOptions {
   readonly number: number;
   readonly seconds: number;
-  /** What may happen: one behind the other, and where there are several, in half of the rounds two at a time. */
+  /**
+   * The faults to inject. They run one after another; if there are several, half of the rounds run two at a
+   * time.
+   */
   readonly strikes: readonly StrikeName[];
   readonly directory: string;
 }
@@ -22,17 +25,23 @@ export interface RoundOptions {
 export interface RoundResult {
   readonly history: HistoryLog;
   readonly struck: ReadonlyMap<StrikeName, number>;
-  /** Empty where all is well. */
+  /** Empty if the round passed. */
   readonly wrong: readonly string[];
 }
 
 const agreeMsMax = 30_000;
-/** A round ends with so many answers at the earliest: on a slow machine a cluster is hardly back when the last strike is over. */
+/**
+ * The minimum number of replies in a round. On a slow machine the cluster has barely recovered when the last
+ * fault ends.
+ */
 const answersMin = 150;
 const answersMsMax = 30_000;
 const clients = 6;
 
-/** Clients under faults for some seconds; then the cluster has to agree, and what clients saw is judged. */
+/**
+ * Runs clients under faults for some seconds. Then the cluster must converge, and the client history is
+ * checked.
+ */
 export class Round {
   readonly #fleet: Fleet;
   readonly #random: Prng;
@@ -59,7 +68,7 @@ export class Round {
     return { history: this.#history, struck: this.#struck, wrong };
   }
 
-  /** Of the keys that every round has, nothing is left of the one before. */
+  /** Clears the keys that all rounds share, so that nothing remains from the previous round. */
   async #clear(): Promise<void> {
     await this.#fleet.agree("the round does not begin", async (_, leader) => {
       const connection = new ClientConnection(leader, this.#fleet.addressOf(leader));
@@ -94,7 +103,7 @@ export class Round {
     }
   }
 
-  /** The struck cluster serves clients and ledgers again, or time is over. */
+  /** Waits until the cluster serves clients and ledgers again after the faults, or until the timeout. */
   async #answers(ledgers: readonly Ledger[]): Promise<void> {
     const until = performance.now() + answersMsMax;
     const isServed = (): boolean =>
@@ -108,7 +117,7 @@ export class Round {
     const until = performance.now() + agreeMsMax;
     for (;;) {
       if (isOne([...(await this.#fleet.states()).values()], this.#fleet.alive.length)) {
-        // Looked at once more, together with the hash: entries of time may have come in between.
+        // Checks again together with the hash, because time entries may have been applied in between.
         const states = [...(await this.#fleet.states(true))];
         const [, first] = states[0]!;
         if (
@@ -139,7 +148,7 @@ export class Round {
   }
 }
 
-/** Keys of its own, so that each round can be judged by itself. */
+/** Each round has its own keys, so that it can be checked separately. */
 function workloadOf(round: number): WorkloadOptions {
   const modes: ReadMode[] = ["linearizable"];
   return {
@@ -158,7 +167,7 @@ function workloadOf(round: number): WorkloadOptions {
   };
 }
 
-/** So many have applied the same. */
+/** The number of nodes that have applied the same entries. */
 function isOne(states: readonly NodeState[], count: number): boolean {
   return states.length === count && states.every(({ applied }) => applied === states[0]!.applied);
 }

@@ -9,7 +9,7 @@ import { Sum } from "./sum.ts";
 export interface ChaosOptions {
   readonly seed: number;
   readonly nodes: number;
-  /** Rounds begin until so much time is over; at least one. */
+  /** New rounds start until this much time has passed. At least one round runs. */
   readonly seconds: number;
   readonly roundSeconds: number;
   readonly strikes: readonly StrikeName[];
@@ -20,7 +20,10 @@ export interface ChaosOptions {
 
 const bookkeepers = 2;
 
-/** A cluster of real processes, under faults and clients for some rounds; ends behind the first that went wrong. */
+/**
+ * Runs a cluster of real processes under faults and client load for several rounds. Stops after the first
+ * round that fails.
+ */
 export async function runChaos(options: ChaosOptions): Promise<Sum> {
   const { seed, seconds, roundSeconds, strikes, directory, print } = options;
   const random = new Prng(seed);

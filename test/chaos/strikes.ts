@@ -1,11 +1,11 @@
 import type { Prng } from "../../sim/prng.ts";
 import { type Fleet, pause } from "./fleet.ts";
 
-/** One thing that goes wrong: begins it, waits, and undoes it. */
+/** One fault: injects it, waits, and reverts it. */
 export interface Strike {
   readonly says: string;
   readonly strike: (fleet: Fleet, random: Prng) => Promise<void>;
-  /** Clients of the nodes that go on get no error that they have not asked for. */
+  /** Clients of the surviving nodes get no unexpected errors. */
   readonly isHarmless?: true;
 }
 
@@ -219,7 +219,7 @@ async function wounded(fleet: Fleet, random: Prng, id: string, state: "full" | "
   await fleet.serving(id);
 }
 
-/** Under an id that was never used, since one that was removed does not come back. */
+/** Uses a new id, because a removed id cannot rejoin. */
 async function joinAndLeave(fleet: Fleet, random: Prng): Promise<void> {
   const id = fleet.newId();
   await fleet.start(id, "--join", fleet.peerOf(await fleet.leader()));

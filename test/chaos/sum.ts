@@ -6,12 +6,12 @@ import type { StrikeName } from "./strikes.ts";
 export class Sum {
   rounds = 0;
   readonly operations: Record<"known" | "unknown" | "failed", number> = { known: 0, unknown: 0, failed: 0 };
-  /** Errors that clients had not asked for, by code; "closed": the connection went with its node. */
+  /** Counts of unexpected errors, by code. "closed" means that the connection was lost with its node. */
   readonly errors: Map<string, number> = new Map();
   readonly struck: Map<StrikeName, number> = new Map();
-  /** Of what was answered. */
+  /** Covers only operations that got a reply. */
   longestMs = 0;
-  /** Empty where all is well. */
+  /** Empty if the run passed. */
   readonly wrong: string[] = [];
   readonly #ledgers: readonly Ledger[];
 
@@ -19,7 +19,7 @@ export class Sum {
     this.#ledgers = ledgers;
   }
 
-  /** Writes that were acknowledged, and are looked for at the end. */
+  /** Acknowledged writes, which are verified at the end. */
   get counted(): number {
     return this.#ledgers.reduce((sum, { acknowledged }) => sum + acknowledged, 0);
   }

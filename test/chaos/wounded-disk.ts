@@ -4,11 +4,11 @@ import type { DiskState } from "./orders.ts";
 
 const slowMs = 40;
 
-/** The machine's disk, until it is told to be worse. What was written stays written. */
+/** The real disk, with fault injection. Data that was written is never lost. */
 export class WoundedDisk implements Disk {
   readonly #disk: Disk;
   #state: DiskState = "fine";
-  /** What waits for a disk that hangs. */
+  /** Calls that are waiting for a hung disk. */
   #hung: (() => void)[] = [];
 
   constructor(disk: Disk) {
@@ -21,7 +21,7 @@ export class WoundedDisk implements Disk {
     for (const goOn of this.#hung.splice(0)) goOn();
   }
 
-  /** Calls back as soon as the disk takes the call, with an error where it refuses it. */
+  /** Calls back as soon as the disk accepts the call, or with an error if it refuses it. */
   reach(call: DiskCall, path: string, grows: boolean, then: DiskDone): void {
     if (this.#state === "hung") {
       this.#hung.push(() => this.reach(call, path, grows, then));

@@ -9,10 +9,13 @@ import { Neighbour } from "../support/server/neighbour.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 
-/** A start that cannot succeed says why in one line, and disturbs nobody. Wrong settings: command-line.slow.test.ts. */
+/**
+ * A failed start gives its reason in one line and affects no other node. For invalid settings, see
+ * command-line.slow.test.ts.
+ */
 const start = ["start", "--memory", "--listen"];
 
-test("a port in use is named, and the node that has it goes on serving", async () => {
+test("a port in use is reported, and the node that holds it keeps serving", async () => {
   await using node = await SpawnedNode.start();
   const neighbour = await Neighbour.moveIn(node.port);
   const address = `127.0.0.1:${node.port}`;
@@ -25,7 +28,7 @@ test("a port in use is named, and the node that has it goes on serving", async (
   await neighbour.moveOut();
 });
 
-test("a members' port that an outgoing connection may have is told so, with what to do", async () => {
+test("a peer port that an outgoing connection may hold is reported with advice", async () => {
   // A port that the system has chosen, as it does for outgoing connections.
   const other = net.createServer().listen(0, "127.0.0.1");
   await once(other, "listening");
@@ -42,7 +45,7 @@ test("a members' port that an outgoing connection may have is told so, with what
   assert.match(stderr, /choose a lower port for --peer-listen\n$/);
 });
 
-test("a variable that was meant for a setting is told even by a log of errors alone", async () => {
+test("a misspelled setting variable is reported even at log level error", async () => {
   const environment = { KVORUM_DATADIR: "/data" };
   const running = startKvorum([...start, "127.0.0.1:0", "--loglevel", "warning"], { environment });
   await running.sees(/serves on/);
@@ -54,7 +57,7 @@ test("a variable that was meant for a setting is told even by a log of errors al
 const program = new URL("../../../bin/kvorum.js", import.meta.url).pathname;
 const address = "127.0.0.1:1023";
 
-test("a port below 1024 without the right to it is named", async (t) => {
+test("a port below 1024 without permission to bind it is reported", async (t) => {
   const wrapper = withoutTheRight();
   if (wrapper === undefined) {
     t.diagnostic("here everybody may listen on any port, and no other place can be made: nothing was shown");
@@ -69,22 +72,22 @@ test("a port below 1024 without the right to it is named", async (t) => {
 
 function ending(running: Running): Promise<Ending> {
   running.process.stdin!.end();
-  // Where it does listen, the test fails rather than hangs.
+  // If the node does listen, the test fails rather than hangs.
   running.process.stdout!.once("data", () => running.process.kill("SIGKILL"));
   return running.ended;
 }
 
-/** What a command line begins with so that it may not listen on the port: [] for an ordinary user. */
+/** The command-line prefix that removes the permission to listen on the port: [] for an ordinary user. */
 function withoutTheRight(): string[] | undefined {
   const dropRight = ["setpriv", "--bounding-set=-net_bind_service", "--inh-caps=-net_bind_service"];
   const isRoot = process.getuid?.() === 0;
   if (lowestFreePort() > 1023) return isRoot ? dropRight : [];
-  // Another network namespace has the usual bound.
+  // A new network namespace has the default limit.
   const elsewhere = [...(isRoot ? ["unshare", "-n"] : ["unshare", "-r", "-n"]), ...dropRight];
   return spawnSync(elsewhere[0]!, [...elsewhere.slice(1), "true"]).status === 0 ? elsewhere : undefined;
 }
 
-/** The lowest port that every user may listen on. Other systems than Linux have no bound worth testing. */
+/** The lowest port that every user may listen on. Systems other than Linux have no limit worth testing. */
 function lowestFreePort(): number {
   if (process.platform !== "linux") return 0;
   return Number(readFileSync("/proc/sys/net/ipv4/ip_unprivileged_port_start", "latin1"));

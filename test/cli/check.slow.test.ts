@@ -9,11 +9,14 @@ import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 
-/** `kvorum check` on directories of real nodes. What it says of which damage: src/log/check/check.test.ts. */
+/**
+ * `kvorum check` on directories of real nodes. For its report on each kind of damage, see
+ * src/log/check/check.test.ts.
+ */
 
 const segment = "wal/0000000000000001.log";
 
-/** Leaves what a killed node leaves. */
+/** Leaves the directory in the state that a killed node leaves. */
 async function killedNode(directory: string): Promise<void> {
   const node = await SpawnedNode.startIn(directory);
   const client = await RawClient.connect(node.port);
@@ -41,7 +44,10 @@ function overwrite(path: string, bytes: Buffer, position: number): void {
   closeSync(file);
 }
 
-/** Where the record of an entry with this in it begins, the bytes of the log from there on, and the entry's index. */
+/**
+ * Finds the entry that contains this text. Returns the offset of its record, the log's bytes from there on,
+ * and the entry's index.
+ */
 function recordOf(directory: string, value: string): { offset: number; bytes: Buffer; index: number } {
   const log = readFileSync(join(directory, segment));
   const offset = (log.indexOf(value) & -64) - 64;
@@ -50,7 +56,7 @@ function recordOf(directory: string, value: string): { offset: number; bytes: Bu
   return { offset, bytes, index: bytes.readUIntLE(30, 6) };
 }
 
-test("a killed node's directory is whole, and the check leaves no trace in it", async () => {
+test("a killed node's directory is intact, and the check does not modify it", async () => {
   using folder = new TemporaryFolder();
   const directory = join(folder.path, "n1");
   await killedNode(directory);
@@ -64,7 +70,7 @@ test("a killed node's directory is whole, and the check leaves no trace in it", 
   assert.deepEqual(contentOf(directory), before);
 });
 
-test("a directory in use is refused, and the node goes on", async () => {
+test("a directory in use is refused, and the node keeps running", async () => {
   using folder = new TemporaryFolder();
   await using node = await SpawnedNode.startIn(folder.path);
   const ending = await runKvorum(["check", folder.path]);
@@ -77,7 +83,7 @@ test("a directory in use is refused, and the node goes on", async () => {
   assert.equal((await runKvorum(["ping", "-c", `127.0.0.1:${node.port}`])).stdout, "PONG\n");
 });
 
-test("a torn tail is exit code 0; --repair cuts it, and then the log is whole", async () => {
+test("a torn tail exits with 0, and --repair truncates it, leaving an intact log", async () => {
   using folder = new TemporaryFolder();
   const directory = join(folder.path, "n1");
   await killedNode(directory);
@@ -133,7 +139,7 @@ test("corruption is exit code 1, and --repair leaves it alone", async () => {
   );
 });
 
-test("what is not a data directory is refused in one line", async () => {
+test("a path that is not a data directory is rejected in one line", async () => {
   using folder = new TemporaryFolder();
   const file = join(folder.path, "file");
   writeFileSync(file, "");

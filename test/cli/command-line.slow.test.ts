@@ -13,7 +13,7 @@ const script = requireProgram("script" as ProgramName);
 const folder = mkdtempSync(join(tmpdir(), "kvorum-command-line-"));
 after(() => rmSync(folder, { recursive: true }));
 
-/** What every failure looks like: its code, and one line that says what to do. */
+/** Asserts the form of every failure: an exit code, and one line that says what to do. */
 function failedWith({ code, stdout, stderr }: Ending, expectedCode: number, line: RegExp): void {
   assert.equal(code, expectedCode, stderr);
   assert.equal(stdout, "");
@@ -52,7 +52,7 @@ for (const command of commands) {
   });
 }
 
-test("kvorum --help lists every command, and --version says which it is", async () => {
+test("kvorum --help lists every command, and --version prints the version", async () => {
   const { code, stdout } = await runKvorum(["--help"]);
   assert.equal(code, 0);
   for (const command of commands) assert.match(stdout, new RegExp(`^  ${command} `, "m"));
@@ -150,12 +150,12 @@ test("config prints every value with its source, and hides the password", async 
   assert.equal(asJson.requirepass.value, "(hidden)");
 });
 
-test("config check says that all is right without starting anything", async () => {
+test("config check reports a valid configuration without starting anything", async () => {
   const { code, stdout } = await runKvorum(["config", "check", "--memory", "--listen", "127.0.0.1:7"]);
   assert.deepEqual([code, stdout], [0, "the configuration is valid: node n1 would listen on 127.0.0.1:7\n"]);
 });
 
-test("a server that is not there is one line and exit code 1", async () => {
+test("an unreachable server prints one line and exits with 1", async () => {
   const port = await freePort();
   const line = new RegExp(
     `nothing listens on 127.0.0.1:${port}; if the node has stopped, start it again with`,
@@ -170,7 +170,7 @@ test("a server that is not there is one line and exit code 1", async () => {
   failedWith(await runKvorum(["cli"], { environment: { KVORUM_CONNECT: `127.0.0.1:${port}` } }), 1, line);
 });
 
-test("an empty variable is one that is not set, and KVORUM_PORT names the port", async () => {
+test("an empty variable counts as unset, and KVORUM_PORT sets the port", async () => {
   const empty = { KVORUM_CONFIG: "", KVORUM_CONNECT: "", KVORUM_DATA: "" };
   assert.equal((await runKvorum(["config", "check"], { environment: empty })).code, 0);
   const port = String(await freePort());
@@ -188,7 +188,7 @@ test("--verbose adds the stack trace", async () => {
   assert.match(stderr, /^kvorum: .*\nConnectionError: .*\n {4}at /);
 });
 
-test("one-shot commands print bytes alone into a pipe, or JSON", redis, async () => {
+test("one-shot commands print raw bytes or JSON into a pipe", redis, async () => {
   await using server = await startRedis();
   const environment = { KVORUM_CONNECT: `127.0.0.1:${server.port}` };
   const run = async (...args: string[]): Promise<string> => {
@@ -237,23 +237,27 @@ test("an error reply goes to standard error and exits with 1", redis, async () =
   );
 });
 
-test("the password comes from the variable or the option, and is asked for in words", redis, async () => {
-  await using server = await startRedis("--requirepass", "secret");
-  const at = ["-c", `127.0.0.1:${server.port}`];
-  assert.equal(
-    (await runKvorum(["ping", ...at], { environment: { KVORUM_PASSWORD: "secret" } })).stdout,
-    "PONG\n",
-  );
-  assert.equal((await runKvorum(["ping", ...at, "--password", "secret"])).stdout, "PONG\n");
-  failedWith(
-    await runKvorum(["ping", ...at]),
-    1,
-    /requires a password: set KVORUM_PASSWORD, or pass --password/,
-  );
-  failedWith(await runKvorum(["ping", ...at, "--password", "x"]), 1, /refused this client: WRONGPASS/);
-});
+test(
+  "the password comes from the variable or the option, and a missing one gets a clear message",
+  redis,
+  async () => {
+    await using server = await startRedis("--requirepass", "secret");
+    const at = ["-c", `127.0.0.1:${server.port}`];
+    assert.equal(
+      (await runKvorum(["ping", ...at], { environment: { KVORUM_PASSWORD: "secret" } })).stdout,
+      "PONG\n",
+    );
+    assert.equal((await runKvorum(["ping", ...at, "--password", "secret"])).stdout, "PONG\n");
+    failedWith(
+      await runKvorum(["ping", ...at]),
+      1,
+      /requires a password: set KVORUM_PASSWORD, or pass --password/,
+    );
+    failedWith(await runKvorum(["ping", ...at, "--password", "x"]), 1, /refused this client: WRONGPASS/);
+  },
+);
 
-test("the first server that can be reached is taken", redis, async () => {
+test("the first reachable server is used", redis, async () => {
   await using server = await startRedis();
   const at = `127.0.0.1:${await freePort()},127.0.0.1:${server.port}`;
   assert.equal((await runKvorum(["ping", "-c", at])).stdout, "PONG\n");
@@ -274,7 +278,7 @@ test("commands from a pipe are answered in order, and an error among them exits 
   });
 });
 
-test("ten thousand commands from a pipe, binary ones among them, come back whole", redis, async () => {
+test("ten thousand commands from a pipe, binary ones among them, return intact replies", redis, async () => {
   await using server = await startRedis();
   const environment = { KVORUM_CONNECT: `127.0.0.1:${server.port}` };
   const input = Array.from({ length: 10_000 }, (_, i) => `ECHO "${i}\\xff"\n`).join("");
@@ -287,7 +291,7 @@ test("ten thousand commands from a pipe, binary ones among them, come back whole
   assert.equal(Buffer.concat(chunks).toString("latin1"), expected);
 });
 
-test("a reply is printed before the next command is there", redis, async () => {
+test("a reply is printed before the next command arrives", redis, async () => {
   await using server = await startRedis();
   const running = startKvorum(["cli", "-c", `127.0.0.1:${server.port}`]);
   await running.type("ECHO one\n", /^one\n$/);
@@ -306,7 +310,7 @@ test("a script whose server dies ends at once, with the reason", redis, async ()
   assert.match(stderr, /^kvorum: 127\.0\.0\.1:\d+ closed the connection\n$/);
 });
 
-test("a reader that has enough ends the program without a complaint", redis, async () => {
+test("a reader that closes the pipe ends the program without an error", redis, async () => {
   await using server = await startRedis();
   const running = startKvorum(["cli", "-c", `127.0.0.1:${server.port}`]);
   await running.type("ECHO one\n", /one/);
@@ -317,26 +321,30 @@ test("a reader that has enough ends the program without a complaint", redis, asy
 
 const needsBoth = { skip: script.skip || redis.skip };
 
-test("the shell prints for people, and its prompt shows database and transaction", needsBoth, async () => {
-  await using server = await startRedis();
-  const shell = startAtTerminal(script.path, ["cli", "-c", `127.0.0.1:${server.port}`], {});
-  const prompt = `127.0.0.1:${server.port}`;
-  await shell.sees(new RegExp(`connected to ${prompt}.*\\n${prompt}> $`, "s"));
-  await shell.type("set greeting 'hello w'\r", /\nOK\r\n/);
-  await shell.type("get greeting\r", /\n"hello w"\r\n/);
-  await shell.type("config get maxmemory\r", /\n1# "maxmemory" => "0"\r\n/);
-  await shell.type("incr greeting\r", /\n\(error\) ERR value is not an integer/);
-  await shell.type("select 3\r", /\[3\]> $/);
-  await shell.type("multi\r", /\[3\]\(TX\)> $/);
-  await shell.type("incr n\r", /\nQUEUED\r\n/);
-  await shell.type("exec\r", /\n1\) \(integer\) 1\r\n.*\[3\]> $/s);
-  await shell.type("help incr\r", /\nINCR key\r\n {2}Adds one/);
-  await shell.type('get "open\r', /unbalanced quotes/);
-  await shell.type("exit\r", /exit/);
-  assert.equal((await shell.ended).code, 0);
-});
+test(
+  "the shell prints human-readable replies, and its prompt shows database and transaction",
+  needsBoth,
+  async () => {
+    await using server = await startRedis();
+    const shell = startAtTerminal(script.path, ["cli", "-c", `127.0.0.1:${server.port}`], {});
+    const prompt = `127.0.0.1:${server.port}`;
+    await shell.sees(new RegExp(`connected to ${prompt}.*\\n${prompt}> $`, "s"));
+    await shell.type("set greeting 'hello w'\r", /\nOK\r\n/);
+    await shell.type("get greeting\r", /\n"hello w"\r\n/);
+    await shell.type("config get maxmemory\r", /\n1# "maxmemory" => "0"\r\n/);
+    await shell.type("incr greeting\r", /\n\(error\) ERR value is not an integer/);
+    await shell.type("select 3\r", /\[3\]> $/);
+    await shell.type("multi\r", /\[3\]\(TX\)> $/);
+    await shell.type("incr n\r", /\nQUEUED\r\n/);
+    await shell.type("exec\r", /\n1\) \(integer\) 1\r\n.*\[3\]> $/s);
+    await shell.type("help incr\r", /\nINCR key\r\n {2}Adds one/);
+    await shell.type('get "open\r', /unbalanced quotes/);
+    await shell.type("exit\r", /exit/);
+    assert.equal((await shell.ended).code, 0);
+  },
+);
 
-test("the shell completes with Tab and shows what may follow", needsBoth, async () => {
+test("the shell completes with Tab and shows argument hints", needsBoth, async () => {
   await using server = await startRedis();
   const shell = startAtTerminal(script.path, ["cli", "-c", `127.0.0.1:${server.port}`], {});
   await shell.sees(/> $/);
@@ -347,28 +355,32 @@ test("the shell completes with Tab and shows what may follow", needsBoth, async 
   assert.equal((await shell.ended).code, 0);
 });
 
-test("the shell keeps its history for its owner alone, and never a password", needsBoth, async () => {
-  await using server = await startRedis();
-  const home = mkdtempSync(join(folder, "home-"));
-  const at = ["cli", "-c", `127.0.0.1:${server.port}`];
-  const first = startAtTerminal(script.path, at, { home });
-  await first.sees(/> $/);
-  await first.type("echo remembered\r", /\n"remembered"/);
-  await first.type("auth secret\r", /\n\(error\)/);
-  await first.type("\x1b[A", /echo remembered$/);
-  first.process.stdin!.write("\x15\x04");
-  await first.ended;
-  const path = join(home, ".kvorum_history");
-  assert.equal(readFileSync(path, "utf8"), "echo remembered\n");
-  assert.equal(statSync(path).mode & 0o777, 0o600);
-  const second = startAtTerminal(script.path, at, { home });
-  await second.sees(/> $/);
-  await second.type("\x1b[A\r", /\n"remembered"/);
-  await second.type("exit\r", /exit/);
-  await second.ended;
-});
+test(
+  "the shell's history is readable only by its owner and never contains a password",
+  needsBoth,
+  async () => {
+    await using server = await startRedis();
+    const home = mkdtempSync(join(folder, "home-"));
+    const at = ["cli", "-c", `127.0.0.1:${server.port}`];
+    const first = startAtTerminal(script.path, at, { home });
+    await first.sees(/> $/);
+    await first.type("echo remembered\r", /\n"remembered"/);
+    await first.type("auth secret\r", /\n\(error\)/);
+    await first.type("\x1b[A", /echo remembered$/);
+    first.process.stdin!.write("\x15\x04");
+    await first.ended;
+    const path = join(home, ".kvorum_history");
+    assert.equal(readFileSync(path, "utf8"), "echo remembered\n");
+    assert.equal(statSync(path).mode & 0o777, 0o600);
+    const second = startAtTerminal(script.path, at, { home });
+    await second.sees(/> $/);
+    await second.type("\x1b[A\r", /\n"remembered"/);
+    await second.type("exit\r", /exit/);
+    await second.ended;
+  },
+);
 
-test("the shell tells when the server is lost, and connects again", needsBoth, async () => {
+test("the shell reports a lost connection and reconnects", needsBoth, async () => {
   const port = await freePort();
   const first = await startRedis("--port", String(port));
   const shell = startAtTerminal(script.path, ["cli", "-c", `127.0.0.1:${port}`], {});
@@ -387,7 +399,7 @@ test("the shell tells when the server is lost, and connects again", needsBoth, a
   assert.equal((await shell.ended).code, 0);
 });
 
-test("Ctrl-C gives up a command that waits, and the shell lives", needsBoth, async () => {
+test("Ctrl-C cancels a blocking command, and the shell keeps running", needsBoth, async () => {
   await using server = await startRedis();
   const shell = startAtTerminal(script.path, ["cli", "-c", `127.0.0.1:${server.port}`], {});
   await shell.sees(/> $/);
@@ -401,7 +413,7 @@ test("Ctrl-C gives up a command that waits, and the shell lives", needsBoth, asy
   assert.equal((await shell.ended).code, 0);
 });
 
-test("the shell asks for a password where the server wants one", needsBoth, async () => {
+test("the shell asks for a password if the server requires one", needsBoth, async () => {
   await using server = await startRedis("--requirepass", "secret");
   const shell = startAtTerminal(script.path, ["cli", "-c", `127.0.0.1:${server.port}`], {});
   await shell.sees(/Password: $/);
@@ -433,12 +445,12 @@ test("start says where it serves and what to try next, and stops on a signal", a
   assert.equal(lines.at(-1).msg, "stopped");
 });
 
-test("a second signal ends a stop that waits for a client", async () => {
+test("a second signal aborts a shutdown that is waiting for a client", async () => {
   const running = startKvorum(["start", "--memory", "--listen", "127.0.0.1:0"]);
   const text = await running.sees(/Ctrl-C stops it/);
   const port = Number(/serves on 127\.0\.0\.1:(\d+)/.exec(text)?.[1]);
   const client = net.connect(port, "127.0.0.1");
-  // Replies that the client does not take: the node waits for it before it stops.
+  // The client does not read these replies, so the node waits for it before it stops.
   const value = "x".repeat(1_000_000);
   client.write(`*3\r\n$3\r\nSET\r\n$1\r\na\r\n$${value.length}\r\n${value}\r\n`);
   client.write("*2\r\n$3\r\nGET\r\n$1\r\na\r\n".repeat(30));
@@ -451,7 +463,7 @@ test("a second signal ends a stop that waits for a client", async () => {
   client.destroy();
 });
 
-test("a port in use and a host that is not known are one line each", async () => {
+test("a port in use and an unknown host are each reported in one line", async () => {
   const holder = net.createServer().listen(0, "127.0.0.1");
   await once(holder, "listening");
   const { port } = holder.address() as net.AddressInfo;

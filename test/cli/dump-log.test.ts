@@ -21,7 +21,7 @@ function resp(words: Words): Buffer {
   return bytes.subarray(0, to);
 }
 
-/** The payload of an entry: a database and a command in RESP, again and again. */
+/** The payload of an entry: repeated pairs of a database and a command in RESP. */
 function batch(...commands: readonly (readonly [db: number, resp: Buffer])[]): Buffer {
   const header = Buffer.alloc(batchHeaderBytes);
   writeBatchTime(header, timeMs);
@@ -73,7 +73,7 @@ const text = `\
 5 2 configuration (7 bytes)
 `;
 
-test("the log is printed a line a command", async () => {
+test("the log is printed with one line per command", async () => {
   using folder = new TemporaryFolder();
   const directory = await someLog(folder.path);
   assert.deepEqual(await runKvorum(["dump-log", directory]), { code: 0, stdout: text, stderr: "" });
@@ -85,7 +85,7 @@ test("--from and --to choose entries by index", async () => {
   assert.equal(stdout, text.split("\n").slice(1, 4).join("\n").concat("\n"));
 });
 
-test("--json prints an object a line, with everything in full", async () => {
+test("--json prints one object per line, with nothing truncated", async () => {
   using folder = new TemporaryFolder();
   const { stdout } = await runKvorum(["dump-log", await someLog(folder.path), "--json"]);
   const objects = stdout
@@ -115,7 +115,7 @@ test("--json prints an object a line, with everything in full", async () => {
   });
 });
 
-test("what is damaged ends the output with a line that says so; an unfinished write does not", async () => {
+test("damage ends the output with a line that reports it, but a torn write does not", async () => {
   using folder = new TemporaryFolder();
   const path = join(await someLog(folder.path), "wal/0000000000000001.log");
   const bytes = readFileSync(path);
@@ -137,7 +137,7 @@ test("what is damaged ends the output with a line that says so; an unfinished wr
   );
 });
 
-test("a pipe that is closed early ends it without a word", async () => {
+test("a pipe that is closed early ends the command silently", async () => {
   using folder = new TemporaryFolder();
   const log = await TestLog.open(systemDisk, { directory: folder.path });
   const value = "v".repeat(64);

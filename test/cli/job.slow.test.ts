@@ -7,7 +7,7 @@ import { requireProgram } from "../support/programs.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 
-/** What becomes of the processes of a command that `kvorum lock` runs. */
+/** What happens to the processes of a command that `kvorum lock` runs. */
 const script = requireProgram("script");
 const setsid = requireProgram("setsid");
 let node: SpawnedNode;
@@ -41,7 +41,7 @@ function atTerminal(name: string, job: string): Running {
   return new Running(script.path, ["-qec", `exec ${words.join(" ")}`, "/dev/null"], {});
 }
 
-/** Waits until the stubborn job runs. The result counts its processes. */
+/** Waits until the job that ignores signals is running. The result counts its processes. */
 async function counterOf(lock: Running): Promise<() => number> {
   const pattern = /runs (\d+) (\d+)\./;
   const ids = pattern

@@ -90,7 +90,7 @@ test("call takes a command that blocks", async () => {
   assert.equal((await kvorum("call", "BLPOP", "jobs", "0").ended).stdout, "jobs\nfirst\n");
 });
 
-test("the options of a job are its own", async () => {
+test("a job's options are not parsed as kvorum's", async () => {
   const job = ["sh", "-c", 'printf "%s\\n" "$*"', "sh", "-n", "3", "-h", "x", "--version", "--", "y"];
   for (const words of [
     ["lock", "own", "--wait", "0"],

@@ -6,7 +6,7 @@ import { RawClient } from "../support/server/raw-client.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 
 if (process.platform !== "win32") {
-  test("a node with few open files keeps some for itself, and tells surplus clients so", async () => {
+  test("a node with a low open-file limit reserves descriptors and sends excess clients an error", async () => {
     using folder = new TemporaryFolder();
     const command = 'ulimit -n 200 && exec "$0" "$@"';
     const args = ["start", "--listen", "127.0.0.1:0", "--data", join(folder.path, "data")];

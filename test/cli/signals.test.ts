@@ -7,7 +7,7 @@ import { program, Running } from "../support/command-line.ts";
 import { container, containers, killChildren } from "../support/container.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 
-test("a command that is the first process of a container ends by a signal", containers, async () => {
+test("a command running as PID 1 in a container exits on a signal", containers, async () => {
   const silent = net.createServer().listen(0, "127.0.0.1").unref();
   await once(silent, "listening");
   const { port } = silent.address() as net.AddressInfo;
@@ -28,7 +28,7 @@ test("a command that is the first process of a container ends by a signal", cont
 });
 
 if (process.platform !== "win32") {
-  test("a node without a terminal outlives the hangup of one", async () => {
+  test("a node without a terminal survives SIGHUP", async () => {
     using folder = new TemporaryFolder();
     const args = ["start", "--listen", "127.0.0.1:0", "--data", join(folder.path, "data")];
     const running = new Running(process.execPath, [program, ...args], {});

@@ -8,9 +8,9 @@ import { freePort } from "../support/redis-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 
-/** What a node prints decides about nothing: it serves on, and its snapshots count. */
+/** A failure to write log output has no effect: the node keeps serving, and its snapshots succeed. */
 
-/** Connects as soon as somebody listens. */
+/** Connects as soon as the port is open. */
 async function reach(port: number, running: Running): Promise<RawClient> {
   for (;;) {
     try {
@@ -31,7 +31,7 @@ async function savesOn(client: RawClient): Promise<void> {
 
 if (process.platform === "linux") {
   for (const where of [">/dev/full 2>/dev/full", ">&- 2>&-", "| true"]) {
-    test(`a node serves, saves and stops in order when it is started with ${where}`, async () => {
+    test(`a node serves, saves and stops gracefully when it is started with ${where}`, async () => {
       using folder = new TemporaryFolder();
       const port = await freePort();
       const command = where.startsWith("|") ? `"$0" "$@" 2>&1 ${where}; wait` : `exec "$0" "$@" ${where}`;
@@ -49,7 +49,7 @@ if (process.platform === "linux") {
   }
 }
 
-test("a reader that reads nothing does not keep the process waiting, and then gets the last lines too", async () => {
+test("a stalled reader does not block the process, and later gets the last lines too", async () => {
   const running = new Running(
     process.execPath,
     [join(import.meta.dirname, "../support/unread-printer.js")],
@@ -65,7 +65,7 @@ test("a reader that reads nothing does not keep the process waiting, and then ge
   assert.match(stderr, /^(?:x{99}\n)+\d+ lines are missing\n$/, "all other lines are whole");
 });
 
-test("a logger that throws decides about nothing either", async () => {
+test("a logger that throws does not affect the node", async () => {
   using folder = new TemporaryFolder();
   const fail = (): never => {
     throw new Error("the log is full");

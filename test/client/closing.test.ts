@@ -5,9 +5,9 @@ import { KvClient } from "../../src/client/api/client.ts";
 import { type Answer, BadServer } from "../support/clients/bad-server.ts";
 import { type Said, status } from "../support/clients/replies.ts";
 
-/** Members that leave, clients that are closed while they find out, and servers that do not let them in. */
+/** Members that leave, clients that are closed during discovery, and servers that reject clients. */
 
-/** Does what every member does, and tells of the cluster what the test says. */
+/** Behaves like a normal member, but reports the topology that the test specifies. */
 function member(tells: () => Said, gate?: () => Promise<void>): Answer {
   return ([name, sub]) => {
     if (name === "HELLO") return undefined;
@@ -18,7 +18,7 @@ function member(tells: () => Said, gate?: () => Promise<void>): Answer {
   };
 }
 
-test("stale reads go on when the member is gone that has acknowledged the last write", async () => {
+test("stale reads continue when the member that acknowledged the last write is gone", async () => {
   let isGone = false;
   const both = (): Record<string, string> => ({ n1: first.address, n2: second.address });
   const tells = (id: string): Said =>
@@ -28,7 +28,7 @@ test("stale reads go on when the member is gone that has acknowledged the last w
   await using client = new KvClient({ addresses: [second.address], refreshInterval: 100 });
   await client.connect();
   await client.set("a", 1);
-  // It waits on a connection of its own, which is there now.
+  // It waits on a dedicated connection, which is now open.
   assert.equal(await client.get("a", { consistency: "stale" }), "x");
   await client.set("a", 1);
   isGone = true;
@@ -43,7 +43,7 @@ test("stale reads go on when the member is gone that has acknowledged the last w
   assert.equal(first.connections, connections, "nobody connects to who is no member");
 });
 
-test("a client that is destroyed while it asks who leads opens no connection any more", async () => {
+test("a client that is destroyed during leader discovery opens no more connections", async () => {
   const steps = new EventEmitter();
   const asked = once(steps, "asked");
   const told = once(steps, "told");
@@ -63,7 +63,7 @@ test("a client that is destroyed while it asks who leads opens no connection any
   await asked;
   client.destroy();
   steps.emit("told");
-  // Whoever connects now comes behind what that client would have opened.
+  // This connection is accepted after any that the destroyed client would have opened.
   await using other = new KvClient(second.address);
   await other.call("ECHO", "a");
   assert.deepEqual([first.connections, second.connections], [1, 1]);
@@ -87,7 +87,7 @@ test("connect() says that the password is wrong, or missing", async () => {
   }
 });
 
-test("a key for TLS that is none is a connection that did not come about, and no doubt", async () => {
+test("an invalid TLS key is a connection failure, not an unknown outcome", async () => {
   await using server = await BadServer.start(() => undefined);
   const client = new KvClient({
     ...{ addresses: [server.address], exactlyOnce: false, timeout: 200 },

@@ -7,7 +7,7 @@ import type { Said } from "../support/clients/replies.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { Meddler } from "./meddler.ts";
 
-/** Hashes, lists, sets and sorted sets of the client, at a real node. */
+/** The client's hashes, lists, sets and sorted sets, against a real node. */
 let node: SpawnedNode;
 let client: KvClient;
 
@@ -51,7 +51,7 @@ test("a hash has typed fields, which may expire one by one", async () => {
   await assert.rejects(client.list("user").pop(), { code: "WRONGTYPE", applied: "no" });
 });
 
-test("bytes come back as they were from each collection, alone and in a transaction", async () => {
+test("bytes round-trip through each collection, alone and in a transaction", async () => {
   const bytes = Buffer.from([0, 255, 13, 10, 128]);
   await client.hash<User>("bytes:hash").set({ photo: bytes });
   await client.list("bytes:list").push([bytes, bytes]);
@@ -91,7 +91,7 @@ test("a list has the methods of an array", async () => {
   assert.deepEqual(await client.list("many").scan().toArray(), many);
 });
 
-test("a set has members once", async () => {
+test("a set holds each member once", async () => {
   const roles = client.setOf<"admin" | "editor">("roles");
   assert.deepEqual([await roles.getAll(), await roles.pop()], [[], null]);
   assert.deepEqual([await roles.add(["admin", "editor"]), await roles.add("admin")], [2, 0]);
@@ -111,7 +111,7 @@ function sorted<T>(all: readonly T[]): T[] {
   return [...all].sort();
 }
 
-test("a sorted set has members by their scores, which conditions guard", async () => {
+test("a sorted set orders members by score and supports conditional updates", async () => {
   const scores = client.sortedSet("scores");
   assert.deepEqual(
     [await scores.popMin(), await scores.score("Ada"), await scores.rank("Ada")],
@@ -133,7 +133,7 @@ test("a sorted set has members by their scores, which conditions guard", async (
   assert.deepEqual([await scores.delete(["Cleo", "Ada"]), await scores.size()], [1, 0]);
 });
 
-test("ranges of any size come whole, in order and once, also where scores are equal", async () => {
+test("ranges of any size are complete, ordered and free of duplicates, even with equal scores", async () => {
   const scores = client.sortedSet("ties");
   // Longer than a page: 5 members with different scores, 330 with the same one, and 115 in groups of ten.
   const all = Array.from({ length: 450 }, (_, i): [string, number] => [
@@ -172,7 +172,7 @@ test("ranges of any size come whole, in order and once, also where scores are eq
   assert.deepEqual(await part.toArray(), names.slice(100, 349).reverse());
 });
 
-test("members that stay come once, whatever is removed in front of them meanwhile", async () => {
+test("remaining members are returned once, even if earlier ones are removed meanwhile", async () => {
   const cases = [
     { ties: 1, reverse: true },
     { ties: 7, reverse: false },
@@ -198,9 +198,9 @@ test("a pop whose reply was lost gives the same element again, and takes no othe
   await client.setOf("bag").add(["a", "b", "c"]);
   await client.sortedSet("line").add({ first: 1, second: 2 });
   await using meddler = await Meddler.before(node.port);
-  // Without another address: all connections lead through the meddler.
+  // No other address is given, so all connections go through the proxy.
   await using other = new KvClient({ addresses: [meddler.address], translateAddress: () => meddler.address });
-  /** Loses the reply to `pop`, which the node carries out: then `size` elements are left. */
+  /** Drops the reply to `pop`, which the node executes, leaving `size` elements. */
   const losing = async <T>(pop: () => Promise<T>, size: () => Promise<number>, left: number): Promise<T> => {
     // Opens the connections for writes and for reads: while replies are held, none can be opened.
     await Promise.all([other.set("a", 1), other.get("a")]);
@@ -269,7 +269,7 @@ test("a transaction takes one operation at a time, under its prefix, and nothing
   assert.deepEqual(await transaction.commit(), [true], "what was refused is not a part of it");
 });
 
-test("what a program without types gets wrong is refused, and loses no element", async () => {
+test("invalid arguments from untyped code are rejected, and no element is lost", async () => {
   const list = client.list("strict") as unknown as Record<string, (...given: unknown[]) => Promise<unknown>>;
   await assert.rejects(list.push!(1, 2), { code: "ERR", message: /push\(\[a, b\]\)/ });
   await assert.rejects(list.push!("a", "b"), { code: "ERR" });
@@ -287,7 +287,7 @@ test("what a program without types gets wrong is refused, and loses no element",
   assert.equal(await client.list("strict").size(), 1);
 });
 
-test("a server that speaks only RESP2 gives the same", async () => {
+test("a RESP2-only server gives the same results", async () => {
   const said: Readonly<Record<string, Said>> = {
     HGETALL: ["name", "Ada", "visits", "3"],
     SMEMBERS: ["a", "b"],
@@ -341,7 +341,7 @@ test("a stream has typed entries, which are fetched page by page in both directi
   assert.ok((await mails.size()) <= 101);
 });
 
-test("programs share the entries of a stream, and take over what one of them has not done", async () => {
+test("consumers share the entries of a stream, and claim those that one of them left pending", async () => {
   const mails = client.stream<Mail>("shared");
   for (let i = 0; i < 30; i++) await mails.add({ to: `${i}` });
   // This program gets an entry, and dies before it is done.

@@ -3,7 +3,7 @@ import { after, before, test } from "node:test";
 import { KvClient } from "../../src/client/api/client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 
-/** Transactions with conditions, at a real node. */
+/** Conditional transactions, against a real node. */
 let node: SpawnedNode;
 let client: KvClient;
 
@@ -17,7 +17,7 @@ after(async () => {
   await node[Symbol.asyncDispose]();
 });
 
-test("one of two lists is carried out, and its results have their types", async () => {
+test("one of two branches is executed, and its results are typed", async () => {
   const shop = client.prefix("shop:");
   await shop.set("stock", 1);
   const sell = () =>
@@ -36,7 +36,7 @@ test("one of two lists is carried out, and its results have their types", async 
   assert.equal(await client.get("shop:missed"), "1");
 });
 
-test("each fact of a key can be compared, and nothing is done without else", async () => {
+test("every property of a key can be compared, and a failed condition without else does nothing", async () => {
   await client.set("a", "text");
   const { revision } = (await client.getWithRevision("a"))!;
   const transaction = () => client.transaction();
@@ -56,7 +56,7 @@ test("each fact of a key can be compared, and nothing is done without else", asy
   assert.equal(await client.get("a"), "text");
 });
 
-test("what programs without types may get wrong is refused", async () => {
+test("invalid arguments from untyped code are rejected", async () => {
   // biome-ignore lint/suspicious/noExplicitAny: no compiler has seen it.
   const untyped = client.transaction() as any;
   assert.throws(() => untyped.if("a", "present").do((tx: typeof untyped) => void tx.set("b", 1)), {

@@ -6,7 +6,7 @@ import { KvClient } from "../../src/client/api/client.ts";
 import type { KeyChange } from "../../src/client/coordination/watch.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 
-/** Watches, leases, locks, elections, services and configuration of the client, at a real node. */
+/** The client's watches, leases, locks, elections, services and configuration, against a real node. */
 let node: SpawnedNode;
 let client: KvClient;
 let other: KvClient;
@@ -15,7 +15,7 @@ before(async () => {
   node = await SpawnedNode.start("--loglevel", "error");
   client = new KvClient(`127.0.0.1:${node.port}`);
   other = new KvClient(`127.0.0.1:${node.port}`);
-  // A database keeps its changes from the first watch on. These tests want some from before.
+  // A database records its history from the first watch on. These tests need earlier changes.
   await using watch = client.watch("");
   await watch.ready;
 });
@@ -26,7 +26,7 @@ after(async () => {
   await node[Symbol.asyncDispose]();
 });
 
-/** Takes the next so many elements of a loop, then ends it. */
+/** Takes the given number of elements from an iterator, then closes it. */
 async function take<T>(source: AsyncIterable<T>, count: number): Promise<T[]> {
   const taken: T[] = [];
   for await (const element of source) if (taken.push(element) === count) break;
@@ -48,7 +48,7 @@ test("a range comes in order, page by page", async () => {
   assert.throws(() => client.range("range/", { limti: 1 } as object), /limti: .*limit/);
 });
 
-test("a watch tells what changes, and what is there first where that is wanted", async () => {
+test("a watch reports changes, and optionally the initial state", async () => {
   await client.set("flags/a", "on");
   const watch = client.watch("flags/", { initial: true });
   await watch.ready;
@@ -70,7 +70,7 @@ test("a watch ends with its signal", async () => {
   assert.deepEqual(await changes, []);
 });
 
-test("a watch tells nothing more after its signal, also of changes that have arrived", async () => {
+test("an aborted watch reports nothing more, not even changes that have already arrived", async () => {
   const end = new AbortController();
   const [watch, witness] = [client.watch("unread/", { signal: end.signal }), client.watch("unread/")];
   await Promise.all([watch.ready, witness.ready]);
@@ -79,7 +79,7 @@ test("a watch tells nothing more after its signal, also of changes that have arr
     await other.set(key, "v");
     await witness.next();
   }
-  // The replacement character is a character like others, in a key that is UTF-8.
+  // In a valid UTF-8 key, the replacement character is an ordinary character.
   const { key, keyBytes } = (await first).value!;
   assert.deepEqual([key, keyBytes], ["unread/\ufffd", undefined]);
   end.abort();
@@ -87,7 +87,7 @@ test("a watch tells nothing more after its signal, also of changes that have arr
   await witness.return();
 });
 
-test("keys of a lease end with it, and the program hears when it is lost", async () => {
+test("keys expire with their lease, and the program is notified when the lease is lost", async () => {
   const lease = await client.lease({ ttl: 1_000 });
   await lease.set("workers/7", "busy");
   assert.equal(await lease.set("workers/7", "again", { ifAbsent: true }), null);
@@ -160,7 +160,7 @@ test("a service lists its instances", async () => {
   );
 });
 
-test("a configuration is typed, checked and follows along", async () => {
+test("a configuration is typed, validated and kept up to date", async () => {
   const schema = z.object({ name: z.string(), limits: z.object({ burst: z.number() }) });
   await client.setMany({ "app/name": "shop", "app/limits/burst": 5 });
   const refused: string[] = [];
@@ -195,7 +195,7 @@ test("a configuration and a list of instances show only whole transactions", asy
   assert.deepEqual(await take(lists, 1), [[{ address: "new" }]]);
 });
 
-test("a watch that goes on from its last bookmark loses no part of a transaction", async () => {
+test("a watch that resumes from its last bookmark loses no part of a transaction", async () => {
   await client.set("marks/b", 0);
   await client.set("marks/a", 0);
   const [first, last] = await take(client.watch("marks/", { initial: true }), 2);
@@ -219,7 +219,7 @@ test("__proto__ is a name like any other in a configuration and a hash", async (
   assert.deepEqual(Object.entries(await client.hash("odd").getAll()), [["__proto__", "x"]]);
 });
 
-test("a turn is over when its key is deleted, and announce does not bring the key back", async () => {
+test("a lock is lost when its key is deleted, and announce does not recreate the key", async () => {
   const election = client.election("deposed");
   const term = await election.campaign("one");
   await term.announce("two");
@@ -233,7 +233,7 @@ test("a turn is over when its key is deleted, and announce does not bring the ke
   assert.match(lock.signal.reason.message, /lost its key broken\//);
 });
 
-test("a lock overwrites no key that lies below its name", async () => {
+test("a lock overwrites no key under its name", async () => {
   await using lease = await client.lease();
   const keys = Array.from({ length: 20 }, (_, i) => `orders/${(lease.id + i).toString(16)}`);
   await client.setMany(keys.map((key) => [key, "paid"] as const));
@@ -245,7 +245,7 @@ test("call takes XREAD without BLOCK, whatever its streams are named", async () 
   assert.equal(await client.call("XREAD", "STREAMS", "block", 0), null);
 });
 
-test("a list that is followed from a new store on misses no first write", async () => {
+test("watching a list on a new store does not miss the first write", async () => {
   await using empty = await SpawnedNode.start("--loglevel", "error");
   await using early = new KvClient(`127.0.0.1:${empty.port}`);
   const lists = early.service("db").instances(AbortSignal.timeout(30_000));

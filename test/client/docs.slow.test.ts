@@ -29,7 +29,10 @@ test("every example of docs/guides/client.md runs, and prints what it says", asy
   }
 });
 
-/** Node.js 20 runs no types: leaves out interfaces, types of calls such as `hash<User>(…)`, and `!` behind a name. */
+/**
+ * Node.js 20 cannot run TypeScript, so this strips interfaces, type arguments such as `hash<User>(…)`, and
+ * `!` after a name.
+ */
 function withoutTypes(example: string): string {
   return example
     .replace(/^interface [\s\S]*?^}\n/gm, "")
@@ -37,23 +40,23 @@ function withoutTypes(example: string): string {
     .replace(/(\w)! /g, "$1 ");
 }
 
-/** What stands in the comments behind console.log. */
+/** The expected output, from the comments after console.log. */
 function expected(example: string): string[] {
   return [...example.matchAll(/console\.log\(.*\/\/ (.*)/g)].flatMap((match) =>
     match[1]!.replace(/: in any order$/, "").split(", "),
   );
 }
 
-test("docs/guides/client.md has every option that there is, and no other", () => {
+test("docs/guides/client.md lists every option, and no others", () => {
   assert.deepEqual(wordsIn("Options").sort(), [...ownNames].sort());
 });
 
-test("docs/guides/client.md tells what options of other clients are called here", () => {
+test("docs/guides/client.md gives the equivalents of other clients' options", () => {
   const words = wordsIn("Coming from ioredis or node-redis");
   for (const name of Object.keys(sameAs)) assert.ok(words.includes(name), name);
 });
 
-/** The code words in the first cells of a section's tables. */
+/** The code spans in the first column of a section's tables. */
 function wordsIn(title: string): string[] {
   const section = page.split(/^## /m).find((text) => text.startsWith(`${title}\n`))!;
   const cells = [...section.matchAll(/^\| (`.*?) \|/gm)].map((match) => match[1]!);

@@ -4,7 +4,7 @@ import type { KvClient } from "../../src/client/api/client.ts";
 import type { OperationOptions } from "../../src/client/api/keyspace.ts";
 import { KvClientError } from "../../src/client/errors.ts";
 
-/** How often a counter was raised, and may have been. */
+/** How many times a counter was certainly incremented, and how many times it may have been. */
 interface Tally {
   known: number;
   inDoubt: number;
@@ -19,7 +19,7 @@ const kinds: readonly Kind[] = [
   ...(["read", "stale", "scan", "call"] as const),
 ];
 
-/** Callers that use everything that a client has, each operation with a deadline and a signal by chance, and what came of it. */
+/** Callers that use every feature of the client, with random deadlines and signals, and their outcomes. */
 export class Everything {
   readonly #client: KvClient;
   readonly #name: string;
@@ -27,7 +27,7 @@ export class Everything {
   readonly #tallies = new Map<Kind, Tally>();
   readonly #tokens = new Map<string, "known" | "inDoubt" | "no">();
   readonly #pushed = new Map<string, "known" | "inDoubt" | "no">();
-  /** Elements that came out of the list. */
+  /** The elements popped from the list. */
   readonly #taken: string[] = [];
   #begun = 0;
   #over = 0;
@@ -48,7 +48,7 @@ export class Everything {
     this.#isStopping = true;
   }
 
-  /** What another client reads is what callers were told. */
+  /** Checks that another client reads what the callers were told. */
   async judge(other: KvClient): Promise<void> {
     const [left, right] = await other.getMany([this.#key("left"), this.#key("right")]);
     assert.equal(left, right, "a transaction is carried out as a whole");
@@ -91,7 +91,7 @@ export class Everything {
     }
   }
 
-  /** False: nothing was to be done. */
+  /** False means that there was nothing to do. */
   async #do(kind: Kind, token: string, options: OperationOptions): Promise<boolean> {
     const client = this.#client;
     const key = this.#key(kind);

@@ -6,11 +6,11 @@ import { Load } from "./load.ts";
 
 const ids = ["n1", "n2", "n3"];
 
-/** A cluster under load, with what a client needs to outlive what is done to it. */
+/** A cluster under load, with a client configured to survive the faults. */
 async function underLoad(work: (cluster: Cluster, load: Load) => Promise<void>): Promise<void> {
   await using cluster = await Cluster.start(...ids);
   await cluster.call("n1", "SET", "k", "v");
-  // A machine that has other things to do, and nodes that come and go: what counts is that nothing fails.
+  // The machine may be busy and nodes restart. The test only requires that nothing fails.
   await using client = new KvClient({ addresses: ids.map((id) => cluster.clientsOf(id)), timeout: 60_000 });
   const load = new Load(client, 24);
   try {
@@ -25,7 +25,7 @@ async function underLoad(work: (cluster: Cluster, load: Load) => Promise<void>):
     assert.equal(await client.get(counter), String(count), "each increment was applied once");
 }
 
-test("the death of the leader is a wait for callers, and no error; nothing is applied twice", () =>
+test("a leader crash delays callers without errors, and nothing is applied twice", () =>
   underLoad(async (cluster, load) => {
     const leader = await cluster.leader("n1");
     await cluster.kill(leader);
@@ -34,17 +34,17 @@ test("the death of the leader is a wait for callers, and no error; nothing is ap
     await cluster.serving(leader);
   }));
 
-test("a transfer of the lead, back and forth, is noticed by nobody", () =>
+test("leadership transfers back and forth are invisible to callers", () =>
   underLoad(async (cluster, load) => {
     for (let i = 0; i < 3; i++) {
-      // Who would take over may be a little behind, and the lead may have gone to somebody meanwhile.
+      // The target may lag a little, and leadership may have moved meanwhile.
       let reply: unknown;
       while (reply !== "OK") reply = await cluster.call(await cluster.leader("n1"), "KVORUM", "TRANSFER");
       await load.goesOn(300);
     }
   }));
 
-test("a leader that stands still, with all its connections, is left for another one", () =>
+test("the client fails over from a paused leader whose connections stay open", () =>
   underLoad(async (cluster, load) => {
     const leader = await cluster.leader("n1");
     cluster.pause(leader);
@@ -52,7 +52,7 @@ test("a leader that stands still, with all its connections, is left for another 
     cluster.resume(leader);
   }));
 
-test("followers that die one after the other are no matter", () =>
+test("followers that die one after the other do not affect callers", () =>
   underLoad(async (cluster, load) => {
     for (const id of ids) {
       if (id === (await cluster.leader("n1"))) continue;
@@ -64,7 +64,7 @@ test("followers that die one after the other are no matter", () =>
     }
   }));
 
-test("a transaction with a condition decides once, whoever leads when it is sent again", async () => {
+test("a conditional transaction is evaluated once, even if it is resent to another leader", async () => {
   await using cluster = await Cluster.start(...ids);
   await cluster.call("n1", "SET", "stock", "3000");
   await using client = new KvClient({ addresses: ids.map((id) => cluster.clientsOf(id)), timeout: 60_000 });

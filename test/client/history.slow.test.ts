@@ -34,7 +34,7 @@ const workload: WorkloadOptions = {
   keys: ["a", "b", "c", "d", "e", "f"],
 };
 
-/** One caller of a client, as the checkers want to know of it. */
+/** One caller of a client, in the form that the checkers need. */
 abstract class Caller {
   protected readonly client: KvClient;
   readonly #name: string;
@@ -62,7 +62,7 @@ abstract class Caller {
       const isStale = drawn.type === "get" && this.readsStale && this.#random.chance(0.6);
       const action = isStale ? drawn : this.asSent(drawn, this.#name, position);
       const begun: Begun = {
-        // Each at another node perhaps, among which there is no order.
+        // Each may go to a different node, and there is no order between nodes.
         process: isStale ? `${this.#name} stale ${position}` : this.#name,
         ...{ position, action, mode: isStale ? "stale" : "linearizable", node: "", number: undefined },
         start: HistoryLog.now(),
@@ -74,7 +74,7 @@ abstract class Caller {
         operations.push({ ...operations.pop()!, revision });
       }
       if (told.outcome === "known") this.#learn(drawn, told.reply);
-      // The checker tries orders of all that is under way at once: so that there is less of it.
+      // The checker tries the orderings of all concurrent operations, so this reduces concurrency.
       await new Promise((resolve) => setTimeout(resolve, 4));
     }
   }
@@ -107,7 +107,7 @@ interface Answered {
   readonly revision?: number;
 }
 
-/** Sends commands as they are, and transactions. */
+/** Sends raw commands and transactions. */
 class PlainCaller extends Caller {
   protected readonly readsStale = false;
 
@@ -126,12 +126,14 @@ class PlainCaller extends Caller {
   }
 }
 
-/** Each write is a transaction that tells its revision, so that it is known what a stale read may have seen. */
+/**
+ * Each write is a transaction that returns its revision, which determines what a stale read may have seen.
+ */
 class TellingCaller extends Caller {
   protected readonly readsStale = true;
 
   protected does(action: Action): boolean {
-    // One that fails when its turn comes keeps the others' replies back.
+    // A command that fails during execution hides the replies of the others.
     return partsIn(action).every(({ type, ...more }) =>
       type === "incr" ? "key" in more && /^[mn]$/.test(more.key) : type !== "rename" && type !== "flush",
     );
@@ -180,14 +182,17 @@ function transactionOf(space: Keyspace, parts: readonly PartAction[]): Transacti
   return all;
 }
 
-/** A result of the client as the server has answered it. */
+/** Converts a client result back to the server's reply. */
 function answerOf({ type }: PartAction, result: unknown): Answer {
   if (typeof result !== "boolean") return result as Answer;
   if (type === "set" || type === "cas") return result ? "OK" : null;
   return result ? 1 : 0;
 }
 
-/** Stale reads that show anything but what was there since the last write that their client knew of when they began. */
+/**
+ * Finds stale reads whose value was never current since the last write that their client knew of when they
+ * began.
+ */
 function forgetful(operations: readonly Operation[], clientOf: (process: string) => number): string[] {
   const { timeline, realTime } = evidenceOf(operations);
   const known = operations.filter(({ revision }) => revision !== undefined);
@@ -205,7 +210,7 @@ function forgetful(operations: readonly Operation[], clientOf: (process: string)
 
 const struck: readonly StrikeName[] = ["kill-leader", "pause-leader", "cut-leader", "transfer", "kill-all"];
 
-test("what callers see through the deaths, pauses and cuts of leaders has one order, and no errors", async (t) => {
+test("the history is linearizable and has no errors while leaders are killed, paused and partitioned", async (t) => {
   using folder = new TemporaryFolder();
   const fleet = new Fleet(folder.path, ids);
   const random = new Prng(6);
@@ -218,7 +223,7 @@ test("what callers see through the deaths, pauses and cuts of leaders has one or
     for (const id of ids) await fleet.serving(id);
     await fleet.leader();
     const addresses = ids.map((id) => `${fleet.addressOf(id).host}:${fleet.addressOf(id).port}`);
-    // Members say where their proxies are, through which members speak: clients go around them.
+    // Members advertise the addresses of their peer proxies. Clients bypass the proxies.
     const translateAddress = (address: string): string => addressOfProxied(address, addresses);
     for (let i = 0; i < 2; i++) clients.push(new KvClient({ addresses, timeout: 60_000, translateAddress }));
     const callers = Array.from({ length: 16 }, (_, i) => {

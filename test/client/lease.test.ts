@@ -6,7 +6,10 @@ import type { Lease } from "../../src/client/api/lease.ts";
 import { BadServer } from "../support/clients/bad-server.ts";
 import { status } from "../support/clients/replies.ts";
 
-/** A connection for one caller, to a server that says nothing any more: no heartbeat and no silence ends that wait. */
+/**
+ * A dedicated connection to a server that has stopped responding. Neither a heartbeat nor a silence timeout
+ * ends that wait.
+ */
 const endings: readonly [
   name: string,
   code: string,
@@ -26,7 +29,7 @@ function aborted(lease: Lease): Promise<unknown> {
 }
 
 for (const [name, code, timeout, begin] of endings) {
-  test(`a call on a lent connection ends by ${name}, and the connection is not lent again`, async () => {
+  test(`a call on a borrowed connection ends by ${name}, and the connection is not reused`, async () => {
     await using server: BadServer = await BadServer.start(([word]) =>
       word === "KVORUM"
         ? status("n1", 1, "n1", { n1: server.address })
@@ -50,7 +53,7 @@ for (const [name, code, timeout, begin] of endings) {
   });
 }
 
-test("a connection that was changed is not lent again, and one that was not is", async () => {
+test("a borrowed connection is reused only if its state was not changed", async () => {
   await using server: BadServer = await BadServer.start(([word]) =>
     word === "KVORUM" ? status("n1", 1, "n1", { n1: server.address }) : "+OK",
   );
@@ -72,7 +75,7 @@ test("a connection that was changed is not lent again, and one that was not is",
   );
 });
 
-test("nothing is said on a lent connection but by its holder, and one that is kept is tested", async () => {
+test("only the borrower sends on a borrowed connection, and a pooled one is health-checked", async () => {
   const pings = new Map<net.Socket, number>();
   let lent: net.Socket | undefined;
   await using server: BadServer = await BadServer.start(([word], socket) => {
@@ -84,14 +87,14 @@ test("nothing is said on a lent connection but by its holder, and one that is ke
   await using client = new KvClient({ addresses: [server.address], heartbeat: 1 });
   const lease = await client.acquire();
   await lease.call("GET", "a");
-  // The connection that others share has been tested as often meanwhile as this one would have been.
+  // The shared connection has meanwhile been health-checked as often as this one would have been.
   while (![...pings.values()].some((count) => count >= 3)) await new Promise(setImmediate);
   assert.equal(pings.get(lent!), undefined);
   lease.release();
   while (!pings.has(lent!)) await new Promise(setImmediate);
 });
 
-test("a connection is lent of the node that is named, whoever leads", async () => {
+test("a connection is borrowed from the named node, even if it is not the leader", async () => {
   await using other: BadServer = await BadServer.start(([word]) => (word === "GET" ? "other" : "+PONG"));
   await using leader: BadServer = await BadServer.start(([word]) =>
     word === "KVORUM" ? status("n1", 1, "n1", { n1: leader.address }) : "leader",
@@ -110,7 +113,7 @@ test("a connection is lent of the node that is named, whoever leads", async () =
   await assert.rejects(client.acquire({ timeout: -1 }), { code: "ERR", message: /^timeout: / });
 });
 
-test("who waits no longer for a connection is told, and the connection that comes later is kept for others", async () => {
+test("a caller that stops waiting for a connection gets an error, and the late connection is pooled", async () => {
   let greet!: () => void;
   const greeted = new Promise<void>((resolve) => {
     greet = resolve;
@@ -130,7 +133,7 @@ test("who waits no longer for a connection is told, and the connection that come
   controller.abort(new Error("enough"));
   await assert.rejects(waiting, { code: "ABORTED", applied: "no", cause: new Error("enough") });
   await assert.rejects(client.acquire({ node, signal: controller.signal }), { code: "ABORTED" });
-  // There may be one only: it was given back by everybody before.
+  // There must be only one, because every earlier borrower returned it.
   const lent = client.acquire({ node, timeout: 30_000 });
   greet();
   const lease = await lent;
@@ -141,7 +144,7 @@ test("who waits no longer for a connection is told, and the connection that come
   client.destroy();
 });
 
-test("many calls behind one signal are ended by it, without a warning", async () => {
+test("one signal aborts many calls without a warning", async () => {
   const warnings: Error[] = [];
   const warned = (warning: Error): void => void warnings.push(warning);
   process.on("warning", warned);
@@ -165,7 +168,7 @@ test("many calls behind one signal are ended by it, without a warning", async ()
   client.destroy();
 });
 
-test("neither closing nor destroying waits for a server that says nothing", async () => {
+test("neither close nor destroy waits for an unresponsive server", async () => {
   await using server = await BadServer.start(([word]) =>
     word === "HELLO" ? new Promise(() => {}) : undefined,
   );
@@ -180,7 +183,7 @@ test("neither closing nor destroying waits for a server that says nothing", asyn
   }
 });
 
-test("a client that connects late asks nobody before it is asked, and then as any other", async () => {
+test("a lazily connecting client contacts no server until its first call, then behaves normally", async () => {
   await using other: BadServer = await BadServer.start(() => "+OK");
   await using server: BadServer = await BadServer.start(([word]) =>
     word === "KVORUM" ? status("n1", 1, "n1", { n1: server.address }) : word === "GET" ? "value" : "+OK",
@@ -195,7 +198,7 @@ test("a client that connects late asks nobody before it is asked, and then as an
   while (client.leader !== server.address) await new Promise(setImmediate);
 });
 
-test("a node that could not be reached a moment ago says why", async () => {
+test("a node that was recently unreachable reports the reason", async () => {
   const { address: node } = await (async () => {
     await using gone = await BadServer.start(() => "+OK");
     return gone;

@@ -1,7 +1,7 @@
 import type { KvClient } from "../../src/client/api/client.ts";
 import type { KvClientError } from "../../src/client/errors.ts";
 
-/** Callers that go on for as long as they are let, and what became of what they did. */
+/** Callers that run until they are stopped, and the outcomes of their operations. */
 export class Load {
   readonly client: KvClient;
   /** Acknowledged increments of each counter. */
@@ -17,7 +17,7 @@ export class Load {
     this.#callers = Array.from({ length: callers }, (_, i) => this.#call(`counter-${i % 8}`, i));
   }
 
-  /** Resolves when so many more operations are over. */
+  /** Resolves when the given number of further operations have completed. */
   async goesOn(operations: number): Promise<void> {
     const until = this.#done + operations;
     while (this.#done < until && this.errors.length === 0)

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 
-test("LOCK needs the right to the keys of the queue, and its help has only what clients can send", async () => {
+test("LOCK requires permission for the queue's keys, and its help lists only what clients can send", async () => {
   await using node = await SpawnedNode.start("--loglevel", "error");
   using admin = await RawClient.connect(node.port);
   for (const [patterns, command, verdict] of [

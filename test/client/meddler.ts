@@ -2,15 +2,15 @@ import { once } from "node:events";
 import net from "node:net";
 
 /**
- * Connections are killed, end in the middle of a reply, or are refused; replies are garbage, come late, or not at all, and
- * neither do requests, as where a link is cut.
+ * The faults: connections are killed, closed in the middle of a reply, or refused; replies are garbage, late
+ * or missing; or requests are dropped too, as on a cut link.
  */
 export type Trouble = "kill" | "hold" | "cut" | "slow" | "garbage" | "halve" | "refuse" | "none";
 
-/** How long what is slow pauses behind each piece. */
+/** The pause after each chunk in slow mode. */
 const slowMs = 40;
 
-/** Stands between a client and a node, and does what it is told to everything that goes through. */
+/** A proxy between a client and a node that injects faults into all traffic. */
 export class Meddler implements AsyncDisposable {
   readonly port: number;
   trouble: Trouble = "none";
@@ -34,7 +34,7 @@ export class Meddler implements AsyncDisposable {
     return `127.0.0.1:${this.port}`;
   }
 
-  /** What is wrong from now on. */
+  /** Sets the fault that applies from now on. */
   begin(trouble: Trouble): void {
     this.trouble = trouble;
     for (const pair of this.#pairs) this.#hold(pair);
@@ -48,7 +48,7 @@ export class Meddler implements AsyncDisposable {
     await once(this.#server, "close");
   }
 
-  /** What is held comes later, as what TCP repeats does: bytes are never missing in between. */
+  /** Held data is delivered later, as with TCP retransmission, so the stream never has a gap. */
   #hold([client, node]: readonly [net.Socket, net.Socket]): void {
     const isCut = this.trouble === "cut";
     for (const [socket, isHeld] of [

@@ -11,7 +11,7 @@ import { status } from "../support/clients/replies.ts";
 setFlagsFromString("--expose-gc");
 const collect = runInNewContext("gc") as () => void;
 
-/** Every so many commands about keys, a member does this instead. */
+/** At a fixed interval of key commands, a member does this instead of executing the command. */
 const trouble: readonly [every: number, (socket: net.Socket) => string | undefined][] = [
   [1_009, (socket) => void socket.resetAndDestroy()],
   [83, () => `-NOT_LEADER leader=${leader.address}`],
@@ -40,7 +40,7 @@ function member(id: string): Answer {
 
 let other: BadServer;
 
-test("memory stays as it is, however long a client is used, while connections break and members refuse", async () => {
+test("memory use stays constant over time while connections break and members refuse commands", async () => {
   await using first = await BadServer.start(member("n1"));
   await using second = await BadServer.start(member("n2"));
   [leader, other] = [first, second];
@@ -52,7 +52,7 @@ test("memory stays as it is, however long a client is used, while connections br
       const calls = Array.from({ length: 200 }, (_, i): Promise<unknown> => {
         if (i % 4 === 0) return client.get(`k${i}`, { consistency: "stale" });
         if (i % 4 === 1) return client.get(`k${i}`);
-        // Deadlines and signals that are there, and are not needed.
+        // Deadlines and signals that are set but never fire.
         if (i % 4 === 2) return client.set(`k${i}`, i, { timeout: 15_000 + (round % 50) });
         return client.increment(`n${i}`, 1, { signal: aborts.signal });
       });
@@ -64,7 +64,7 @@ test("memory stays as it is, however long a client is used, while connections br
       for (const server of [leader, other]) server.commands.length = 0;
     }
   };
-  /** Several at once, as each waits for what is tried again later. */
+  /** Runs several concurrently, because each waits for delayed retries. */
   const traffics = async (rounds: number): Promise<void> => {
     await Promise.all(Array.from({ length: 10 }, () => traffic(rounds / 10)));
   };
@@ -73,14 +73,15 @@ test("memory stays as it is, however long a client is used, while connections br
     return process.memoryUsage().heapUsed;
   };
   await traffics(100);
-  // What the engine compiles and remembers of code comes once, in one of them; what is kept of operations, in each.
+  // V8's compiled code and caches grow the heap once, in one of them. A leak per operation grows it in each.
   const grown: number[] = [];
   while (grown.length < 3 && !(grown.at(-1)! < 600_000)) {
     const earlier = used();
     await traffics(300);
     grown.push(used() - earlier);
   }
-  // 60,000 operations, some thousand of them again and again: the least object kept of each would be more.
+  // 60,000 operations, a few thousand of them retried: leaking even the smallest object per operation would
+  // exceed this.
   assert.ok(grown.at(-1)! < 600_000, `${grown} bytes more after 60,000 operations each`);
   assert.ok(client.stats.retries > 1_000, `${client.stats.retries} retries`);
   assert.ok(failed < 1_000 * grown.length, `${failed} in doubt`);

@@ -5,7 +5,7 @@ import { Cluster } from "../support/cluster.ts";
 
 const ids = ["n1", "n2", "n3"];
 
-/** Kills one member after the other, and starts it again. `work` is done while it is away, and when it is back. */
+/** Kills and restarts each member in turn. Runs `work` while the member is down and again when it is back. */
 async function throughDeaths(cluster: Cluster, work: () => Promise<void>): Promise<void> {
   for (const id of ids) {
     await cluster.kill(id);
@@ -16,7 +16,7 @@ async function throughDeaths(cluster: Cluster, work: () => Promise<void>): Promi
   }
 }
 
-test("a subscription goes on at another member when its own dies", async () => {
+test("a subscription continues on another member when its own dies", async () => {
   await using cluster = await Cluster.start(...ids);
   const addresses = ids.map((id) => cluster.clientsOf(id));
   await using client = new KvClient({ addresses, timeout: 60_000 });
@@ -44,7 +44,7 @@ test("a subscription goes on at another member when its own dies", async () => {
   await listening;
 });
 
-test("copies of a client never go back, and come to the newest value, whoever dies", async () => {
+test("cached values never go back in time and converge on the newest value, whichever member dies", async () => {
   await using cluster = await Cluster.start(...ids);
   const addresses = ids.map((id) => cluster.clientsOf(id));
   await using client = new KvClient({ addresses, timeout: 60_000, cache: true });

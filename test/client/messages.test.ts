@@ -4,7 +4,7 @@ import { KvClient, type KvClientError } from "../../src/client/index.ts";
 import { commandNamed } from "../../src/protocol/commands/table.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 
-test("a subscription gives messages as text or bytes, of channels or patterns, until it is left", async () => {
+test("a subscription to channels or patterns yields text or bytes until the loop exits", async () => {
   await using node = await LiveServer.start();
   await using client = new KvClient(`127.0.0.1:${node.port}`);
   const texts = client.subscribe(["news", "weather"]);
@@ -59,7 +59,7 @@ test("a subscription that the server refuses, and a loop that is too slow, fail 
   assert.equal(error?.code, "BUSY");
 });
 
-test("a loop that reads a copy until it changes lets the change come", async () => {
+test("a loop that polls a cached value does not starve its invalidation", async () => {
   await using node = await LiveServer.start();
   const address = `127.0.0.1:${node.port}`;
   await using client = new KvClient({ addresses: address, cache: true });
@@ -75,14 +75,14 @@ test("a loop that reads a copy until it changes lets the change come", async () 
   await written;
 });
 
-test("with `cache`, a value is read once, until somebody changes it", async () => {
+test("with `cache`, a value is fetched once, until it changes", async () => {
   await using node = await LiveServer.start();
   const address = `127.0.0.1:${node.port}`;
   await using client = new KvClient({ addresses: address, cache: true });
   await using other = new KvClient(address);
   const reads = (): number => node.server.stats.calls[commandNamed("get")!.id]!;
   await other.set("k", "1");
-  /** The connection that brings changes stands after a while. */
+  /** The invalidation connection takes a moment to open. */
   const untilKept = async (): Promise<void> => {
     for (let before = -1; before !== reads(); await client.get("k")) before = reads();
   };
@@ -92,7 +92,7 @@ test("with `cache`, a value is read once, until somebody changes it", async () =
   const before = reads();
   for (let i = 0; i < 100; i++) assert.equal(await client.get("k"), "1");
   assert.equal(reads(), before);
-  // What it writes itself, it sees at once, whatever way it was written.
+  // The client sees its own writes immediately, however they were made.
   for (let i = 0; i < 50; i++) {
     await client.set("k", i);
     assert.equal(await client.get("k"), String(i));

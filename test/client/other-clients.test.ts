@@ -4,7 +4,7 @@ import { after, before, test } from "node:test";
 import { KvClient } from "../../src/client/api/client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 
-/** Programs that were written for ioredis or node-redis, and whose arguments no compiler has seen. */
+/** Programs written for ioredis or node-redis, whose arguments were not type-checked. */
 let node: SpawnedNode;
 let client: KvClient;
 // biome-ignore lint/suspicious/noExplicitAny: that is what is tested.
@@ -23,7 +23,7 @@ after(async () => {
 
 const inAMinute = Date.now() + 60_000;
 
-test("set: deadlines and conditions in the words of other clients", async () => {
+test("set accepts expiry options and conditions in the syntax of other clients", async () => {
   const deadlines: readonly (readonly unknown[])[] = [
     [{ EX: 60 }],
     [{ ex: 60 }],
@@ -66,7 +66,7 @@ test("set: deadlines and conditions in the words of other clients", async () => 
   assert.equal(await client.set("key", "IFREV", { ifValue: "old" }), true, "a value is no word of Redis");
 });
 
-test("what would not happen is refused, and nothing is done", async () => {
+test("an option that would have no effect is rejected, and nothing is executed", async () => {
   await client.set("key", "old");
   const calls: readonly (readonly [call: () => unknown, message: RegExp])[] = [
     [() => untyped.set("key", "new", 60), /ttl: MILLISECONDS/],
@@ -117,7 +117,7 @@ test("expire and ttl count milliseconds, in a transaction too", async () => {
   }
 });
 
-test("one key is no list of letters, and a flat list is one of pairs", async () => {
+test("a single key is not split into characters, and a flat list is read as pairs", async () => {
   await untyped.setMany(["abc", "1", "a", "2", "b", 3]);
   assert.deepEqual(await client.getMany(["abc", "a", "b"]), ["1", "2", "3"]);
   assert.deepEqual(await untyped.getMany("abc"), ["1"]);
@@ -137,7 +137,7 @@ test("scan takes MATCH and COUNT", async () => {
   assert.deepEqual([...new Set(keys)].sort(), ["scan:1", "scan:2"]);
 });
 
-test("what has nothing to do is passed over: one object serves for reads and writes", async () => {
+test("irrelevant options are ignored, so one object works for reads and writes", async () => {
   const options = { ttl: 60_000, timeout: 5_000, as: "bytes" } as const;
   await client.set("key", "value", options);
   assert.deepEqual(await client.get("key", options), Buffer.from("value"));
@@ -146,7 +146,7 @@ test("what has nothing to do is passed over: one object serves for reads and wri
   await Promise.all(["a", "b"].map(untyped.get.bind(client)));
 });
 
-test("an event that there is not is a warning; `error` is none, and says nothing", async () => {
+test("listening for an unknown event warns, except for `error`, which is never emitted", async () => {
   const warned = once(process, "warning");
   untyped.on("error", () => {});
   untyped.on("ready", () => {});
@@ -155,7 +155,7 @@ test("an event that there is not is a warning; `error` is none, and says nothing
   assert.match(warning.message, /"ready"; there are connect, /);
 });
 
-test("what stands in the place of options gets the advice that fits", async () => {
+test("a wrong argument in place of the options gets specific advice", async () => {
   await assert.rejects(client.expire("x", 60_000, "NX" as never), /call\("PEXPIRE", key, 60000, "NX"\)/);
   assert.throws(() => client.scan("x*" as never), /a pattern is an option: \{ match:/);
   await assert.rejects(async () => client.set("x", "1", null as never), /null; leave the options out/);

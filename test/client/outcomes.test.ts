@@ -8,9 +8,15 @@ import type { KvClientOptions } from "../../src/client/options/options.ts";
 import { type Answer, BadServer } from "../support/clients/bad-server.ts";
 import { type Said, status } from "../support/clients/replies.ts";
 
-/** What becomes of a write that is refused, lost or sent again: a server that says what the test wants, for each copy. */
+/**
+ * The outcome of a write that is refused, lost or resent, against a mock server with a scripted reply for
+ * each attempt.
+ */
 
-/** A leader that opens sessions 1, 2, … and answers the n-th copy of a write with the n-th thing said. */
+/**
+ * A leader that opens sessions 1, 2, … and replies to the n-th attempt of a write with the n-th scripted
+ * reply.
+ */
 function leader(...copies: readonly (Said | ((socket: net.Socket) => void))[]): Answer {
   let sessions = 0;
   const left = [...copies];
@@ -42,39 +48,39 @@ async function having(
   }
 }
 
-/** Session and sequence of each copy of a write. */
+/** The session and sequence number of each attempt of a write. */
 function numbersOf(server: BadServer): string[] {
   return server.commands
     .filter(([name, sub]) => name === "SESSION" && sub === "ID")
     .map(([, , session, sequence]) => `${session}/${sequence}`);
 }
 
-test("a write whose connection was cut is sent again under the same number", () =>
+test("a write whose connection was cut is resent with the same sequence number", () =>
   having(leader(cut, cut, 1), async (client, server) => {
     assert.equal(await client.increment("n"), 1);
     assert.deepEqual(numbersOf(server), ["1/1", "1/1", "1/1"]);
     assert.equal(client.stats.retries, 2);
   }));
 
-test("a session that the only copy has met forgotten is exchanged", () =>
+test("a session is replaced if the only attempt finds it expired", () =>
   having(leader("-NOSESSION unknown", 1), async (client, server) => {
     assert.equal(await client.increment("n"), 1);
     assert.deepEqual(numbersOf(server), ["1/1", "2/1"]);
   }));
 
-test("of several copies one may have been applied before the session was forgotten", () =>
+test("one of several attempts may have been applied before the session expired", () =>
   having(leader(cut, "-NOSESSION unknown", 1), async (client, server) => {
     await assert.rejects(client.increment("n"), { code: "UNKNOWN_OUTCOME", applied: "maybe" });
     assert.deepEqual(numbersOf(server), ["1/1", "1/1"]);
   }));
 
-test("an outcome that the server does not know is asked for under the same number", () =>
+test("a write whose outcome the server does not know is resent with the same sequence number", () =>
   having(leader("-UNKNOWN_OUTCOME not known in time", 1), async (client, server) => {
     assert.equal(await client.increment("n"), 1);
     assert.deepEqual(numbersOf(server), ["1/1", "1/1"]);
   }));
 
-test("whoever was told that nobody knows is in doubt: no refusal and no other session ends that", async () => {
+test("once an outcome is unknown, neither a refusal nor a new session resolves the doubt", async () => {
   const unknown = "-UNKNOWN_OUTCOME not known in time";
   await having(leader(unknown, "-OOM command not allowed"), async (client) => {
     await assert.rejects(client.increment("n"), { code: "OOM", applied: "maybe" });
@@ -85,12 +91,12 @@ test("whoever was told that nobody knows is in doubt: no refusal and no other se
   });
 });
 
-test("a refusal of a later copy proves nothing of the first", () =>
+test("a refusal of a retry proves nothing about the first attempt", () =>
   having(leader(cut, "-OOM command not allowed"), async (client) => {
     await assert.rejects(client.increment("n"), { code: "OOM", applied: "maybe" });
   }));
 
-test("a later copy that is refused for its own sake, or finds no way in, proves nothing of the first either", async () => {
+test("a retry that is rejected for its own reasons, or cannot connect, proves nothing about the first attempt", async () => {
   await having(leader(cut, "-ERR W 4 is more than the voters"), async (client) => {
     await assert.rejects(client.increment("n"), { code: "ERR", applied: "maybe" });
   });
@@ -106,22 +112,22 @@ test("a later copy that is refused for its own sake, or finds no way in, proves 
   });
 });
 
-test("what came of a command that was carried out holds for all its copies", async () => {
+test("the result of an executed command applies to all its attempts", async () => {
   for (const said of ["-WRONGTYPE no text", "-ERR value is not an integer or out of range"])
     await having(leader(cut, said), (client) => assert.rejects(client.increment("n"), { applied: "no" }));
 });
 
-test("a refusal of the only copy tells that it was not applied", () =>
+test("a refusal of the only attempt means that the write was not applied", () =>
   having(leader("-OOM command not allowed"), async (client) => {
     await assert.rejects(client.increment("n"), { code: "OOM", applied: "no" });
   }));
 
-test("what was applied on too few voters says so", () =>
+test("a write that was applied on too few voters reports that", () =>
   having(leader("-UNDER_REPLICATED this was applied"), async (client) => {
     await assert.rejects(client.set("a", 1), { code: "UNDER_REPLICATED", applied: "yes" });
   }));
 
-test("refusals of the moment are waited out", () =>
+test("transient refusals are retried", () =>
   having(
     leader("-CLUSTERDOWN no leader", "-LOADING", "-BUSY too much", "-NOREPLICAS 2 can", 1),
     async (client) => {
@@ -129,7 +135,7 @@ test("refusals of the moment are waited out", () =>
     },
   ));
 
-test("a write that a member refuses for its disk is sent to another one, also without a number", async () => {
+test("a write refused because of a member's disk goes to another member, even without a sequence number", async () => {
   const members: Record<string, string> = {};
   const member =
     (id: string, said: Said): Answer =>
@@ -148,11 +154,11 @@ test("a write that a member refuses for its disk is sent to another one, also wi
   assert.ok(full.commands.some(([name]) => name === "INCR"));
 });
 
-test("whoever was refused, and then finds nobody, is told when time is over that nothing was applied", async () => {
+test("a refused write that then reaches no member times out as not applied", async () => {
   const refuses = leader("-NOREPLICAS 2 can be reached");
   const answer: Answer = (words, socket) => {
     const said = refuses(words, socket);
-    // It goes behind its answer, before anything is sent again.
+    // The server goes down after its reply, before any retry.
     if (words[1] === "ID") setImmediate(() => server.stop());
     return said;
   };
@@ -165,7 +171,7 @@ test("whoever was refused, and then finds nobody, is told when time is over that
   });
 });
 
-test("a connection that is silent is left, and what was on its way is sent again on another one", () =>
+test("a silent connection is dropped, and its in-flight commands are resent on another", () =>
   having(
     leader(() => {}, 1),
     async (client, server) => {
@@ -175,7 +181,7 @@ test("a connection that is silent is left, and what was on its way is sent again
     { silence: 200 },
   ));
 
-test("what nobody ever answers may have been applied", () =>
+test("a write that never gets a reply may have been applied", () =>
   having(
     leader(),
     async (client) => {
@@ -185,7 +191,7 @@ test("what nobody ever answers may have been applied", () =>
     { timeout: 300 },
   ));
 
-test("without numbers a write that was lost on the way is never sent again", () =>
+test("without sequence numbers, a write lost in flight is never resent", () =>
   having(
     leader(cut, 1),
     async (client, server) => {
@@ -198,7 +204,7 @@ test("without numbers a write that was lost on the way is never sent again", () 
     { exactlyOnce: false },
   ));
 
-test("without numbers, too, a write of which nothing was sent is sent", () => {
+test("even without sequence numbers, a write that was never sent is retried", () => {
   let greetings = 0;
   const answer: Answer = (words, socket) => {
     if (words[0] === "HELLO" && ++greetings === 1) cut(socket);
@@ -214,12 +220,12 @@ test("without numbers, too, a write of which nothing was sent is sent", () => {
   );
 });
 
-test("a read that was lost on the way is sent again", () =>
+test("a read lost in flight is resent", () =>
   having(leader(cut, "value"), async (client) => {
     assert.equal(await client.get("a"), "value");
   }));
 
-test("a read does not wait behind a write that is long in coming", () =>
+test("a read does not wait for a slow write", () =>
   having(
     (words, socket) => (words[0] === "GET" ? "value" : leader()(words, socket)),
     async (client, server) => {
@@ -232,12 +238,12 @@ test("a read does not wait behind a write that is long in coming", () =>
     { silence: 60_000 },
   ));
 
-test("a command that nobody knows is sent once", () =>
+test("an unknown command is sent once", () =>
   having(leader(cut, 1), async (client) => {
     await assert.rejects(client.call("NONSENSE"), { code: "UNKNOWN_OUTCOME", applied: "maybe" });
   }));
 
-test("a server that knows no sessions is written to without", async () => {
+test("writes to a server without session support use no session", async () => {
   const answer: Answer = ([name]) =>
     name === "HELLO"
       ? undefined
@@ -250,7 +256,7 @@ test("a server that knows no sessions is written to without", async () => {
   });
 });
 
-test("a transaction that was cut is sent again whole, under its number", async () => {
+test("an interrupted transaction is resent whole, with its sequence number", async () => {
   const exec = leader(cut, [1, "+OK"]);
   const answer: Answer = (words, socket) =>
     words[0] === "MULTI"
@@ -279,7 +285,7 @@ test("an aborted write says whether it may have been applied", () =>
     });
   }));
 
-test("one signal ends many operations, with one listener, which is gone when they are over", () =>
+test("one signal aborts many operations through one listener, which is removed when they settle", () =>
   having(leader(), async (client) => {
     const aborts = new AbortController();
     const all = Array.from({ length: 20 }, () => client.increment("n", 1, { signal: aborts.signal }));
@@ -290,7 +296,7 @@ test("one signal ends many operations, with one listener, which is gone when the
     assert.equal(getEventListeners(aborts.signal, "abort").length, 0);
   }));
 
-test("what holds a connection up is refused on one that others share", () =>
+test("blocking commands are rejected on a shared connection", () =>
   having(leader(), async (client) => {
     for (const words of [
       ["WAIT", 1, 0],
@@ -304,7 +310,7 @@ test("what holds a connection up is refused on one that others share", () =>
       await assert.rejects(client.call(...words), { code: "ERR", message: /see acquire\(\)/ });
   }));
 
-test("as many writes are outstanding as the server keeps replies for; the others wait for their turn", async () => {
+test("in-flight writes are limited to the number of replies that the server keeps, and the rest are queued", async () => {
   const count = 1_500;
   let received = 0;
   let most = 0;
@@ -313,7 +319,7 @@ test("as many writes are outstanding as the server keeps replies for; the others
     if (words[1] !== "ID") return leader()(words, socket);
     held.push(socket);
     most = Math.max(most, held.length);
-    // Behind the others of this turn, so that one too many would be seen.
+    // Runs after the others in this event loop iteration, so that one too many would be detected.
     if (++received === count || held.length === limits.sessionRepliesMax)
       setImmediate(() => {
         for (const one of held.splice(0)) one.write(":1\r\n");
@@ -326,7 +332,7 @@ test("as many writes are outstanding as the server keeps replies for; the others
   });
 });
 
-test("a write that is refused for the moment holds no other write up, however long", async () => {
+test("a transiently refused write never blocks other writes", async () => {
   let isRefused = true;
   const answer: Answer = (words, socket) => {
     if (words[1] !== "ID") return leader()(words, socket);
@@ -344,7 +350,7 @@ test("a write that is refused for the moment holds no other write up, however lo
   });
 });
 
-test("a session that is long in opening ends no write before its own time", async () => {
+test("a session that is slow to open fails no write before the write's own timeout", async () => {
   let isRefused = true;
   const answer: Answer = (words, socket) =>
     words[1] === "OPEN" && isRefused ? "-CLUSTERDOWN no leader" : leader(1)(words, socket);
@@ -355,7 +361,7 @@ test("a session that is long in opening ends no write before its own time", asyn
       while (client.stats.retries === 0) await new Promise(setImmediate);
       const late = { code: "TIMEOUT", applied: "no", message: /last: CLUSTERDOWN no leader/ };
       await assert.rejects(client.increment("n"), late);
-      // By now a session that may take as long as a write does by default would have failed.
+      // By now, opening the session would have failed if it used the default write timeout.
       await assert.rejects(client.increment("n"), late);
       isRefused = false;
       assert.equal(await patient, 1);
@@ -364,7 +370,7 @@ test("a session that is long in opening ends no write before its own time", asyn
   );
 });
 
-test("no session is opened for writes that are all over, so that closing waits for none", async () => {
+test("no session is opened once all writes have settled, so close does not wait for one", async () => {
   const answer: Answer = (words, socket) => (words[1] === "OPEN" ? undefined : leader()(words, socket));
   await having(
     answer,
@@ -380,7 +386,7 @@ test("no session is opened for writes that are all over, so that closing waits f
   );
 });
 
-test("destroy() fails everything that was begun, and tells what may have been applied", () =>
+test("destroy() fails all pending operations and reports which may have been applied", () =>
   having(leader(), async (client, server) => {
     const sent = client.increment("n");
     while (numbersOf(server).length === 0) await new Promise(setImmediate);
@@ -392,7 +398,7 @@ test("destroy() fails everything that was begun, and tells what may have been ap
     assert.equal(client.stats.pending, 0);
   }));
 
-test("close() waits for what was begun, and takes no more", () =>
+test("close() waits for pending operations and accepts no new ones", () =>
   having(leader(1), async (client) => {
     const write = client.increment("n");
     const closed = client.close();
@@ -401,7 +407,7 @@ test("close() waits for what was begun, and takes no more", () =>
     await closed;
   }));
 
-test("what is no argument is refused before anything is sent", () =>
+test("an invalid argument is rejected before anything is sent", () =>
   having(leader(), async (client) => {
     await assert.rejects(client.set("a", undefined as unknown as string), { code: "ERR", applied: "no" });
     await assert.rejects(client.set("a", Number.NaN), { code: "ERR", applied: "no" });
@@ -415,7 +421,7 @@ test("what is no argument is refused before anything is sent", () =>
     });
   }));
 
-test("options that are none are refused before anything is counted or begun", () =>
+test("invalid options are rejected before anything is counted or started", () =>
   having(leader(1), async (client) => {
     for (const timeout of [Number.NaN, -1, "5" as unknown as number])
       await assert.rejects(client.increment("n", 1, { timeout }), { code: "ERR", message: /^timeout: exp/ });

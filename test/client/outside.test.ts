@@ -15,7 +15,7 @@ import { importsOf } from "../layers.ts";
 import { certificate, privateKey } from "../support/certificate.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 
-/** The client among what is around it: the package, the process, threads, TLS, and those who listen. */
+/** The client in its environment: the package, the process, threads, TLS and listeners. */
 let node: SpawnedNode;
 const door = join(import.meta.dirname, "../../src/client/index.js");
 
@@ -29,7 +29,7 @@ function address(): string {
   return `127.0.0.1:${node.port}`;
 }
 
-test("the door pulls in base, protocol and platform, and no package", () => {
+test("the entry point imports only base, protocol and platform, and no package", () => {
   const root = join(import.meta.dirname, "../..");
   const seen = new Set<string>();
   const outside = new Set<string>();
@@ -50,7 +50,7 @@ test("the door pulls in base, protocol and platform, and no package", () => {
   );
 });
 
-/** Runs a program of its own that uses the package by its name's file, and gives what it prints. */
+/** Runs a separate program that imports the package's entry point, and returns its output. */
 async function run(program: string): Promise<string> {
   const source = `import { KvClient } from ${JSON.stringify(door)};\n${program}`;
   const { stdout } = await promisify(execFile)(process.execPath, ["--input-type=module", "-e", source], {
@@ -59,11 +59,11 @@ async function run(program: string): Promise<string> {
   return stdout;
 }
 
-test("a program that closes its client ends, and one whose nodes are gone waits for what it has begun", async () => {
+test("a program exits once it closes its client, and waits for pending operations if its nodes are down", async () => {
   const closes = `const client = new KvClient("${address()}");
     await client.set("a", 1); console.log(await client.get("a")); await client.close(); console.log("closed");`;
   assert.equal(await run(closes), "1\nclosed\n");
-  // Port 1 refuses: there is no socket that would keep the process alive.
+  // Port 1 refuses connections, so no socket keeps the process alive.
   const waits = `const client = new KvClient({ addresses: ["127.0.0.1:1"], timeout: 700 });
     try { await client.get("a"); } catch (error) { console.log(error.code, error.applied); } await client.close();`;
   assert.equal(await run(waits), "TIMEOUT no\n");
@@ -83,7 +83,7 @@ test("a client works in a worker thread", async () => {
   assert.deepEqual(await exited, [0]);
 });
 
-test("bytes come back as they were, alone and in a transaction, beside text", async () => {
+test("bytes round-trip alongside text, alone and in a transaction", async () => {
   await using client = new KvClient(address());
   const bytes = Buffer.from([0, 255, 13, 10, 128]);
   await client.set("bytes", bytes);
@@ -109,7 +109,7 @@ test("TLS: a certificate that is trusted lets operations through, any other one 
   server.listen(0, "127.0.0.1");
   await once(server, "listening");
   const addresses = [`localhost:${(server.address() as net.AddressInfo).port}`];
-  // The node says where it is itself, which is not encrypted.
+  // The node advertises its own address, which is not encrypted.
   const options = { addresses, translateAddress: () => addresses[0]! };
   try {
     await using client = new KvClient({ ...options, tls: { ca: certificate } });
@@ -124,15 +124,16 @@ test("TLS: a certificate that is trusted lets operations through, any other one 
   }
 });
 
-test("who has a connection of its own may wait for what takes its time", async () => {
+test("a dedicated connection may wait for a slow command", async () => {
   await using client = new KvClient({ addresses: [address()], silence: 150, heartbeat: 100 });
   const lease = await client.acquire();
-  // Nobody else holds any write: it waits until its time is over, far longer than the silence that others would notice.
+  // No other node has any write, so the command waits until its timeout, far longer than the silence timeout
+  // of other connections.
   assert.equal(await lease.call("WAIT", 1, 700), 0);
   lease.release();
 });
 
-test("operations are published on a channel, with what became of them", async () => {
+test("operations are published on a diagnostics channel with their outcomes", async () => {
   const messages: OperationMessage[] = [];
   const listen = (message: unknown): void => void messages.push(message as OperationMessage);
   subscribe("kvorum:client:operation", listen);
@@ -152,7 +153,7 @@ test("operations are published on a channel, with what became of them", async ()
   assert.equal(increment?.error?.code, "ERR");
 });
 
-test("OpenTelemetry is told by its conventions where a program has it, and a broken one does no harm", async () => {
+test("OpenTelemetry, if installed, gets data that follows its conventions, and a broken one does no harm", async () => {
   const recorded: [string, object][] = [];
   const created: object[] = [];
   const key = Symbol.for("opentelemetry.js.api.1");
@@ -204,7 +205,7 @@ test("OpenTelemetry is told by its conventions where a program has it, and a bro
   }
 });
 
-test("events are callbacks that end when they are told to, and whose errors are nobody else's", async () => {
+test("event callbacks can be removed, and their errors do not propagate", async () => {
   const warnings: string[] = [];
   const warned = (warning: Error): void => void warnings.push(warning.message);
   process.on("warning", warned);

@@ -5,7 +5,7 @@ import { KvClient } from "../../src/client/api/client.ts";
 import { type Answer, BadServer } from "../support/clients/bad-server.ts";
 import { type Said, status } from "../support/clients/replies.ts";
 
-/** A stale read sees what its own client has written: servers that say how far they have applied. */
+/** Read-your-writes for stale reads, against mock servers that report how far they have applied. */
 
 const common = (name: string | undefined, sub: string | undefined): Said | undefined =>
   sub === "OPEN" ? 1 : name === "CONSISTENCY" ? "+OK" : undefined;
@@ -22,7 +22,7 @@ for (const readFrom of ["least-in-flight", "leader"] as const) {
           return isLed ? status(id, 1, "n1", members) : status(id, 2, "n2", members);
         }
         if (sub === "AWAIT") return applied;
-        // Whether revisions go on, it cannot say either.
+        // It also cannot report whether the revision sequence is continuous.
         if (name === "EXISTS") return "-LOADING not yet";
         if (how === "linearizable") seeAll.add(socket);
         if (name === "GET") return id === "n1" || seeAll.has(socket) ? "new" : "old";
@@ -45,13 +45,13 @@ for (const readFrom of ["least-in-flight", "leader"] as const) {
   });
 }
 
-test("a stale read waits for the writes before it, and not for those beside it", async () => {
+test("a stale read waits for earlier writes, but not for concurrent ones", async () => {
   let writes = 0;
   const waiting: (() => void)[] = [];
   const answer: Answer = ([name, sub]) => {
     if (name === "HELLO") return undefined;
     if (name === "KVORUM") return status("n1", 1, "n1", { n1: "" });
-    // Told behind the next two writes: the first of them has been acknowledged by then.
+    // Replies after the next two writes, the first of which has been acknowledged by then.
     if (sub === "AWAIT") return new Promise((resolve) => waiting.push(() => resolve(writes)));
     if (name === "GET") return "value";
     if (sub === "ID" && ++writes % 2 === 0) for (const tell of waiting.splice(0)) tell();
@@ -68,7 +68,10 @@ test("a stale read waits for the writes before it, and not for those beside it",
   assert.equal(await read, "value");
 });
 
-/** A leader that answers its n-th write with the n-th thing said, and then what it was asked, from the first read on. */
+/**
+ * A leader that replies to its n-th write with the n-th scripted reply. Also returns the commands that it
+ * received from the first read on.
+ */
 async function questionsAfter(work: (client: KvClient) => Promise<unknown>, said: Said): Promise<string[]> {
   const answer: Answer = ([name, sub, ...more]) => {
     if (name === "HELLO") return undefined;
@@ -84,7 +87,7 @@ async function questionsAfter(work: (client: KvClient) => Promise<unknown>, said
   return server.commands.filter(([, sub]) => sub === "AWAIT").map(([name]) => String(name));
 }
 
-test("a write that was applied, and rejects all the same, is seen by stale reads", async () => {
+test("a write that was applied but still rejects is visible to stale reads", async () => {
   for (const said of ["-UNDER_REPLICATED this was applied", "-REPLY_NOT_KEPT this was applied"]) {
     const rejects = (client: KvClient): Promise<void> =>
       assert.rejects(client.set("k", 1) as Promise<unknown>, { applied: "yes" });
@@ -94,7 +97,7 @@ test("a write that was applied, and rejects all the same, is seen by stale reads
   assert.equal((await questionsAfter(refused, "-OOM full")).length, 0, "nothing was written");
 });
 
-test("a write on a lent connection is seen by stale reads", async () => {
+test("a write on a borrowed connection is visible to stale reads", async () => {
   const lent = async (client: KvClient): Promise<void> => {
     using lease = await client.acquire();
     await lease.call("SET", "k", 1);
@@ -102,7 +105,7 @@ test("a write on a lent connection is seen by stale reads", async () => {
   assert.equal((await questionsAfter(lent, "+OK")).length, 1);
 });
 
-test("all nodes that have acknowledged writes are asked, not the last one alone", async () => {
+test("all nodes that have acknowledged writes are asked, not only the last one", async () => {
   const answers = (id: string): Answer => {
     return (words) => {
       const [name, sub] = words;
@@ -128,7 +131,7 @@ test("all nodes that have acknowledged writes are asked, not the last one alone"
     );
 });
 
-test("a connection that the client closes beside others tells nothing of its node: what is known of it stays", async () => {
+test("closing one of several connections to a node keeps what the client knows about that node", async () => {
   const answer: Answer = ([name, sub]) => {
     if (name === "HELLO") return undefined;
     if (name === "KVORUM") return status("n1", 1, "n1", { n1: "" });
@@ -148,7 +151,7 @@ test("a connection that the client closes beside others tells nothing of its nod
   assert.ok(!server.commands.some(([, , how]) => how === "linearizable"));
 });
 
-test("a stale read that reaches its member in another life is asked for again", async () => {
+test("a stale read that reaches its member after a restart is retried", async () => {
   let life = 1;
   const opened: (() => void)[] = [];
   const lags = new WeakSet<net.Socket>();
@@ -158,7 +161,7 @@ test("a stale read that reaches its member in another life is asked for again", 
     if (sub === "AWAIT") return life === 1 ? 1 : 0;
     if (how === "stale") {
       lags.add(socket);
-      // The connection that is to be read on stands only when the member has started again.
+      // The read connection opens only after the member has restarted.
       if (more.length > 0 && life === 1) return new Promise((resolve) => opened.push(() => resolve("+OK")));
     }
     if (name === "BREAK") socket.resetAndDestroy();
@@ -203,7 +206,7 @@ test("a revision that was read is carried to other members", async () => {
   assert.equal(seen.at(-1), 7);
 });
 
-test("where revisions have begun anew stale reads come back to the members, instead of going elsewhere for ever", async () => {
+test("after revisions are reset, stale reads return to the members instead of going elsewhere forever", async () => {
   let revision = 900;
   const seeAll = new WeakSet<net.Socket>();
   const answer: Answer = ([name, sub, how], socket) => {
@@ -229,7 +232,7 @@ test("where revisions have begun anew stale reads come back to the members, inst
   }
 });
 
-test("a revision that is told while it is in doubt whether revisions go on counts", async () => {
+test("a revision reported while the continuity of revisions is in doubt still counts", async () => {
   let isNew = false;
   const held: (() => void)[] = [];
   const awaited: string[] = [];
@@ -240,7 +243,7 @@ test("a revision that is told while it is in doubt whether revisions go on count
       awaited.push(wanted!);
       return !isNew ? 100 : wanted === "7" ? 7 : 5;
     }
-    // Who doubts asks this first.
+    // A client in doubt sends this first.
     if (name === "EXISTS") return new Promise((resolve) => held.push(() => resolve(0)));
     if (name === "GETREV") return ["value", 7];
     return name === "GET" ? "value" : (common(name, sub) ?? "+OK");
@@ -250,7 +253,7 @@ test("a revision that is told while it is in doubt whether revisions go on count
   await client.set("k", 1);
   const stale = { consistency: "stale" } as const;
   await client.get("k", stale);
-  // Another cluster is there, whose revisions have not come so far.
+  // A different cluster is now at this address, and its revision is lower.
   isNew = true;
   const broken = new Promise((resolve) => client.on("disconnect", resolve));
   server.cut();

@@ -6,7 +6,7 @@ import { type Answer, BadServer } from "../support/clients/bad-server.ts";
 import { status } from "../support/clients/replies.ts";
 import { Cluster } from "../support/cluster.ts";
 
-/** Where operations go, in a cluster in which all is well. */
+/** How operations are routed in a healthy cluster. */
 const ids = ["n1", "n2", "n3"];
 let cluster: Cluster;
 
@@ -21,7 +21,7 @@ function clientOf(options: KvClientOptions = {}): KvClient {
   return new KvClient({ addresses: ids.map((id) => cluster.clientsOf(id)), timeout: 60_000, ...options });
 }
 
-/** How often each member has carried out GET. */
+/** How many GETs each member has executed. */
 async function gets(): Promise<number[]> {
   const texts = await Promise.all(ids.map((id) => cluster.call(id, "INFO", "commandstats")));
   return texts.map((text) => Number(/cmdstat_get:calls=(\d+)/.exec(String(text))?.[1] ?? 0));
@@ -34,7 +34,7 @@ async function spread(work: () => Promise<unknown>): Promise<number[]> {
   return (await gets()).map((count, i) => count - earlier[i]!);
 }
 
-test("a client that is given one member, which does not lead, learns the others", async () => {
+test("a client that is given only a follower discovers the other members", async () => {
   const leader = await cluster.leader("n1");
   const follower = ids.find((id) => id !== leader)!;
   await using client = clientOf({ addresses: [cluster.clientsOf(follower)] });
@@ -43,18 +43,18 @@ test("a client that is given one member, which does not lead, learns the others"
   assert.equal(client.leader, cluster.clientsOf(leader));
 });
 
-test("a write that is sent to another member before the leader is known follows where that points", async () => {
+test("a write sent to a follower before the leader is known follows the redirect", async () => {
   const leader = await cluster.leader("n1");
   const follower = ids.find((id) => id !== leader)!;
   await using client = clientOf({ addresses: [cluster.clientsOf(follower)] });
-  // At once: nobody has said yet who leads.
+  // Sends immediately, before the leader is known.
   assert.equal(await client.set("early", "1"), true);
   assert.equal(await client.get("early"), "1");
 });
 
-test("what is behind NAT is used through the address that was given, and not waited for where servers say that they are", async () => {
+test("servers behind NAT are reached at the configured address, without waiting for the advertised one", async () => {
   const inside = (words: readonly string[]): Promise<never> | undefined => {
-    // As an address that nothing comes back from.
+    // Simulates an address that never responds.
     return words[0] === "HELLO" ? new Promise<never>(() => {}) : undefined;
   };
   await using silent = await BadServer.start(inside);
@@ -63,7 +63,7 @@ test("what is behind NAT is used through the address that was given, and not wai
     if (name === "KVORUM") return status("n1", 1, "n2", { n1: "127.0.0.1:1", n2: silent.address });
     return name === "SESSION" && second === "OPEN" ? 7 : "+OK";
   });
-  // Whoever waits for the silent one waits longer than the operation may take.
+  // Waiting for the silent address would exceed the operation's timeout.
   const options = { addresses: [given.address], connectTimeout: 600_000, timeout: 30_000 };
   for (const isConnected of [false, true]) {
     const client = new KvClient(options);
@@ -117,7 +117,7 @@ test("nearest reads go to the member that answers soonest", async () => {
     };
   };
   await using near = await BadServer.start(answers("near", 0));
-  // Far enough to be told from a machine that has other things to do.
+  // The delay is large enough to be distinguished from a busy machine.
   await using far = await BadServer.start(answers("far", 300));
   await using client = new KvClient({ addresses: [far.address], readFrom: "nearest", refreshInterval: 200 });
   while (seen.at(-1) !== "near" || seen.at(-20) !== "near") await client.get("k");
@@ -126,14 +126,14 @@ test("nearest reads go to the member that answers soonest", async () => {
   assert.deepEqual(new Set(seen.slice(before)), new Set(["near"]));
 });
 
-test("a stale read sees what its own client has written, at whatever member, and all members are used for it", async () => {
+test("a stale read sees its own client's writes on any member, and all members are used", async () => {
   await using client = clientOf({ consistency: "stale", readFrom: "round-robin" });
   await client.connect();
   for (let i = 0; i < 300; i++) {
     await client.set("own", i);
     assert.equal(await client.get("own"), String(i));
   }
-  // Nobody writes: every member comes to have it all.
+  // There are no writes, so every member catches up.
   const used = new Set<number>();
   while (used.size < ids.length) {
     const counts = await spread(async () => {
@@ -143,7 +143,7 @@ test("a stale read sees what its own client has written, at whatever member, and
   }
 });
 
-test("each call chooses what it promises, beside others that choose otherwise", async () => {
+test("concurrent calls each choose their own consistency level", async () => {
   await using client = clientOf();
   assert.equal(await client.set("c", "1", { w: 3 }), true);
   const reads = await Promise.all([
@@ -188,7 +188,7 @@ test("compare-and-set by revision and by value, and deletes under the same condi
   assert.ok(((await client.ttl("cas")) ?? 0) > 50_000);
 });
 
-test("a member that was silent once rests, and is used again when it answers", async () => {
+test("a member that timed out is skipped for a while, and is used again when it replies", async () => {
   let isSilent = false;
   let answered = 0;
   const answers = (id: string): Answer => {
@@ -212,9 +212,9 @@ test("a member that was silent once rests, and is used again when it answers", a
   for (const before = answered; answered < before + 5; ) await client.get("k");
 });
 
-test("a leader of a lower term is not believed, and one of a higher is", async () => {
+test("a leader with a lower term is ignored, and one with a higher term is followed", async () => {
   const seen: string[] = [];
-  // Two who both believe to lead: the one whom the other has overtaken answers first.
+  // Two members both believe that they lead. The deposed one replies first.
   await using newer = await BadServer.start(([name]) => answerAs("n2", 5, "n2", name));
   await using older = await BadServer.start(([name]) => answerAs("n1", 4, "n1", name));
   function answerAs(

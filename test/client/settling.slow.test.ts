@@ -11,8 +11,8 @@ import { Everything } from "./everything.ts";
 import { Meddler, type Trouble } from "./meddler.ts";
 
 /**
- * Every operation is over exactly once, whatever happens between the client and its server: connections are killed, nothing
- * comes any more, it comes late or in pieces, replies are garbage, and the way there is cut for a while.
+ * Every operation settles exactly once, whatever happens between the client and its server: connections are
+ * killed, data stops, arrives late or in pieces, replies are garbage, or the link is cut for a while.
  */
 
 const troubles: readonly Trouble[] = ["kill", "hold", "cut", "slow", "garbage", "halve", "refuse"];
@@ -23,7 +23,7 @@ const plan = fc.record({
   operationsBetween: fc.integer({ min: 1, max: 150 }),
 });
 
-test("every operation is over exactly once, and increments that are numbered are applied as often as they say", async () => {
+test("every operation settles exactly once, and numbered increments are applied as often as reported", async () => {
   await using node = await SpawnedNode.start();
   let run = 0;
   await fc.assert(
@@ -60,7 +60,7 @@ test("every operation is over exactly once, and increments that are numbered are
         const until = over + operationsBetween;
         while (over < until) await new Promise(setImmediate);
         meddler.begin(trouble);
-        // Long enough for a connection to be given up, and for the next one to be tried.
+        // Long enough for the client to drop a connection and try the next one.
         await new Promise((resolve) => setTimeout(resolve, 200));
         meddler.begin("none");
       }
@@ -107,7 +107,7 @@ const clusterPlan = fc.record({
   seed: fc.integer(),
 });
 
-test("operations of every kind, with deadlines and signals, are over exactly once among three members in trouble", async () => {
+test("operations of every kind, with deadlines and signals, settle exactly once on three faulty members", async () => {
   const ids = ["n1", "n2", "n3"];
   await using cluster = await Cluster.start(...ids);
   await using judge = new KvClient({ addresses: ids.map((id) => cluster.clientsOf(id)), timeout: 60_000 });

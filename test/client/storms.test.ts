@@ -5,12 +5,13 @@ import { type Answer, BadServer } from "../support/clients/bad-server.ts";
 import { status } from "../support/clients/replies.ts";
 
 /**
- * What brings clusters down that were only shaken: clients that all connect, ask or repeat at once. The counts are bounds for
- * a second of trouble, far above what the client does, and far below what one does that tries for every operation.
+ * Retry storms can bring down a cluster after a minor fault: all clients connect, query or retry at once. The
+ * counts are limits for one second of faults, far above what the client does and far below what a client that
+ * retries per operation would do.
  */
 const callers = 500;
 
-/** Calls again and again for a second, whatever comes of it. */
+/** Calls repeatedly for one second and ignores the results. */
 async function troubled(client: KvClient): Promise<void> {
   const untilMs = performance.now() + 1_000;
   const call = async (i: number): Promise<void> => {
@@ -19,7 +20,7 @@ async function troubled(client: KvClient): Promise<void> {
   await Promise.all(Array.from({ length: callers }, (_, i) => call(i)));
 }
 
-test("a server that closes every connection is connected to now and then, however many call", async () => {
+test("reconnects to a server that closes every connection are rate-limited, however many callers there are", async () => {
   await using server = await BadServer.start((_, socket) => {
     socket.destroy();
     return undefined;
@@ -30,7 +31,7 @@ test("a server that closes every connection is connected to now and then, howeve
   assert.ok(server.connections < 60, `${server.connections} connections`);
 });
 
-test("members without a leader are asked for one now and then, and less and less often", async () => {
+test("leaderless members are polled for a leader with backoff", async () => {
   const answer: Answer = ([name]) => {
     if (name === "HELLO") return undefined;
     return name === "KVORUM"
@@ -45,7 +46,7 @@ test("members without a leader are asked for one now and then, and less and less
   assert.ok(server.connections <= 3, `${server.connections} connections`);
 });
 
-test("two who each name the other as the leader are not asked in circles", async () => {
+test("two members that name each other as the leader cause no redirect loop", async () => {
   const moved =
     (to: () => BadServer): Answer =>
     ([name]) => {

@@ -32,7 +32,7 @@ function setAll(client: KvClient, value: string): Promise<void> {
   return client.setMany(names.map((name) => [name, value] as const));
 }
 
-test("the first watch of a database tells all that changes once it is ready", async () => {
+test("the first watch of a database reports all changes once it is ready", async () => {
   await using client = newClient();
   await using watch = client.watch("f/");
   await watch.ready;
@@ -44,7 +44,7 @@ test("the first watch of a database tells all that changes once it is ready", as
   await assert.rejects(client.watch("f/", { since: 1e12 }).ready, { code: "COMPACTED" });
 });
 
-test("a watch goes on from the first reading of a database", async () => {
+test("a watch continues from the first read of a database", async () => {
   const readings: ((client: KvClient) => Promise<number>)[] = [
     async (client) => {
       for await (const { bookmark } of client.watch("f/", { initial: true })) return bookmark!;
@@ -79,12 +79,12 @@ test("many watches share a connection, and one that reads slowly misses nothing"
   await client.setMany(watches.map((_, i) => [`w/${i}/a`, i] as const));
   for (const [i, watch] of watches.entries()) assert.equal((await take(watch, 1))[0]!.value, String(i));
   using connection = await client.acquire();
-  // The client has ended the watch that nobody read, instead of keeping all its changes.
+  // The client has cancelled the unread watch instead of buffering all its changes.
   while (!String(await connection.call("INFO", "commandstats")).includes("cmdstat_unwatchkeys"));
   assert.equal((await take(slow, 8)).map(({ key }) => key.at(-1)).join(""), "01234567");
 });
 
-test("a watch says that it is interrupted, and goes on", async () => {
+test("a watch reports an interruption and resumes", async () => {
   await using client = newClient();
   const errors: KvClientError[] = [];
   const watch = client.watch("f/", { onInterrupted: (error) => errors.push(error) });
@@ -126,7 +126,7 @@ test("a listing with a history shows one revision, in both directions", async ()
   assert.deepEqual(await client.range("r/", { from: "s" }).toArray(), []);
 });
 
-test("a listing without a history begins none, and never shows half a transaction", async () => {
+test("a listing without a history does not start one, and never shows half a transaction", async () => {
   await using client = newClient();
   const list = async (meanwhile: () => Promise<unknown>, options = {}): Promise<number> => {
     await setAll(client, "old");
@@ -151,7 +151,7 @@ test("a listing without a history begins none, and never shows half a transactio
   assert.equal(await list(() => client.delete("r/2000"), { at: "latest" }), 1_199);
 });
 
-test("collections show their type, and keys that are no text stay apart", async () => {
+test("collections show their type, and binary keys stay distinct", async () => {
   await using client = newClient();
   const keys = [0xfe, 0xff].map((byte) => Buffer.of(0x62, byte));
   await client.setMany(keys.map((key) => [key, "1"] as const));
@@ -166,7 +166,7 @@ test("collections show their type, and keys that are no text stay apart", async 
   assert.equal((await take(watch, 1))[0]!.collection, "list");
 });
 
-test("a service passes over foreign keys, and an instance comes back when its key is gone", async () => {
+test("a service skips foreign keys, and an instance registers again when its key is deleted", async () => {
   await using client = newClient();
   await client.setMany({ "services/api/note": "no JSON", "services/api/null": "null" });
   const service = client.service("api");

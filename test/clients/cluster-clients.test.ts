@@ -9,7 +9,7 @@ import { requireProgram } from "../support/programs.ts";
 const redisCli = requireProgram("redis-cli");
 const ids = ["n1", "n2", "n3"];
 
-/** What goes by slots, against nodes that answer MOVED where they do not lead. */
+/** Slot-aware clients, against nodes that reply MOVED when they are not the leader. */
 describe("in a cluster with redirect: moved", () => {
   let cluster: Cluster;
   let leader: string;
@@ -30,18 +30,18 @@ describe("in a cluster with redirect: moved", () => {
     return stdout;
   }
 
-  /** How many GETs a node has carried out. */
+  /** How many GETs a node has executed. */
   async function gets(id: string): Promise<number> {
     const info = String(await cluster.call(id, "INFO", "commandstats"));
     return Number(/cmdstat_get:calls=(\d+)/.exec(info)?.[1] ?? 0);
   }
 
-  test("ioredis reads from the replicas where it is told to, and leads writes to the leader", async () => {
+  test("ioredis reads from replicas if configured to, and sends writes to the leader", async () => {
     const before = await gets(leader);
     const client = new Redis.Cluster([cluster.addressOf(followers[0]!)], { scaleReads: "slave" });
     try {
       assert.equal(await client.set("{a}1", "v"), "OK");
-      // What replicas have may be a moment old.
+      // Data on replicas may be slightly stale.
       while ((await client.get("{a}1")) !== "v");
       assert.equal(await gets(leader), before);
       assert.deepEqual(await client.multi().set("{a}1", "w").get("{a}1").exec(), [
@@ -53,7 +53,7 @@ describe("in a cluster with redirect: moved", () => {
     }
   });
 
-  test("node-redis takes replicas in where it is told to, and leads writes to the leader", async () => {
+  test("node-redis also reads from replicas if configured to, and sends writes to the leader", async () => {
     const rootNodes = [{ socket: cluster.addressOf(followers[1]!) }];
     const client = createCluster({ rootNodes, useReplicas: true });
     client.on("error", () => {});
@@ -63,7 +63,7 @@ describe("in a cluster with redirect: moved", () => {
     try {
       const before = await readElsewhere();
       assert.equal(await client.set("{b}2", "v"), "OK");
-      // It takes turns, the leader among them.
+      // It uses the nodes round-robin, including the leader.
       while ((await client.get("{b}2")) !== "v" || (await readElsewhere()) === before);
       assert.deepEqual(await client.multi().set("{b}2", "w").get("{b}2").exec(), ["OK", "w"]);
     } finally {
@@ -71,7 +71,7 @@ describe("in a cluster with redirect: moved", () => {
     }
   });
 
-  test("redis-cli -c goes where it is sent", redisCli, async () => {
+  test("redis-cli -c follows redirects", redisCli, async () => {
     const [host, port] = [cluster.hostOf(followers[0]!), "6379"];
     assert.match(await cli("-h", host, "-p", port, "SET", "k", "v"), /^MOVED \d+ /);
     assert.equal(await cli("-c", "-h", host, "-p", port, "SET", "k", "v"), "OK\n");

@@ -7,7 +7,7 @@ import { requireProgram } from "../support/programs.ts";
 const exporter = requireProgram("prometheus-redis-exporter");
 const ids = ["n1", "n2", "n3"];
 
-/** What dashboards and alerts for Redis are built on. */
+/** The metrics that Redis dashboards and alerts rely on. */
 const usual = `
   uptime_in_seconds instance_info connected_clients blocked_clients config_maxclients config_maxmemory rejected_connections_total
   memory_used_bytes memory_used_rss_bytes memory_max_bytes mem_fragmentation_ratio cpu_user_seconds_total cpu_sys_seconds_total

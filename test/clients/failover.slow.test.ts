@@ -7,7 +7,7 @@ import { Writing, type WritingClient } from "../support/clients/writing.ts";
 import { Cluster } from "../support/cluster.ts";
 
 const ids = ["n1", "n2", "n3"];
-/** It did not hang. How long clients wait is judged by the benchmark `failover-kill`. */
+/** Only checks that nothing hung. The `failover-kill` benchmark measures how long clients wait. */
 const longestMsMax = 30_000;
 
 function ioredisPlain(cluster: Cluster, id: string): WritingClient {
@@ -60,19 +60,19 @@ async function nodeRedisCluster(cluster: Cluster): Promise<WritingClient> {
     set: (key, value) => client.set(key, value),
     get: (key) => client.get(key),
     close: () => client.destroy(),
-    // It hands a lost connection to its caller, and what waited for the dead node.
+    // It reports a lost connection to its caller, and fails the commands that were waiting for the dead node.
     mayFail:
       /^(SocketClosedUnexpectedly|Timeout|DisconnectsClient|ClientClosed)Error |ECONNREFUSED|ECONNRESET/,
   };
 }
 
 for (const redirect of ["forward", "moved"] as const) {
-  test(`clients outlive the death of their leader, and a transfer, with redirect: ${redirect}`, async (t) => {
+  test(`clients survive a leader crash and a leadership transfer, with redirect: ${redirect}`, async (t) => {
     await using cluster = await Cluster.startWith(["--redirect", redirect], ...ids);
     const leader = await cluster.leader("n1");
     const survivor = ids.find((id) => id !== leader)!;
     const clients = [ioredisCluster(cluster), await nodeRedisCluster(cluster)];
-    // A plain client knows one node, which has to know the way.
+    // A plain client knows only one node, which must forward its commands.
     if (redirect === "forward")
       clients.push(ioredisPlain(cluster, survivor), await nodeRedisPlain(cluster, survivor));
     const writings = clients.map((client) => new Writing(client));

@@ -35,7 +35,7 @@ for (const protocol of [3, 2] as const) {
       for (const client of clients) client.disconnect();
     });
 
-    test("shakes hands and introduces itself", async () => {
+    test("completes the handshake and identifies itself", async () => {
       assert.equal(await redis.ping(), "PONG");
       assert.equal(redis.status, "ready");
       const info = String(await redis.call("CLIENT", "INFO"));
@@ -45,7 +45,7 @@ for (const protocol of [3, 2] as const) {
       assert.match(String(await redis.client("LIST")), /name=worker/);
     });
 
-    test("strings, counters and deadlines", async () => {
+    test("strings, counters and TTLs", async () => {
       assert.equal(await redis.set("k", "väl", "EX", 100, "NX"), "OK");
       assert.equal(await redis.set("k", "other", "NX"), null);
       assert.equal(await redis.get("k"), "väl");
@@ -64,7 +64,7 @@ for (const protocol of [3, 2] as const) {
       assert.equal(await redis.type("n"), "string");
     });
 
-    test("bytes go in and come out as they are", async () => {
+    test("bytes round-trip unchanged", async () => {
       const bytes = Buffer.from([0, 255, 13, 10, 36, 42, 0]);
       await redis.set(bytes, bytes);
       assert.deepEqual(await redis.getBuffer(bytes), bytes);
@@ -82,7 +82,7 @@ for (const protocol of [3, 2] as const) {
       assert.equal(await redis.unlink("c"), 1);
     });
 
-    test("an error is rejected with the server's words", async () => {
+    test("an error rejects with the server's message", async () => {
       await redis.set("text", "x");
       await assert.rejects(redis.incr("text"), {
         name: "ReplyError",
@@ -168,7 +168,7 @@ for (const protocol of [3, 2] as const) {
       assert.equal(await third.dbsize(), 0);
     });
 
-    test("keyPrefix stands before every key", async () => {
+    test("keyPrefix is prepended to every key", async () => {
       const prefixed = open({ keyPrefix: "app:" });
       await prefixed.mset("a", "1", "b", "2");
       assert.deepEqual(await prefixed.mget("a", "b"), ["1", "2"]);
@@ -186,7 +186,7 @@ for (const protocol of [3, 2] as const) {
       );
     });
 
-    test("what the server tells of itself", async () => {
+    test("server information", async () => {
       assert.match(await redis.info(), /redis_version:7\.\d+\.\d+/);
       assert.deepEqual(await redis.config("GET", "maxmemory"), ["maxmemory", "0"]);
       assert.equal((await redis.time()).length, 2);
@@ -201,7 +201,7 @@ for (const protocol of [3, 2] as const) {
       assert.deepEqual(await answers, ["OK", "1", "OK"]);
     });
 
-    test("after a restart of the server it connects again, and what was called meanwhile is answered", async () => {
+    test("it reconnects after a server restart, and calls made meanwhile get replies", async () => {
       const first = await LiveServer.start();
       const { port } = first;
       const client = open({ port, retryStrategy: () => 20, maxRetriesPerRequest: null });
@@ -216,7 +216,7 @@ for (const protocol of [3, 2] as const) {
       assert.equal(await open({ port }).get("k"), null, "it is in the database that was selected before");
     });
 
-    test("a password is asked for", async () => {
+    test("a password is required", async () => {
       await using guarded = await LiveServer.start({ requirepass: "sesame" });
       const friend = open({ port: guarded.port, password: "sesame" });
       assert.equal(await friend.set("k", "v"), "OK");

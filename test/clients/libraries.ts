@@ -5,11 +5,11 @@ import type { Address } from "../../src/base/address.ts";
 import { patientCluster } from "../support/clients/leader.ts";
 import type { Connection, Mode } from "../support/clients/writing.ts";
 
-/** A client library. `connect` makes the settings that docs/guides/applications.md names, and no others. */
+/** A client library. `connect` applies the settings that docs/guides/applications.md names, and no others. */
 export interface Library {
   readonly name: string;
   readonly modes: readonly Mode[];
-  /** In cluster mode the client goes on only when the member that died is back. */
+  /** In cluster mode the client continues only when the member that died is back. */
   readonly staysWithItsMaster?: boolean;
   connect(mode: Mode, addresses: readonly Address[]): Connection | Promise<Connection>;
 }
@@ -71,7 +71,7 @@ function nodeRedis(name: string, { createClient, createCluster, createSentinel }
   return { name, modes: allModes, connect };
 }
 
-/** What is used of valkey-glide. */
+/** The part of valkey-glide's API that the tests use. */
 interface Glide {
   readonly GlideClient: { createClient(options: object): Promise<Connection> };
   readonly GlideClusterClient: Glide["GlideClient"];

@@ -39,7 +39,7 @@ describe("clients write at once while the leader dies, and lose nothing", {
     cluster = await startSentinels();
     leader = await cluster.leader("n1");
     const survivors = ids.filter((id) => id !== leader);
-    // The member that dies stands first, where clients look first.
+    // The member that dies is listed first, so clients try it first.
     const members = [leader, ...survivors];
     const addresses = {
       plain: [cluster.addressOf(survivors[0]!)],

@@ -74,7 +74,7 @@ async function cli(cluster: Cluster, id: string): Promise<Hearing> {
   return { name: "redis-cli", heard, close: () => child.kill() };
 }
 
-test("subscribers of every library hear on when the leader is killed", redisCli, async (t) => {
+test("subscribers of every library keep receiving when the leader is killed", redisCli, async (t) => {
   await using cluster = await Cluster.start(...ids);
   const leader = await cluster.leader("n1");
   const [one, other] = ids.filter((id) => id !== leader) as [string, string];
@@ -90,7 +90,7 @@ test("subscribers of every library hear on when the leader is killed", redisCli,
   const speaker = new Redis(cluster.addressOf(one));
   const hearings = [...steady, ...choosing];
   let sent = 0;
-  /** Publishes until these have heard a new message. */
+  /** Publishes until these have received a new message. */
   const untilHeard = async (those: readonly Hearing[]): Promise<void> => {
     const from = sent;
     while (!those.every(({ heard }) => (heard.at(-1) ?? -1) >= from)) {

@@ -36,7 +36,7 @@ for (const RESP of [3, 2] as const) {
       for (const one of clients) if (one.isOpen) one.destroy();
     });
 
-    test("shakes hands and introduces itself", async () => {
+    test("completes the handshake and identifies itself", async () => {
       assert.equal(await client.ping(), "PONG");
       assert.equal(client.isReady, true);
       const info = await client.clientInfo();
@@ -46,7 +46,7 @@ for (const RESP of [3, 2] as const) {
       assert.equal(await client.clientGetName(), "worker");
     });
 
-    test("strings, counters and deadlines", async () => {
+    test("strings, counters and TTLs", async () => {
       const expiration = { type: "EX", value: 100 } as const;
       assert.equal(await client.set("k", "väl", { expiration, condition: "NX" }), "OK");
       assert.equal(await client.set("k", "other", { condition: "NX" }), null);
@@ -74,7 +74,7 @@ for (const RESP of [3, 2] as const) {
       assert.equal(await client.del(["a", "b", "c"]), 3);
     });
 
-    test("bytes go in and come out as they are", async () => {
+    test("bytes round-trip unchanged", async () => {
       const binary = client.withTypeMapping({ [RESP_TYPES.BLOB_STRING]: Buffer });
       const bytes = Buffer.from([0, 255, 13, 10, 36, 42, 0]);
       await binary.set(bytes, bytes);
@@ -84,7 +84,7 @@ for (const RESP of [3, 2] as const) {
       assert.ok((await binary.get("large"))!.equals(large));
     });
 
-    test("an error is rejected with the server's words", async () => {
+    test("an error rejects with the server's message", async () => {
       await client.set("text", "x");
       await assert.rejects(client.incr("text"), (error) => {
         assert.ok(error instanceof ErrorReply);
@@ -179,7 +179,7 @@ for (const RESP of [3, 2] as const) {
       assert.equal(await third.dbSize(), 0);
     });
 
-    test("what the server tells of itself", async () => {
+    test("server information", async () => {
       assert.match(await client.info("server"), /redis_version:7\.\d+\.\d+/);
       assert.deepEqual({ ...(await client.configGet("maxmemory")) }, { maxmemory: "0" });
       assert.equal(await client.objectEncoding("scan:1"), "int");
@@ -193,7 +193,7 @@ for (const RESP of [3, 2] as const) {
       assert.ok(lists.some((one) => one.name === "worker"));
     });
 
-    test("after a restart of the server it connects again, and what was called meanwhile is answered", async () => {
+    test("it reconnects after a server restart, and calls made meanwhile get replies", async () => {
       const first = await LiveServer.start();
       const { port } = first;
       const survivor = await open(`redis://127.0.0.1:${port}/2`).connect();
@@ -206,7 +206,7 @@ for (const RESP of [3, 2] as const) {
       assert.deepEqual([await plain.get("k"), await survivor.get("k")], [null, "after"]);
     });
 
-    test("a password is asked for", async () => {
+    test("a password is required", async () => {
       await using guarded = await LiveServer.start({ requirepass: "sesame" });
       const friend = await open(`redis://:sesame@127.0.0.1:${guarded.port}`).connect();
       assert.equal(await friend.set("k", "v"), "OK");
@@ -219,7 +219,7 @@ for (const RESP of [3, 2] as const) {
       await assert.rejects(liar.connect(), /WRONGPASS/);
     });
 
-    test("close answers what was called, then leaves", async () => {
+    test("close waits for pending replies, then disconnects", async () => {
       const leaving = await open().connect();
       const answers = Promise.all([leaving.set("left", "1"), leaving.get("left")]);
       await leaving.close();

@@ -26,7 +26,7 @@ describe("redis-cli", redisCli, () => {
     return new Running(redisCli.path, ["-p", String(node.port), ...args], {});
   }
 
-  /** What it prints with these arguments; it must succeed. */
+  /** Runs redis-cli with these arguments and returns its output. It must succeed. */
   async function cli(args: readonly string[], input: string | Buffer = ""): Promise<string> {
     const running = start(...args);
     running.process.stdin!.end(input);
@@ -35,10 +35,10 @@ describe("redis-cli", redisCli, () => {
     return stdout;
   }
 
-  /** As cli, for a mode that begins with words in the place of a command. */
+  /** Like `cli`, for a mode that takes options instead of a command. */
   const say = (line: string): Promise<string> => cli(line.split(" "));
 
-  test("one command a call", async () => {
+  test("one command per call", async () => {
     assert.equal(await say("SET greeting hello"), "OK\n");
     assert.equal(await say("GET greeting"), "hello\n");
     assert.equal(await say("--no-raw GET greeting"), '"hello"\n');
@@ -52,7 +52,7 @@ describe("redis-cli", redisCli, () => {
     assert.equal(await say("--csv MGET counter none"), '"3",NULL\n');
   });
 
-  test("an error is printed, and is the exit code with -e", async () => {
+  test("an error is printed, and sets the exit code with -e", async () => {
     assert.equal(await say("NO_SUCH"), "ERR unknown command 'NO_SUCH', with args beginning with: \n\n");
     const { code, stderr } = await start("-e", "INCR", "text").ended;
     assert.deepEqual([code, stderr], [1, "ERR value is not an integer or out of range\n"]);
@@ -77,7 +77,7 @@ describe("redis-cli", redisCli, () => {
     assert.match(await cli(["--pipe"], `${few.join("\n")}\n`), /errors: 0, replies: 4\n$/);
     assert.equal(await say("MGET line quoted session lines"), "hello\ntwo words\nabc\n1\n");
     assert.equal(await say("DEL session"), "1\n");
-    // Far more than is kept until the protocol is known.
+    // Far more than the server buffers while it detects the protocol.
     const count = 300_000;
     const many = Array.from(
       { length: count },
@@ -88,7 +88,7 @@ describe("redis-cli", redisCli, () => {
     assert.match(await cli(["--pipe"], ""), /errors: 0, replies: 0\n$/);
   });
 
-  test("--pipe takes a mass of commands", async () => {
+  test("--pipe does a mass insertion", async () => {
     const count = 20_000;
     const commands = Array.from({ length: count }, (_, i) => encodeRequest(["SET", `pipe:${i}`, i]));
     const out = await cli(["--pipe"], Buffer.concat(commands));
@@ -102,7 +102,7 @@ describe("redis-cli", redisCli, () => {
     assert.equal((await say("--scan")).trimEnd().split("\n").length, Number(await say("DBSIZE")));
   });
 
-  test("--bigkeys and --memkeys look at every key", async () => {
+  test("--bigkeys and --memkeys inspect every key", async () => {
     await cli(["-x", "SET", "the-biggest"], "x".repeat(10_000));
     const biggest = await say("--bigkeys -i 0");
     assert.match(biggest, /Biggest string found '"the-biggest"' has 10000 bytes/);
@@ -144,7 +144,7 @@ describe("redis-cli", redisCli, () => {
     await running.ended;
   });
 
-  test("INFO, CLIENT LIST and SLOWLOG as people ask for them", async () => {
+  test("INFO, CLIENT LIST and SLOWLOG in typical use", async () => {
     assert.match(await say("INFO keyspace"), /db0:keys=\d+,expires=0/);
     assert.match(await say("CLIENT LIST"), /cmd=client\|list/);
     assert.match(await say("SLOWLOG LEN"), /^\d+\n$/);

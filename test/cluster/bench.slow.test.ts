@@ -4,7 +4,9 @@ import { Cluster } from "../support/cluster.ts";
 import { type Ending, runKvorum, startKvorum } from "../support/command-line.ts";
 import { freePort } from "../support/redis-server.ts";
 
-/** `kvorum bench`: that its numbers are numbers, and what it leaves behind. How large they are is nobody's concern here. */
+/**
+ * Checks that `kvorum bench` prints valid numbers and cleans up. The values of the numbers are not checked.
+ */
 
 let cluster: Cluster;
 let at: string;
@@ -41,14 +43,14 @@ for (const kind of ["set", "get", "mixed"]) {
   });
 }
 
-test("kvorum bench prints four numbers of latency for people", async () => {
+test("kvorum bench prints four human-readable latency values", async () => {
   const { code, stdout } = await bench();
   assert.equal(code, 0);
   assert.match(stdout, /^set, 50 callers, values of 64 bytes, \d\.\d s\n {2}[\d,]+ operations per second \(/);
   assert.match(stdout, /\n {2}p50 \S+ ms {3}p99 \S+ ms {3}p99\.9 \S+ ms {3}max \S+ ms\n$/);
 });
 
-test("kvorum bench that is interrupted shows what it has, and deletes its keys", async () => {
+test("an interrupted kvorum bench prints partial results and deletes its keys", async () => {
   const running = startKvorum(["bench", "-c", at, "--seconds", "60", "--keys", "50"]);
   while (Number(await cluster.call("n1", "DBSIZE")) < 50)
     await new Promise((resolve) => setTimeout(resolve, 20));
@@ -59,7 +61,7 @@ test("kvorum bench that is interrupted shows what it has, and deletes its keys",
   assert.equal(await cluster.call("n1", "DBSIZE"), 0);
 });
 
-test("a cluster that is not there is one line, and so is what makes no sense", async () => {
+test("an unreachable cluster and invalid options are each reported in one line", async () => {
   const nobody = `127.0.0.1:${await freePort()}`;
   const gone = await runKvorum(["bench", "-c", nobody]);
   assert.equal(gone.code, 1);

@@ -7,10 +7,10 @@ import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { until } from "../support/until.ts";
 
 const ids = ["n1", "n2", "n3"];
-/** With this length, the records of all keys here take places of one size. */
+/** With this length, the records of all keys here are in the same size class. */
 const value = "v".repeat(1_100);
 const roomBytes = 12_000_000;
-/** Ends a test whose condition never comes true. */
+/** The timeout for a condition that never becomes true. */
 const patient = { timeout: 120_000 };
 
 let cluster: Cluster;
@@ -19,7 +19,7 @@ let clients: [RawClient, RawClient, RawClient];
 let order: string[];
 
 before(async () => {
-  // What a snapshot holds comes on top of the limit.
+  // Memory held by a snapshot is in addition to the limit.
   cluster = await Cluster.startWith(["--snapshot-log-size", "0"], ...ids);
   for (const id of ids) await cluster.call(id, "SADD", "ready", id);
   const leader = await cluster.leader("n1");
@@ -51,14 +51,14 @@ async function begin(policy: string): Promise<void> {
 test("without eviction, each member keeps its own maxmemory", patient, async () => {
   const [leader, follower] = clients;
   await follower.call("CONFIG", "SET", "maxmemory", "1");
-  // Settings reach the others in their order.
+  // Settings reach the other members in order.
   await follower.call("CONFIG", "SET", "notify-keyspace-events", "g");
   await until(async () => (await setting(leader, "notify-keyspace-events")) === "g");
   assert.match(String(await follower.call("SET", "k", "v")), /^-OOM/);
   assert.equal(await leader.call("SET", "k", "v"), "OK");
 });
 
-test("a limit that was set at one member outlasts a policy that is set at another", patient, async () => {
+test("a limit set on one member is kept when a policy is set on another", patient, async () => {
   const [leader, follower] = clients;
   await follower.call("CONFIG", "SET", "maxmemory", "1gb");
   await leader.call("CONFIG", "SET", "maxmemory-policy", "allkeys-lru");
@@ -75,7 +75,7 @@ for (const [where, members, write] of [
   ["at all members", [0, 1, 2], set],
   ["by scripts at a follower", [2, 2, 2], script],
 ] as const)
-  test(`all members keep the limit, and take each of a flood of writes ${where}`, patient, async () => {
+  test(`all members stay within the limit and accept a flood of writes ${where}`, patient, async () => {
     await begin("allkeys-lru");
     let isWriting = true;
     const errors = Promise.all(
@@ -106,7 +106,7 @@ test("a follower refuses writes when a volatile policy finds no more keys", pati
   assert.ok((await shareOfLimit(follower)) <= 1.02);
 });
 
-test("keys that are read at a follower outlive writes at the leader", patient, async () => {
+test("keys that are read on a follower are not evicted by writes on the leader", patient, async () => {
   const [leader, follower] = clients;
   await begin("allkeys-lfu");
   const hot = Array.from({ length: 100 }, (_, i) => `hot:${i}`);
@@ -117,22 +117,28 @@ test("keys that are read at a follower outlive writes at the leader", patient, a
   assert.equal(await leader.call("EXISTS", ...hot), hot.length);
 });
 
-test("limit and policy outlast the leader, which learns them again when it is back", patient, async () => {
-  const [, follower] = clients;
-  await begin("allkeys-random");
-  const errors = flood(follower, 20_000, (i) => set(`key:${i}`));
-  await until(async () => Number(await clients[2].call("EXISTS", "key:12000", "key:12001", "key:19999")) > 0);
-  await cluster.kill(order[0]!);
-  assert.deepEqual(await errors, []);
-  assert.ok((await shareOfLimit(follower)) <= 1.02);
-  cluster.start(order[0]!);
-  await cluster.serving(order[0]!);
-  using back = await cluster.client(order[0]!);
-  await until(async () => (await setting(back, "maxmemory-policy")) === "allkeys-random");
-  assert.equal(await setting(back, "maxmemory"), await setting(follower, "maxmemory"));
-});
+test(
+  "limit and policy survive a leader crash, and the old leader relearns them when it returns",
+  patient,
+  async () => {
+    const [, follower] = clients;
+    await begin("allkeys-random");
+    const errors = flood(follower, 20_000, (i) => set(`key:${i}`));
+    await until(
+      async () => Number(await clients[2].call("EXISTS", "key:12000", "key:12001", "key:19999")) > 0,
+    );
+    await cluster.kill(order[0]!);
+    assert.deepEqual(await errors, []);
+    assert.ok((await shareOfLimit(follower)) <= 1.02);
+    cluster.start(order[0]!);
+    await cluster.serving(order[0]!);
+    using back = await cluster.client(order[0]!);
+    await until(async () => (await setting(back, "maxmemory-policy")) === "allkeys-random");
+    assert.equal(await setting(back, "maxmemory"), await setting(follower, "maxmemory"));
+  },
+);
 
-test("--cache keeps so much data in memory, and evicts by LRU", async () => {
+test("--cache limits the data in memory and evicts by LRU", async () => {
   await using node = await SpawnedNode.startWith({}, "--cache", String(roomBytes));
   using client = await RawClient.connect(node.port);
   assert.equal(await setting(client, "maxmemory-policy"), "allkeys-lru");
@@ -142,7 +148,7 @@ test("--cache keeps so much data in memory, and evicts by LRU", async () => {
   assert.ok(Math.abs(bytes / roomBytes - 1) <= 0.02, `${bytes} bytes of data`);
 });
 
-test("a cache whose maxmemory has no room for the program counts its data alone", async () => {
+test("a cache whose maxmemory is too small for the process counts only its data", async () => {
   const limit = ["--maxmemory", String(roomBytes), "--maxmemory-policy", "allkeys-lru"];
   await using node = await SpawnedNode.start(...limit);
   using client = await RawClient.connect(node.port);
@@ -150,7 +156,7 @@ test("a cache whose maxmemory has no room for the program counts its data alone"
   assert.ok(Math.abs((await shareOfLimit(client)) - 1) <= 0.02);
 });
 
-test("the policy of a replica evicts nothing from a store that is no cache", patient, async () => {
+test("the policy of a replica evicts nothing from a store that is not a cache", patient, async () => {
   await using store = await Cluster.start("n1");
   using leader = await store.client("n1");
   await store.call("n1", "SET", "first", value);

@@ -7,7 +7,7 @@ import { type ProgramName, requireProgram } from "../support/programs.ts";
 import { freePort } from "../support/redis-server.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 
-/** What the command line does where members of its cluster are dead, or die. */
+/** How the CLI behaves when members of its cluster are down or die. */
 
 const script = requireProgram("script" as ProgramName);
 const ids = ["n1", "n2", "n3"];
@@ -24,7 +24,7 @@ async function done(running: Promise<Ending>): Promise<string> {
   return stdout;
 }
 
-test("a first address that is dead is no matter, whatever is asked", async () => {
+test("every command works when the first address is down", async () => {
   const at = `127.0.0.1:${await freePort()},${cluster.clientsOf("n2")}`;
   const kvorum = (...args: readonly string[]): Promise<string> => done(runKvorum([...args, "-c", at]));
   assert.equal(await kvorum("set", "a", "1"), "OK\n");
@@ -39,7 +39,7 @@ test("a first address that is dead is no matter, whatever is asked", async () =>
 });
 
 test(
-  "the shell goes on at another member when its own is killed, also one that nobody named",
+  "the shell fails over when its member is killed, even to a member that was not listed",
   script,
   async () => {
     const leader = await cluster.leader("n1");
@@ -59,7 +59,7 @@ test(
   },
 );
 
-test("a command waits for the next leader when the one is killed, and is no error", async () => {
+test("a command waits for the next leader when the leader is killed, without an error", async () => {
   const leader = await cluster.leader("n1");
   const others = ids.filter((id) => id !== leader).map((id) => cluster.clientsOf(id));
   await cluster.kill(leader);
@@ -70,7 +70,10 @@ test("a command waits for the next leader when the one is killed, and is no erro
   await cluster.serving(leader);
 });
 
-/** Between a command line and a node. Of the first connection that carries the word, the answer is lost with it. */
+/**
+ * A proxy between the CLI and a node. It drops the first connection that carries the word, along with its
+ * reply.
+ */
 class LosingProxy {
   lost = 0;
   readonly #server: net.Server;
@@ -103,7 +106,7 @@ class LosingProxy {
   }
 }
 
-test("a write whose answer is lost is sent again, and was applied once", async () => {
+test("a write whose reply is lost is resent and applied once", async () => {
   await using node = await SpawnedNode.start();
   using proxy = new LosingProxy(node.port, "incr");
   const at = await proxy.listen();

@@ -12,7 +12,7 @@ testBesideRedis({
   "READONLY and READWRITE where there is no cluster": ["readonly", "readwrite", "readonly x", "get k"],
 });
 
-test("a connection says how many voters its writes and reads take, as far as that makes sense", async () => {
+test("a connection sets the write and read quorums, within valid limits", async () => {
   await using cluster = await Cluster.start(...ids);
   await cluster.call("n1", "SET", "k", "v");
   using client = await cluster.client("n2");
@@ -44,7 +44,7 @@ test("a connection says how many voters its writes and reads take, as far as tha
   assert.deepEqual(await shown(), ["voters", 3, "write", 2, "read", 2, "read-mode", "linearizable"]);
 });
 
-test("long replies keep their place behind a write that waits for all voters", async () => {
+test("long replies stay in order after a write that waits for all voters", async () => {
   await using cluster = await Cluster.start(...ids);
   const elements = Array.from({ length: 8_000 }, (_, i) => String(i).padEnd(600, "x"));
   await cluster.call("n1", "RPUSH", "list", ...elements);
@@ -62,7 +62,7 @@ test("long replies keep their place behind a write that waits for all voters", a
 });
 
 for (const place of ["the leader", "a follower"]) {
-  test(`at ${place}, W beyond what can be reached is refused up front, and nobody else's writes are`, async () => {
+  test(`at ${place}, an unreachable W is refused up front, and other clients' writes are not`, async () => {
     await using cluster = await Cluster.start(...ids);
     await cluster.call("n1", "SET", "k", "v");
     const leader = await cluster.leader("n1");
@@ -71,7 +71,7 @@ for (const place of ["the leader", "a follower"]) {
     using client = await cluster.client(asked);
     assert.equal(await client.call("CONSISTENCY", "WRITE", "3"), "OK");
     await cluster.kill(dead!);
-    // As long as its silence may be chance, it is waited for, and the write is applied.
+    // While its silence may still be transient, the leader waits for it, and the write is applied.
     let reply: unknown;
     for (let value = 0, applied = "v"; value < 10 && !String(reply).startsWith("-NOREPLICAS"); value++) {
       client.send(Buffer.concat([encodeRequest(["SET", "k", value]), encodeRequest(["GET", "k"])]));
@@ -103,11 +103,11 @@ test("quorum and stale reads need no leader, and linearizable ones do", async ()
   assert.equal(await stale.call("GET", "k"), "v");
   assert.match(String(await quorum.call("GET", "k")), /^-CLUSTERDOWN/);
   using client = await cluster.client("n3");
-  // It may have led, and takes a while to notice that nobody follows.
+  // It may have been the leader, and takes a while to notice that it has no followers.
   assert.match(String(await client.call("GET", "k")), /^-CLUSTERDOWN/);
 });
 
-test("a stale read with MAXLAG is at once as long as it is known to be no older, and is refused where nobody can tell", async () => {
+test("a stale read with MAXLAG is immediate if the lag is known to be within it, and refused if the lag is unknown", async () => {
   await using cluster = await Cluster.startWith(["--write-timeout", "1000"], ...ids);
   await cluster.call("n1", "SET", "k", "v");
   using bounded = await cluster.client("n3");
@@ -115,7 +115,7 @@ test("a stale read with MAXLAG is at once as long as it is known to be no older,
   for (const wrong of [["MAXLAG"], ["MAXLAG", "0"], ["MAXLAG", "x"], ["MAXLAG", "1", "2"]])
     assert.match(String(await bounded.call("CONSISTENCY", "READ", "STALE", ...wrong)), /^-ERR/);
   assert.equal(await bounded.call("CONSISTENCY", "READ", "STALE", "MAXLAG", "600000"), "OK");
-  // The first one is told by a majority, and so are those of the next ten minutes.
+  // A majority confirms the first read, which also covers the reads of the next ten minutes.
   assert.equal(await bounded.call("GET", "k"), "v");
   await stale.call("READONLY");
   await cluster.kill("n1");
@@ -126,7 +126,7 @@ test("a stale read with MAXLAG is at once as long as it is known to be no older,
   assert.equal(await stale.call("GET", "k"), "v");
 });
 
-test("CONSISTENCY AWAIT waits for a revision, and tells which one there is when its time is over", async () => {
+test("CONSISTENCY AWAIT waits for a revision, and reports the current one on timeout", async () => {
   await using cluster = await Cluster.start(...ids);
   await cluster.call("n1", "SET", "k", "v");
   const leader = await cluster.leader("n1");
@@ -148,7 +148,7 @@ test("CONSISTENCY AWAIT waits for a revision, and tells which one there is when 
     assert.match(String(await follower.call("CONSISTENCY", "AWAIT", ...wrong)), /^-ERR/);
 });
 
-test("the mode of reads is configured for all connections", async () => {
+test("the read mode can be configured for all connections", async () => {
   await using node = await LiveServer.start({ readMode: "quorum", readQuorum: 1 });
   using client = await RawClient.connect(node.port);
   assert.deepEqual(await client.call("CONSISTENCY", "SHOW"), [

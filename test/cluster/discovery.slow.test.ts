@@ -4,7 +4,7 @@ import type { Reply } from "../../src/protocol/reply.ts";
 import { Cluster } from "../support/cluster.ts";
 import { testBesideRedis } from "../support/server-harness.ts";
 
-/** A node in memory is no cluster, as Redis without cluster-enabled. */
+/** An in-memory node is not a cluster, like Redis without cluster-enabled. */
 testBesideRedis({
   "CLUSTER where there is none": [
     "cluster slots",
@@ -28,7 +28,7 @@ type Place = readonly [host: string, port: number, name: string, additional: Rep
 type Shards = readonly [[string, number[], string, string[][]]];
 type Slots = readonly [0, 16_383, ...Place[]][];
 
-test("clients find the leader and all others at any member, under names that stay", async () => {
+test("clients discover the leader and all other members from any member, under stable names", async () => {
   await using cluster = await Cluster.start("n1", "n2", "n3");
   cluster.start("n4", "--replica-of", cluster.clientsOf("n1"));
   await cluster.serving("n4");
@@ -58,7 +58,7 @@ test("clients find the leader and all others at any member, under names that sta
   assert.equal(await cluster.call("n4", "CLUSTER", "MYID"), names.get(cluster.hostOf("n4")));
 });
 
-test("CLUSTER NODES, SHARDS and INFO tell of one shard, and so do INFO and HELLO", async () => {
+test("CLUSTER NODES, SHARDS and INFO report one shard, and so do INFO and HELLO", async () => {
   await using cluster = await Cluster.start("n1", "n2", "n3");
   const leader = await cluster.leader("n2");
   const name = await cluster.call(leader, "CLUSTER", "MYID");
@@ -100,7 +100,7 @@ test("CLUSTER NODES, SHARDS and INFO tell of one shard, and so do INFO and HELLO
     assert.match(String(await cluster.call(id, "INFO")), /redis_mode:cluster\r\n.*cluster_enabled:1\r\n/s);
   }
   await cluster.kill(gone);
-  // Whoever leads now notices the silence after a second.
+  // The current leader notices the silence after a second.
   const lost = `${cluster.clientsOf(gone)}@16379 slave,fail `;
   while (!String(await cluster.call(await cluster.leader(other), "CLUSTER", "NODES")).includes(lost));
   const shards = (await cluster.call(await cluster.leader(other), "CLUSTER", "SHARDS")) as unknown as Shards;
@@ -109,7 +109,7 @@ test("CLUSTER NODES, SHARDS and INFO tell of one shard, and so do INFO and HELLO
   assert.equal(health.get(cluster.hostOf(other)), "online");
 });
 
-test("a node that began alone is no cluster until another one joins it", async () => {
+test("a node that started alone is not a cluster until another node joins it", async () => {
   await using cluster = new Cluster([]);
   cluster.start("n4", "--fsync", "always");
   await cluster.serving("n4");
@@ -134,13 +134,14 @@ test("a node that began alone is no cluster until another one joins it", async (
   }
 });
 
-test("who asks for the slots during an election waits for its end, and without a majority is told so", async () => {
+test("a slots request waits for an election to end, and gets an error without a majority", async () => {
   await using cluster = await Cluster.start("n1", "n2", "n3");
   const leader = await cluster.leader("n1");
   const [first, second] = ["n1", "n2", "n3"].filter((id) => id !== leader) as [string, string];
   const client = await cluster.client(first);
   await cluster.kill(leader);
-  // The dead one is named until its silence is noticed, and nobody after that until another one leads.
+  // The dead leader is reported until its silence is noticed. After that no leader is reported until a new
+  // one is elected.
   for (;;) {
     const reply = (await client.call("CLUSTER", "SLOTS")) as unknown as Slots;
     assert.ok(Array.isArray(reply), String(reply));
@@ -157,7 +158,7 @@ test("who asks for the slots during an election waits for its end, and without a
   while (!Array.isArray(await client.call("CLUSTER", "SLOTS")));
 });
 
-test("in a cluster there are databases, and keys of several slots go together", async () => {
+test("a cluster supports databases and cross-slot commands", async () => {
   await using cluster = await Cluster.start("n1", "n2", "n3");
   assert.equal(await cluster.call("n2", "MSET", "a", "1", "b", "2", "{c}", "3"), "OK");
   assert.deepEqual(await cluster.call("n3", "MGET", "a", "b", "{c}"), ["1", "2", "3"]);

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { Cluster } from "../support/cluster.ts";
 
-test("members may be started in any order, and say for whom they wait", async () => {
+test("members may start in any order, and report which members they are waiting for", async () => {
   await using cluster = new Cluster(["n1", "n2", "n3"]);
   cluster.start("n3");
   await cluster.logs("n3", /waiting for the first members: n1 .*nothing listens there.*; n2/);
@@ -20,14 +20,14 @@ test("members may be started in any order, and say for whom they wait", async ()
   assert.deepEqual(one!.hashKey, three!.hashKey);
 });
 
-test("members that were told different lists do not begin", async () => {
+test("members with different member lists do not bootstrap", async () => {
   await using cluster = new Cluster(["n1", "n2"]);
   cluster.start("n1");
   cluster.start("n2", "--cluster", `${cluster.list},n3=${cluster.peersOf("n3")}`);
   await cluster.logs("n1", /n2 was started with --cluster n1=.*n3=.*, this one with n1=/);
 });
 
-test("who is stopped while waiting for others has stopped in order", async () => {
+test("a member that is stopped while waiting for others exits cleanly", async () => {
   await using cluster = new Cluster(["n1", "n2"]);
   cluster.start("n1");
   await cluster.logs("n1", /waiting for the first members: n2/);
@@ -37,7 +37,7 @@ test("who is stopped while waiting for others has stopped in order", async () =>
   assert.equal(await cluster.stop("n3"), 0);
 });
 
-test("a member that was bound before it died is bound for ever", async () => {
+test("a member that was bound to a cluster before it died stays bound", async () => {
   await using cluster = await Cluster.start("n1", "n2", "n3");
   assert.equal(await cluster.call("n3", "SET", "a", "1"), "OK");
   for (const id of ["n1", "n2", "n3"]) await cluster.kill(id);
@@ -48,7 +48,7 @@ test("a member that was bound before it died is bound for ever", async () => {
   assert.deepEqual({ ...rest, boot: boot - 1, crc32: before.crc32 }, before);
 });
 
-test("a member that lost its disk comes anew as a learner, then votes again", async () => {
+test("a member that lost its disk rejoins as a learner, then votes again", async () => {
   await using cluster = await Cluster.start("n1", "n2", "n3");
   assert.equal(await cluster.call("n1", "SET", "a", "1"), "OK");
   await cluster.kill("n2");
@@ -61,7 +61,7 @@ test("a member that lost its disk comes anew as a learner, then votes again", as
   assert.equal(await cluster.call("n2", "SET", "a", "2"), "OK");
 });
 
-test("a node joins a running cluster, at the clients' port of any member", async () => {
+test("a node joins a running cluster, through the client port of any member", async () => {
   await using cluster = await Cluster.start("n1", "n2", "n3");
   assert.equal(await cluster.call("n1", "SET", "a", "1"), "OK");
   cluster.start("n4", "--join", cluster.clientsOf("n3"));
@@ -82,7 +82,7 @@ test("a replica follows a node that began alone, and never votes", async () => {
   assert.equal(await cluster.call("n1", "SET", "a", "3"), "OK");
 });
 
-test("who votes with others syncs each write: at a later start too, and before others are taken in", async () => {
+test("a voter in a cluster must sync each write, also after a restart and before others are added", async () => {
   await using cluster = await Cluster.start("n1", "n2", "n3");
   await cluster.stop("n3");
   const refused = cluster.start("n3", "--fsync", "interval");
@@ -98,7 +98,7 @@ test("who votes with others syncs each write: at a later start too, and before o
   await cluster.logs("n5", /not a member yet: .*its only voter syncs now and then/);
 });
 
-test("nobody without the secret comes in, and both sides say why", async () => {
+test("a node without the secret cannot join, and both sides report why", async () => {
   await using cluster = new Cluster(["n1"]);
   cluster.start("n1", "--cluster", cluster.list, "--cluster-secret", "right");
   assert.equal(await cluster.call("n1", "SET", "a", "1"), "OK");
@@ -114,7 +114,7 @@ test("a second node with an id that is in use is refused", async () => {
   await cluster.logs("n9", /not a member yet: .*n2 is running elsewhere: give this node another --id/);
 });
 
-test("of two copies of a directory only the newer one speaks for the member", async () => {
+test("of two copies of a directory, only the newer one is accepted as the member", async () => {
   await using cluster = await Cluster.start("n1", "n2", "n3");
   await cluster.kill("n3");
   cluster.copyDisk("n3", "copy");
@@ -139,7 +139,7 @@ test("of two copies of a directory only the newer one speaks for the member", as
   }
 });
 
-test("who speaks text is told who leads, and reads anywhere", async () => {
+test("a text protocol client is told the leader, and can read from any member", async () => {
   await using cluster = await Cluster.start("n1", "n2", "n3");
   assert.equal(await cluster.call("n2", "SET", "a", "1"), "OK");
   const leaders = await Promise.all(["n1", "n2", "n3"].map((id) => say(cluster, id, "WHO_IS_LEADER")));
@@ -179,7 +179,7 @@ async function say(cluster: Cluster, id: string, line: string): Promise<string> 
   return said;
 }
 
-test("a replica that syncs now and then gets no vote before it syncs each write", async () => {
+test("a replica that syncs periodically cannot become a voter until it syncs each write", async () => {
   await using cluster = new Cluster([]);
   cluster.start("n1", "--id", "n1");
   assert.equal(await cluster.call("n1", "SET", "a", "1"), "OK");

@@ -13,7 +13,7 @@ import { GrpcClient } from "../support/etcd/grpc.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 
-/** Each limit of a cluster's leader, exceeded once: it goes on leading, and another client goes on being served. */
+/** Exceeds each limit of a cluster's leader once. It must stay the leader and keep serving another client. */
 const password = "sesame";
 const ports = { redis: 6379, etcd: 22_379, sentinel: 26_379, http: 28_379 } as const;
 const mib = 1_048_576;
@@ -27,7 +27,8 @@ function start(id: string, ...more: readonly string[]): void {
   const bounds = ["--maxclients", "60", "--clients-per-address", "50", "--login-timeout", "2"];
   const memory = ["--maxmemory-clients", `${64 * mib}`];
   const secrets = ["--requirepass", password, "--cluster-secret", "a secret of members"];
-  // On a busy machine everybody is slow. A leader that one client keeps from its members for so long is still found.
+  // Everything is slow on a busy machine. The test still detects a client that blocks the leader's peer
+  // traffic for this long.
   const patience = ["--election-timeout", "2000"];
   const others = (["etcd", "sentinel", "http"] as const).flatMap((name) => [
     `--${name}-listen`,
@@ -76,14 +77,17 @@ async function loggedIn(id: string): Promise<RawClient> {
 /** A field of KVORUM STATUS. */
 async function statusOf(client: RawClient, field: string): Promise<string> {
   const fields = (await client.call("KVORUM", "STATUS")) as Reply[];
-  // Names and values in turn; "leader" can be both.
+  // Names and values alternate, and "leader" can be either.
   return String(fields[fields.findIndex((name, i) => i % 2 === 0 && name === field) + 1]);
 }
 
-/** A test during and after which the leader leads on, and the neighbour is served. */
+/**
+ * Defines a test during and after which the leader must stay the leader and the neighbour client must be
+ * served.
+ */
 function excess(name: string, play: () => Promise<void>): void {
   test(name, async () => {
-    // Clients of the test before may still have their places.
+    // Clients of the previous test may still occupy connection slots.
     while (!/^connected_clients:1\r/m.test(String(await neighbour.call("INFO", "clients"))));
     let isPlaying = true;
     const playing = play().finally(() => {
@@ -166,7 +170,7 @@ for (const name of ["sentinel", "etcd", "redis"] as const)
       return taken;
     };
     assert.equal(await takenFrom("127.0.0.2"), 50);
-    // The neighbour has one place at the port for Redis.
+    // The neighbour client occupies one connection slot on the Redis port.
     assert.equal(await takenFrom("127.0.0.3"), name === "redis" ? 9 : 10);
   });
 
@@ -260,7 +264,7 @@ excess("readers that do not read, and requests under way beyond the memory of cl
   const clients = await Promise.all(Array.from({ length: 20 }, () => loggedIn(leader)));
   for (const client of clients) {
     client.socket.pause();
-    // The reply to the first, and the beginning of a second, whose rest does not come.
+    // The reply to the first request, and the start of a second that is never completed.
     client.send(encodeRequest(["GET", "big"]));
     client.send(Buffer.concat([Buffer.from(`*2\r\n$4\r\nECHO\r\n$${8 * mib}\r\n`), Buffer.alloc(6 * mib)]));
   }

@@ -50,7 +50,7 @@ class Local {
     return this.running!.ended;
   }
 
-  /** Calls a node until it is of a mind to answer. */
+  /** Retries a call until the node replies. */
   async call(node: number, ...words: readonly string[]): Promise<unknown> {
     const client = await RawClient.connect(this.base + node - 1);
     try {
@@ -68,7 +68,7 @@ class Local {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    // Its nodes end before it.
+    // Its nodes exit before it does.
     this.running?.process.kill("SIGTERM");
     await this.running?.ended;
     this.folder[Symbol.dispose]();
@@ -77,7 +77,7 @@ class Local {
 
 const serving = /Ctrl-C stops all nodes/;
 
-test("three nodes serve, their lines have prefixes, and Ctrl-C stops all in order", async () => {
+test("three nodes serve, their lines have prefixes, and Ctrl-C stops all gracefully", async () => {
   await using local = await Local.make();
   const running = local.start("--base-port", String(local.base));
   const banner = await running.sees(serving);
@@ -103,7 +103,7 @@ test("three nodes serve, their lines have prefixes, and Ctrl-C stops all in orde
   );
 });
 
-test("every node serves clients of etcd, if it is told a port", async () => {
+test("every node serves etcd clients if a port is given", async () => {
   await using local = await Local.make(6);
   const running = local.start("--base-port", String(local.base), "--etcd-port", String(local.base + 3));
   const banner = await running.sees(serving);
@@ -117,7 +117,7 @@ test("every node serves clients of etcd, if it is told a port", async () => {
   assert.equal((await local.stop()).code, 0);
 });
 
-test("a directory goes on with its cluster, and refuses another number of nodes or other ports", async () => {
+test("an existing directory resumes its cluster, and rejects a different node count or different ports", async () => {
   await using local = await Local.make();
   await local.start("--base-port", String(local.base)).sees(serving);
   assert.equal(await local.call(1, "SET", "a", "1"), "OK");
@@ -139,7 +139,7 @@ test("a directory goes on with its cluster, and refuses another number of nodes 
   assert.equal(await local.call(2, "GET", "a"), "1");
 });
 
-test("a node that dies is said in one line, and the others go on", async () => {
+test("a node that dies is reported in one line, and the others keep running", async () => {
   await using local = await Local.make();
   const running = local.start("--base-port", String(local.base));
   await running.sees(serving);
@@ -170,7 +170,7 @@ function isThere(pid: number): boolean {
   }
 }
 
-test("where clients give a password, members find a secret in the directory", async () => {
+test("with a client password, members get their secret from the directory", async () => {
   await using local = await Local.make(2);
   const options = { environment: { KVORUM_REQUIREPASS: "s3cret" } };
   const args = ["--nodes", "2", "--base-port", String(local.base)];
@@ -193,7 +193,7 @@ test("where clients give a password, members find a secret in the directory", as
   await strange.ended;
 });
 
-test("the directory of a single node, or of two clusters, is no cluster's", async () => {
+test("a directory of a single node, or of two clusters, is rejected", async () => {
   await using local = await Local.make();
   const single = startKvorum(["start", "--listen", "127.0.0.1:0", "--data", join(local.dir, "n1")]);
   await single.sees(/serves on/);
@@ -223,7 +223,7 @@ test("the directory of a single node, or of two clusters, is no cluster's", asyn
   );
 });
 
-test("a node that lost its disk comes anew, while other folders are left alone", async () => {
+test("a node that lost its disk rejoins, while other folders are left alone", async () => {
   await using local = await Local.make();
   mkdirSync(join(local.dir, "notes"), { recursive: true });
   await local.start("--base-port", String(local.base)).sees(serving);
@@ -236,7 +236,7 @@ test("a node that lost its disk comes anew, while other folders are left alone",
   assert.equal(await local.call(2, "GET", "a"), "1");
 });
 
-test("options that make no sense", async () => {
+test("invalid options are rejected", async () => {
   using folder = new TemporaryFolder();
   for (const [args, reason] of [
     [["--nodes", "0"], /^kvorum: --nodes: expected a whole number from 1 to 9, got "0"\n$/],

@@ -37,7 +37,7 @@ async function untilWaiting(name: string, count: number): Promise<void> {
   while (((await call("LOCK", "HOLDER", name)) as Reply[]).at(-1) !== count) await setTimeout(5);
 }
 
-test("one lease holds a lock, and a try or a wait in vain leaves nothing behind", async () => {
+test("one lease holds a lock, and a failed try or wait leaves nothing behind", async () => {
   const [one, two] = [await grant(), await grant()];
   const token = await call("LOCK", "TRY", "job", one);
   assert.equal(await call("LOCK", "ACQUIRE", "job", one), token);
@@ -149,7 +149,7 @@ test("ACL decides by the name of the lock, and each database has its own locks",
   assert.match(String(await client.call("LOCK", "ACQUIRE", "theirs", lease)), /^-NOPERM/);
 });
 
-test("holder and queue outlive the leader, and its client finds its place at another member", async () => {
+test("holder and queue survive a leader crash, and a client keeps its queue position on another member", async () => {
   const leader = await cluster.leader("n1");
   asked = ids.find((id) => id !== leader)!;
   const [first, second] = [await hold("lasting"), await grant()];

@@ -5,7 +5,7 @@ import { Cluster } from "../support/cluster.ts";
 import type { RawClient } from "../support/server/raw-client.ts";
 
 const ids = ["n1", "n2", "n3"];
-/** The largest value, another one for each number. */
+/** Returns a value of the maximum size that differs for each number. */
 function largeValue(number: number): string {
   return `value ${number} `.repeat(limits.valueBytesMax / 8);
 }

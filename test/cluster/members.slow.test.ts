@@ -5,7 +5,10 @@ import { type Ending, runKvorum } from "../support/command-line.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 
-/** Members and leader in the hands of people: `kvorum status`, `member`, `transfer`, at real processes. */
+/**
+ * Manual administration of members and leader: `kvorum status`, `member` and `transfer`, against real
+ * processes.
+ */
 
 interface Shown {
   readonly leader: string;
@@ -34,7 +37,7 @@ async function status(cluster: Cluster, at: string): Promise<Shown> {
   return JSON.parse(await done(kvorum(cluster, at, "status", "--json"))) as Shown;
 }
 
-/** Looks again and again, as people do. */
+/** Polls, as an operator would. */
 async function until(cluster: Cluster, at: string, isSo: (shown: Shown) => boolean): Promise<Shown> {
   for (;;) {
     const shown = await status(cluster, at);
@@ -57,14 +60,14 @@ test("members that have all moved find each other where --cluster says, and reme
     return members.map((member) => member[member.indexOf("peer") + 1]!);
   };
   const moved = ids.map((id) => cluster.peersOf(id));
-  // The leader writes it down, member by member, and the others hear of it.
+  // The leader records the addresses one member at a time and replicates them to the others.
   for (const id of ids) while (String(await places(id)) !== String(moved));
   await Promise.all(ids.map((id) => cluster.stop(id)));
   for (const id of ids) cluster.start(id, "--write-quorum", "0");
   assert.equal(await cluster.call("n3", "GET", "a"), "1");
 });
 
-test("a leader that is stopped in order hands over, so that nobody has to notice its death", async () => {
+test("a leader that stops gracefully transfers leadership, so no failure detection is needed", async () => {
   await using cluster = await Cluster.start("n1", "n2", "n3");
   assert.equal(await cluster.call("n1", "SET", "a", "1"), "OK");
   const leader = await cluster.leader("n1");
@@ -74,20 +77,20 @@ test("a leader that is stopped in order hands over, so that nobody has to notice
   assert.equal(await cluster.call(other, "GET", "a"), "1");
 });
 
-test("a stale --cluster does not keep members from each other, and harms nobody", async () => {
+test("a stale --cluster does not stop members from connecting, and does no harm", async () => {
   const ids = ["n1", "n2", "n3"];
   await using cluster = await Cluster.start(...ids);
   assert.equal(await cluster.call("n1", "SET", "a", "1"), "OK");
   await Promise.all(ids.map((id) => cluster.stop(id)));
   const [n1, n2, n3] = ids.map((id) => cluster.peersOf(id)) as [string, string, string];
-  // Two are mistaken for each other, and where the third should be there is nobody.
+  // Two addresses are swapped, and nothing listens on the third.
   const list = `n1=${n2},n2=${n1},n3=${n3.replace(/:.*/, ":1")}`;
   for (const id of ids) cluster.start(id, "--cluster", list);
   assert.equal(await cluster.call("n2", "GET", "a"), "1");
   assert.equal(await cluster.call("n3", "SET", "a", "2"), "OK");
 });
 
-test("status asks any node and shows all, and transfer hands over to whom is named", async () => {
+test("status shows all members from any node, and transfer moves leadership to the named member", async () => {
   await using cluster = await Cluster.start("n1", "n2", "n3");
   await cluster.call("n1", "SET", "a", "1");
   // A machine that is busy may see an election at any time.
@@ -120,7 +123,7 @@ test("status asks any node and shows all, and transfer hands over to whom is nam
   );
 });
 
-test("a member that is away lags, in entries, bytes and ms, until it is back", async () => {
+test("a member that is down shows lag in entries, bytes and ms until it is back", async () => {
   await using cluster = await Cluster.start("n1", "n2", "n3");
   await cluster.call("n1", "SET", "a", "1");
   const { leader } = await until(cluster, "n1", (shown) => shown.leader !== "");
@@ -142,7 +145,7 @@ test("a member that is away lags, in entries, bytes and ms, until it is back", a
   await until(cluster, leader, caughtUp);
 });
 
-test("a member is announced, comes, is promoted and removed, and then ends by itself", async () => {
+test("a member is added, joins, is promoted and removed, and then exits by itself", async () => {
   await using cluster = await Cluster.start("n1", "n2", "n3");
   await cluster.call("n1", "SET", "a", "1");
   const address = cluster.clientsOf("n4");
@@ -178,7 +181,7 @@ test("a leader that is removed hands over first, and the last voter is not remov
   assert.equal(stderr, `kvorum: ${other} is the last voter\n`);
 });
 
-test("a member that was removed while it was away says so and ends when it comes back", async () => {
+test("a member that was removed while it was down reports that and exits when restarted", async () => {
   await using cluster = await Cluster.start("n1", "n2", "n3");
   await cluster.call("n1", "SET", "a", "1");
   await cluster.stop("n3");
@@ -205,7 +208,7 @@ test("a learner that cannot be reached is not promoted, and the line says how fa
   );
 });
 
-test("a node in memory has no other members, and says so", async () => {
+test("an in-memory node reports that it has no other members", async () => {
   await using node = await SpawnedNode.start();
   const at = ["-c", `127.0.0.1:${node.port}`];
   for (const words of [["member", "add", "n2", "127.0.0.1:7001"], ["member", "remove", "n2"], ["transfer"]]) {
@@ -217,7 +220,7 @@ test("a node in memory has no other members, and says so", async () => {
   assert.equal(shown.leader, shown.members[0]!.id);
 });
 
-test("KVORUM refuses what it cannot understand", async () => {
+test("KVORUM rejects invalid arguments", async () => {
   await using cluster = await Cluster.start("n1");
   await cluster.serving("n1");
   const client = await RawClient.connect(6379, cluster.hostOf("n1"));

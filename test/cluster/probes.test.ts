@@ -4,7 +4,7 @@ import net from "node:net";
 import { test } from "node:test";
 import { Cluster } from "../support/cluster.ts";
 
-test("probes of the port for members are logged twice, then their number", async () => {
+test("probes of the peer port are logged twice, and then only counted", async () => {
   await using cluster = await Cluster.start("n1");
   const [host, port] = cluster.peersOf("n1").split(":") as [string, string];
   for (let i = 0; i < 10; i++) {
