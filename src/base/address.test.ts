@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { formatAddress, formatSocketEnd, isLoopback, isWildcardHost, parseAddress } from "./address.ts";
 
-test("addresses are read and written back", () => {
+test("addresses round-trip through parsing and formatting", () => {
   for (const text of ["127.0.0.1:6379", "localhost:0", "my-host_2.example.org:65535", "[::1]:80"]) {
     const address = parseAddress(text);
     assert.ok(address !== undefined, text);
@@ -11,7 +11,7 @@ test("addresses are read and written back", () => {
   assert.deepEqual(parseAddress("[fe80::1%eth0]:7000"), { host: "fe80::1%eth0", port: 7000 });
 });
 
-test("what is no HOST:PORT is refused", () => {
+test("text that is not HOST:PORT is rejected", () => {
   const wrong = [
     "",
     "host",
@@ -27,7 +27,7 @@ test("what is no HOST:PORT is refused", () => {
   for (const text of wrong) assert.equal(parseAddress(text), undefined, text);
 });
 
-test("loopback is told apart from everything else", () => {
+test("loopback addresses are distinguished from all others", () => {
   for (const host of ["127.0.0.1", "127.9.9.9", "::1", "localhost", "LocalHost", "::ffff:127.0.0.1"]) {
     assert.ok(isLoopback(host), host);
   }
@@ -36,14 +36,14 @@ test("loopback is told apart from everything else", () => {
   }
 });
 
-test("what stands for all addresses is known in every spelling", () => {
+test("the wildcard address is recognized in every spelling", () => {
   for (const host of ["0.0.0.0", "0", "::", "::0", "0::", "0:0:0:0:0:0:0:0", "::ffff:0.0.0.0"])
     assert.ok(isWildcardHost(host), host);
   for (const host of ["10.0.0.0", "0.0.0.1", "::1", "0::1", "fe80::", "127.0.0.1", "zero"])
     assert.ok(!isWildcardHost(host), host);
 });
 
-test("an end of a socket of IPv4 has its own address, also where the port hears IPv6", () => {
+test("an IPv4 socket endpoint has its IPv4 address, even on a dual-stack port", () => {
   assert.equal(formatSocketEnd("::ffff:127.0.0.1", 7), "127.0.0.1:7");
   assert.equal(formatSocketEnd("::1", 7), "[::1]:7");
   assert.equal(formatSocketEnd("10.0.0.1", 7), "10.0.0.1:7");

@@ -32,7 +32,7 @@ test("a number of any width is read and written at any bit, and no other bit cha
   );
 });
 
-test("bytes behind the end are zeros", () => {
+test("bytes past the end read as zeros", () => {
   const bytes = new Uint8Array(16).fill(0xff);
   assert.equal(readField(bytes, 3, 5, 8, 16, false), 0xff00);
   assert.equal(readField(bytes, 3, 5, 2 ** 32 - 8, 63, false), 0);

@@ -23,7 +23,7 @@ const place = value.chain((bytes) =>
   }),
 );
 
-test("bits are counted and found as one by one", () => {
+test("counting and finding bits matches a bit-by-bit reference", () => {
   fc.assert(
     fc.property(place, ({ bytes, start, range }) => {
       const page = new Uint8Array(512).fill(0xa5);

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { Fifo } from "./fifo.ts";
 
-test("items leave in the order in which they came, whatever the mix of both", () => {
+test("items leave in insertion order for any mix of pushes and shifts", () => {
   fc.assert(
     fc.property(fc.array(fc.boolean(), { maxLength: 200 }), (steps) => {
       const fifo = new Fifo<number>();

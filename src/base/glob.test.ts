@@ -53,7 +53,7 @@ function means(pattern: string, text: string): boolean {
   return means(rest, text) || (text !== "" && means(pattern, text.slice(1)));
 }
 
-test("going back to the last star alone gives what trying all of them gives", () => {
+test("backtracking to only the last star gives the same result as full backtracking", () => {
   const pattern = fc.string({ unit: fc.constantFrom("a", "b", "?", "*"), maxLength: 10 });
   const text = fc.string({ unit: fc.constantFrom("a", "b"), minLength: 1, maxLength: 12 });
   fc.assert(
@@ -69,13 +69,13 @@ test("many stars cost no more than the pattern's length for each byte of the tex
   assert.ok(glob.steps <= 41 * 1000, `${glob.steps} steps`);
 });
 
-test("the bytes of a set are steps, for each byte of the text that is compared with it", () => {
+test("the bytes of a character class count as steps for each text byte compared with it", () => {
   const glob = new Glob(Buffer.from(`?[${"b".repeat(1000)}]*`));
   assert.equal(glob.matches(Buffer.from("ab"), 0, 2), true);
   assert.ok(glob.steps >= 1000 && glob.steps < 1010, `${glob.steps} steps`);
 });
 
-test("a match that costs too much is given up", () => {
+test("a match that costs too much is aborted", () => {
   const text = Buffer.alloc(limits.keyBytesMax, "a");
   const costly = new Glob(Buffer.from(`*${"a".repeat(1000)}b`));
   assert.equal(costly.matches(text, 0, text.length), false);
@@ -87,7 +87,7 @@ test("a match that costs too much is given up", () => {
   assert.ok(large.steps <= limits.globStepsMax + 1001);
 });
 
-test("sixteen bytes of pattern are never given up, even on the longest key", () => {
+test("a 16-byte pattern is never aborted, even on the longest key", () => {
   const text = Buffer.alloc(limits.keyBytesMax, "a");
   for (const pattern of ["*aaaaaaaaaaaaaab", "*a*a*a*a*a*a*a*b", "*aaaaaaaaaaa[bc]", "*[bcdefghijklmn]"]) {
     assert.equal(pattern.length, 16);
@@ -97,7 +97,7 @@ test("sixteen bytes of pattern are never given up, even on the longest key", () 
   }
 });
 
-test("a pattern knows whether it can only match itself", () => {
+test("a pattern reports whether it is a literal", () => {
   for (const plain of ["", "abc", "a]b", "a-^b"]) assert.equal(new Glob(Buffer.from(plain)).isPlain, true);
   for (const wild of ["*", "a?", "[a]", "a\\b"]) assert.equal(new Glob(Buffer.from(wild)).isPlain, false);
 });

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Histogram } from "./histogram.ts";
 
-test("durations are counted up to powers of two, each in the least that holds it", () => {
+test("each duration is counted in the smallest power-of-two bucket that holds it", () => {
   const histogram = new Histogram();
   for (const micros of [0, 1, 2, 3, 4, 5, 1024, 1025]) histogram.add(micros / 1000);
   const counts = [0, 1, 2, 3, 9, 10, 11].map((power) => histogram.countUpTo(power));
@@ -11,7 +11,7 @@ test("durations are counted up to powers of two, each in the least that holds it
   assert.deepEqual(histogram.classes().slice(0, 12), [2, 1, 2, 1, 0, 0, 0, 0, 0, 0, 1, 1]);
 });
 
-test("a share of the events took at most so long", () => {
+test("a percentile is an upper bound on the duration of that share of events", () => {
   const histogram = new Histogram();
   histogram.add(0.01, 98);
   histogram.add(3, 2);
@@ -21,7 +21,7 @@ test("a share of the events took at most so long", () => {
   );
 });
 
-test("one measurement may stand for many events, and years are counted too", () => {
+test("one sample can represent many events, and durations of years are counted too", () => {
   const histogram = new Histogram();
   histogram.add(0.5, 61);
   histogram.add(1e12);

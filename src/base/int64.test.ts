@@ -15,7 +15,7 @@ const int64 = fc.oneof(
   fc.bigInt(-1000n, 1000n),
 );
 
-test("whole numbers are read, exact to 64 bits", () => {
+test("integers are parsed with full 64-bit precision", () => {
   assert.equal(parse("0"), 0);
   assert.equal(parse("7"), 7);
   assert.equal(parse("-1"), -1);
@@ -26,7 +26,7 @@ test("whole numbers are read, exact to 64 bits", () => {
   assert.equal(parse("-9223372036854775808"), -9_223_372_036_854_775_808n);
 });
 
-test("what Redis does not take for a number is refused", () => {
+test("text that Redis does not accept as a number is rejected", () => {
   const wrong = [
     "",
     "-",
@@ -50,7 +50,7 @@ test("what Redis does not take for a number is refused", () => {
   for (const text of wrong) assert.equal(parse(text), undefined, JSON.stringify(text));
 });
 
-test("every number of 64 bits is read as it is written", () => {
+test("every 64-bit integer round-trips through text", () => {
   fc.assert(
     fc.property(int64, (value) => {
       const read = parse(String(value))!;
@@ -71,7 +71,7 @@ test("sums are exact, and undefined beyond 64 bits", () => {
   );
 });
 
-test("the sign is changed, except of the smallest number", () => {
+test("negation works for all but the smallest integer", () => {
   assert.equal(negateInt64(5), -5);
   assert.equal(negateInt64(-5), 5);
   assert.ok(Object.is(negateInt64(0), 0));

@@ -19,7 +19,7 @@ test("the distance counts inserted, deleted, replaced and swapped letters", () =
   }
 });
 
-test("a slip of the pen finds its name, another word none", () => {
+test("a typo matches the intended name, and an unrelated word matches none", () => {
   const names = ["listen", "maxmemory", "maxclients", "id"];
   assert.equal(nearestName("lisen", names), "listen");
   assert.equal(nearestName("MaxMemroy", names), "maxmemory");

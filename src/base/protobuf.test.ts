@@ -22,7 +22,7 @@ test("writes the bytes of the format's documentation", () => {
   assert.equal(writer.take().toString("hex"), "08feffffffffffffffff01");
 });
 
-test("numbers come back as they were written", () => {
+test("numbers round-trip", () => {
   const numbers = [1, 127, 128, 2 ** 28 - 1, 2 ** 28, 2 ** 31, 2 ** 32 - 1, 2 ** 32, 2 ** 35, 2 ** 48 + 5];
   numbers.push(Number.MAX_SAFE_INTEGER, -1, -128, -(2 ** 31), -(2 ** 40) - 3, Number.MIN_SAFE_INTEGER);
   for (const number of numbers) {
@@ -35,7 +35,7 @@ test("numbers come back as they were written", () => {
   }
 });
 
-test("numbers of 64 bits keep all bits", () => {
+test("64-bit numbers keep all bits", () => {
   for (const [high, low] of [
     [0x7fffffff, 0xffffffff],
     [-0x80000000, 0],
@@ -50,7 +50,7 @@ test("numbers of 64 bits keep all bits", () => {
   }
 });
 
-test("inner messages of any length, and fields with default values", () => {
+test("encodes nested messages of any length, and fields with default values", () => {
   for (const size of [0, 1, 127, 128, 16_383, 16_384, 100_000]) {
     const outer = writer.begin(1);
     const inner = writer.begin(2);

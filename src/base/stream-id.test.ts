@@ -23,7 +23,7 @@ function idOf([ms, sequence]: readonly [bigint, bigint]): StreamId {
 const numberOf = ([ms, sequence]: readonly [bigint, bigint]): bigint => (ms << 64n) + sequence;
 const textOf = (value: bigint): string => `${BigInt.asUintN(64, value >> 64n)}-${BigInt.asUintN(64, value)}`;
 
-test("ids are read by Redis' rule", () => {
+test("IDs are parsed as in Redis", () => {
   assert.equal(parse("1700000000000-3"), "1700000000000-3");
   assert.equal(parse("5"), "5-0");
   assert.equal(parse("5", -1), `5-${most}`);
@@ -35,7 +35,7 @@ test("ids are read by Redis' rule", () => {
   for (const text of [...wrong, "1".repeat(128)]) assert.equal(parse(text), "no id", JSON.stringify(text));
 });
 
-test("ids go forward and back, and stand in the order of their bytes", () => {
+test("IDs can be incremented and decremented, and sort in byte order", () => {
   fc.assert(
     fc.property(ids, ids, (a, b) => {
       const [one, other] = [idOf(a), idOf(b)];
@@ -57,7 +57,7 @@ test("ids go forward and back, and stand in the order of their bytes", () => {
   );
 });
 
-test("an id is another one and the differences to it", () => {
+test("an ID can be expressed as a base ID plus deltas", () => {
   fc.assert(
     fc.property(ids, ids, (a, b) => {
       const [one, other] = [idOf(a), idOf(b)];

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { copyRange, viewOf } from "./words.ts";
 
-test("a range is copied byte for byte, of any length, from any place to any place, and nothing beside it", () => {
+test("a range of any length is copied exactly between any offsets, leaving adjacent bytes untouched", () => {
   // Includes words whose bits are NaN when read as floats.
   const from = Buffer.from(Array.from({ length: 600 }, (_, i) => (i % 11 === 0 ? 0xff : (i * 7) % 256)));
   for (let size = 0; size <= 300; size++) {
@@ -21,7 +21,7 @@ test("a range is copied byte for byte, of any length, from any place to any plac
   }
 });
 
-test("a part of a larger memory is copied from its own beginning", () => {
+test("a view of a larger buffer is copied from its own offset", () => {
   const memory = new Uint8Array(4096);
   const from = memory.subarray(1000, 2000).fill(7);
   const to = Buffer.alloc(500);

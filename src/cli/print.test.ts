@@ -10,7 +10,7 @@ import { splitLine } from "./shell/words.ts";
 const plain = pc.createColors(false);
 const bulk = (text: string): Buffer => Buffer.from(text);
 
-/** reply, at a terminal, in a pipe, as JSON */
+/** Each case is a reply and its output at a terminal, in a pipe and as JSON. */
 const cases: readonly (readonly [Reply, string, string, string])[] = [
   ["OK", "OK", "OK", '"OK"'],
   [bulk("hello"), '"hello"', "hello", '"hello"'],
@@ -32,7 +32,7 @@ const cases: readonly (readonly [Reply, string, string, string])[] = [
   [new Map([[1, true]]), "1# (integer) 1 => (true)", "1 (true)", "[[1,true]]"],
 ];
 
-test("every type of reply is printed for a person, for a program and as JSON", () => {
+test("every reply type is printed in human-readable, raw and JSON form", () => {
   for (const [reply, forPerson, forProgram, asJson] of cases) {
     assert.equal(pretty(reply, plain), forPerson);
     assert.equal(String(raw(reply)), forProgram);
@@ -65,7 +65,7 @@ test("nested replies are indented as redis-cli does it", () => {
   assert.equal(lines[9], "10) (integer) 9");
 });
 
-test("bulks are quoted so that they can be typed again", () => {
+test("bulk strings are quoted so that they can be typed again", () => {
   for (const bytes of [
     bulk('a"b\\c\n\r\t\u0007\b'),
     Buffer.from([0, 127, 128, 255]),
@@ -79,7 +79,7 @@ test("bulks are quoted so that they can be typed again", () => {
   assert.equal(quoted(bulk("\u200b")), '"\\xe2\\x80\\x8b"');
 });
 
-test("a server cannot steer the terminal", () => {
+test("a server cannot inject terminal control sequences", () => {
   for (const reply of [
     "\x1b[2J",
     new ReplyError("ERR \x1b]0;x\x07"),
@@ -91,10 +91,10 @@ test("a server cannot steer the terminal", () => {
   }
 });
 
-test("errors are in colour where there is colour", () => {
+test("errors are colored if color is enabled", () => {
   assert.equal(pretty(new ReplyError("ERR no"), pc.createColors(true)), "\x1b[31m(error) ERR no\x1b[39m");
 });
 
-test("bytes that are no text keep their value in JSON", () => {
+test("non-text bytes keep their value in JSON", () => {
   assert.equal(json([Buffer.from([255, 0])]), '[{"base64":"/wA="}]');
 });

@@ -67,7 +67,7 @@ test("help alone lists every command within the terminal's width", () => {
   }
 });
 
-test("help about an unknown command says what was meant", () => {
+test("help for an unknown command suggests the intended one", () => {
   assert.equal(help(["gte"], 80, plain), "There is no command GTE: did you mean GET?");
   assert.equal(help(["xyzzy", "a"], 80, plain), "There is no command XYZZY A: `help` lists all");
 });

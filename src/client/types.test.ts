@@ -3,7 +3,9 @@ import type { KvClient } from "./api/client.ts";
 import type { Revised } from "./api/commands.ts";
 import type { Keyspace, SetOptions } from "./api/keyspace.ts";
 
-/** What an editor knows of the client. It is compiled and never run: each mark must stand before an error. */
+/**
+ * Type tests for the client. This code is compiled but never run: each directive must precede a type error.
+ */
 function exact<T>(_promise: Promise<T>): { is<U extends T>(..._: [T] extends [U] ? [] : [never]): void } {
   return { is: () => {} };
 }
@@ -49,33 +51,33 @@ export async function typesOf(client: KvClient): Promise<void> {
   // @ts-expect-error conditions come first
   client.transaction().set("a", 1).if("a", "present");
   const condition = client.transaction().if("a", "present");
-  // @ts-expect-error nothing is carried out yet
+  // @ts-expect-error nothing has been executed yet
   condition.commit();
   // @ts-expect-error the function returns its transaction
   condition.do(() => {});
-  // @ts-expect-error bytes are no text
+  // @ts-expect-error bytes are not a string
   exact(client.transaction().get("a", { as: "bytes" }).commit()).is<[string | null]>();
   const space: Keyspace = client.prefix("app:");
   exact(space.prefix("more:").has("a")).is<boolean>();
   client.on("topology", ({ leader }) => leader?.toUpperCase());
 
-  // @ts-expect-error a value is no object
+  // @ts-expect-error a value cannot be an object
   await client.set("a", { b: 1 });
   // @ts-expect-error there is no such option
   await client.set("a", 1, { tll: 60 });
-  // @ts-expect-error a key is no number
+  // @ts-expect-error a key cannot be a number
   await client.get(1);
   // @ts-expect-error there is no such consistency
   await client.get("a", { consistency: "eventual" });
   // @ts-expect-error conditions are not for reads
   await client.get("a", { ifAbsent: true });
-  // @ts-expect-error text is no Buffer
+  // @ts-expect-error a string is not a Buffer
   exact(client.get("a")).is<Buffer | null>();
   // @ts-expect-error a transaction has as many results as commands
   exact(client.transaction().get("a").commit()).is<[string | null, string | null]>();
   // @ts-expect-error there is no such event
   client.on("error", () => {});
-  // @ts-expect-error a namespace has keys, and is no client
+  // @ts-expect-error a namespace has keys, and is not a client
   await space.close();
 }
 
@@ -111,15 +113,15 @@ export async function typesOfCollections(client: KvClient): Promise<void> {
 
   // @ts-expect-error a user has no such field
   await user.get("nme");
-  // @ts-expect-error a name is no number
+  // @ts-expect-error a name is not a number
   await user.increment("name");
   // @ts-expect-error visits are a number
   await user.set({ visits: "many" });
   // @ts-expect-error numbers come out as text, as with get
   exact(user.get("visits")).is<number | null>();
-  // @ts-expect-error a value is no object
+  // @ts-expect-error a value cannot be an object
   client.hash<{ address: { street: string } }>("user:1");
-  // @ts-expect-error a value is no object
+  // @ts-expect-error a value cannot be an object
   client.list<{ id: number }>("list");
   // @ts-expect-error several elements go into one array
   await client.list("list").push("a", "b");
@@ -133,4 +135,4 @@ export async function typesOfCollections(client: KvClient): Promise<void> {
   client.transaction().add((keys) => keys.sortedSet("scores").range());
 }
 
-test("the types are as they are said to be, or this would not have been compiled", () => {});
+test("the client's types are as declared (checked at compile time)", () => {});

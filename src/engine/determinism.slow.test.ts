@@ -3,8 +3,8 @@ import { test } from "node:test";
 import { EngineClient, type Word } from "../../test/support/engine/harness.ts";
 
 /**
- * Two members with the same keys. One wrote them once; the other changed and deleted records in between, so that its
- * memory looks different. Both carry out every transaction and must answer the same.
+ * Two members with the same keys. One wrote them once; the other changed and deleted records in between, so
+ * its memory layout differs. Both execute every transaction and must return the same replies.
  */
 interface Members {
   readonly one: EngineClient;
@@ -35,7 +35,7 @@ function answer({ one, other }: Members, ...commands: readonly (readonly Word[])
   return replies;
 }
 
-test("in a transaction every member answers the same, however its tables came about", () => {
+test("in a transaction every member returns the same reply, however its tables were built", () => {
   const members = make(manyKeys);
   for (let cursor = "0", calls = 0; cursor !== "0" || calls === 0; calls++) {
     const [scanned] = answer(members, ["SCAN", cursor, "COUNT", 10_000]);
@@ -44,7 +44,7 @@ test("in a transaction every member answers the same, however its tables came ab
   answer(members, ["DBSIZE"], ["KEYS", "key:77"], ["OBJECT", "ENCODING", "key:77"]);
 });
 
-test("in a transaction every member draws the same random keys, whatever was read from it alone", () => {
+test("in a transaction every member picks the same random keys, whatever local reads it served", () => {
   const members = make(1000);
   members.one.run("RANDOMKEY");
   for (let i = 0; i < 10; i++) members.other.run("RANDOMKEY");
@@ -55,7 +55,7 @@ test("in a transaction every member draws the same random keys, whatever was rea
   assert.ok(!answer(members, ...draws).every((key) => drawn.has(key)), "the next transaction draws others");
 });
 
-test("in a transaction MEMORY USAGE does not tell what a record was before", () => {
+test("in a transaction MEMORY USAGE does not depend on a record's history", () => {
   const [one, other] = [new EngineClient(), new EngineClient()];
   one.run("SET", "k", "longer before".repeat(2));
   other.run("SET", "k", "short");

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { Pair, play, steps } from "../../test/support/engine/steps.ts";
 
-test("the engine answers and holds what a Map for each database does, over long random histories", () => {
+test("the engine's replies and state match one Map per database over long random histories", () => {
   const history = fc.array(steps, { minLength: 50, maxLength: 400, size: "max" });
   fc.assert(
     fc.property(history, (taken) => play(new Pair(), taken)),
@@ -11,7 +11,7 @@ test("the engine answers and holds what a Map for each database does, over long 
   );
 });
 
-test("the engine agrees with the Maps by its first version, too, which old clusters have", () => {
+test("the engine also matches the Maps in its first version, which old clusters use", () => {
   const history = fc.array(steps, { minLength: 50, maxLength: 400, size: "max" });
   fc.assert(
     fc.property(history, (taken) => play(new Pair(1), taken)),

@@ -2,7 +2,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { Pair, play, steps } from "../../test/support/engine/steps.ts";
 
-test("the engine answers and holds what a Map for each database does; model.slow.test.ts has longer histories", () => {
+test("the engine's replies and state match one Map per database; model.slow.test.ts has longer histories", () => {
   fc.assert(
     fc.property(fc.array(steps, { minLength: 20, maxLength: 100, size: "max" }), (taken) =>
       play(new Pair(), taken),

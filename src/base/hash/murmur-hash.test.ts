@@ -27,7 +27,7 @@ function expected(bytes: Uint8Array): bigint {
   return hash ^ (hash >> 47n);
 }
 
-test("the hash is exact for any bytes at any place", () => {
+test("the hash is exact for any bytes at any offset", () => {
   const hash = new Int32Array(2);
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 40 }), fc.nat(5), (bytes, start) => {

@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { test } from "node:test";
 import { Sha1, sha1Bytes } from "./sha1.ts";
 
-test("the hashes are those of OpenSSL, whatever the length", () => {
+test("hashes match OpenSSL for any input length", () => {
   const sha1 = new Sha1();
   const bytes = Buffer.from(Array.from({ length: 300 }, (_, i) => (i * 167) & 255));
   const found = Buffer.alloc(sha1Bytes);
@@ -16,7 +16,7 @@ test("the hashes are those of OpenSSL, whatever the length", () => {
   }
 });
 
-test("a hash can be hashed in its place", () => {
+test("a digest can be hashed again in place", () => {
   const sha1 = new Sha1();
   const bytes = Buffer.alloc(sha1Bytes, 1);
   const expected = createHash("sha1").update(bytes).digest("hex");

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { formatDigits, formatDouble } from "./double.ts";
 
-test("numbers have the text that Redis 7.2 gives them", () => {
+test("numbers are formatted as in Redis 7.2", () => {
   const texts = [
     ..."0 -0 3 -3 0.1 -1.5 0.000001 1e-7 1.5e-7 100000 12345.678901 1.2345678901234e+4 9007199254740993".split(
       " ",
@@ -16,7 +16,7 @@ test("numbers have the text that Redis 7.2 gives them", () => {
   }
 });
 
-test("the text gives the same number again", () => {
+test("formatted numbers parse back to the same value", () => {
   fc.assert(
     fc.property(fc.double({ noNaN: true, noDefaultInfinity: true }), (value) =>
       assert.ok(Object.is(Number(formatDouble(value)), value)),
@@ -24,7 +24,7 @@ test("the text gives the same number again", () => {
   );
 });
 
-test("with 17 digits, numbers have the text that printf gives them", () => {
+test("with 17 digits, numbers are formatted as by printf", () => {
   const texts = {
     "0.1": "0.10000000000000001",
     "-0.5": "-0.5",
@@ -35,7 +35,7 @@ test("with 17 digits, numbers have the text that printf gives them", () => {
     "0.0001": "0.0001",
     "1.5e300": "1.5000000000000001e+300",
     "0": "0",
-    // Halfway between two texts, the even digit is taken.
+    // Ties round to the even digit.
     "2.98023223876953125e-8": "2.9802322387695312e-08",
     "8.94069671630859375e-8": "8.9406967163085938e-08",
     "1234.5": "1234.5",

@@ -48,7 +48,7 @@ test("sums are those of an x86 processor, printed as Redis prints them", () => {
   for (const [a, b, total] of sums) assert.equal(sum(a, b), total, `${a} + ${b}`);
 });
 
-test("what strtold does not read to its end, or Redis does not take, is no number", () => {
+test("text that strtold does not fully consume, or that Redis rejects, is not a number", () => {
   const wrong = [
     "",
     " 1",
@@ -92,7 +92,7 @@ test("the largest and the smallest numbers are read", () => {
   assert.ok(parse(`0.${"0".repeat(5000)}1e5001`) !== undefined);
 });
 
-test("an infinite sum is told apart", () => {
+test("an infinite sum is detected", () => {
   assert.equal(sum("inf", "1"), "infinite");
   assert.equal(sum("1", "-Infinity"), "infinite");
   assert.equal(sum("inf", "-inf"), "infinite");
@@ -100,12 +100,12 @@ test("an infinite sum is told apart", () => {
   assert.equal(sum("9e4931", "1.1e4932"), "infinite");
 });
 
-test("whole numbers below 2^64 are exact", () => {
+test("integers below 2^64 are exact", () => {
   const whole = fc.bigInt(-(2n ** 63n), 2n ** 63n);
   fc.assert(fc.property(whole, whole, (a, b) => assert.equal(sum(String(a), String(b)), String(a + b))));
 });
 
-test("a double is read as it is", () => {
+test("a double is read exactly", () => {
   fc.assert(
     fc.property(fc.double({ min: 1e-9, max: 1e15, noNaN: true }), (value) => {
       const { mantissa, exponent } = parse(`-0x${value.toString(16)}`)!;

@@ -37,7 +37,7 @@ test("numbers are read as strtod reads them", () => {
   for (const [text, value] of Object.entries(values)) assert.ok(Object.is(parse(text), value), text);
 });
 
-test("what is no number is refused, and so is what no double can hold", () => {
+test("non-numeric text and values outside the range of a double are rejected", () => {
   const wrong = [
     "",
     "-",
@@ -65,7 +65,7 @@ test("what is no number is refused, and so is what no double can hold", () => {
   assert.equal(readDouble("1e-400"), 0);
 });
 
-test("every double is read from its text", () => {
+test("every double round-trips through text", () => {
   fc.assert(
     fc.property(fc.double({ noNaN: true, noDefaultInfinity: true }), (value) => {
       const text = Object.is(value, -0) ? "-0" : String(value);
@@ -80,7 +80,7 @@ test("every double is read from its text", () => {
   );
 });
 
-test("a text is read as C reads it: from its first sign up to its first zero byte", () => {
+test("text is parsed as in C: from its first character up to its first NUL byte", () => {
   const read = (text: string) => parseTextDouble(Buffer.from(`7${text}7`, "latin1"), 1, 1 + text.length);
   const values: Readonly<Record<string, number>> = { "": 0, "\0x": 0, " \t5": 5, "5\0x": 5, " -1e3": -1000 };
   for (const [text, value] of Object.entries(values)) assert.equal(read(text), value, JSON.stringify(text));

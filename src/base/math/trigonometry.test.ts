@@ -23,7 +23,7 @@ test("values are within a unit in the last place of those of Math", () => {
   }
 });
 
-test("ends and known values are exact", () => {
+test("boundary and known values are exact", () => {
   assert.deepEqual([sin(0), cos(0), asin(0), asin(1)], [0, 1, 0, Math.PI / 2]);
   assert.equal(sin(Math.PI), 1.2246467991473532e-16);
   assert.equal(sin(1), 0.8414709848078965);

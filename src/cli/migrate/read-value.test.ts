@@ -31,7 +31,7 @@ test("a value whose payload is too large or too new is read by commands", async 
     }
     assert.deepEqual(found, Array(3).fill(found[0]), name);
   }
-  // An error in the place of a later page is not the end of the value.
+  // An error reply for a later page must not be treated as the end of the value.
   for (const key of ["list", "set", "hash", "zset"]) {
     const replace = async (): Promise<void> => void (await ask(["SET", key, "text"]));
     await assert.rejects(readValue(tooLarge, ask, Buffer.from(key), new Fingerprint(), replace), /WRONGTYPE/);

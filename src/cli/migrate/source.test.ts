@@ -16,8 +16,8 @@ const wrong: readonly (readonly [name: string, message: RegExp])[] = [
 ];
 
 for (const [name, message] of wrong)
-  test(`${name} is refused with what would be right`, async () => {
-    // Nobody connects to it: the name is wrong already.
+  test(`${name} is rejected with a hint at the correct form`, async () => {
+    // No connection is attempted, because the name is already invalid.
     const cluster = new ClusterKeys({ addresses: [], username: undefined, password: undefined, db: 0 });
     const parts = {
       name,

@@ -4,14 +4,14 @@ import pc from "picocolors";
 import { readConfig } from "../../node/config.ts";
 import { banner, ownCommand } from "./banner.ts";
 
-test("the usual address is left out of what to try next", () => {
+test("the default address is omitted from the suggested commands", () => {
   const lines = linesOf("127.0.0.1:6379");
   assert.ok(lines.includes('  redis-cli set greeting "hello world"'));
   assert.ok(lines.includes("  printf 'GET greeting\\nQUIT\\n' | nc 127.0.0.1 6379"));
   assert.ok(lines.includes("  kvorum cli"));
 });
 
-test("another address is in every line, as a client on this machine reaches it", () => {
+test("a non-default address appears in every suggested command, in a form that local clients can reach", () => {
   for (const [listen, host, address] of [
     ["0.0.0.0:7000", "127.0.0.1", "127.0.0.1:7000"],
     ["[::]:7000", "::1", "[::1]:7000"],
@@ -25,14 +25,14 @@ test("another address is in every line, as a client on this machine reaches it",
   }
 });
 
-test("with a password, the lines ask for it and do not show it", () => {
+test("with a password, the suggested commands ask for it and do not show it", () => {
   const text = linesOf("127.0.0.1:6379", { requirepass: "secret" }).join("\n");
   assert.match(text, /redis-cli --askpass set/);
   assert.match(text, /printf 'AUTH <password>\\nGET/);
   assert.doesNotMatch(text, /secret/);
 });
 
-test("the program is named as it was called", () => {
+test("the program name is shown as it was invoked", () => {
   const home = "/home/a";
   for (const [script, directory, command, npm = ""] of [
     ["/usr/local/bin/kvorum", home, "kvorum"],

@@ -20,7 +20,7 @@ async function came(server: BadServer, name: string): Promise<void> {
   while (!server.commands.some(([first]) => first === name)) await new Promise(setImmediate);
 }
 
-test("a command that is interrupted takes its transaction with it", async () => {
+test("interrupting a command discards its transaction", async () => {
   await using server = await BadServer.start(([name]) =>
     name === "HANG" ? nothing : name === "HELLO" ? undefined : "+OK",
   );
@@ -40,7 +40,7 @@ test("a command that is interrupted takes its transaction with it", async () => 
   await connection.close();
 });
 
-test("what is interrupted while it connects again is not sent", async () => {
+test("a command interrupted during a reconnect is not sent", async () => {
   let greets = true;
   await using server = await BadServer.start(([name]) =>
     name === "HELLO" ? (greets ? undefined : nothing) : "+OK",

@@ -11,7 +11,7 @@ import { ShellHistory } from "./history.ts";
 const folder = mkdtempSync(join(tmpdir(), "kvorum-history-"));
 after(() => rmSync(folder, { recursive: true }));
 
-test("lines come back in the next session, the newest first", () => {
+test("history is restored in the next session, newest first", () => {
   const path = join(folder, "plain");
   const first = new ShellHistory(path, systemFiles);
   assert.deepEqual(first.load(), []);
@@ -20,7 +20,7 @@ test("lines come back in the next session, the newest first", () => {
   assert.equal(statSync(path).mode & 0o777, 0o600);
 });
 
-test("a file that others could read is closed to them, and passwords in it are dropped", () => {
+test("a history file readable by others is made private, and passwords in it are dropped", () => {
   const path = join(folder, "open");
   writeFileSync(path, "AUTH secret\nGET a\n");
   chmodSync(path, 0o644);
@@ -29,7 +29,7 @@ test("a file that others could read is closed to them, and passwords in it are d
   assert.equal(statSync(path).mode & 0o777, 0o600);
 });
 
-test("only the last lines are kept, and none that is too long", () => {
+test("only the most recent lines are kept, and overlong lines are dropped", () => {
   const path = join(folder, "long");
   const lines = Array.from({ length: limits.historyLines + 5 }, (_, i) => `GET ${i}`);
   writeFileSync(path, lines.join("\n"));
@@ -41,13 +41,13 @@ test("only the last lines are kept, and none that is too long", () => {
   assert.equal(new ShellHistory(path, systemFiles).load()[0], `GET ${limits.historyLines + 4}`);
 });
 
-test("where it cannot be written, it says so once and the session goes on", () => {
+test("an unwritable history file is reported once and the session continues", () => {
   const history = new ShellHistory(join(folder, "no/such/folder"), systemFiles);
   assert.throws(() => history.load(), { name: "KvorumError", message: /cannot write/ });
   history.add("GET a");
 });
 
-test("every command that carries a password is known", () => {
+test("every command that carries a password is recognized", () => {
   const secret = [
     "AUTH x",
     "auth user x",

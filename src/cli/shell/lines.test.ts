@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { linesOf } from "./lines.ts";
 
-test("lines come out whole, wherever the chunks are cut", async () => {
+test("lines are reassembled wherever the chunks are split", async () => {
   const text = Buffer.from("one\r\n\ntwo three\n\xff\x00\nlast", "latin1");
   for (let size = 1; size <= text.length; size++) {
     const lines: string[] = [];
@@ -11,13 +11,13 @@ test("lines come out whole, wherever the chunks are cut", async () => {
   }
 });
 
-test("a line end at the end makes no further line", async () => {
+test("a trailing newline does not produce an extra line", async () => {
   const lines: Buffer[] = [];
   for await (const line of linesOf(chunks(Buffer.from("a\n"), 10), 100)) lines.push(line);
   assert.equal(lines.length, 1);
 });
 
-test("a line over the bound is refused", async () => {
+test("a line over the length limit is rejected", async () => {
   const read = async (): Promise<void> => {
     for await (const _line of linesOf(chunks(Buffer.alloc(50, "x"), 10), 40));
   };

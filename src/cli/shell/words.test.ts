@@ -22,7 +22,7 @@ test("escapes give bytes, and text is UTF-8", () => {
   assert.deepEqual(splitLine('"\\xff\\n" é'), [Buffer.from([255, 10]), Buffer.from("é")]);
 });
 
-test("a word is compared in capitals", () => {
+test("an argument is compared in upper case", () => {
   assert.equal(upper(Buffer.from("gEt")), "GET");
   assert.equal(upper(undefined), "");
 });

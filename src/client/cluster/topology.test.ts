@@ -17,7 +17,7 @@ function report(
   return { id, cluster, term, leaderId, members };
 }
 
-test("a report of a lower term replaces nothing, nor does one of the same that knows no leader", () => {
+test("a report with a lower term is ignored, as is one with the same term and no leader", () => {
   const topology = new Topology([], same);
   assert.ok(topology.learn(report("n1", 4, "n1"), "n1:1"));
   assert.ok(topology.learn(report("n2", 5, "n2"), "n2:1"));
@@ -30,7 +30,7 @@ test("a report of a lower term replaces nothing, nor does one of the same that k
   assert.deepEqual([...topology.view.members.keys()], ["n1", "n2"]);
 });
 
-test("a cluster that was founded anew is believed, whatever its term, and a stranger's beside one that is led is not", () => {
+test("a re-bootstrapped cluster is accepted at any term, but a foreign one is not while the current one has a leader", () => {
   const topology = new Topology(["n1:1"], same);
   const anew = (id: string, term: number): Report => report(id, term, "n3", ["n3", id], "two");
   topology.learn(report("n1", 9, "n1"), "n1:1");
@@ -45,7 +45,7 @@ test("a cluster that was founded anew is believed, whatever its term, and a stra
   assert.deepEqual([...topology.view.members], [["n2", "n2:1"]]);
 });
 
-test("an address that was given is kept for whoever answers there; the others are translated", () => {
+test("a configured address is kept for the member that responds there; the others are translated", () => {
   const topology = new Topology(["given:1"], (address) => address.replace(":1", ":2"));
   topology.learn(report("n1", 1, "n2"), "given:1");
   assert.deepEqual([...topology.view.members.values()], ["given:1", "n2:2"]);
@@ -59,7 +59,7 @@ test("an address that was given is kept for whoever answers there; the others ar
   );
 });
 
-test("where another cluster is believed nobody is looked for at the address that was given for one of the first", () => {
+test("after switching clusters, addresses configured for members of the old cluster are not used", () => {
   const topology = new Topology(["given:1"], same);
   topology.learn(report("n1", 1, "n1"), "given:1");
   topology.learn(report("n2", 1, "n2", ["n1", "n2"], "two"), "n2:1");
@@ -72,7 +72,7 @@ test("where another cluster is believed nobody is looked for at the address that
   );
 });
 
-test("members come and go, and one that has not said where its clients connect is left out", () => {
+test("members are added and removed, and one without an advertised client address is omitted", () => {
   const topology = new Topology([], same);
   topology.learn(report("n1", 1, "n1", ["n1", "n2"]), "n1:1");
   const members = [...report("n1", 1, "n1", ["n1", "n3"]).members, { id: "n4", client: undefined }];
@@ -80,7 +80,7 @@ test("members come and go, and one that has not said where its clients connect i
   assert.deepEqual([...topology.view.members.keys()], ["n1", "n3"]);
 });
 
-test("KVORUM STATUS is read, of a member and of a node in memory; what is none of these is told apart", () => {
+test("KVORUM STATUS of a member or an in-memory node is parsed; any other reply is detected", () => {
   const status = new Map<string, string | number | Map<string, string>[]>([
     ["id", "n1"],
     ["cluster", "one"],

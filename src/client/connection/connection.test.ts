@@ -15,7 +15,7 @@ import { type Connection, type ConnectionOptions, connect } from "./connection.t
 
 const outside = { dialer: systemDialer, clock: systemClock };
 
-test("ten thousand pipelined calls are answered in their order", redis, async () => {
+test("ten thousand pipelined calls get their replies in order", redis, async () => {
   await using server = await startRedis();
   const connection = await open(server.port);
   assert.equal(connection.protocol, 3);
@@ -28,7 +28,7 @@ test("ten thousand pipelined calls are answered in their order", redis, async ()
   await connection.close();
 });
 
-test("an error that the server answers is a reply, and RESP3 comes through", redis, async () => {
+test("a server error is delivered as a reply, and RESP3 is passed through", redis, async () => {
   await using server = await startRedis();
   const connection = await open(server.port);
   assert.deepEqual(
@@ -39,7 +39,7 @@ test("an error that the server answers is a reply, and RESP3 comes through", red
   await connection.close();
 });
 
-test("password and name are given with HELLO", redis, async () => {
+test("the password and client name are sent with HELLO", redis, async () => {
   await using server = await startRedis("--requirepass", "secret");
   const connection = await open(server.port, { password: "secret", name: "tester" });
   assert.equal(await connection.call(["CLIENT", "GETNAME"]), "tester");
@@ -48,7 +48,7 @@ test("password and name are given with HELLO", redis, async () => {
   await assert.rejects(open(server.port), { code: "REFUSED", message: /^NOAUTH/ });
 });
 
-test("a server without HELLO is spoken to in RESP2, with AUTH and a name", redis, async () => {
+test("a server without HELLO gets RESP2, with AUTH and a client name", redis, async () => {
   await using server = await startRedis("--requirepass", "secret", "--rename-command", "HELLO", "");
   const connection = await open(server.port, { password: "secret", name: "tester" });
   assert.equal(connection.protocol, 2);
@@ -67,24 +67,28 @@ test("push messages go to their own callback", redis, async () => {
   await connection.call(["CLIENT", "TRACKING", "ON"]);
   await connection.call(["GET", "watched"]);
   await other.call(["SET", "watched", "x"]);
-  // Only now may it close: the push comes on a socket of its own, at any time after the reply to SET.
+  // Close only now: the push arrives on a separate socket, at any time after the reply to SET.
   assert.deepEqual(await pushed, ["invalidate", ["watched"]]);
   await Promise.all([connection.close(), other.close()]);
 });
 
-test("a call past its deadline fails, and its late reply reaches nobody else", redis, async () => {
-  await using server = await startRedis();
-  const connection = await open(server.port);
-  const other = await open(server.port);
-  const late = connection.call(["BLPOP", "list", 0], { deadlineMs: 20 });
-  const next = connection.call(["ECHO", "mine"]);
-  await assert.rejects(late, { code: "TIMEOUT", applied: "maybe" });
-  await other.call(["RPUSH", "list", "a"]);
-  assert.equal(await next, "mine");
-  await Promise.all([connection.close(), other.close()]);
-});
+test(
+  "a call past its deadline fails, and its late reply is not delivered to another call",
+  redis,
+  async () => {
+    await using server = await startRedis();
+    const connection = await open(server.port);
+    const other = await open(server.port);
+    const late = connection.call(["BLPOP", "list", 0], { deadlineMs: 20 });
+    const next = connection.call(["ECHO", "mine"]);
+    await assert.rejects(late, { code: "TIMEOUT", applied: "maybe" });
+    await other.call(["RPUSH", "list", "a"]);
+    assert.equal(await next, "mine");
+    await Promise.all([connection.close(), other.close()]);
+  },
+);
 
-test("close() finishes what was called and takes no more", redis, async () => {
+test("close() completes pending calls and rejects new ones", redis, async () => {
   await using server = await startRedis();
   const closes: unknown[] = [];
   const connection = await open(server.port, { onClosed: (error) => closes.push(error) });
@@ -96,7 +100,7 @@ test("close() finishes what was called and takes no more", redis, async () => {
   assert.deepEqual(closes, [undefined]);
 });
 
-test("destroy() fails every call: sent ones may have been carried out", async () => {
+test("destroy() fails every call; those already sent may have been executed", async () => {
   await using server = await serveSockets(helloOnly);
   const connection = await open(server.port);
   const sent = connection.call(["SET", "a", 1]);
@@ -134,7 +138,7 @@ test("wherever the connection is cut, the calls before it are answered and all o
   );
 });
 
-test("garbage fails every call that waits", async () => {
+test("garbage from the server fails every pending call", async () => {
   await fc.assert(
     fc.asyncProperty(fc.uint8Array({ minLength: 1, maxLength: 60 }), async (garbage) => {
       await using server = await serveSockets((socket) => {
@@ -180,7 +184,7 @@ test("bytes that are not RESP, or a reply without a command, close the connectio
   }
 });
 
-test("what comes right behind the answer to HELLO and is no RESP, or unasked, is no connection", async () => {
+test("non-RESP or unsolicited data directly after the HELLO reply fails the connection attempt", async () => {
   for (const behind of ["+EXTRA\r\n", "garbage\r\n"]) {
     await using server = await serveSockets((socket) => {
       socket.once("data", () => socket.write(`%0\r\n${behind}`));
@@ -189,7 +193,7 @@ test("what comes right behind the answer to HELLO and is no RESP, or unasked, is
   }
 });
 
-test("a server that says nothing is given up", async () => {
+test("connecting to a silent server times out", async () => {
   await using server = await serveSockets(() => {});
   await assert.rejects(open(server.port, { connectMs: 50 }), {
     code: "TIMEOUT",
@@ -197,7 +201,7 @@ test("a server that says nothing is given up", async () => {
   });
 });
 
-test("a server that closes at once, or is not there, is named", async () => {
+test("the error names a server that closes immediately or is not running", async () => {
   await using server = await serveSockets((socket) => socket.destroy());
   await assert.rejects(open(server.port), { code: "CLOSED" });
   const { port } = server;
@@ -209,14 +213,14 @@ test("a server that closes at once, or is not there, is named", async () => {
   });
 });
 
-test("a host that does not exist is named", async () => {
+test("the error names a host that does not exist", async () => {
   await assert.rejects(open(1, { host: "no-such-host.invalid" }), {
     code: "UNREACHABLE",
     message: /^the host of no-such-host\.invalid:1 (is not known|cannot be looked up at present)$/,
   });
 });
 
-test("a long value on a slow link is no silence, however long it takes", async () => {
+test("a large value on a slow link does not count as inactivity, however long it takes", async () => {
   const pieceBytes = 1_048_576;
   await using server = await serveSockets((socket) => {
     let taken = 0;
@@ -226,7 +230,7 @@ test("a long value on a slow link is no silence, however long it takes", async (
         const before = Math.floor(taken / pieceBytes);
         taken += bytes.length;
         if (taken >= 24 * pieceBytes) socket.write("+OK\r\n");
-        // What the system holds is no progress that can be seen: towards the end the link is as fast as any.
+        // Progress within the OS buffers is not observable, so the link runs at full speed near the end.
         else if (Math.floor(taken / pieceBytes) > before && taken < 14 * pieceBytes) {
           socket.pause();
           setTimeout(() => socket.resume(), 150);
@@ -239,7 +243,7 @@ test("a long value on a slow link is no silence, however long it takes", async (
   await connection.close();
 });
 
-test("beyond its bound the queue takes no more, and goes on when there is room", async () => {
+test("a full queue accepts no more calls, and resumes when it has capacity", async () => {
   const gate: { open?: () => void } = {};
   await using server = await serveSockets((socket) => {
     helloOnly(socket);
@@ -255,7 +259,7 @@ test("beyond its bound the queue takes no more, and goes on when there is room",
   await assert.rejects(more, { message: "done" });
 });
 
-test("bytes that wait are bounded too", async () => {
+test("queued bytes are limited too", async () => {
   await using server = await serveSockets(helloOnly);
   const connection = await open(server.port);
   const piece = Buffer.alloc(limits.callBytesUnsentMax / 4);
@@ -275,7 +279,7 @@ function helloOnly(socket: net.Socket): void {
   socket.once("data", () => socket.write("%0\r\n"));
 }
 
-/** Answers HELLO, then echoes, and cuts the connection when so many bytes of echoes are out. */
+/** Replies to HELLO, then echoes, and cuts the connection after the given number of echoed bytes. */
 function cutAfter(socket: net.Socket, replyBytes: number, reset: boolean): void {
   socket.once("data", () => {
     socket.write("%0\r\n");

@@ -16,7 +16,7 @@ before(async () => {
 
 after(() => node[Symbol.asyncDispose]());
 
-/** `opens`: called before a connection is opened; what it throws is why there is none. */
+/** `opens` is called before a connection is opened. If it throws, opening fails with that error. */
 function poolOf(options: PoolOptions, opens: () => void = () => {}): ConnectionPool {
   const where = {
     host: "127.0.0.1",
@@ -37,7 +37,7 @@ function acquireAll(pool: ConnectionPool, count: number): Promise<Connection[]> 
   return Promise.all(Array.from({ length: count }, () => pool.acquire()));
 }
 
-test("the connection that came back last goes out first", async () => {
+test("the most recently released connection is reused first", async () => {
   const pool = poolOf({});
   const [a, b] = await acquireAll(pool, 2);
   pool.release(a!);
@@ -47,7 +47,7 @@ test("the connection that came back last goes out first", async () => {
   await pool.close();
 });
 
-test("at maxOpen callers wait, in their order, for what comes back", async () => {
+test("at maxOpen, callers wait in FIFO order for released connections", async () => {
   const pool = poolOf({ max: 1, maxOpen: 2 });
   const [a, b] = await acquireAll(pool, 2);
   const order: string[] = [];
@@ -61,7 +61,7 @@ test("at maxOpen callers wait, in their order, for what comes back", async () =>
   });
   pool.release(a!);
   assert.equal(await third, a);
-  // A place becomes free also where a connection is not to be used again.
+  // A slot also becomes free when a connection is discarded.
   pool.release(b!, true);
   assert.notEqual(await fourth, b);
   assert.deepEqual(order, ["third", "fourth"]);
@@ -69,20 +69,20 @@ test("at maxOpen callers wait, in their order, for what comes back", async () =>
   await pool.close();
 });
 
-test("the line is bounded in length and in time", async () => {
+test("the wait queue is limited in length and in time", async () => {
   const pool = poolOf({ maxOpen: 1, maxWaiting: 2, acquireTimeout: 60 });
   const held = await pool.acquire();
   const waiting = [pool.acquire(), pool.acquire()];
   await assert.rejects(pool.acquire(), { code: "BUSY", message: "2 callers wait for a connection already" });
   for (const one of waiting) await assert.rejects(one, { code: "BUSY", message: /in use for 60 ms/ });
-  // The line is empty again.
+  // The wait queue is empty again.
   const next = pool.acquire();
   pool.release(held);
   assert.equal(await next, held);
   await pool.close();
 });
 
-test("warm-up opens the minimum, and what is idle too long is closed down to it", async () => {
+test("warm-up opens the minimum, and idle connections are closed down to that minimum", async () => {
   const pool = poolOf({ min: 2, max: 5, idleTimeout: 1 });
   await pool.warmUp();
   assert.deepEqual([pool.size, pool.idle], [2, 2]);
@@ -93,7 +93,7 @@ test("warm-up opens the minimum, and what is idle too long is closed down to it"
   await pool.close();
 });
 
-test("a connection that breaks while it is idle is not lent, one that is destroyed fails its borrower alone", async () => {
+test("a connection that breaks while idle is not lent, and a destroyed one fails only its borrower", async () => {
   const pool = poolOf({});
   const [a, b] = await acquireAll(pool, 2);
   pool.release(a!);
@@ -106,7 +106,7 @@ test("a connection that breaks while it is idle is not lent, one that is destroy
   await assert.rejects(pool.acquire(), { code: "CLOSED" });
 });
 
-test("where no connection can be opened any more, all who wait for a place are told so", async () => {
+test("if no connection can be opened any more, all waiting callers get the error", async () => {
   let isDown = false;
   const pool = poolOf({ maxOpen: 1, acquireTimeout: 60_000 }, () => {
     if (isDown) throw new ConnectionError("UNREACHABLE", "down");
@@ -122,7 +122,7 @@ test("where no connection can be opened any more, all who wait for a place are t
   await pool.close();
 });
 
-test("a warm-up that fails in part keeps what it has opened, and what is missing is opened later", async () => {
+test("a partly failed warm-up keeps the opened connections and opens the rest later", async () => {
   let opened = 0;
   const pool = poolOf({ min: 3 }, () => {
     if (++opened === 2) throw new ConnectionError("UNREACHABLE", "not this one");

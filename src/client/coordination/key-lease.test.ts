@@ -6,8 +6,11 @@ import { grantLease } from "./key-lease.ts";
 import type { Coordinator } from "./keys.ts";
 import { Service } from "./service.ts";
 
-/** Cluster time may run a tenth faster than this program's clock, after the leader's machine has slept. Found by the simulator (seed 10
- * with 5 programs): the keys of a lease went, and their owner counted on them. */
+/**
+ * After the leader's machine has been suspended, cluster time may run 10% faster than the client's clock.
+ * Found by the simulator (seed 10 with 5 programs): a lease's keys were deleted while their owner still
+ * relied on them.
+ */
 test("a lease that cannot be renewed is given up before its keys can be deleted", async () => {
   let nowMs = 0;
   const client: Pick<Coordinator, "run" | "signal" | "until" | "monotonicMs"> = {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Breaker } from "./breaker.ts";
 
-test("each failure makes the rest twice as long, up to a bound; one attempt goes first, and a success ends it", () => {
+test("each failure doubles the backoff up to a limit; one probe goes first, and a success ends the backoff", () => {
   const breaker = new Breaker(() => 0.5);
   assert.ok(breaker.tryAcquire(0) && breaker.isClosed);
   let nowMs = 0;
@@ -21,7 +21,7 @@ test("each failure makes the rest twice as long, up to a bound; one attempt goes
   assert.ok(breaker.isClosed && breaker.tryAcquire(nowMs) && breaker.tryAcquire(nowMs));
 });
 
-test("clients that lost a node together do not come back together", () => {
+test("clients that lost a node at the same time do not retry at the same time", () => {
   const rests = [0, 0.25, 0.99].map((chance) => {
     const breaker = new Breaker(() => chance);
     breaker.failed(0);

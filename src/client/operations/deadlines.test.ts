@@ -5,7 +5,7 @@ import type { Clock } from "../../platform/clock.ts";
 import { Deadlines, Expirable } from "./deadlines.ts";
 import { Retries } from "./retries.ts";
 
-/** Time that the test moves on, a millisecond after the other. */
+/** A fake clock that the test advances one millisecond at a time. */
 class HandClock implements Clock {
   nowMs = 0;
   readonly #turns: (() => void)[] = [];
@@ -45,7 +45,7 @@ class HandClock implements Clock {
     }
   }
 
-  /** A turn of the event loop, one half and the other: between them what has arrived is read. */
+  /** Runs the two halves of an event loop iteration. Pending input is read between them. */
   runTimers(): void {
     for (const timer of this.#tasks) {
       if (timer.nextMs > this.nowMs) continue;
@@ -73,7 +73,7 @@ class Thing extends Expirable {
   }
 }
 
-test("whoever is not removed expires once, never early, and not much late", () => {
+test("an entry that is not removed expires once, never early and only slightly late", () => {
   const plan = fc.array(
     fc.record({
       atMs: fc.nat(500),
@@ -94,7 +94,7 @@ test("whoever is not removed expires once, never early, and not much late", () =
         }
       }
       for (const { atMs, ttlMs, removedAfterMs, thing } of things) {
-        // A sixteenth, and two ticks.
+        // The tolerance is one sixteenth plus two ticks.
         const latestMs = atMs + ttlMs + Math.ceil(ttlMs / 16) + 41;
         if (removedAfterMs !== null && atMs + removedAfterMs <= atMs + ttlMs)
           assert.equal(thing.expiredMs, undefined);
@@ -108,7 +108,7 @@ test("whoever is not removed expires once, never early, and not much late", () =
   );
 });
 
-test("in a process that was busy no deadline is early, and what has arrived meanwhile counts", () => {
+test("after the process was busy no deadline fires early, and input that arrived meanwhile counts", () => {
   const clock = new HandClock();
   const deadlines = new Deadlines(clock);
   const [answered, silent, late] = [new Thing(clock), new Thing(clock), new Thing(clock)];
@@ -129,7 +129,7 @@ test("in a process that was busy no deadline is early, and what has arrived mean
   assert.ok(late.expiredMs! >= 700);
 });
 
-test("without a deadline one is there until it is removed, and the process is kept awake for it", () => {
+test("an entry without a deadline stays until it is removed, and keeps the process alive", () => {
   const clock = new HandClock();
   let awake = 0;
   const deadlines = new Deadlines(clock, () => {
@@ -146,7 +146,7 @@ test("without a deadline one is there until it is removed, and the process is ke
   assert.equal(awake, 0);
 });
 
-test("what is tried again later is due once, never early", () => {
+test("a scheduled retry fires once, never early", () => {
   const clock = new HandClock();
   const due: [number, number][] = [];
   const retries = new Retries<number>(clock, (item) => due.push([item, clock.nowMs]));

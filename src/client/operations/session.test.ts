@@ -7,7 +7,7 @@ class TestWriter implements NumberedWrite {
   isQueued = false;
 }
 
-/** Sessions 1, 2, … that open at once, by a clock that the test moves. */
+/** Creates sessions 1, 2, … that open immediately and use a fake clock. */
 class Desk {
   nowMs = 0;
   #opened = 0;
@@ -31,7 +31,7 @@ function text({ session, sequence }: WriteNumber): string {
   return `${session.id}/${sequence}`;
 }
 
-test("a session that may expire before a write is over takes none, unless one of its own goes on", async () => {
+test("a session that may expire before a write completes accepts none, unless one of its writes is in flight", async () => {
   const desk = new Desk();
   const first = await desk.number();
   desk.nowMs += sessionTtlMs / 2 + 1;
@@ -45,7 +45,7 @@ test("a session that may expire before a write is over takes none, unless one of
   assert.equal(text(await desk.number()), "2/1");
 });
 
-test("a session that was lost is exchanged once, however many of its writes tell so", async () => {
+test("a lost session is replaced once, however many of its writes report the loss", async () => {
   const desk = new Desk();
   const [a, b] = [await desk.number(), await desk.number()];
   desk.sessions.lost(a.session);
@@ -54,7 +54,7 @@ test("a session that was lost is exchanged once, however many of its writes tell
   assert.equal(text(await desk.number()), "2/2");
 });
 
-test("the lowest that is outstanding bounds those behind it until it is over", async () => {
+test("the lowest outstanding write limits later ones until it completes", async () => {
   const desk = new Desk();
   const [a, b, c] = [await desk.number(), await desk.number(), await desk.number()];
   desk.sessions.release(b);

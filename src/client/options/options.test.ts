@@ -3,11 +3,11 @@ import { test } from "node:test";
 import type { KvClientOptions } from "./options.ts";
 import { settingsOf } from "./options.ts";
 
-/** What a program gives that no compiler has seen. */
+/** Options as passed by a program that was not type-checked. */
 type Anything = Parameters<typeof settingsOf>;
 const settings = (...given: readonly unknown[]) => settingsOf(...(given as Anything));
 
-test("options of ioredis and node-redis do what they say", () => {
+test("ioredis and node-redis options have their usual effect", () => {
   const cases: readonly (readonly [given: unknown, expected: object])[] = [
     [{ host: "db", port: 7000 }, { seeds: [{ host: "db", port: 7000 }] }],
     [{ host: "::1", port: "7000" }, { seeds: [{ host: "::1", port: 7000 }] }],
@@ -64,7 +64,7 @@ test("options of ioredis and node-redis do what they say", () => {
   }
 });
 
-test("options may stand behind addresses, and come from an object that has them of its class", () => {
+test("options may follow addresses, and may be inherited from the object's class", () => {
   assert.equal(settings("db:1", { timeout: 50 }).timeoutMs, 50);
   assert.equal(settings(["db:1"], { db: 2 }).database, 2);
   class Configured {
@@ -75,7 +75,7 @@ test("options may stand behind addresses, and come from an object that has them 
   assert.equal(settings(new Configured()).timeoutMs, 60);
 });
 
-test("an option that there is not is named, with the one that was probably meant", () => {
+test("an unknown option is reported with the likely intended name", () => {
   const cases: readonly (readonly [given: readonly unknown[], message: RegExp])[] = [
     [[{ tiemout: 1 }], /^tiemout: .* did you mean timeout\?/],
     [[{ colour: "red" }], /^colour: .* there are addresses, username, /],
@@ -113,7 +113,7 @@ test("an option that there is not is named, with the one that was probably meant
   );
 });
 
-test("the documented names are the types' own, and the others are known to them", () => {
+test("the documented option names match the types, and the types accept the other names too", () => {
   const options: KvClientOptions = { host: "db", port: 7000, db: 1 };
   assert.equal(settingsOf(options).database, 1);
   assert.deepEqual(settingsOf({ tls: { caFromTomorrow: 1, host: "db" } as object }).tls, {

@@ -28,7 +28,7 @@ function filled(): EngineClient {
   return client;
 }
 
-/** A write that is on its way, one slice after the other. */
+/** A write in progress, executed one slice at a time. */
 class Writing {
   readonly #out = new ReplyWriter();
   readonly #slice: () => boolean;
@@ -70,7 +70,7 @@ const writes: readonly (readonly [key: string, ...words: Word[]])[] = [
 ];
 
 for (const [key, ...words] of writes) {
-  test(`a long write does in slices what a transaction does at once: ${words.join(" ")}`, () => {
+  test(`a long write has the same effect in slices as in a transaction: ${words.join(" ")}`, () => {
     const [one, other] = [filled(), filled()];
     const [atOnce] = other.transaction(words);
     const before = [stateHash(one.engine), one.engine.revision, one.run("DUMP", key)];
@@ -90,7 +90,7 @@ for (const [key, ...words] of writes) {
   });
 }
 
-test("an image that is being taken has the state from before a long write", () => {
+test("an image in progress has the state from before a long write", () => {
   const client = filled();
   const { engine } = client;
   const expected = stateHash(engine);
@@ -108,7 +108,7 @@ test("an image that is being taken has the state from before a long write", () =
   assert.equal(stateHash(copy), expected);
 });
 
-test("listeners hear of a long write once, when it is done", () => {
+test("listeners are notified of a long write once, when it completes", () => {
   const client = filled();
   const heard: string[] = [];
   client.engine.changes.listen((changes) => {

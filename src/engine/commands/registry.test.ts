@@ -28,7 +28,7 @@ const first = new Set(
   `.split(/\s+/),
 );
 
-test("each command that the first release lacks names the engine version that brings it", () => {
+test("each command missing from the first release declares the engine version that introduces it", () => {
   const versions: readonly number[] = Object.values(broughtBy);
   for (const command of commands) {
     const isLogged = command.becomesItem || !command.flags.includes("no_multi");
@@ -100,7 +100,7 @@ test("an event has the same class in all registrations", () => {
   for (const [eventClass, name] of commandEvents) assert.equal(eventClass, classByEvent.get(name), name);
 });
 
-test("a further event that a handler reports is registered, so it has a class", () => {
+test("every additional event that a handler reports is registered, so it has a class", () => {
   const registered = new Set(commandEvents.map(([, name]) => name));
   const folder = new URL(".", import.meta.url);
   const files = readdirSync(folder, { recursive: true, encoding: "utf8" }).filter((name) =>

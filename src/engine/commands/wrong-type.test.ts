@@ -62,19 +62,19 @@ const refused: readonly (readonly [command: string, answer: string])[] = [
 ];
 
 for (const [command, answer] of refused) {
-  test(`${command} finds no string`, () => {
+  test(`${command} rejects a key that is not a string`, () => {
     const before = c.engine.revision;
     assert.equal(c.run(...command.split(" ")), answer);
     assert.equal(c.engine.revision, before);
   });
 }
 
-test("MGET answers null for a key that holds no string", () => {
+test("MGET returns null for a key that is not a string", () => {
   c.run("SET", "a", "1");
   assert.equal(c.run("MGET", "a", "other", "a"), '["1", nil, "1"]');
 });
 
-test("SETNX, MSETNX and SET with NX see that there is a key, whatever it holds", () => {
+test("SETNX, MSETNX and SET with NX detect an existing key of any type", () => {
   assert.equal(c.run("SETNX", "other", "v"), "0");
   assert.equal(c.run("MSETNX", "a", "1", "other", "2"), "0");
   assert.equal(c.run("SET", "other", "v", "NX"), "nil");

@@ -4,7 +4,7 @@ import { encodeBatchNumber } from "./batch.ts";
 import { loggedCommands } from "./logged-commands.ts";
 import { encodeArguments, encodeTransaction } from "./transaction.ts";
 
-test("numbers of batches and of transactions are shown in front of what they number", () => {
+test("batch and transaction numbers are shown before the commands that they apply to", () => {
   const incr = Buffer.from("*2\r\n$4\r\nINCR\r\n$1\r\nn\r\n");
   const number = ["SESSION", "ID", "17", "3", "2"].map((word) => Buffer.from(word));
   const watched = [{ db: 1, key: Buffer.from("k"), revision: 5 }];

@@ -33,7 +33,7 @@ const sharesMax = 10;
 const tries = 5;
 
 for (const [what, make] of Object.entries(makers)) {
-  test(`a transaction as long as may be does not hold up others for long: ${what}`, () => {
+  test(`a transaction of maximum size does not block others for long: ${what}`, () => {
     let shares = Number.POSITIVE_INFINITY;
     for (let i = 0; i < tries && shares > sharesMax; i++)
       shares = Math.min(shares, shareOfTime(make) / slowness());
@@ -41,8 +41,8 @@ for (const [what, make] of Object.entries(makers)) {
   });
 }
 
-test("nor does a transaction of commands that pass whole collections", () => {
-  // Each of the transactions is undone, so one engine serves all.
+test("a transaction of commands that iterate over whole collections does not block others for long", () => {
+  // Each transaction is rolled back, so all can share one engine.
   const engine = newestClient().engine;
   addAllCollections(engine);
   const slow = slowness();
@@ -55,7 +55,7 @@ test("nor does a transaction of commands that pass whole collections", () => {
   }
 });
 
-test("the usual transactions of as many commands as there may be are carried out", () => {
+test("typical transactions with the maximum number of commands are executed", () => {
   const engine = filled();
   const plain = ["SET of a new key", "GET", "INCR", "DEL"].map((what) => [what, makers[what]!] as const);
   for (const [what, make] of [...Object.entries(ordinary), ...plain]) {
@@ -65,14 +65,14 @@ test("the usual transactions of as many commands as there may be are carried out
   }
 });
 
-test("before all members know the bound, a transaction is carried out however long it takes", () => {
+test("until all members support the work limit, a transaction is executed however long it takes", () => {
   const engine = new Engine([1, 2]);
   assert.ok(engine.version < broughtBy.boundedTransactions);
   engine.advance(1_700_000_000_000, 0);
   const large = Buffer.alloc(limits.elementBytesMax, "v");
   carryOut(engine, itemOf([["SET", "large", large]]));
   const copies = Array.from({ length: 4 }, (_, i): Words => ["COPY", "large", `copy:${i}`]);
-  // So the member that a client has sent it to tries it before it is proposed.
+  // So the member that receives it from a client does a trial run before proposing it.
   const before = [dump(engine), stateHash(engine)];
   const exec = commandNamed("exec")!;
   assert.equal(engine.executor.staysInBounds(exec, itemOf(copies)), false);
@@ -81,7 +81,7 @@ test("before all members know the bound, a transaction is carried out however lo
   assert.match(carryOut(engine, itemOf(copies)), /^\*4\r\n/);
 });
 
-test("transactions that empty databases keep no memory", () => {
+test("transactions that flush databases retain no memory", () => {
   const { engine } = member();
   const pages = new Set<number>();
   for (let i = 0; i < 300; i++) {
@@ -106,7 +106,7 @@ function member(): EngineClient {
   return client;
 }
 
-test("a transaction that is undone leaves everything as it was, also in an image that is taken meanwhile", () => {
+test("a rolled-back transaction changes nothing, including in an image in progress", () => {
   const chance = new Chance(11);
   let undone = 0;
   for (let round = 0; round < 60; round++) {
@@ -142,14 +142,14 @@ test("a transaction that is undone leaves everything as it was, also in an image
   assert.ok(undone > 100, `${undone} were undone`);
 });
 
-test("whether a transaction is undone does not depend on how a member came to its keys", () => {
+test("whether a transaction is rolled back does not depend on how a member obtained its keys", () => {
   const chance = new Chance(5);
   const verdicts = new Set<boolean>();
   for (let round = 0; round < 40; round++) {
     const [one, other] = [member(), member()];
     const size = 100_000 + chance.below(6_000_000);
     one.run("SET", "k", Buffer.alloc(size, "v"));
-    // This member has the value in a place with room for more.
+    // This member stores the value in a slot with spare capacity.
     for (let at = 0; at < size; at += 400_000)
       other.run("SETRANGE", "k", at, Buffer.alloc(Math.min(400_000, size - at), "v"));
     other.run("SET", "k", Buffer.alloc(size, "v"));

@@ -8,7 +8,7 @@ import { KvorumError } from "../../base/errors.ts";
 import type { Engine } from "../engine.ts";
 import { loadChunk } from "./chunk.ts";
 
-/** Loads random bytes. The engine either takes them or refuses them with a KvorumError. */
+/** Loads random bytes. The engine either accepts them or rejects them with a KvorumError. */
 function survives(from: Engine, bytes: Buffer): void {
   const engine = fresh(from);
   const around = Buffer.alloc(bytes.length + 200, 0xee);
@@ -26,7 +26,7 @@ function survives(from: Engine, bytes: Buffer): void {
   );
 }
 
-test("bytes that are no chunk are refused, and crash nothing", () => {
+test("bytes that are not a valid chunk are rejected without a crash", () => {
   const { engine } = variety();
   const [chunk] = chunksOf(engine);
   for (let length = 0; length < chunk!.length; length++) survives(engine, chunk!.subarray(0, length));

@@ -9,7 +9,7 @@ import { Engine } from "../engine.ts";
 import { loadChunk } from "./chunk.ts";
 import { stateHash } from "./state-hash.ts";
 
-test("records of every shape stand in a chunk byte by byte as its description says", () => {
+test("records of every shape are encoded in a chunk exactly as documented", () => {
   const client = new EngineClient();
   client.now = 0x0123_4567_89ab;
   client.db = 9;
@@ -26,7 +26,7 @@ test("records of every shape stand in a chunk byte by byte as its description sa
   assert.equal(chunk!.toString("hex"), expected.join("").replaceAll(" ", ""));
 });
 
-test("sessions stand in a chunk byte by byte as its description says, and come back", () => {
+test("sessions are encoded in a chunk exactly as documented, and round-trip", () => {
   const client = new EngineClient();
   client.now = 0x0123_4567_89ab;
   assert.equal(client.run("SESSION", "OPEN", 0x55), "1");
@@ -81,7 +81,7 @@ test("an impossible session is refused, and the error says where", () => {
     assert.throws(() => loadChunk(fresh(client.engine), bytes), { name: "KvorumError", message });
 });
 
-test("revisions, versions and deadlines beyond 32 bits come back", () => {
+test("revisions, versions and deadlines beyond 32 bits round-trip", () => {
   const engine = new Engine([1, 2]);
   engine.beginLoading(2 ** 40 + 7, limits.deadlineMsMax - 1000, [1]);
   const facts = {
@@ -98,7 +98,7 @@ test("revisions, versions and deadlines beyond 32 bits come back", () => {
   assert.match(dump(other)[1]!, /^0 a 9007199254740991 8589934593 1099511627783 140737488355331 /);
 });
 
-test("a deadline of the calendar comes back as one", () => {
+test("an absolute deadline is restored as absolute", () => {
   const client = new EngineClient();
   client.engine.raiseVersion(2);
   client.run("SET", "point", "v", "PXAT", client.now + 5000);
@@ -110,7 +110,7 @@ test("a deadline of the calendar comes back as one", () => {
   assert.deepEqual([other.run("PTTL", "point"), other.run("PTTL", "span")], ["8000", "5000"]);
 });
 
-test("chunks come back in any order", () => {
+test("chunks can be loaded in any order", () => {
   const client = new EngineClient();
   for (let i = 0; i < 6000; i++) client.run("SET", `key:${i}`, "x".repeat(100), "PX", 1 + i);
   const chunks = chunksOf(client.engine);
@@ -120,7 +120,7 @@ test("chunks come back in any order", () => {
   assert.equal(firstDifference(dump(other), dump(client.engine)), undefined);
 });
 
-test("chunks have their size, but for those of one record that is larger", () => {
+test("chunks respect the size limit, except those with a single larger record", () => {
   const client = new EngineClient();
   for (let i = 0; i < 200; i++) client.run("SET", `key:${i}`, "x".repeat(i * 40));
   for (const size of [131_000, 131_030, 131_072, 262_144, 1_000_000])
@@ -131,7 +131,7 @@ test("chunks have their size, but for those of one record that is larger", () =>
   assert.ok(chunks.length < 20, `${chunks.length} chunks`);
 });
 
-test("a chunk that was loaded already, or a second one with a key of it, is refused", () => {
+test("a chunk that was already loaded, or that repeats a loaded key, is rejected", () => {
   const { engine } = variety();
   const other = fresh(engine);
   const [chunk] = chunksOf(engine);

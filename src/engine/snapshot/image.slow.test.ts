@@ -10,7 +10,7 @@ import { loadChunk } from "./chunk.ts";
 import { Image } from "./image.ts";
 import { stateHash } from "./state-hash.ts";
 
-/** An image that is being taken, beside a plain copy of the state at its start. */
+/** An image in progress, with a plain copy of the state at its start. */
 class Shot {
   readonly image: Image;
   readonly #hash: string;
@@ -45,7 +45,7 @@ class Shot {
     return parts;
   }
 
-  /** Takes the rest, and makes an engine of it all. */
+  /** Takes the remaining chunks, and loads all chunks into an engine. */
   develop(): Engine {
     while (!this.isComplete) this.next(1000);
     this.take();
@@ -79,7 +79,7 @@ function assertWhole(engine: Engine): void {
   assert.equal(engine.earliestDeadline, Number.POSITIVE_INFINITY);
 }
 
-/** How far the image goes between two steps, and whether what is ready is taken then. */
+/** How far the image advances between two steps, and whether ready chunks are taken then. */
 const pace = fc.tuple(fc.oneof(fc.constant(0), fc.nat(20), fc.nat(2000)), fc.boolean());
 type Pace = readonly [records: number, takes: boolean];
 
@@ -151,7 +151,7 @@ const changes: readonly (readonly (readonly string[])[])[] = [
   [["SWAPDB", "0", "1"], ["FLUSHALL"]],
 ];
 
-test("no change comes too late or too early for the cursor, wherever it stands", () => {
+test("the image is correct for a change at any cursor position", () => {
   for (const lines of changes) {
     for (let passed = 0; passed <= 8; passed++) {
       const client = new EngineClient();
@@ -181,7 +181,7 @@ test("keys that expire while the image is taken are in it", () => {
   }
 });
 
-test("a large value that is changed is not copied: its memory goes over to the image", () => {
+test("a large value that is modified is not copied: the image takes over its memory", () => {
   const value = "v".repeat(1_000_000);
   for (const lines of changes) {
     const client = new EngineClient();
@@ -225,7 +225,7 @@ test("a large value is not copied by the cursor either, and stays as it was unti
   }
 });
 
-test("memory of a database that was flushed comes back when the image has gone through it, or is closed", () => {
+test("a flushed database's memory is freed when the image has passed it or is closed", () => {
   const fill = (): EngineClient => {
     const client = new EngineClient();
     for (let i = 0; i < 20_000; i++) client.run("SET", `key:${i}`, "x".repeat(100));
@@ -262,7 +262,7 @@ test("an image that is closed too early leaves no trace, and another one may beg
   shot.check();
 });
 
-test("what waits to be taken is counted, and is all that the writes left", () => {
+test("data waiting to be taken is counted, and is all that the writes left behind", () => {
   const client = new EngineClient();
   for (let i = 0; i < 100; i++) client.run("SET", `key:${i}`, "x".repeat(10_000));
   const shot = new Shot(client.engine);

@@ -25,7 +25,7 @@ test("the same commands give the same hash", () => {
   );
 });
 
-test("the state hash does not depend on where records lie and how the table grew", () => {
+test("the state hash does not depend on record locations or on how the table grew", () => {
   const order = Array.from({ length: 3000 }, (_, i) => i);
   const grown = new EngineClient();
   // In one transaction all records have one revision, in whatever order they came.
@@ -87,7 +87,7 @@ test("the state hash depends on every part of the state", () => {
       ["SET", "a", "12345"],
       ["SET", "c", "3"],
     ],
-    // The raw flag alone differs from the case before the last.
+    // Only the raw flag differs from the case before the last.
     [
       ["SET", "a", "123"],
       ["APPEND", "a", "45"],
@@ -96,7 +96,7 @@ test("the state hash depends on every part of the state", () => {
     // Another database.
     [...base.slice(0, 2), ["SET", "c", "3"], ["SWAPDB", 0, 1]],
     [...base.slice(0, 2), ["SET", "c", "3"], ["SWAPDB", 0, 2]],
-    // The revision alone.
+    // Only the revision differs.
     [...base, ["SET", "d", "4"], ["DEL", "d"]],
   ];
   for (const [i, lines] of others.entries()) {

@@ -8,7 +8,7 @@ import { anyWrite } from "../../../test/support/engine/random-writes.ts";
 import { engineVersionMax } from "../version.ts";
 import type { Change } from "./changes.ts";
 
-/** Which keys two dumps do not have in common, as "database key". */
+/** The keys that differ between two dumps, as "database key". */
 function differing(before: readonly string[], after: readonly string[]): string[] {
   const [old, young] = [new Set(before), new Set(after)];
   const lines = [...before.filter((line) => !young.has(line)), ...after.filter((line) => !old.has(line))];
@@ -26,7 +26,7 @@ function member(): { client: EngineClient; heard: Change[]; end: () => void } {
   return { client, heard, end };
 }
 
-test("every change of a key is told, and nothing else, with the revision that it took", () => {
+test("every key change is reported with its revision, and nothing else is", () => {
   const chance = new Chance(7);
   const { client, heard } = member();
   const { engine } = client;
@@ -57,7 +57,7 @@ test("every change of a key is told, and nothing else, with the revision that it
   }
 });
 
-test("an undone transaction reports nothing, and neither does a write without listeners", () => {
+test("a rolled-back transaction reports nothing, and neither does a write without listeners", () => {
   const { client, heard, end } = member();
   client.run("SET", "long", "ab".repeat(1_000));
   heard.length = 0;
@@ -73,7 +73,7 @@ test("an undone transaction reports nothing, and neither does a write without li
   assert.equal(heard.length, 1);
 });
 
-test("keys that go with their lease have expired, whatever command came before", () => {
+test("keys deleted with their lease are reported as expired, whatever command came before", () => {
   const { client, heard } = member();
   const lease = client.run("LEASE", "GRANT", 1_000);
   client.run("LEASE", "SET", lease, "a", "1");

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { EngineClient, newestClient } from "../../../test/support/engine/harness.ts";
 import { engineVersionMax } from "../version.ts";
 
-test("leases end in their order, wherever their rows lie in memory", () => {
+test("leases expire in order, wherever their rows are in memory", () => {
   const client = new EngineClient();
   const { engine } = client;
   engine.raiseVersion(engineVersionMax);
@@ -25,7 +25,7 @@ test("leases end in their order, wherever their rows lie in memory", () => {
   }
 });
 
-test("only databases with leased keys look for leases, also after the tables were read anew", () => {
+test("only databases with leased keys look up leases, also after the tables are reloaded", () => {
   const client = newestClient();
   const { engine } = client;
   const withLeases = () => engine.keyspaces.map(({ db }) => db).filter((db) => engine.leases.hasKeysIn(db));

@@ -13,7 +13,9 @@ import { Http2Stream, type StreamHandler } from "./stream.ts";
 const statusOk = { start: Buffer.from([0x88]), field: Buffer.from("\x01a\x01b") };
 const trailer = { start: Buffer.alloc(0), field: Buffer.from("\x01x\x01y") };
 
-/** Sends back every body that it gets, and notes what the connection tells it. Streams with the path /open never end. */
+/**
+ * Echoes every request body and records the connection's callbacks. Streams with the path /open never end.
+ */
 class Echo implements StreamHandler {
   readonly stream: Http2Stream;
   readonly fields: Record<string, string> = {};
@@ -87,7 +89,7 @@ async function echo(session: http2.ClientHttp2Session, body: Buffer): Promise<Bu
   return Buffer.concat(parts);
 }
 
-test("a body comes back whole, however long it is", async () => {
+test("a body of any length is echoed intact", async () => {
   const session = await connect();
   for (const size of [0, 1, 16_384, 16_385, 65_535, 10_000_000]) {
     const body = Buffer.alloc(size, Buffer.from("0123456789 and so on"));
@@ -98,7 +100,7 @@ test("a body comes back whole, however long it is", async () => {
   await once(session, "close");
 });
 
-test("many streams share a connection that allows few bytes", async () => {
+test("many streams share a connection with a small flow-control window", async () => {
   const session = await connect({ initialWindowSize: 1000 });
   const bodies = Array.from({ length: 200 }, (_, i) => Buffer.alloc(i * 100, `${i},`));
   const answers = await Promise.all(bodies.map((body) => echo(session, body)));
@@ -107,7 +109,7 @@ test("many streams share a connection that allows few bytes", async () => {
   await once(session, "close");
 });
 
-test("a client that reads slowly is waited for, and told of", async () => {
+test("a slow reader causes backpressure, which is reported", async () => {
   const session = await connect({ initialWindowSize: 10 });
   const request = session.request({ ":method": "POST", ":path": "/slow" });
   const body = Buffer.alloc(1000, "x");
@@ -118,13 +120,13 @@ test("a client that reads slowly is waited for, and told of", async () => {
   request.setEncoding("latin1");
   let text = "";
   while (text.length < body.length) text += (await once(request, "data"))[0];
-  // The last bytes arrive in the turn in which the server notices that none wait.
+  // The last bytes arrive in the event loop iteration in which the server notices that none are queued.
   while (answer.drains === 0) await new Promise(setImmediate);
   deepEqual([text, answer.drains], [body.toString(), 1]);
   session.destroy();
 });
 
-test("a stream that the client gives up ends here, too", async () => {
+test("a stream that the client cancels also ends on the server", async () => {
   const session = await connect();
   const request = session.request({ ":method": "POST", ":path": "/open" });
   await once(request, "response");
@@ -136,7 +138,7 @@ test("a stream that the client gives up ends here, too", async () => {
   await once(session, "close");
 });
 
-test("a connection that is to close finishes what is open", async () => {
+test("a closing connection finishes its open streams", async () => {
   const session = await connect();
   const request = session.request({ ":method": "POST", ":path": "/last" });
   await once(request, "response");
@@ -147,7 +149,7 @@ test("a connection that is to close finishes what is open", async () => {
   await once(session, "close");
 });
 
-test("headers come right, also to a client that keeps none, or stops to", async () => {
+test("headers arrive intact, also at a client that has no header table or disables it", async () => {
   for (const headerTableSize of [4096, 0]) {
     const session = await connect({ headerTableSize });
     for (const text of ["one", "two"]) equal((await echo(session, Buffer.from(text))).toString(), text);
@@ -177,7 +179,7 @@ async function raw(...frames: readonly (readonly number[])[]): Promise<string> {
   return text;
 }
 
-test("broken frames end the connection with the reason", async () => {
+test("malformed frames close the connection with the reason", async () => {
   const header = [0, 0, 1, 1, 4, 0, 0, 0, 1, 0x82];
   for (const [frames, reason] of [
     [[[0, 0x40, 1, 0, 0, 0, 0, 0, 1]], "a frame that is too long"],
@@ -210,7 +212,7 @@ test("a padded header without a payload is refused, also at the end of a buffer"
   );
 });
 
-test("thousands of window settings do not each visit every stream", async (t) => {
+test("thousands of window size settings do not each visit every stream", async (t) => {
   const { mock } = t.mock.method(Http2Stream.prototype, "allow");
   const headers = Array.from({ length: 100 }, (_, i) => [0, 0, 1, 1, 4, 0, 0, 0, 2 * i + 1, 0x82]);
   const settings = Array<number[]>(2_000).fill([0, 0, 6, 4, 0, 0, 0, 0, 0, 0, 4, 0, 0, 1, 0]);
@@ -218,7 +220,7 @@ test("thousands of window settings do not each visit every stream", async (t) =>
   ok(mock.callCount() < 2_000);
 });
 
-test("every connection is over in the end", async () => {
+test("every connection is eventually closed", async () => {
   const before = closed;
   const session = await connect();
   session.destroy();

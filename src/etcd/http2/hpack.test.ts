@@ -23,7 +23,7 @@ const requests = [
   ],
 ];
 
-test("headers name what earlier ones have sent", () => {
+test("headers can refer to entries from earlier header blocks", () => {
   const decoder = new HpackDecoder();
   const blocks = [
     "8286 8441 0f77 7777 2e65 7861 6d70 6c65 2e63 6f6d",
@@ -36,7 +36,7 @@ test("headers name what earlier ones have sent", () => {
   );
 });
 
-test("texts come in Huffman code", () => {
+test("Huffman-coded strings are decoded", () => {
   const decoder = new HpackDecoder();
   const blocks = [
     "8286 8441 8cf1 e3c2 e5f2 3a6b a0ab 90f4 ff",
@@ -49,7 +49,7 @@ test("texts come in Huffman code", () => {
   );
 });
 
-test("entries leave a table that has become smaller", () => {
+test("entries are evicted when the table shrinks", () => {
   const decoder = new HpackDecoder();
   read(decoder, "4001 6101 31 4001 6201 32");
   deepEqual(read(decoder, "be bf"), ["b: 2", "a: 1"]);
@@ -58,7 +58,7 @@ test("entries leave a table that has become smaller", () => {
   throws(() => read(decoder, "bf"), HpackError);
 });
 
-test("broken headers are refused", () => {
+test("malformed headers are rejected", () => {
   for (const [hex, what] of [
     ["80", "place 0"],
     ["be", "an entry that is not there"],
@@ -73,9 +73,9 @@ test("broken headers are refused", () => {
   }
 });
 
-test("a few bytes cannot name a header without end", () => {
+test("a few bytes cannot expand to headers of unlimited size", () => {
   const decoder = new HpackDecoder();
-  // An entry of 4,000 bytes, then its place again and again.
+  // An entry of 4,000 bytes, then repeated references to its index.
   const value = Buffer.alloc(3900, "x");
   const entry = Buffer.concat([Buffer.from([0x40, 1, 0x61, 0x7f, 0xbd, 0x1d]), value]);
   deepEqual(read(decoder, entry.toString("hex")), [`a: ${value}`]);

@@ -11,14 +11,14 @@ function bytesOf<Name extends MessageName>(name: Name, message: Draft<Name>): Bu
   return writer.take();
 }
 
-test("every field is a scalar, an enum or a message that there is", () => {
+test("every field is a scalar, an enum or a defined message", () => {
   const scalars = ["bytes", "string", "bool", "uint32", "int64", "uint64"];
   for (const [name, fields] of Object.entries(fieldsOf))
     for (const { name: field, scalar } of fields)
       ok(scalar === undefined || scalars.includes(scalar), `${name}.${field} is ${scalar}`);
 });
 
-test("a message has the bytes of Protocol Buffers", () => {
+test("a message is encoded in the Protocol Buffers wire format", () => {
   // Tag and length, or tag and number. A negative number takes ten bytes.
   const bytes = bytesOf("PutRequest", { key: Buffer.from("a"), lease: -1n, prev_kv: true });
   equal(bytes.toString("hex"), "0a0161" + "18ffffffffffffffffff01" + "2001");
@@ -32,7 +32,7 @@ test("a message has the bytes of Protocol Buffers", () => {
   });
 });
 
-test("inner messages count although they are empty, and so do items of a list", () => {
+test("empty nested messages and empty list items are preserved", () => {
   const txn = { success: [{ request_range: {} }, { request_txn: { failure: [{}] } }] };
   const read = decode("TxnRequest", bytesOf("TxnRequest", txn));
   equal(read.success[0]!.request_range!.limit, 0n);
@@ -40,12 +40,12 @@ test("inner messages count although they are empty, and so do items of a list", 
   equal(read.success[1]!.request_txn!.failure.length, 1);
   const watch = { key: Buffer.from("a"), filters: [0, 1] };
   deepEqual(decode("WatchCreateRequest", bytesOf("WatchCreateRequest", watch)).filters, [0, 1]);
-  // A field for each item, as older writers have it.
+  // One field per item (unpacked), as older encoders write it.
   deepEqual(decode("WatchCreateRequest", Buffer.from("28002801", "hex")).filters, [0, 1]);
   deepEqual(decode("Member", bytesOf("Member", { peerURLs: ["", "b"] })).peerURLs, ["", "b"]);
 });
 
-test("messages within messages have an end", () => {
+test("message nesting depth is limited", () => {
   let bytes: Buffer = Buffer.alloc(0);
   for (let depth = 0; depth < 1000; depth++) {
     const writer = new ProtobufWriter();
@@ -55,7 +55,7 @@ test("messages within messages have an end", () => {
   throws(() => decode("TxnRequest", bytes), ProtobufError);
 });
 
-test("JSON has the forms that etcd's gateway answers", () => {
+test("JSON output matches the format of etcd's gateway", () => {
   const header = { cluster_id: 14841639068965178418n, revision: 2n };
   const kvs = [{ key: Buffer.from("a"), value: Buffer.from([255]), mod_revision: 2n, lease: 0n }];
   equal(
@@ -66,7 +66,7 @@ test("JSON has the forms that etcd's gateway answers", () => {
   equal(toJson("AlarmMember", { alarm: 1 }), '{"alarm":"NOSPACE"}');
 });
 
-test("JSON may be written in the ways that clients have", () => {
+test("JSON input is accepted in the variants that clients send", () => {
   const compare = { target: 1, result: 0, create_revision: 0n, key: Buffer.from("a") };
   for (const text of [
     '{"compare":[{"target":"CREATE","result":"EQUAL","create_revision":0,"key":"YQ=="}]}',
@@ -77,14 +77,14 @@ test("JSON may be written in the ways that clients have", () => {
   deepEqual(fromJson("PutRequest", '{"lease":null,"of_a_later_release":1}'), {});
 });
 
-test("a number of 64 bits keeps all of them, and text that looks like one stays text", () => {
+test("a 64-bit number keeps its precision, and a string that looks like one stays a string", () => {
   const text = '{"ID":7587862969034565895}';
   deepEqual(fromJson("LeaseRevokeRequest", text), { ID: 7587862969034565895n });
   const name = '1234567890123456 \\" 1234567890123456';
   deepEqual(fromJson("AuthUserAddRequest", `{"name":"${name}"}`), { name: name.replace("\\", "") });
 });
 
-test("JSON that does not fit is refused", () => {
+test("JSON that does not match the schema is rejected", () => {
   for (const text of [
     "{",
     "[]",

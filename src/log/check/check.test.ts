@@ -72,7 +72,7 @@ const [one, two, three] = [
 ];
 const spare = "wal/spare unused: preallocated next segment";
 
-test("of a whole directory each file is said to be whole, and nothing is changed", async () => {
+test("every file of an intact directory is reported as intact, and nothing is modified", async () => {
   const disk = SimDisk.fromFiles(await healthy());
   const before = disk.snapshotFiles();
   let calls = "";
@@ -86,7 +86,7 @@ test("of a whole directory each file is said to be whole, and nothing is changed
   assert.deepEqual(disk.snapshotFiles(), before);
 });
 
-test("a torn tail is no corruption: it is named, and cutting it leaves a whole log", async () => {
+test("a torn tail is reported but is not corruption, and truncating it leaves an intact log", async () => {
   const files = await healthy();
   files.get(third)!.fill(0, recordAt(2) + 400, recordAt(3));
   const disk = SimDisk.fromFiles(files);
@@ -103,7 +103,7 @@ test("a torn tail is no corruption: it is named, and cutting it leaves a whole l
   assert.equal((await checkDirectory({ disk, directory: "/data" })).state, "whole");
 });
 
-test("damage is reported with file, offset and index, and what is behind it is still looked at", async () => {
+test("damage is reported with file, offset and index, and the check continues after it", async () => {
   const files = await healthy();
   files.get(first)![recordAt(1) + 100]! ^= 1;
   files.get(second)![recordAt(2) + 5]! ^= 128;
@@ -116,7 +116,7 @@ test("damage is reported with file, offset and index, and what is behind it is s
   assert.equal((await check(files)).state, "corrupt");
 });
 
-test("a missing segment is damage, in the middle, at the end and altogether", async () => {
+test("missing segments are reported as damage: in the middle, at the end, or all of them", async () => {
   const files = await healthy();
   const withoutSecond = new Map(files);
   withoutSecond.delete(second);
@@ -141,7 +141,7 @@ test("a missing segment is damage, in the middle, at the end and altogether", as
   assert.ok((await linesFor(files)).includes("wal corrupt: the log is gone: there is no segment"));
 });
 
-test("files of a newer kvorum are told from damaged ones", async () => {
+test("files from a newer kvorum are distinguished from damaged ones", async () => {
   const files = await healthy();
   const segment = files.get(second)!;
   segment.writeUInt32LE(2, 8);
@@ -152,7 +152,7 @@ test("files of a newer kvorum are told from damaged ones", async () => {
   assert.equal(line(report.files[4]!), three);
 });
 
-test("a segment of another cluster is foreign, and other people's files are unused", async () => {
+test("a segment of another cluster is reported as foreign, and unrelated files as unused", async () => {
   const files = await healthy();
   const segment = files.get(third)!;
   segment.fill(0xee, 24, 40);
@@ -213,7 +213,7 @@ async function withSnapshots(...indexes: readonly number[]): Promise<Files> {
 
 const sixth = "/data/snapshots/0000000000000006.snapshot";
 
-test("snapshots are read whole, and what the manifest does not name is unused", async () => {
+test("snapshots are read completely, and files not in the manifest are reported as unused", async () => {
   const files = await withSnapshots(3, 6);
   files.set("/data/snapshots/0000000000000001.snapshot", Buffer.from("old"));
   files.set("/data/snapshots/new.partial", Buffer.from("half"));
@@ -227,7 +227,7 @@ test("snapshots are read whole, and what the manifest does not name is unused", 
   ]);
 });
 
-test("a snapshot that is damaged, gone or another cluster's is told, and what it leaves uncovered", async () => {
+test("a damaged, missing or foreign snapshot is reported, with the entries that it leaves uncovered", async () => {
   const files = await withSnapshots(3, 6);
   files.delete("/data/snapshots/0000000000000003.snapshot");
   files.get(sixth)![files.get(sixth)!.length - 30]! ^= 8;
@@ -254,7 +254,7 @@ test("a snapshot that is damaged, gone or another cluster's is told, and what it
   ]);
 });
 
-test("an unfinished restore is told", async () => {
+test("an unfinished restore is reported", async () => {
   const disk = SimDisk.fromFiles(await healthy());
   const identity = (await readIdentity(disk, "/data"))!;
   await saveIdentity(disk, "/data", { ...identity, isRestoring: true });
@@ -290,7 +290,7 @@ async function starts(files: Files): Promise<boolean> {
   }
 }
 
-test("whatever bit is flipped, the check refuses where a start does, and nowhere else", async () => {
+test("for any flipped bit, the check fails exactly when startup does", async () => {
   const files = await healthy();
   const random = new Prng(7);
   const seen = { whole: 0, torn: 0, corrupt: 0, newer: 0, foreign: 0 };
@@ -309,7 +309,7 @@ test("whatever bit is flipped, the check refuses where a start does, and nowhere
   assert.ok(seen.whole > 0 && seen.corrupt > 0, JSON.stringify(seen));
 });
 
-test("what is known of other members is whole or not", async () => {
+test("the stored information about other members is checked for damage", async () => {
   const files = await healthy();
   files.set("/data/peers.json", Buffer.from("{}"));
   assert.ok((await linesFor(files)).some((text) => text.startsWith("peers.json corrupt: ")));

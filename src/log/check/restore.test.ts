@@ -45,7 +45,7 @@ function start(disk: SimDisk): Promise<DataDirectory> {
   return DataDirectory.open({ ...parts, disk, directory: "/data", nodeId: "n1" });
 }
 
-test("a restored directory is another cluster's, with the hash key and the entry of the backup", async () => {
+test("a restored directory belongs to a new cluster, with the backup's hash key and entry", async () => {
   const [disk, file] = await diskWithBackup();
   await restore(disk, file);
   const directory = await start(disk);
@@ -55,7 +55,7 @@ test("a restored directory is another cluster's, with the hash key and the entry
   assert.equal(directory.snapshots.newest()!.clusterId, directory.identity.clusterId);
 });
 
-test("new volumes are room for a restore: for the directory, the log and the snapshots", async () => {
+test("a restore accepts fresh volumes for the directory, the log and the snapshots", async () => {
   const [disk, file] = await diskWithBackup();
   for (const folder of ["lost+found", "wal/lost+found", "snapshots/lost+found"])
     await disk.makeDirectory(`/data/${folder}`);
@@ -63,7 +63,7 @@ test("new volumes are room for a restore: for the directory, the log and the sna
   assert.equal((await start(disk)).snapshots.newest()!.index, 42);
 });
 
-test("a directory with files in it is no room for a restore, whatever they are", async () => {
+test("a restore rejects a directory that contains any files", async () => {
   const [disk, file] = await diskWithBackup();
   for (const name of ["notes.txt", "LOCKED", "wal/0000000000000001.log"]) {
     const used = disk.fork();
@@ -75,7 +75,7 @@ test("a directory with files in it is no room for a restore, whatever they are",
   }
 });
 
-test("revisions go on behind all that can have been given since the backup was taken", async () => {
+test("revisions continue after all that could have been issued since the backup", async () => {
   const [disk, file] = await diskWithBackup();
   assert.equal((await restore(disk.fork(), file)).revision, 1000 + 1_000_000_000 + 10 * 1000);
   const day = 86_400_000;
@@ -88,7 +88,7 @@ test("revisions go on behind all that can have been given since the backup was t
   assert.equal((await restore(disk.fork(), file, createdWallMs + 10_000 * day)).revision, half);
 });
 
-test("wherever the machine stops, no node starts from a half, and the restore can be done again", async () => {
+test("after a crash at any point, no node starts from a partial restore, and the restore can be repeated", async () => {
   const [disk, file] = await diskWithBackup();
   const moments: { disk: SimDisk; what: string }[] = [];
   disk.onCall = (number, call, path) => {

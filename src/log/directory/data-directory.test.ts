@@ -91,14 +91,14 @@ for (const [holder, hasSnapshot] of [
   });
 }
 
-test("term and vote that are ahead of the log are as good as any", async () => {
+test("term and vote that are ahead of the log are accepted", async () => {
   const disk = SimDisk.fromFiles(await filesOfNode(true));
   await saveHardState(disk, "/data", { term: 9, vote: "", commit: 0 });
   await (await start(disk)).close();
   assert.equal((await readHardState(disk, "/data"))?.term, 10);
 });
 
-test("an identity that is missing beside anything else of a node is refused", async () => {
+test("a missing identity is rejected if any other node file exists", async () => {
   const files = await filesOfNode(true);
   files.delete("/data/identity.json");
   const message = (other: string): RegExp =>
@@ -112,7 +112,7 @@ test("an identity that is missing beside anything else of a node is refused", as
   await refused(files, message("snapshots/manifest.json"));
 });
 
-test("folders that are there before the first start are taken", async () => {
+test("directories that exist before the first start are accepted", async () => {
   const disk = new SimDisk();
   await disk.makeDirectory("/data/wal/lost+found");
   await disk.makeDirectory("/data/snapshots/lost+found");

@@ -24,7 +24,7 @@ test("term, vote and commit are durable when they are saved", async () => {
   }
 });
 
-test("what is no hard state is refused", async () => {
+test("an invalid hard state is rejected", async () => {
   for (const value of [
     {},
     { term: 1, vote: "n1" },

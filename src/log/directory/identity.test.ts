@@ -12,7 +12,7 @@ async function emptyDisk(): Promise<SimDisk> {
   return disk;
 }
 
-test("the first start makes an identity, and each start counts", async () => {
+test("the first start creates an identity, and each start is counted", async () => {
   const disk = await emptyDisk();
   assert.equal(await readIdentity(disk, "/data"), undefined);
   const first = await openIdentity(disk, "/data", "n1", fixedRandom());
@@ -24,7 +24,7 @@ test("the first start makes an identity, and each start counts", async () => {
   assert.deepEqual(await readIdentity(disk.crash("all-lost"), "/data"), second);
 });
 
-test("an identity may be written whole", async () => {
+test("a complete identity can be written directly", async () => {
   const disk = await emptyDisk();
   const identity: Identity = {
     clusterId: "0f".repeat(16),
@@ -37,7 +37,7 @@ test("an identity may be written whole", async () => {
   assert.deepEqual(await openIdentity(disk, "/data", "n3", fixedRandom()), { ...identity, boot: 5 });
 });
 
-test("the directory of another node is refused, and stays as it is", async () => {
+test("another node's directory is rejected and left unchanged", async () => {
   const disk = await emptyDisk();
   await openIdentity(disk, "/data", "n1", fixedRandom());
   const files = disk.snapshotFiles();
@@ -48,7 +48,7 @@ test("the directory of another node is refused, and stays as it is", async () =>
   assert.deepEqual(disk.snapshotFiles(), files);
 });
 
-test("what is no identity is refused", async () => {
+test("an invalid identity is rejected", async () => {
   const good = { format: 1, clusterId: "0f".repeat(16), nodeId: "n1", incarnation: "a1".repeat(8), boot: 4 };
   for (const wrong of [
     { clusterId: "0F".repeat(16) },
@@ -62,7 +62,7 @@ test("what is no identity is refused", async () => {
   }
 });
 
-test("whatever a crash leaves, no boot number comes twice and the identity stays the same", async () => {
+test("after any crash, no boot number is reused and the identity stays the same", async () => {
   const disk = await emptyDisk();
   const known = await openIdentity(disk, "/data", "n1", fixedRandom());
   const crashes: SimDisk[] = [];
@@ -80,7 +80,7 @@ test("whatever a crash leaves, no boot number comes twice and the identity stays
   assert.equal(third.boot, 3);
 });
 
-test("an unbound node is bound once, and stays what it is then", async () => {
+test("an unbound node is bound once, permanently", async () => {
   const disk = await emptyDisk();
   const before = await openIdentity(disk, "/data", "n1", fixedRandom(), "unbound");
   assert.equal(before.isUnbound, true);

@@ -6,7 +6,7 @@ import { replaceSmallFile } from "./small-file.ts";
 
 const first: BootRecord = { id: "n2", incarnation: "a".repeat(16), boot: 3, run: "1".repeat(16) };
 
-test("a start is remembered, durably, before it is believed", async () => {
+test("a peer's start is stored durably before it is accepted", async () => {
   const disk = await diskWithDirectory();
   const boots = await PeerBoots.open(disk, "/data");
   assert.equal(await boots.checkAndRecord(first), undefined);
@@ -40,7 +40,7 @@ test("two processes with the boot number of one directory are copies", async () 
   assert.equal(await later.checkAndRecord(first), undefined);
 });
 
-test("a start that an older release saved without the name of its process gets that name when it is heard again", async () => {
+test("a start that an older release saved without a process name gets that name when it is seen again", async () => {
   const disk = await diskWithDirectory();
   const { run, ...nameless } = first;
   await replaceSmallFile(disk, "/data", "peers.json", { format: 1, members: [nameless] });
@@ -50,7 +50,7 @@ test("a start that an older release saved without the name of its process gets t
   assert.match((await later.checkAndRecord({ ...first, run: run.replaceAll("1", "2") }))!, /a copy of it/);
 });
 
-test("another data directory begins to count anew, and other members have nothing to do with it", async () => {
+test("a different data directory restarts the count, and other members are unaffected", async () => {
   const boots = await PeerBoots.open(await diskWithDirectory(), "/data");
   assert.equal(await boots.checkAndRecord(first), undefined);
   assert.equal(await boots.checkAndRecord({ ...first, id: "n3", boot: 1 }), undefined);

@@ -25,7 +25,7 @@ function read(disk: SimDisk): Promise<SmallFile | undefined> {
   return readSmallFile(disk, "/data", "some.json", 1);
 }
 
-test("a file is read as it was written, and is JSON for people", async () => {
+test("a file round-trips, and is human-readable JSON", async () => {
   const disk = await diskWith(before);
   const { crc32, ...fields } = (await read(disk)) as SmallFile & { crc32?: unknown };
   assert.equal(crc32, undefined);
@@ -36,7 +36,7 @@ test("a file is read as it was written, and is JSON for people", async () => {
   assert.deepEqual([...disk.snapshotFiles().keys()], [path], "no temporary file stays");
 });
 
-test("where there is no file there is no value", async () => {
+test("a missing file yields no value", async () => {
   const disk = new SimDisk();
   await disk.makeDirectory("/data");
   assert.equal(await read(disk), undefined);
@@ -67,7 +67,7 @@ test("a newer format is refused as such", async () => {
   );
 });
 
-test("after a crash at any call the old file is there or the new one, and what was read stays", async () => {
+test("a crash at any call leaves the old or the new file, and content that was read persists", async () => {
   const disk = await diskWith(before);
   const crashes: SimDisk[] = [];
   disk.onCall = () => {
@@ -89,7 +89,7 @@ test("after a crash at any call the old file is there or the new one, and what w
   assert.deepEqual(await read(disk.crash("all-lost")), after);
 });
 
-test("on a volume that takes no new file the old one is written over, and a crash leaves one of the two texts", async () => {
+test("if a volume has no space for a new file, the old one is overwritten, and a crash leaves either version", async () => {
   for (const kind of crashKinds) {
     const disk = await diskWith(before);
     const found: SimDisk[] = [];
@@ -114,7 +114,7 @@ test("on a volume that takes no new file the old one is written over, and a cras
   }
 });
 
-test("a first file, and one that is too long for that, are refused for want of room", async () => {
+test("a first file, or one too long to overwrite in place, is rejected for lack of space", async () => {
   const disk = await diskWith(before);
   disk.isOutOfInodes = true;
   const full = { name: "DiskError", code: "ENOSPC" };

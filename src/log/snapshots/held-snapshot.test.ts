@@ -32,7 +32,7 @@ function nameOf(index: number): string {
   return `${index.toString(16).padStart(16, "0")}.snapshot`;
 }
 
-test("a snapshot that is held is read whole, though newer ones have taken its place, and goes then", async () => {
+test("a held snapshot stays fully readable after newer ones replace it, and is deleted afterwards", async () => {
   const disk = new SimDisk();
   const store = await SnapshotStore.open(disk, directory, systemClock, silentLogger);
   await add(store, 1);
@@ -48,7 +48,7 @@ test("a snapshot that is held is read whole, though newer ones have taken its pl
   assert.deepEqual((await disk.list(directory)).sort(), [nameOf(3), nameOf(4), "manifest.json"]);
 });
 
-test("letting go of one disturbs no snapshot that is being written", async () => {
+test("releasing a snapshot does not disturb one that is being written", async () => {
   const disk = new SimDisk();
   const store = await SnapshotStore.open(disk, directory, systemClock, silentLogger);
   await add(store, 1);
@@ -64,7 +64,7 @@ test("letting go of one disturbs no snapshot that is being written", async () =>
   );
 });
 
-test("letting go waits for what is being read", async () => {
+test("releasing a snapshot waits for reads in flight", async () => {
   const disk = new SimDisk();
   const store = await SnapshotStore.open(disk, directory, systemClock, silentLogger);
   await add(store, 1);

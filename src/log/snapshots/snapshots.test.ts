@@ -54,7 +54,7 @@ const chunksOf = (text: string): Buffer[][] => [
   [Buffer.from("a"), Buffer.from("b")],
 ];
 
-test("a snapshot gives back its chunks, whatever their size, and what it is of", async () => {
+test("a snapshot returns its metadata and its chunks of any size", async () => {
   const disk = new SimDisk();
   const store = await open(disk);
   const large = Buffer.alloc(3 * limits.snapshotReadBytes, "x");
@@ -70,7 +70,7 @@ test("a snapshot gives back its chunks, whatever their size, and what it is of",
   assert.deepEqual(sizes, [3, large.length, 5]);
 });
 
-test("the newest two are kept, and the log may begin behind the older one", async () => {
+test("the newest two snapshots are kept, and the log may start after the older one", async () => {
   const disk = new SimDisk();
   const store = await open(disk);
   assert.equal(store.newest(), undefined);
@@ -97,7 +97,7 @@ test("a snapshot stays until its last reader is done", async () => {
   await assert.rejects(contents(store, first), /ENOENT/);
 });
 
-test("a reader that ends while another snapshot is being written removes nothing of that one", async () => {
+test("a reader that finishes while another snapshot is being written removes nothing of that snapshot", async () => {
   const disk = new SimDisk();
   const store = await open(disk);
   await add(store, 1, chunksOf("first"));
@@ -114,7 +114,7 @@ test("a reader that ends while another snapshot is being written removes nothing
   assert.equal(again.all.length, 2);
 });
 
-test("after a failed sync of its name no snapshot is taken any more; after a full disk the next one is", async () => {
+test("a failed sync of a snapshot's name stops further snapshots; a full disk does not", async () => {
   for (const code of ["EIO", "ENOSPC"]) {
     const disk = new SimDisk();
     const store = await open(disk);
@@ -145,7 +145,7 @@ test("any flipped bit of a snapshot is refused", async () => {
   }
 });
 
-test("a snapshot that breaks off, goes on behind its end, or lacks a frame is refused", async () => {
+test("a snapshot that is truncated, has trailing data, or lacks a frame is rejected", async () => {
   const disk = new SimDisk();
   const store = await open(disk);
   await add(store, 3, chunksOf("the state"));
@@ -162,7 +162,7 @@ test("a snapshot that breaks off, goes on behind its end, or lacks a frame is re
   await refused(Buffer.concat([whole.subarray(0, second), whole.subarray(second + 29)]));
 });
 
-test("a snapshot that a client of etcd has saved ends with a digest, and is read all the same", async () => {
+test("a snapshot saved by an etcd client is readable despite its trailing digest", async () => {
   const disk = new SimDisk();
   const store = await open(disk);
   await add(store, 3, chunksOf("the state"));
@@ -188,7 +188,7 @@ test("a flipped bit of the manifest is refused", async () => {
   }
 });
 
-test("wherever the machine stops, the newest snapshot is whole: the last one, or the one before", async () => {
+test("after a crash at any point, the newest snapshot is intact: the last one or the one before", async () => {
   const disk = new SimDisk({ seed: 4 });
   await add(await open(disk), 1, chunksOf("state 1"));
   const moments: { disk: SimDisk; what: string; done: number }[] = [];
@@ -219,7 +219,7 @@ test("wherever the machine stops, the newest snapshot is whole: the last one, or
   }
 });
 
-test("a clean-up that is held up leaves the file of a snapshot that begins meanwhile", async () => {
+test("a delayed cleanup keeps the file of a snapshot that starts meanwhile", async () => {
   const disk = new SimDisk();
   const store = await open(disk);
   const list = disk.list.bind(disk);

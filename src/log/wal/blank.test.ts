@@ -41,7 +41,7 @@ const payloads = fc
     return Buffer.concat([payload, Buffer.alloc(end)]);
   });
 
-test("no inner sector of a stored payload looks as if it had been left out, even after a flip", () => {
+test("no inner sector of a stored payload looks unwritten, even after a bit flip", () => {
   fc.assert(
     fc.property(payloads, fc.constantFrom(...positions), (payload, position) => {
       const mask = maskFor(payload, position);
@@ -54,7 +54,7 @@ test("no inner sector of a stored payload looks as if it had been left out, even
   );
 });
 
-test("a payload is masked only where it must be", () => {
+test("a payload is masked only if necessary", () => {
   for (const position of positions) {
     assert.equal(maskFor(Buffer.alloc(5000, "text"), position), 0);
     // The longest run of zeros without a complete inner sector. The record's marker byte covers the last
@@ -73,7 +73,7 @@ test("a payload is masked only where it must be", () => {
   );
 });
 
-test("a payload that spoils mask after mask still gets one", () => {
+test("a payload that defeats many masks in a row still gets one", () => {
   // Every inner sector repeats the mask that the sectors before it would get.
   let payload = Buffer.alloc(512);
   const seen = new Set<number>();
@@ -88,7 +88,7 @@ test("a payload that spoils mask after mask still gets one", () => {
   }
 });
 
-test("an inner sector that was left out is found, wherever a payload begins", () => {
+test("an unwritten inner sector is detected at any payload offset", () => {
   for (const position of positions) {
     const payload = Buffer.alloc(5000, "text");
     for (const sector of innerSectors(payload, position)) {
@@ -102,7 +102,7 @@ test("an inner sector that was left out is found, wherever a payload begins", ()
   }
 });
 
-test("blank bytes are zeros, or zeros but for one", () => {
+test("blank bytes are all zeros, or all zeros except one", () => {
   const bytes = Buffer.alloc(64);
   assert.ok(isBlank(bytes, 0, 64));
   for (let i = 0; i < 64; i++) {

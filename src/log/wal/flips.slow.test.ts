@@ -70,7 +70,7 @@ function sensitiveBits(entries: readonly Entry[]): number {
   return entries.reduce((bits, { payload }) => bits + (64 + payload.length + 1) * 8, 512 * 8);
 }
 
-test("a flip of any bit of a segment is refused, or changes nothing", async () => {
+test("any bit flip in a segment is rejected or has no effect", async () => {
   const disk = new SimDisk();
   const log = await TestLog.open(disk, { segmentBytes: 4096 });
   await appendEach(
@@ -82,7 +82,7 @@ test("a flip of any bit of a segment is refused, or changes nothing", async () =
   assert.equal(await checkFlips(made), sensitiveBits(made.entries));
 });
 
-test("so it is with several segments, with entries that took the place of others, and after a reset", async () => {
+test("bit flips are rejected or harmless with several segments, with overwritten entries, and after a reset", async () => {
   const disk = new SimDisk();
   const log = await TestLog.open(disk, { segmentBytes: 1600 });
   await appendEach(log, entriesOf([sparse(0), mark, sparse(63), sparse(60)]));
@@ -94,7 +94,7 @@ test("so it is with several segments, with entries that took the place of others
   assert.ok((await checkFlips(made)) > 0);
 });
 
-test("so it is where all was written at once, and synced later", async () => {
+test("bit flips are rejected or harmless if everything was written at once and synced later", async () => {
   const disk = new SimDisk();
   const log = await TestLog.open(disk, { segmentBytes: 2560, fsync: "interval" });
   log.append(...entriesOf([sparse(0), sparse(960, [3, 1]), sparse(10)]));
@@ -102,7 +102,7 @@ test("so it is where all was written at once, and synced later", async () => {
   assert.equal(await checkFlips(made), sensitiveBits(made.entries));
 });
 
-test("a flip beside a torn tail is refused, or all that was acknowledged is there", async () => {
+test("a bit flip next to a torn tail is rejected, or all acknowledged entries are recovered", async () => {
   const disk = new SimDisk();
   const log = await TestLog.open(disk, { segmentBytes: 3072 });
   const entries = entriesOf([sparse(5), sparse(20, [3, 1])]);
@@ -125,7 +125,7 @@ async function tornOff(
   bytes: number,
 ): Promise<SimDisk> {
   let after: SimDisk | undefined;
-  // The first write takes the first entry alone; the second one all others.
+  // The first write contains only the first entry, and the second one all others.
   log.append(entry(entries[0]!.index, 1, entries[0]!.payload));
   await log.settled();
   disk.onCall = (_, call) => {

@@ -55,7 +55,7 @@ const [first, second, third] = [1, 9, 17].map((n) => `/data/wal/${n.toString(16)
   string,
 ];
 
-test("a damaged record is refused, wherever it stands, by file, offset, record and index", async () => {
+test("a damaged record at any position is rejected with its file, offset, record and index", async () => {
   const files = await filesOf(20);
   assert.deepEqual(segmentsOf(files), [first, second, third]);
   const byte = Buffer.from([1]);
@@ -73,7 +73,7 @@ test("a damaged record is refused, wherever it stands, by file, offset, record a
   );
 });
 
-test("a record that is gone before others is refused", async () => {
+test("a missing record followed by others is rejected", async () => {
   const files = await filesOf(20);
   const gone = Buffer.alloc(256);
   await refused(
@@ -86,7 +86,7 @@ test("a record that is gone before others is refused", async () => {
   );
 });
 
-test("a segment that is missing is refused: the first, one between, and the last", async () => {
+test("a missing first, middle or last segment is rejected", async () => {
   const files = await filesOf(20);
   const without = (path: string): Files => new Map([...files].filter(([name]) => name !== path));
   await refused(
@@ -103,7 +103,7 @@ test("a segment that is missing is refused: the first, one between, and the last
   );
 });
 
-test("a log that is gone is refused where there must be one", async () => {
+test("a missing log is rejected if one must exist", async () => {
   await refused(
     new Map([["/data/hard-state", Buffer.alloc(1)]]).set("/data/wal/spare", Buffer.alloc(9)),
     /^the log is gone: there is no segment in \/data\/wal/,
@@ -113,7 +113,7 @@ test("a log that is gone is refused where there must be one", async () => {
   );
 });
 
-test("a snapshot that covers what is missing at the front lets the log begin there", async () => {
+test("the log may start later if a snapshot covers the missing prefix", async () => {
   const files = await filesOf(20);
   files.delete(first);
   for (const index of [8, 9, 20]) {
@@ -125,7 +125,7 @@ test("a snapshot that covers what is missing at the front lets the log begin the
   await refused(files, /^entries 8 to 8 are missing/, { base: { term: 1, index: 7 } });
 });
 
-test("segments under each other's names are refused", async () => {
+test("segments with swapped names are rejected", async () => {
   const files = await filesOf(20);
   const swapped = new Map(files).set(first, files.get(second)!).set(second, files.get(first)!);
   await refused(
@@ -239,7 +239,7 @@ test("a record that says it is longer than its file is refused", async () => {
   );
 });
 
-test("payloads that look like records prove nothing about an unfinished write", async () => {
+test("payloads that look like records do not affect the detection of a torn write", async () => {
   const files = await filesOf(2);
   // A client stores a copy of a segment as a payload, with forged record headers.
   const others = await filesOf(2, { random: fixedRandom(5) });
@@ -256,7 +256,7 @@ test("payloads that look like records prove nothing about an unfinished write", 
   );
 });
 
-test("an unfinished write is cut with a line that says where, and the rest is as before", async () => {
+test("a torn write is truncated, its position is logged, and the rest is unchanged", async () => {
   const files = await filesOf(2);
   const torn = record(entry(3), 3, files, first).subarray(0, 70);
   const lines: string[] = [];
@@ -275,7 +275,7 @@ test("an unfinished write is cut with a line that says where, and the rest is as
   assert.deepEqual(disk.snapshotFiles().get(first), files.get(first));
 });
 
-test("a cut is on the disk when it is done", async () => {
+test("a truncation is durable when it completes", async () => {
   const files = await filesOf(2);
   const torn = record(entry(3), 3, files, first).subarray(0, 70);
   const disk = SimDisk.fromFiles(spoiled(files, first, segmentHeaderBytes + 512, torn));
@@ -283,7 +283,7 @@ test("a cut is on the disk when it is done", async () => {
   assert.deepEqual(disk.crash("all-lost").snapshotFiles(), files);
 });
 
-test("a segment that was begun by a process that died is missed when it is taken away", async () => {
+test("removing a segment that a crashed process had started is detected", async () => {
   const disk = new SimDisk();
   const log = await TestLog.open(disk, { segmentBytes: 3072 });
   for (let index = 1; index <= 8; index++) log.append(entry(index, 1, Buffer.alloc(150, "x")));
@@ -326,7 +326,7 @@ test("a log of which only a segment without records is left is refused, whatever
   await again.wal.close();
 });
 
-test("progress is told in bytes, up to all of them", async () => {
+test("progress is reported in bytes, up to the total", async () => {
   const files = await filesOf(20);
   const steps: number[][] = [];
   await TestLog.open(SimDisk.fromFiles(files), { onProgress: (done, total) => steps.push([done, total]) });
@@ -335,7 +335,7 @@ test("progress is told in bytes, up to all of them", async () => {
     assert.ok(i === 0 || steps[i - 1]![0]! <= done!, "progress does not go back");
 });
 
-test("other files beside the segments are let alone", async () => {
+test("other files next to the segments are left alone", async () => {
   const files = await filesOf(2);
   files
     .set("/data/wal/notes.txt", Buffer.from("mine"))

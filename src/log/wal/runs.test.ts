@@ -66,7 +66,7 @@ class Twin {
   }
 }
 
-test("runs know what a list of all entries knows", () => {
+test("runs match a plain list of all entries", () => {
   const step = fc.tuple(
     fc.constantFrom("add", "add", "add", "again", "reset", "drop"),
     fc.nat(30),
@@ -90,7 +90,7 @@ test("runs know what a list of all entries knows", () => {
   );
 });
 
-test("a log of which nothing is known takes any first entry", () => {
+test("an empty index of runs accepts any first entry", () => {
   const runs = new Runs();
   assert.equal(runs.nextIndex, undefined);
   assert.equal(runs.appendError({ term: 3, index: 70 }), undefined);
@@ -102,7 +102,7 @@ test("a log of which nothing is known takes any first entry", () => {
   assert.deepEqual([runs.firstIndex, runs.lastIndex, runs.sequenceOf(65)], [65, 65, 901]);
 });
 
-test("an entry that leaves a gap, or whose term goes back, is objected to", () => {
+test("an entry that leaves a gap, or whose term decreases, is rejected", () => {
   const runs = new Runs();
   runs.reset({ term: 2, index: 10 }, 1);
   assert.equal(runs.appendError({ term: 2, index: 12 }), "entry 12 follows entry 10");

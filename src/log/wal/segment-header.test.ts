@@ -19,7 +19,7 @@ const header = {
   previousSalt: 0xffffffff,
 };
 
-test("a header is read as it was written", () => {
+test("a header round-trips", () => {
   const sector = encodeSegmentHeader(header);
   assert.equal(segmentHeaderFault(sector), undefined);
   assert.deepEqual(decodeSegmentHeader(sector), header);
@@ -37,7 +37,7 @@ test("every flipped bit of a header is found", () => {
   }
 });
 
-test("a successor is read as it was written, and any flipped bit makes it none", () => {
+test("a successor round-trips, and any flipped bit invalidates it", () => {
   const sector = Buffer.concat([encodeSuccessor(0x1234_5678_9abc, 77), Buffer.alloc(100)]);
   assert.equal(decodeSuccessor(sector, 0, 77), 0x1234_5678_9abc);
   assert.equal(decodeSuccessor(sector, 0, 78), 0, "with the salt of another segment");
@@ -49,7 +49,7 @@ test("a successor is read as it was written, and any flipped bit makes it none",
   }
 });
 
-test("names tell the sequence, and other names none", () => {
+test("segment names encode the sequence number, and other names yield none", () => {
   assert.equal(segmentName(0x2a), "000000000000002a.log");
   assert.equal(sequenceInName("000000000000002a.log"), 0x2a);
   assert.equal(sequenceInName(segmentName(2 ** 48 - 1)), 2 ** 48 - 1);

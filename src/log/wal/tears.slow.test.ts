@@ -107,7 +107,7 @@ const lastRows: readonly (readonly Buffer[])[] = [
   [sparse(0), sparse(448 + 512), sparse(447), Buffer.alloc(700, 0xa7)],
 ];
 
-test("a write that breaks off at any byte is cut, and all before it stays", async () => {
+test("a write torn at any byte is truncated, and all earlier data stays", async () => {
   for (const [row, last] of lastRows.entries()) {
     const history = await written("always", [[sparse(5)], [sparse(100)], last]);
     const [before, after] = history.images.slice(-2) as [Buffer, Buffer];
@@ -121,7 +121,7 @@ test("a write that breaks off at any byte is cut, and all before it stays", asyn
   }
 });
 
-test("a write of which any sectors are left is cut, and all before it stays", async () => {
+test("a write with any subset of its sectors on disk is truncated, and all earlier data stays", async () => {
   for (const [row, last] of lastRows.entries()) {
     const history = await written("always", [[sparse(5)], [sparse(100)], last]);
     const images = history.images.slice(-2);
@@ -135,7 +135,7 @@ test("a write of which any sectors are left is cut, and all before it stays", as
   }
 });
 
-test("several un-synced writes of which each sector may be old or new are cut", async () => {
+test("several unsynced writes whose sectors may each be old or new are truncated", async () => {
   const history = await written("interval", [[sparse(5)], [sparse(100)], [sparse(400)], [sparse(700)]]);
   const images = history.images.slice(-4);
   const acknowledged = history.counts.at(-4)!;
@@ -145,7 +145,7 @@ test("several un-synced writes of which each sector may be old or new are cut", 
     await judge(mixed(images, versions, first), acknowledged, history, `sectors ${versions}`);
 });
 
-test("so it is with long rows of writes, sectors and tears at random", async () => {
+test("torn writes are truncated in long random sequences of writes, sectors and tears", async () => {
   const random = new Prng(7);
   const payloads = (): Buffer[] =>
     Array.from({ length: 1 + random.below(3) }, () => random.pick(hardPayloads));

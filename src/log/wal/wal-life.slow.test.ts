@@ -67,7 +67,7 @@ async function crashesOf(fsync: "always" | "interval", seeds: number): Promise<C
 }
 
 for (const fsync of ["always", "interval"] as const) {
-  test(`fsync ${fsync}: after a crash at any call, all that was promised is there, and the log goes on`, async () => {
+  test(`fsync ${fsync}: after a crash at any call, all acknowledged data is present and the log continues`, async () => {
     const crashes = await crashesOf(fsync, 3);
     assert.ok(crashes.length > 1000);
     for (const { what, kind, after, promised } of crashes) {
@@ -219,7 +219,7 @@ class Lives {
 }
 
 for (const fsync of ["always", "interval"] as const) {
-  test(`fsync ${fsync}: lives with crashes and failures in any order lose nothing that was promised`, async () => {
+  test(`fsync ${fsync}: process runs with crashes and failures in any order lose no acknowledged data`, async () => {
     const steps = fc.array(step, { maxLength: 40 });
     await fc.assert(
       fc.asyncProperty(fc.nat(), steps, (seed, list) => new Lives(seed, fsync).run(list)),

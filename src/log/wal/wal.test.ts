@@ -55,7 +55,7 @@ test("after a change to fsync interval, entries are stable before they are synce
   await log.wal.close();
 });
 
-test("what was appended is read back, at once and by the next process", async () => {
+test("appended entries can be read back, immediately and by the next process", async () => {
   const disk = new SimDisk();
   const log = await TestLog.open(disk);
   const entries = [...entriesOf(hardPayloads), ...row(13, 60)];
@@ -71,7 +71,7 @@ test("what was appended is read back, at once and by the next process", async ()
   await again.wal.close();
 });
 
-test("what is appended while a write is on its way goes with one write behind it", async () => {
+test("entries appended while a write is in flight are batched into one following write", async () => {
   const disk = new SimDisk();
   const log = await TestLog.open(disk, { segmentBytes: 65_536 });
   const calls = callsOf(disk);
@@ -126,7 +126,7 @@ test("with fsync interval a write is stable at once, and synced within a second"
   await log.wal.close();
 });
 
-test("with fsync interval a sync that takes longer than its second is followed by the next, though nothing is written", async () => {
+test("with fsync interval, a sync that takes over a second is followed by the next, even without new writes", async () => {
   const clock = new HandClock();
   const disk = new SimDisk({ turns: clock });
   const log = await TestLog.open(disk, { fsync: "interval", clock, segmentBytes: 65_536 });
@@ -146,7 +146,7 @@ test("with fsync interval a sync that takes longer than its second is followed b
   await log.wal.close();
 });
 
-test("an entry takes the place of those from its index on", async () => {
+test("an entry replaces all entries from its index on", async () => {
   const disk = new SimDisk();
   const log = await TestLog.open(disk);
   log.append(...row(1, 20));
@@ -164,7 +164,7 @@ test("an entry takes the place of those from its index on", async () => {
   assert.deepEqual(await allEntries(again.wal), expected);
 });
 
-test("a segment that is full is followed by the next, without appends waiting", async () => {
+test("a full segment rolls over to the next without blocking appends", async () => {
   const disk = new SimDisk();
   const log = await TestLog.open(disk, { segmentBytes: 3072 });
   log.append(...row(1, 100));
@@ -179,7 +179,7 @@ test("a segment that is full is followed by the next, without appends waiting", 
   assert.deepEqual(found.entries, row(1, 100));
 });
 
-test("each segment is twice as long as the one before, up to the longest", async () => {
+test("each segment is twice as large as the previous one, up to the maximum", async () => {
   const disk = new SimDisk();
   const segmentBytes = 2 * limits.logSegmentBytesMin;
   const log = await TestLog.open(disk, { segmentBytes });

@@ -22,7 +22,7 @@ test("BITFIELD sees what its earlier operations have written", () => {
   );
 });
 
-test("a number that does not fit wraps around, stops at the end, or is refused", () => {
+test("an overflowing number wraps around, saturates, or fails", () => {
   answers(
     ["BITFIELD k SET u8 0 255 INCRBY u8 0 2 OVERFLOW SAT INCRBY u8 0 300 INCRBY u8 0 -300", "[0, 1, 255, 0]"],
     ["BITFIELD k OVERFLOW FAIL INCRBY i8 0 128 INCRBY i8 0 -128 GET i8 0", "[nil, -128, -128]"],
@@ -33,14 +33,14 @@ test("a number that does not fit wraps around, stops at the end, or is refused",
   );
 });
 
-test("SAT takes for too large what Redis takes for too large", () => {
+test("SAT detects overflow in the same cases as Redis", () => {
   answers(
     ["BITFIELD k OVERFLOW SAT SET u8 0 -1 GET u8 0", "[0, 255]"],
     ["BITFIELD k OVERFLOW SAT SET i8 8 -9223372036854775808 GET i8 8", "[0, 127]"],
   );
 });
 
-test("nothing is written before all operations are read", () => {
+test("nothing is written until all operations are parsed", () => {
   const type =
     "-ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.";
   answers(
@@ -55,6 +55,6 @@ test("nothing is written before all operations are read", () => {
   );
 });
 
-test("a refused SET leaves the zeros that it would have written to, as in Redis", () => {
+test("a failed SET still pads the value with zeros, as in Redis", () => {
   answers(["BITFIELD k OVERFLOW FAIL SET u8 16 256", "[nil]"], ["STRLEN k", "3"]);
 });

@@ -14,12 +14,12 @@ const noBit = "-ERR bit is not an integer or out of range";
 const noInteger = "-ERR value is not an integer or out of range";
 const syntax = "-ERR syntax error";
 
-/** Runs lines of words and compares the answers. */
+/** Runs command lines and compares the replies. */
 function answers(...lines: readonly (readonly [line: string, answer: string])[]): void {
   for (const [line, answer] of lines) assert.equal(c.run(...line.split(" ")), answer, line);
 }
 
-test("SETBIT answers the old bit, and makes the value as long as needed", () => {
+test("SETBIT returns the old bit and extends the value as needed", () => {
   answers(
     ["SETBIT k 9 1", "0"],
     ["SETBIT k 9 1", "1"],
@@ -34,7 +34,7 @@ test("SETBIT answers the old bit, and makes the value as long as needed", () => 
   );
 });
 
-test("SETBIT refuses what is no bit, and offsets behind the longest value", () => {
+test("SETBIT rejects invalid bits and offsets beyond the maximum value length", () => {
   const last = limits.elementBytesMax * 8 - 1;
   answers(
     ["SETBIT k -1 1", noOffset],
@@ -54,7 +54,7 @@ test("SETBIT refuses what is no bit, and offsets behind the longest value", () =
   );
 });
 
-test("a bit that is set already changes nothing", () => {
+test("setting a bit that is already set changes nothing", () => {
   c.run("SET", "k", "a");
   assert.equal(c.changes("SETBIT", "k", "1", "1"), false);
   assert.equal(c.changes("BITFIELD", "k", "SET", "u8", "0", "97"), false);
@@ -91,7 +91,7 @@ test("BITCOUNT and BITPOS take ranges of bytes and of bits", () => {
   );
 });
 
-test("BITOP joins values of any length, and deletes the destination where there is nothing", () => {
+test("BITOP combines values of any length, and deletes the destination if the result is empty", () => {
   c.run("SET", "long", Buffer.from("ff0ff0aa5533", "hex"));
   c.run("SET", "short", Buffer.from("0fff0f", "hex"));
   const joined = (...words: string[]): string => {

@@ -10,7 +10,7 @@ beforeEach(() => {
   c.engine.raiseVersion(engineVersionMax);
 });
 
-test("RANGE gives keys in the order of their bytes", () => {
+test("RANGE returns keys in byte order", () => {
   c.run("MSET", "b", 2, "a", 1, "ab", 12, "c", 3);
   c.run("RPUSH", "aa", "x");
   c.protocol = 3;
@@ -53,7 +53,7 @@ test("a key keeps its lease under another name and in another database", () => {
   assert.equal(c.run("EXISTS", "b"), "0");
 });
 
-test("keys of a lease end with it", () => {
+test("a lease's keys are deleted when it ends", () => {
   const lease = Number(c.run("LEASE", "GRANT", 5_000));
   const first = Number(c.run("LEASE", "SET", lease, "lock", "me", "NX"));
   assert.equal(c.run("LEASE", "SET", lease, "lock", "you", "NX"), "nil");

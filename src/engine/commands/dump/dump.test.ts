@@ -30,12 +30,12 @@ function versionOf(dump: Buffer): number {
   return dump.readUInt16LE(dump.length - 10);
 }
 
-/** Large sets and hashes have an order of their own. */
+/** Large sets and hashes have their own element order. */
 function ordered({ kind, elements }: Value): Value {
   return { kind, elements: kind === "set" || kind === "hash" ? elements.toSorted() : elements };
 }
 
-test("DUMP gives back every value that RESTORE took, for Redis 5 and later", () => {
+test("DUMP returns every value that RESTORE accepted, for Redis 5 and later", () => {
   for (const [i, value] of examples.entries()) {
     const key = `key ${i}`;
     assert.equal(
@@ -54,13 +54,13 @@ test("DUMP gives back every value that RESTORE took, for Redis 5 and later", () 
   assert.equal(c.run("DUMP", "absent"), "nil");
 });
 
-/** Redis' small sorted sets forget the sign of zero, and so do those of the engine. */
+/** Small sorted sets lose the sign of zero, both in Redis and in the engine. */
 function unsigned({ kind, elements }: Value): Value {
   if (kind !== "zset") return { kind, elements };
   return { kind, elements: elements.map((element) => [element[0]!, (element[1] as number) + 0]) };
 }
 
-test("fields bring their deadlines, and those that have expired stay away", () => {
+test("fields are restored with their deadlines, and expired ones are skipped", () => {
   const later = c.now + 5_000;
   const value: Value = {
     kind: "hash",
@@ -100,7 +100,7 @@ test("fields bring their deadlines, and those that have expired stay away", () =
   assert.equal(c.run("EXISTS", "h"), "0");
 });
 
-test("RESTORE sets the time to live, as a span or as a point", () => {
+test("RESTORE sets a relative or absolute TTL", () => {
   c.run("SET", "s", "v");
   c.run("RPUSH", "l", 1, 2);
   for (const key of ["s", "l"]) {
@@ -117,7 +117,7 @@ test("RESTORE sets the time to live, as a span or as a point", () => {
   }
 });
 
-test("errors come in the order of Redis", () => {
+test("errors are checked in the same order as in Redis", () => {
   c.run("SET", "a", "v");
   const dump = dumpOf("a");
   const bad = Buffer.from(dump);
@@ -157,7 +157,7 @@ test("a damaged payload changes nothing", () => {
   assert.deepEqual([stateHash(c.engine), c.engine.revision], before);
 });
 
-test("values that are too large, or of an unknown type, are refused by name", () => {
+test("values that are too large or of an unknown type are rejected with a specific error", () => {
   const many: Value = { kind: "list", elements: Array(limits.dumpElementsMax + 1).fill("x") };
   assert.match(
     c.run(
@@ -180,7 +180,7 @@ test("values that are too large, or of an unknown type, are refused by name", ()
   assert.match(c.run("DUMP", "l"), /^-TOO_LARGE DUMP takes/);
 });
 
-test("RESTORE remembers how a key was used", () => {
+test("RESTORE keeps a key's access statistics", () => {
   c.run("SET", "a", "v");
   const dump = dumpOf("a");
   c.engine.accesses.begin("lru", c.now);

@@ -23,6 +23,6 @@ test("RESTORE keeps the last digit of integers near 2^53", () => {
   assert.deepEqual(restored(broughtBy.containment), integers);
 });
 
-test("RESTORE in old log entries rounds them as it did", () => {
+test("RESTORE in old log entries still rounds integers near 2^53", () => {
   assert.equal(restored(broughtBy.applications)[0], "9007199254740992");
 });

@@ -16,7 +16,7 @@ beforeEach(() => {
 
 type Field = readonly [number, string | number | Buffer | readonly Field[]];
 
-/** Writes a message of Protocol Buffers. */
+/** Encodes a Protocol Buffers message. */
 function message(...fields: readonly Field[]): Buffer {
   const writer = new ProtobufWriter();
   for (const [field, value] of fields) {
@@ -37,7 +37,7 @@ interface Answer {
   fields: [number, string | number][];
 }
 
-/** Sends a request, and shows the fields of the response; inner messages stay bytes. */
+/** Sends a request and returns the fields of the response. Nested messages are left as bytes. */
 function ask(name: string, ...fields: readonly Field[]): Answer {
   const reply = c.reply("ETCD", name, message(...fields));
   if (reply instanceof ReplyError) throw new Error(reply.message);
@@ -77,7 +77,7 @@ const all: readonly Field[] = [
   [2, Buffer.alloc(1)],
 ];
 
-test("keys of Redis and of etcd are the same", () => {
+test("Redis and etcd clients share the same keys", () => {
   c.run("SET", "b", "1");
   const { revision } = ask("PUT", [1, "a"], [2, "2"]);
   assert.equal(c.run("GET", "a"), '"2"');
@@ -106,7 +106,7 @@ test("ranges: limits, orders, filters, and earlier revisions", () => {
   assert.equal(range([1, "c"], [4, 5]), "c=c@4/4/1 count 1");
 });
 
-test("a transaction compares, then does one of two lists", () => {
+test("a transaction compares, then executes one of two branches", () => {
   const create = (value: string): Answer =>
     ask(
       "TXN",
@@ -152,7 +152,7 @@ test("a transaction compares, then does one of two lists", () => {
   assert.throws(() => ask("TXN", twice, twice), /duplicate key/);
 });
 
-test("a lease takes its keys along, at its time", () => {
+test("a lease expires on time and deletes its keys", () => {
   const id = 77;
   ask("LEASEGRANT", [1, 10], [2, id]);
   ask("PUT", [1, "s/1"], [2, "v"], [3, id]);
@@ -176,7 +176,7 @@ test("a lease takes its keys along, at its time", () => {
   assert.throws(() => ask("LEASEREVOKE", [1, id]), /ETCD 5 etcdserver: requested lease not found/);
 });
 
-test("a lease that was granted elsewhere ends when it would have ended there", () => {
+test("a lease granted elsewhere keeps its original expiry time", () => {
   const id = 77;
   ask("LEASECOPY", [1, 10], [2, id], [3, 4]);
   ask("PUT", [1, "s/1"], [2, "v"], [3, id]);

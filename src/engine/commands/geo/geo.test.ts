@@ -9,7 +9,7 @@ beforeEach(() => {
   c.run("GEOADD", "Sicily", 13.361389, 38.115556, "Palermo", 15.087269, 37.502669, "Catania");
 });
 
-test("places are the scores of a sorted set", () => {
+test("locations are stored as the scores of a sorted set", () => {
   assert.equal(
     c.run("ZRANGE", "Sicily", 0, -1, "WITHSCORES"),
     '["Palermo", "3479099956230698", "Catania", "3479447370796909"]',
@@ -23,7 +23,7 @@ test("places are the scores of a sorted set", () => {
   assert.equal(c.run("GEOADD", "Sicily", 1, 1, "x", 2), "-ERR syntax error");
 });
 
-test("GEOPOS, GEODIST and GEOHASH tell of places, and of absent ones nothing", () => {
+test("GEOPOS, GEODIST and GEOHASH describe locations, and return nothing for missing ones", () => {
   assert.equal(
     c.run("GEOPOS", "Sicily", "Palermo", "nowhere"),
     '[["13.36138933897018433", "38.11555639549629859"], nil]',
@@ -37,7 +37,7 @@ test("GEOPOS, GEODIST and GEOHASH tell of places, and of absent ones nothing", (
   );
 });
 
-test("a search finds the places in a circle or in a box, in the order that is wanted", () => {
+test("a search finds the locations in a circle or box, in the requested order", () => {
   const at = ["FROMLONLAT", 15, 37];
   assert.equal(c.run("GEOSEARCH", "Sicily", ...at, "BYRADIUS", 200, "km", "ASC"), '["Catania", "Palermo"]');
   assert.equal(c.run("GEOSEARCH", "Sicily", ...at, "BYRADIUS", 100, "km"), '["Catania"]');
@@ -55,7 +55,7 @@ test("a search finds the places in a circle or in a box, in the order that is wa
   assert.equal(c.run("EXISTS", "near"), "0");
 });
 
-test("among many places a search finds what a look at each of them finds", () => {
+test("a search among many locations matches a brute-force search", () => {
   let state = 7;
   const random = (): number => {
     state = (Math.imul(state, 1103515245) + 12345) & 0x7fffffff;

@@ -21,7 +21,7 @@ function told(...words: Word[]): string {
 const missing = "-ERR Mandatory argument FIELDS is missing or not at the right position";
 const mismatch = "-ERR The `numfields` parameter must match the number of arguments";
 
-test("HEXPIRE answers for each field what became of it", () => {
+test("HEXPIRE returns a result for each field", () => {
   c.run("HSET", "h", "a", 1, "b", 2, "c", 3);
   assert.equal(told("HPEXPIRE", "h", 1000, "NX", "FIELDS", 1, "a"), "[1] hexpire");
   assert.equal(c.run("HPEXPIRE", "h", 1000, "nx", "fields", 3, "a", "b", "x"), "[0, 1, -2]");
@@ -35,7 +35,7 @@ test("HEXPIRE answers for each field what became of it", () => {
   assert.equal(c.changes("HPEXPIRE", "h", 1, "NX", "FIELDS", 1, "a"), false);
 });
 
-test("a deadline that has passed deletes the field, and the key with the last one", () => {
+test("a past deadline deletes the field, and the key along with its last field", () => {
   c.run("HSET", "h", "a", 1, "b", 2, "c", 3);
   c.run("HEXPIRE", "h", 100, "FIELDS", 1, "c");
   assert.equal(
@@ -46,7 +46,7 @@ test("a deadline that has passed deletes the field, and the key with the last on
   assert.equal(c.run("EXISTS", "h"), "0");
 });
 
-test("HEXPIRE looks at the key, then at the time, then at the fields", () => {
+test("HEXPIRE checks the key, then the time, then the fields", () => {
   const time = (name: string): string => `-ERR invalid expire time in '${name}' command`;
   c.run("SET", "s", "v");
   c.run("HSET", "h", "a", 1);
@@ -74,7 +74,7 @@ test("HEXPIRE looks at the key, then at the time, then at the fields", () => {
   }
 });
 
-test("times are told in whole seconds, of which a begun one counts", () => {
+test("times in seconds are rounded up", () => {
   c.run("HSET", "h", "a", 1, "b", 2);
   c.run("HPEXPIRE", "h", 1001, "FIELDS", 1, "a");
   assert.equal(c.run("HTTL", "h", "FIELDS", 3, "a", "b", "x"), "[2, -1, -2]");
@@ -83,7 +83,7 @@ test("times are told in whole seconds, of which a begun one counts", () => {
   assert.equal(c.run("HPEXPIRETIME", "h", "FIELDS", 1, "a"), `[${c.now + 1001}]`);
 });
 
-test("from its deadline on a field is absent for every reader, and for every writer", () => {
+test("from its deadline on, a field is absent for all reads and writes", () => {
   for (const size of [3, 1000]) {
     c.run("DEL", "h");
     for (let i = 0; i < size; i++) c.run("HSET", "h", `f${i}`, i);
@@ -118,7 +118,7 @@ test("from its deadline on a field is absent for every reader, and for every wri
   }
 });
 
-test("HSET and HPERSIST take a deadline away, HINCRBY keeps it", () => {
+test("HSET and HPERSIST remove a deadline, and HINCRBY keeps it", () => {
   c.run("HSET", "h", "a", 1, "b", 2, "c", 3, "d", 4);
   c.run("HEXPIRE", "h", 10, "FIELDS", 4, "a", "b", "c", "d");
   c.run("HSET", "h", "a", 5);
@@ -131,7 +131,7 @@ test("HSET and HPERSIST take a deadline away, HINCRBY keeps it", () => {
   assert.equal(c.run("OBJECT", "ENCODING", "h"), '"listpackex"');
 });
 
-test("expired fields are removed with one event for their hash, and its key goes with the last one", () => {
+test("expired fields are removed with one event per hash, and the key is deleted with the last one", () => {
   c.run("HSET", "h", "a", 1, "b", 2, "c", 3);
   c.run("HEXPIRE", "h", 1, "FIELDS", 2, "a", "b");
   c.run("HEXPIRE", "h", 2, "FIELDS", 1, "c");

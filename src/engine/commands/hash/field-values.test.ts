@@ -19,13 +19,13 @@ function told(...words: Word[]): string {
   return [c.run(...words), ...events].join(" ");
 }
 
-test("HGETDEL answers the values of fields and deletes them", () => {
+test("HGETDEL returns the values of fields and deletes them", () => {
   assert.equal(told("HGETDEL", "h", "FIELDS", 3, "a", "x", "a"), '["1", nil, nil] hdel');
   assert.equal(told("HGETDEL", "h", "FIELDS", 2, "x", "b"), '[nil, "2"] hdel del');
   assert.equal(told("HGETDEL", "h", "FIELDS", 1, "b"), "[nil]");
 });
 
-test("HGETEX answers the values of fields, and sets or removes their deadlines", () => {
+test("HGETEX returns the values of fields, and sets or removes their deadlines", () => {
   assert.equal(told("HGETEX", "h", "FIELDS", 2, "a", "x"), '["1", nil]');
   assert.equal(told("HGETEX", "h", "EX", 10, "FIELDS", 2, "a", "x"), '["1", nil] hexpire');
   assert.equal(told("HGETEX", "h", "PXAT", c.now + 5, "FIELDS", 1, "b"), '["2"] hexpire');
@@ -38,14 +38,14 @@ test("HGETEX answers the values of fields, and sets or removes their deadlines",
   assert.match(c.run("HGETEX", "h", "EX", 10, "FIELDS"), /^-ERR wrong number of arguments/);
 });
 
-test("options may stand behind the fields", () => {
+test("options may follow the fields", () => {
   assert.equal(told("HSETEX", "h", "FIELDS", 1, "c", 3, "PX", 7, "FNX"), "1 hset hexpire");
   assert.equal(told("HGETEX", "h", "FIELDS", 1, "a", "PX", 5), '["1"] hexpire');
   assert.equal(told("HPEXPIRE", "h", 6, "FIELDS", 2, "a", "b", "NX"), "[0, 1] hexpire");
   assert.equal(c.run("HPTTL", "h", "FIELDS", 4, "a", "b", "c", "PX"), "[5, 6, 7, -2]");
 });
 
-test("HSETEX sets fields with their deadline, or keeps the one that they have", () => {
+test("HSETEX sets fields with a deadline, or keeps their current one", () => {
   assert.equal(told("HSETEX", "h", "EX", 10, "FIELDS", 2, "a", 3, "c", 4), "1 hset hexpire");
   assert.equal(told("HSETEX", "h", "KEEPTTL", "FIELDS", 2, "a", 5, "d", 6), "1 hset");
   assert.equal(c.run("HTTL", "h", "FIELDS", 4, "a", "b", "c", "d"), "[10, -1, 10, -1]");
@@ -56,7 +56,7 @@ test("HSETEX sets fields with their deadline, or keeps the one that they have", 
   assert.equal(told("HSETEX", "new", "PX", 0, "FIELDS", 1, "a", 8), "1 hset hdel del");
 });
 
-test("HSETEX sets all fields or none, as FNX and FXX want it", () => {
+test("HSETEX sets all fields or none, according to FNX and FXX", () => {
   assert.equal(c.run("HSETEX", "h", "FNX", "FIELDS", 2, "c", 3, "a", 3), "0");
   assert.equal(c.run("HSETEX", "h", "FXX", "FIELDS", 2, "a", 3, "c", 3), "0");
   assert.equal(c.run("HGETALL", "h"), '["a", "1", "b", "2"]');
@@ -66,7 +66,7 @@ test("HSETEX sets all fields or none, as FNX and FXX want it", () => {
   assert.equal(c.run("HSETEX", "none", "FNX", "FIELDS", 1, "a", 4), "1");
 });
 
-test("HSETEX refuses what it does not understand before it looks at the key", () => {
+test("HSETEX rejects invalid arguments before it checks the key", () => {
   const count = "-ERR wrong number of arguments";
   const refusals: [string, Word[]][] = [
     ["-ERR unknown argument: XX", ["XX", "FIELDS", 1, "a", 1]],

@@ -8,7 +8,7 @@ beforeEach(() => {
   c = new EngineClient();
 });
 
-test("HSET tells how many fields are new, and HMSET only that it is done", () => {
+test("HSET returns the number of new fields, and HMSET only OK", () => {
   assert.equal(c.run("HSET", "h", "a", 1, "b", 2, "a", 3), "2");
   assert.equal(c.run("HSET", "h", "a", 4, "c", 5), "1");
   assert.equal(c.run("HMSET", "h", "d", 6), "OK");
@@ -17,12 +17,12 @@ test("HSET tells how many fields are new, and HMSET only that it is done", () =>
   assert.equal(c.run("HMSET", "h", "a", 1, "b"), "-ERR wrong number of arguments for 'hmset' command");
 });
 
-test("small collections answer texts of every length, and take a value of the same length in its place", () => {
+test("small collections return strings of any length, and overwrite a value of equal length in place", () => {
   const lengths = [0, 3, 9, 10, 16, 99, 100, 252];
   const texts = lengths.map((length) => "abcd".repeat(63).slice(0, length));
   const list = (words: readonly string[]): string => `[${words.map((word) => `"${word}"`).join(", ")}]`;
   const pairs = texts.flatMap((text) => [text, text]);
-  // 253 bytes and more stand behind a longer length.
+  // Strings of 253 bytes or more have a longer length prefix.
   for (const more of [[], ["e".repeat(253)], ["f".repeat(300)]]) {
     c.run("DEL", "h", "l", "s");
     c.run("HSET", "h", ...pairs, ...more, ...more);
@@ -41,13 +41,13 @@ test("small collections answer texts of every length, and take a value of the sa
   }
 });
 
-test("HSETNX sets a field that is not there, and changes nothing else", () => {
+test("HSETNX sets a missing field, and changes nothing else", () => {
   assert.equal(c.run("HSETNX", "h", "a", 1), "1");
   assert.equal(c.changes("HSETNX", "h", "a", 2), false);
   assert.equal(c.run("HGET", "h", "a"), '"1"');
 });
 
-test("an absent hash is an empty one", () => {
+test("a missing hash is treated as empty", () => {
   assert.equal(c.run("HGET", "h", "a"), "nil");
   assert.equal(c.run("HMGET", "h", "a", "b"), "[nil, nil]");
   assert.equal(c.run("HGETALL", "h"), "[]");
@@ -60,14 +60,14 @@ test("an absent hash is an empty one", () => {
   assert.equal(c.run("HGETALL", "h"), "{}");
 });
 
-test("the last field takes the key along", () => {
+test("deleting the last field deletes the key", () => {
   c.run("HSET", "h", "a", 1, "b", 2);
   assert.equal(c.run("HDEL", "h", "a", "x", "b", "a"), "2");
   assert.equal(c.run("EXISTS", "h"), "0");
   assert.equal(c.changes("HDEL", "h", "a"), false);
 });
 
-test("a key of another type is refused, after the arguments of HINCRBY", () => {
+test("a key of another type is rejected, after HINCRBY has checked its arguments", () => {
   const wrongType = "-WRONGTYPE Operation against a key holding the wrong kind of value";
   c.run("SET", "s", "v");
   for (const words of [
@@ -93,7 +93,7 @@ test("a key of another type is refused, after the arguments of HINCRBY", () => {
   assert.equal(c.run("HINCRBYFLOAT", "s", "a", "x"), "-ERR value is not a valid float");
 });
 
-test("HINCRBY and HINCRBYFLOAT add to a number, and leave the hash alone where they cannot", () => {
+test("HINCRBY and HINCRBYFLOAT add to a number, and leave the hash unchanged on error", () => {
   assert.equal(c.run("HINCRBY", "h", "n", 5), "5");
   assert.equal(c.run("HINCRBYFLOAT", "h", "n", "0.5"), '"5.5"');
   assert.equal(c.run("HINCRBY", "h", "n", 1), "-ERR hash value is not an integer");
@@ -105,7 +105,7 @@ test("HINCRBY and HINCRBYFLOAT add to a number, and leave the hash alone where t
   assert.equal(c.run("EXISTS", "new"), "0");
 });
 
-test("OBJECT ENCODING goes by the limits of Redis, and never back", () => {
+test("OBJECT ENCODING follows the Redis limits, and never converts back", () => {
   const encoding = (key: string): string => c.run("OBJECT", "ENCODING", key);
   c.run("HSET", "h", "f".repeat(64), "v".repeat(64));
   assert.equal(encoding("h"), '"listpack"');

@@ -13,7 +13,7 @@ function fill(from: number, to: number): void {
   for (let i = from; i < to; i++) c.run("HSET", "h", `field:${i}`, `value ${i}`);
 }
 
-test("a small hash has the order in which its fields came", () => {
+test("a small hash keeps insertion order", () => {
   c.run("HSET", "h", "b", 1, "a", 2, "c", 3);
   c.run("HSET", "h", "a", "another");
   assert.equal(c.run("HGETALL", "h"), '["b", "1", "a", "another", "c", "3"]');
@@ -25,7 +25,7 @@ test("a small hash has the order in which its fields came", () => {
   assert.equal(c.run("HGETALL", "h"), '{"b": "1", "a": "another", "c": "3"}');
 });
 
-test("HSCAN looks at the cursor, then at the key, then at its options", () => {
+test("HSCAN checks the cursor, then the key, then its options", () => {
   assert.equal(c.run("HSCAN", "none", "x", "BAD"), "-ERR invalid cursor");
   assert.equal(c.run("HSCAN", "none", 0, "BAD"), '["0", []]');
   c.run("HSET", "h", "a", 1);
@@ -34,7 +34,7 @@ test("HSCAN looks at the cursor, then at the key, then at its options", () => {
   assert.equal(c.run("HSCAN", "h", 0, "COUNT", 0), "-ERR syntax error");
 });
 
-test("HSCAN finds each field that stays exactly once, while others come and go", () => {
+test("HSCAN returns each remaining field exactly once while others are added and deleted", () => {
   fill(0, 1_000);
   const found = new Map<string, number>();
   let cursor = "0";
@@ -52,7 +52,7 @@ test("HSCAN finds each field that stays exactly once, while others come and go",
   for (let i = 0; i < 500; i++) assert.equal(found.get(`field:${i}`), 1, `field:${i}`);
 });
 
-test("HRANDFIELD draws every field, as often as chance has it", () => {
+test("HRANDFIELD picks every field with the expected frequency", () => {
   assert.equal(c.run("HRANDFIELD", "none"), "nil");
   assert.equal(c.run("HRANDFIELD", "none", 3), "[]");
   assert.equal(c.run("HRANDFIELD", "none", -(2 ** 40)), "[]");
@@ -70,7 +70,7 @@ test("HRANDFIELD draws every field, as often as chance has it", () => {
   }
 });
 
-test("HRANDFIELD answers values in pairs in RESP3, and one after the other in RESP2", () => {
+test("HRANDFIELD returns pairs in RESP3 and a flat array in RESP2", () => {
   c.run("HSET", "h", "a", 1);
   assert.equal(c.run("HRANDFIELD", "h"), '"a"');
   assert.equal(c.run("HRANDFIELD", "h", 5, "withvalues"), '["a", "1"]');
@@ -79,7 +79,7 @@ test("HRANDFIELD answers values in pairs in RESP3, and one after the other in RE
   assert.equal(c.run("HRANDFIELD", "h", -2, "withvalues"), '[["a", "1"], ["a", "1"]]');
 });
 
-test("HRANDFIELD refuses counts in the words of Redis", () => {
+test("HRANDFIELD rejects invalid counts with the Redis error messages", () => {
   const run = (...words: (string | number)[]): string => c.run("HRANDFIELD", "h", ...words);
   c.run("HSET", "h", "a", 1);
   assert.equal(run("x"), "-ERR value is not an integer or out of range");
@@ -92,7 +92,7 @@ test("HRANDFIELD refuses counts in the words of Redis", () => {
   assert.equal(run(1, "withvalues", "x"), "-ERR syntax error");
 });
 
-test("HRANDFIELD draws the same on every member inside a transaction", () => {
+test("HRANDFIELD in a transaction picks the same fields on every member", () => {
   const other = new EngineClient();
   for (const client of [c, other]) for (let i = 0; i < 500; i++) client.run("HSET", "h", i, "value");
   c.run("HRANDFIELD", "h");
@@ -104,7 +104,7 @@ test("HRANDFIELD draws the same on every member inside a transaction", () => {
   assert.deepEqual(c.transaction(...commands), other.transaction(...commands));
 });
 
-test("a listing that would be too long is refused, and HSCAN goes through the hash", () => {
+test("a listing that would be too long is rejected, but HSCAN can iterate over the hash", () => {
   const value = Buffer.alloc(limits.elementBytesMax);
   for (let i = 0; i < 17; i++) c.run("HSET", "h", i, value);
   assert.equal(

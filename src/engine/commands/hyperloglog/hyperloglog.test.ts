@@ -9,7 +9,7 @@ beforeEach(() => {
   c = new EngineClient();
 });
 
-/** What Redis 7.0.15 holds after PFADD k a b c, and what it makes of it with PFCOUNT. */
+/** The value in Redis 7.0.15 after PFADD k a b c, and after a subsequent PFCOUNT. */
 const changed = "48594c4c010000000000000000000080" + "60f38050b1844bfb80425a";
 const counted = "48594c4c010000000300000000000000" + "60f38050b1844bfb80425a";
 
@@ -24,7 +24,7 @@ function numbers(from: number, to: number): number[] {
   return Array.from({ length: to - from }, (_, i) => from + i);
 }
 
-test("PFADD and PFMERGE leave the bytes that Redis leaves", () => {
+test("PFADD and PFMERGE store the same bytes as Redis", () => {
   assert.equal(c.run("PFADD", "k", "a", "b", "c"), "1");
   assert.equal(hex("k"), changed);
   assert.equal(c.run("PFMERGE", "copy", "k", "absent"), "OK");
@@ -32,7 +32,7 @@ test("PFADD and PFMERGE leave the bytes that Redis leaves", () => {
   assert.equal(c.run("OBJECT", "ENCODING", "copy"), '"raw"');
 });
 
-test("PFADD answers whether a register changed, and a new key is a change", () => {
+test("PFADD returns whether a register changed, and a new key counts as a change", () => {
   assert.equal(c.run("PFADD", "k"), "1");
   assert.equal(c.run("PFCOUNT", "k"), "0");
   assert.equal(c.run("PFADD", "k"), "0");
@@ -40,7 +40,7 @@ test("PFADD answers whether a register changed, and a new key is a change", () =
   assert.equal(c.changes("PFADD", "k", "a"), false);
 });
 
-test("PFCOUNT uses the estimate that Redis has left, and writes none", () => {
+test("PFCOUNT uses an estimate cached by Redis, but never writes one", () => {
   c.run("SET", "k", Buffer.from(changed, "hex"));
   assert.equal(c.changes("PFCOUNT", "k"), false);
   assert.equal(c.run("PFCOUNT", "k"), "3");
@@ -54,7 +54,7 @@ test("PFCOUNT uses the estimate that Redis has left, and writes none", () => {
   assert.equal(c.run("PFCOUNT", "k"), "4");
 });
 
-test("the dense form follows at 3,000 bytes, counts the same, and keeps the deadline", () => {
+test("conversion to the dense encoding at 3,000 bytes keeps the count and the deadline", () => {
   c.run("PFADD", "k");
   c.run("EXPIRE", "k", 100);
   c.run("PFADD", "dense");
@@ -84,7 +84,7 @@ test("a merge has a dense result if one of its keys is dense, and estimates the 
   assert.equal(c.run("PFCOUNT", "empty"), "0");
 });
 
-test("a value that is no HyperLogLog is refused", () => {
+test("a value that is not a HyperLogLog is rejected", () => {
   c.run("SET", "text", "HYLL");
   c.run("SET", "number", 1);
   c.run("PFADD", "k", "a");
@@ -105,7 +105,7 @@ test("a value that is no HyperLogLog is refused", () => {
   }
 });
 
-test("a HyperLogLog with a register too many or too few is corrupted, and stays as it is", () => {
+test("a HyperLogLog with one register too many or too few is reported as corrupted and left unchanged", () => {
   c.run("PFADD", "k", "a", "b", "c");
   c.run("COPY", "k", "more");
   c.run("APPEND", "more", "\0");

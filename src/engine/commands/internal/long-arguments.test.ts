@@ -20,7 +20,10 @@ const value = Buffer.from(Array.from({ length: 400_001 }, (_, i) => i % 251));
 const partBytes = 100_000;
 let ids = 0;
 
-/** Brings a command in parts, as a member does. `long` is the index of the long word. Returns the reply of the last entry. */
+/**
+ * Submits a command in parts, as a member does. `long` is the index of the long argument. Returns the reply
+ * of the last entry.
+ */
 function inParts(
   client: EngineClient,
   words: readonly Word[],
@@ -41,7 +44,7 @@ function inParts(
   return client.run("KVORUM", "JOIN", id, long, ...words.with(long, ""));
 }
 
-test("a command whose argument came in parts does what it does alone", () => {
+test("a command whose argument arrived in parts behaves like one that arrived whole", () => {
   const [whole, parted] = [newest(), newest()];
   const shown = `"${value.toString("latin1")}"`;
   const commands: readonly (readonly [number, ...Word[]])[] = [
@@ -69,7 +72,7 @@ test("a command whose argument came in parts does what it does alone", () => {
   assert.equal(parted.run("LINDEX", "list", 0), shown);
 });
 
-test("ranges, history and leases know a key whose value came in parts", () => {
+test("ranges, history and leases include a key whose value arrived in parts", () => {
   const client = newest();
   client.run("ETCD", "KEEP", "");
   const lease = client.run("LEASE", "GRANT", 1_000);
@@ -83,7 +86,7 @@ test("ranges, history and leases know a key whose value came in parts", () => {
   assert.equal(client.run("EXISTS", "a", "b"), "2");
 });
 
-test("a snapshot has the parts that have come, and the rest may follow", () => {
+test("a snapshot contains the parts received so far, and the rest may follow", () => {
   const client = newest();
   client.run("SET", "k", "old");
   let image: Image | undefined;
@@ -124,7 +127,7 @@ function roomOf(...words: readonly (string | Buffer)[]): number {
   return reservedBytes(encodeArguments(words.map((word) => Buffer.from(word))), 2, 1);
 }
 
-test("parts that lack others, or have expired, are refused, and nothing is applied", () => {
+test("incomplete or expired parts are rejected, and nothing is applied", () => {
   const client = newest();
   const part = (offset: number): string => client.run("KVORUM", "PART", "x", 40, 8, offset, "abcd");
   assert.match(part(4), /^-BUSY /);

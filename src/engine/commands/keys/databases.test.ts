@@ -20,7 +20,7 @@ function inDb(db: number, ...words: string[]): string {
   return reply;
 }
 
-test("a key lives in its database alone", () => {
+test("a key exists only in its own database", () => {
   c.run("SET", "k", "zero");
   assert.equal(inDb(15, "GET", "k"), "nil");
   inDb(15, "SET", "k", "fifteen");
@@ -28,7 +28,7 @@ test("a key lives in its database alone", () => {
   assert.equal(inDb(15, "DBSIZE"), "1");
 });
 
-test("COPY copies value and deadline, and replaces only where it is told to", () => {
+test("COPY copies the value and deadline, and overwrites only with REPLACE", () => {
   c.run("SET", "a", "v", "PX", 100);
   assert.equal(c.run("COPY", "a", "b"), "1");
   assert.equal(c.run("PTTL", "b"), "100");
@@ -96,7 +96,7 @@ test("SWAPDB names the index that is wrong", () => {
   assert.equal(c.run("SWAPDB", -1, 1), outOfRange);
 });
 
-test("DBSIZE counts what can be seen", () => {
+test("DBSIZE counts only visible keys", () => {
   c.run("MSET", "a", 1, "b", 2);
   c.run("SET", "c", 3, "PX", 1);
   assert.equal(c.run("DBSIZE"), "3");
@@ -122,7 +122,7 @@ test("FLUSHDB empties one database, FLUSHALL all", () => {
   assert.equal(c.run("FLUSHDB", "ASYNC", "SYNC"), "-ERR syntax error");
 });
 
-test("what is written after a flush does not mix with what was there", () => {
+test("data written after a flush does not mix with the flushed data", () => {
   for (let round = 0; round < 3; round++) {
     for (let i = 0; i < 5000; i++) c.run("SET", `k${i}`, `${round}`.repeat((i * 13) % 700), "EX", 100);
     for (let i = 0; i < 5000; i++) {

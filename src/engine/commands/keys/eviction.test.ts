@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EngineClient } from "../../../../test/support/engine/harness.ts";
 
-test("a chosen key stays if it has lost its deadline or got a lease since", () => {
+test("a key chosen for eviction stays if it has since lost its deadline or gained a lease", () => {
   const c = new EngineClient();
   c.run("SET", "kept", "v");
   c.run("SET", "volatile", "v", "EX", 100);

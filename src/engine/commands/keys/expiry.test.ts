@@ -11,7 +11,7 @@ beforeEach(() => {
 
 const notAnInteger = "-ERR value is not an integer or out of range";
 
-test("a deadline is set by span or by point, in seconds or milliseconds", () => {
+test("a deadline can be relative or absolute, in seconds or milliseconds", () => {
   for (const [command, time] of [
     ["EXPIRE", 10],
     ["PEXPIRE", 10_000],
@@ -29,7 +29,7 @@ test("a deadline is set by span or by point, in seconds or milliseconds", () => 
   assert.equal(c.run("EXPIRE", "absent", 10), "0");
 });
 
-test("seconds are rounded to the nearest", () => {
+test("times are rounded to the nearest second", () => {
   c.run("PEXPIRE", "k", 1499);
   assert.equal(c.run("TTL", "k"), "1");
   assert.equal(c.run("EXPIRETIME", "k"), String(c.now / 1000 + 1));
@@ -40,14 +40,14 @@ test("seconds are rounded to the nearest", () => {
   assert.equal(c.run("TTL", "k"), "0");
 });
 
-test("without a key the times are -2, without a deadline -1", () => {
+test("the TTL is -2 for a missing key and -1 for a key without a deadline", () => {
   for (const command of ["TTL", "PTTL", "EXPIRETIME", "PEXPIRETIME"]) {
     assert.equal(c.run(command, "absent"), "-2");
     assert.equal(c.run(command, "k"), "-1");
   }
 });
 
-test("PERSIST takes the deadline away", () => {
+test("PERSIST removes the deadline", () => {
   assert.equal(c.run("PERSIST", "k"), "0");
   assert.equal(c.run("PERSIST", "absent"), "0");
   assert.equal(c.changes("PERSIST", "k"), false);
@@ -67,7 +67,7 @@ test("a deadline that has passed already removes the key", () => {
   }
 });
 
-test("NX, XX, GT and LT decide against the deadline that is there", () => {
+test("NX, XX, GT and LT are evaluated against the current deadline", () => {
   assert.equal(c.run("EXPIRE", "k", 10, "XX"), "0");
   assert.equal(c.run("EXPIRE", "k", 10, "GT"), "0");
   assert.equal(c.run("EXPIRE", "k", 10, "nx"), "1");
@@ -86,7 +86,7 @@ test("NX, XX, GT and LT decide against the deadline that is there", () => {
   assert.equal(c.changes("EXPIRE", "k", 5, "XX"), false);
 });
 
-test("conditions that contradict each other are refused before all else", () => {
+test("conflicting conditions are rejected before any other check", () => {
   const rivals = "-ERR NX and XX, GT or LT options at the same time are not compatible";
   for (const pair of ["NX XX", "GT NX", "NX LT", "LT NX GT"]) {
     assert.equal(c.run("EXPIRE", "k", "a", ...pair.split(" ")), rivals, pair);
@@ -96,7 +96,7 @@ test("conditions that contradict each other are refused before all else", () => 
   assert.equal(c.run("EXPIRE", "k", "a", "foo"), "-ERR Unsupported option foo");
 });
 
-test("a time that is no number, or too large, is refused, whether there is a key or not", () => {
+test("a non-numeric or too large time is rejected, whether or not the key exists", () => {
   for (const key of ["k", "absent"]) {
     for (const command of ["expire", "pexpire", "expireat", "pexpireat"]) {
       const invalid = `-ERR invalid expire time in '${command}' command`;
@@ -122,13 +122,13 @@ test("expired keys are removed by the engine in the order of their deadlines", (
   assert.equal(c.run("GET", "k"), '"v"');
 });
 
-/** A client of an engine that goes by the newest version, with wall time so far ahead of cluster time. */
+/** A client of an engine at the newest version, with wall time ahead of cluster time by the given amount. */
 function corrected(wallAheadMs: number): void {
   c.engine.raiseVersion(2);
   assert.ok(c.engine.setWallAhead(wallAheadMs));
 }
 
-test("after a correction of wall time a point of the calendar is where the client said, and a span as long", () => {
+test("after a wall time correction, absolute deadlines keep their timestamp and relative ones their duration", () => {
   corrected(0);
   const point = c.now + 60_000;
   c.run("SET", "point", "v", "PXAT", point);
@@ -145,7 +145,7 @@ test("after a correction of wall time a point of the calendar is where the clien
   assert.equal(c.run("EXISTS", "span"), "0");
 });
 
-test("whatever keeps or copies a deadline keeps its kind", () => {
+test("commands that keep or copy a deadline preserve its kind", () => {
   corrected(0);
   const keeping = [
     ["SET", "k", "w", "KEEPTTL"],
@@ -189,7 +189,7 @@ test("a new deadline replaces one of the other kind, in either direction", () =>
   assert.equal(c.engine.earliestDeadline, Number.POSITIVE_INFINITY);
 });
 
-test("GT and LT compare a span with a point of the calendar at the same time", () => {
+test("GT and LT compare relative and absolute deadlines on a common time base", () => {
   corrected(-3_600_000);
   c.run("SET", "k", "v", "PX", 1000);
   const wallNow = c.now - 3_600_000;
@@ -201,7 +201,7 @@ test("GT and LT compare a span with a point of the calendar at the same time", (
   assert.equal(c.run("PTTL", "k"), "1000");
 });
 
-test("a key that has ended does not come back when wall time is set back before it is removed", () => {
+test("an expired key does not reappear if wall time is set back before it is removed", () => {
   corrected(0);
   for (let i = 0; i < 5; i++) c.run("SET", i, "v", "PXAT", c.now + 1000 + i);
   assert.ok(c.engine.setWallAhead(5000));
@@ -214,7 +214,7 @@ test("a key that has ended does not come back when wall time is set back before 
   assert.equal(c.run("EXISTS", 0, 1, 2, 3, 4), "0");
 });
 
-test("by the first version of the engine all deadlines go by cluster time", () => {
+test("in the first engine version, all deadlines use cluster time", () => {
   c.run("SET", "k", "v", "PXAT", c.now + 1000);
   c.engine.raiseVersion(2);
   c.engine.setWallAhead(900);

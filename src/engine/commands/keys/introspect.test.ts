@@ -9,7 +9,7 @@ beforeEach(() => {
   c = new EngineClient();
 });
 
-test("OBJECT ENCODING tells what Redis would", () => {
+test("OBJECT ENCODING reports the same encoding as Redis", () => {
   const encodings: readonly (readonly [string, string])[] = [
     ["", "embstr"],
     ["0", "int"],
@@ -26,7 +26,7 @@ test("OBJECT ENCODING tells what Redis would", () => {
   assert.equal(c.run("OBJECT", "ENCODING", "absent"), "nil");
 });
 
-test("a value that was edited is raw until it is set anew, under every name", () => {
+test("an edited value stays raw until it is set again, under any name", () => {
   const encoding = (key: string): string => c.run("OBJECT", "ENCODING", key);
   c.run("APPEND", "k", "5");
   assert.equal(encoding("k"), '"int"');
@@ -46,7 +46,7 @@ test("a value that was edited is raw until it is set anew, under every name", ()
   assert.equal(encoding("made"), '"raw"');
 });
 
-test("OBJECT ENCODING goes by the limits of this node, and in a transaction by those that all members share", () => {
+test("OBJECT ENCODING uses this node's limits, but in a transaction those shared by all members", () => {
   const encoding = (key: string): string => c.run("OBJECT", "ENCODING", key);
   c.run("HSET", "h", "f", "v".repeat(20));
   c.run("SADD", "numbers", 1, 2, 3);
@@ -72,7 +72,7 @@ test("OBJECT ENCODING goes by the limits of this node, and in a transaction by t
   assert.equal(encoding("h"), '"listpack"');
 });
 
-test("in a transaction no answer depends on what one member knows", () => {
+test("in a transaction no reply depends on member-local state", () => {
   c.engine.eviction.setPolicy("allkeys-lfu");
   c.run("SET", "k", "v");
   assert.match(c.run("OBJECT", "FREQ", "k"), /^\d+$/);
@@ -82,14 +82,14 @@ test("in a transaction no answer depends on what one member knows", () => {
   assert.equal(idle, "0");
 });
 
-test("what has outgrown a form stays so, also under lower limits", () => {
+test("a value that has outgrown an encoding stays converted, also under lower limits", () => {
   c.run("SADD", "s", 1, 2, "word");
   c.run("SREM", "s", "word");
   c.engine.forms = { ...defaultEncodingLimits, setBytes: 32 };
   assert.equal(c.run("OBJECT", "ENCODING", "s"), '"listpack"');
 });
 
-test("OBJECT REFCOUNT takes small whole numbers for shared", () => {
+test("OBJECT REFCOUNT reports small integers as shared", () => {
   c.run("MSET", "a", 9999, "b", 10_000, "c", -1, "d", "x");
   assert.equal(c.run("OBJECT", "REFCOUNT", "a"), "2147483647");
   for (const key of ["b", "c", "d"]) assert.equal(c.run("OBJECT", "REFCOUNT", key), "1");
@@ -98,7 +98,7 @@ test("OBJECT REFCOUNT takes small whole numbers for shared", () => {
   assert.equal(c.run("OBJECT", "REFCOUNT", "absent"), "nil");
 });
 
-test("OBJECT FREQ and IDLETIME answer without knowing of any access", () => {
+test("OBJECT FREQ and IDLETIME reply even if no access was recorded", () => {
   assert.equal(c.run("OBJECT", "FREQ", "absent"), "nil");
   assert.equal(c.run("OBJECT", "IDLETIME", "absent"), "nil");
   c.now += 100_000;
@@ -138,7 +138,7 @@ test("MEMORY USAGE is the same for a brief history and a long one", () => {
   assert.deepEqual([...usages], ["42"]);
 });
 
-test("MEMORY USAGE looks at its options before the key", () => {
+test("MEMORY USAGE checks its options before the key", () => {
   assert.equal(c.run("MEMORY", "USAGE", "absent", "foo"), "-ERR syntax error");
   assert.equal(c.run("MEMORY", "USAGE", "absent", "SAMPLES"), "-ERR syntax error");
   assert.equal(c.run("MEMORY", "USAGE", "absent", "SAMPLES", -1), "-ERR syntax error");
@@ -148,7 +148,7 @@ test("MEMORY USAGE looks at its options before the key", () => {
   );
 });
 
-test("the memory that MEMORY USAGE tells of all keys is about what the engine holds", () => {
+test("MEMORY USAGE summed over all keys is close to the engine's memory use", () => {
   for (let i = 0; i < 50_000; i++) c.run("SET", `key:${i}`, "x".repeat(i % 100));
   let told = 0;
   for (let i = 0; i < 50_000; i++) told += Number(c.run("MEMORY", "USAGE", `key:${i}`));

@@ -20,7 +20,7 @@ function fill(count: number): void {
   for (let i = 0; i < count; i++) c.run("SET", `key:${i}`, "v");
 }
 
-test("KEYS gives all keys that match", () => {
+test("KEYS returns all matching keys", () => {
   c.run("MSET", "one", 1, "two", 2, "three", 3, "", 0);
   assert.deepEqual(keys("*"), ["", "one", "three", "two"]);
   assert.deepEqual(keys("t*"), ["three", "two"]);
@@ -28,7 +28,7 @@ test("KEYS gives all keys that match", () => {
   assert.deepEqual(keys("x*"), []);
 });
 
-test("KEYS with a plain name looks it up", () => {
+test("KEYS with a literal pattern does a direct lookup", () => {
   c.run("SET", "one", 1, "PX", 5);
   assert.deepEqual(keys("one"), ["one"]);
   assert.deepEqual(keys("on"), []);
@@ -37,7 +37,7 @@ test("KEYS with a plain name looks it up", () => {
   assert.deepEqual(keys("*"), []);
 });
 
-test("KEYS over a large database is answered in slices, whole", () => {
+test("KEYS on a large database runs in slices and returns all keys", () => {
   const count = limits.keysPerSlice * 2 + 5000;
   fill(count);
   assert.equal(keys("*").length, count);
@@ -50,7 +50,7 @@ test("KEYS over a large database is answered in slices, whole", () => {
   assert.equal(c.turns, 1);
 });
 
-test("between the slices of KEYS other commands change what they like", () => {
+test("other commands may make any change between the slices of KEYS", () => {
   const count = limits.keysPerSlice * 3;
   fill(count);
   const out = new ReplyWriter();
@@ -67,7 +67,7 @@ test("between the slices of KEYS other commands change what they like", () => {
   assert.ok(!out.buffer.toString("latin1", 0, out.length).includes("other"));
 });
 
-test("a flush between the slices ends the walk", () => {
+test("a flush between slices ends the iteration", () => {
   fill(limits.keysPerSlice * 2);
   const out = new ReplyWriter();
   const args = encodeArguments([Buffer.from("KEYS"), Buffer.from("nothing*")]);
@@ -77,7 +77,7 @@ test("a flush between the slices ends the walk", () => {
   assert.equal(out.buffer.toString("latin1", 0, out.length), "*0\r\n");
 });
 
-test("in a transaction KEYS is for small databases", () => {
+test("in a transaction KEYS is limited to small databases", () => {
   fill(100);
   assert.match(c.transaction(["KEYS", "key:?"])[0]!, /^\["key:\d"(, "key:\d"){9}\]$/);
   fill(limits.keysPerSlice + 100);
@@ -87,7 +87,7 @@ test("in a transaction KEYS is for small databases", () => {
   ]);
 });
 
-test("KEYS that would answer more than a connection may hold is refused", () => {
+test("KEYS is rejected if its reply would exceed the connection's limit", () => {
   const long = ".".repeat(limits.keyBytesMax - 8);
   const count = Math.ceil(limits.outputBytesMax / limits.keyBytesMax) + 10;
   for (let i = 0; i < count; i++) c.run("SET", `${String(i).padStart(8)}${long}`, "");
@@ -98,7 +98,7 @@ test("KEYS that would answer more than a connection may hold is refused", () => 
   assert.equal((c.reply("KEYS", "   1*") as Buffer[]).length, 0);
 });
 
-test("RANDOMKEY finds every key sooner or later, and only those that are there", () => {
+test("RANDOMKEY eventually returns every key, and only existing ones", () => {
   assert.equal(c.run("RANDOMKEY"), "nil");
   fill(20);
   const found = new Set<string>();

@@ -22,7 +22,7 @@ test("EXISTS and TOUCH count a key as often as it is named", () => {
   assert.equal(c.run("TOUCH", "a", "b", "a", "absent"), "3");
 });
 
-test("TYPE knows strings and nothing", () => {
+test("TYPE reports strings and missing keys", () => {
   c.run("SET", "a", 1);
   assert.equal(c.run("TYPE", "a"), "string");
   assert.equal(c.run("TYPE", "absent"), "none");
@@ -37,7 +37,7 @@ test("an expired key is not counted, not removed by name, and has no type", () =
   assert.equal(c.run("DEL", "a"), "0");
 });
 
-test("RENAME moves value and deadline over whatever was there", () => {
+test("RENAME moves the value and deadline, overwriting the destination", () => {
   const large = "x".repeat(300_000);
   c.run("SET", "a", large, "PX", 100);
   c.run("SET", "b", "old");
@@ -59,7 +59,7 @@ test("RENAME takes an expired key's name", () => {
   assert.equal(c.run("TTL", "gone"), "-1");
 });
 
-test("RENAME to its own name does nothing, but wants the key", () => {
+test("RENAME to the same name does nothing, but requires the key to exist", () => {
   assert.equal(c.run("RENAME", "a", "a"), "-ERR no such key");
   c.run("SET", "a", 1);
   assert.equal(c.changes("RENAME", "a", "a"), false);

@@ -23,7 +23,7 @@ function scan(cursor: string, ...options: (string | number)[]): Page {
   return { cursor: String(next), keys: keys.map(String) };
 }
 
-/** Every key that a whole scan gives, as often as it gives it. */
+/** All keys that a full scan returns, including duplicates. */
 function scanAll(...options: (string | number)[]): string[] {
   const found: string[] = [];
   let cursor = "0";
@@ -41,7 +41,7 @@ function fill(from: number, to: number): string[] {
   return names;
 }
 
-test("a whole scan gives every key once", () => {
+test("a full scan returns every key once", () => {
   const names = fill(0, 1000).sort();
   assert.deepEqual(scanAll(), names);
   assert.deepEqual(scanAll("COUNT", 1), names);
@@ -61,21 +61,21 @@ test("COUNT bounds the work of one call", () => {
   assert.deepEqual(scan("0", "COUNT", 100, "MATCH", "nothing*").keys, []);
 });
 
-test("COUNT is cut to the limit", () => {
+test("COUNT is capped at the limit", () => {
   fill(0, limits.scanCountMax + 1000);
   const page = scan("0", "COUNT", "1000000");
   assert.ok(page.keys.length < limits.scanCountMax + 20);
   assert.notEqual(page.cursor, "0");
 });
 
-test("one call gives no more bytes than one turn should send", () => {
+test("one call returns no more bytes than one event loop iteration should send", () => {
   for (let i = 0; i < 40; i++) c.run("SET", String(i).padEnd(limits.keyBytesMax, "."), "v");
   const page = scan("0", "COUNT", 1000);
   assert.ok(page.keys.length < 30);
   assert.equal(scanAll("COUNT", 1000).length, 40);
 });
 
-test("a scan takes no buffer of its own", (t) => {
+test("a scan allocates no buffer of its own", (t) => {
   fill(0, 1000);
   const cursor = scan("0").cursor;
   const args = encodeArguments(["SCAN", cursor, "COUNT", "5"].map((word) => Buffer.from(word)));
@@ -87,7 +87,7 @@ test("a scan takes no buffer of its own", (t) => {
   assert.ok(out.length > 0);
 });
 
-test("a scan that is refused leaves nothing for the next one", () => {
+test("a rejected scan leaves no state for the next one", () => {
   fill(0, 3);
   c.run("SET", "a".repeat(limits.keyBytesMax), "v");
   c.run("SCAN", 0, "MATCH", `*${"a".repeat(1000)}b`);
@@ -103,14 +103,14 @@ test("MATCH and TYPE filter", () => {
   assert.deepEqual(scanAll("TYPE", "nonsense"), []);
 });
 
-test("expired keys are not given", () => {
+test("expired keys are not returned", () => {
   fill(0, 50);
   for (let i = 0; i < 50; i += 2) c.run("PEXPIRE", `k${i}`, 5);
   c.now += 5;
   assert.equal(scanAll().length, 25);
 });
 
-test("a key that is there all the time is given once, however the table grows and shrinks", () => {
+test("a key present throughout a scan is returned once, however the table grows and shrinks", () => {
   const stay = fill(0, 2000);
   const found: string[] = [];
   let cursor = "0";
@@ -145,7 +145,7 @@ test("cursors are read as strtoul reads them", () => {
   }
 });
 
-test("options that are wrong are refused", () => {
+test("invalid options are rejected", () => {
   assert.equal(c.run("SCAN", 0, "COUNT", 0), "-ERR syntax error");
   assert.equal(c.run("SCAN", 0, "COUNT", -5), "-ERR syntax error");
   assert.equal(c.run("SCAN", 0, "COUNT", "a"), "-ERR value is not an integer or out of range");
@@ -154,7 +154,7 @@ test("options that are wrong are refused", () => {
   }
 });
 
-test("a pattern over the limit is refused, whatever it says", () => {
+test("a pattern over the limit is rejected, whatever its content", () => {
   fill(0, 3);
   const error = `-TOO_LARGE a pattern may have ${limits.patternBytesMax} bytes`;
   for (const pattern of ["[", "*", "k"]) {

@@ -6,7 +6,7 @@ import { Span } from "../../storage/trees/item.ts";
 import { ScoredMembers } from "../sorted-set/scored-members.ts";
 import { sortByWords } from "./sort-by-words.ts";
 
-/** Texts that differ in their ends, in zero bytes, or not at all. */
+/** Strings that differ in their suffixes, in zero bytes, or not at all. */
 function textOf(chance: Chance): Buffer {
   const start = chance.pick(["", "", "member:", "a", "a\0", "a\0\0\0"]);
   return Buffer.from(
@@ -35,7 +35,7 @@ function finish<T>(steps: Generator<unknown, T>): { readonly result: T; readonly
   }
 }
 
-test("members are sorted by scores and bytes, and equal ones stay in their order, with any pauses", () => {
+test("sorting by score and bytes is stable, wherever it pauses", () => {
   const chance = new Chance(3);
   for (let round = 0; round < 80; round++) {
     const count = chance.pick([0, 1, 15, 40, 500, 6_000]);
@@ -56,7 +56,7 @@ test("members are sorted by scores and bytes, and equal ones stay in their order
   }
 });
 
-test("the other direction keeps the order of equal ones, too", () => {
+test("sorting in reverse is stable too", () => {
   const numbers = Array.from({ length: 3_000 }, (_, i) => (i * 7919) % 100);
   const things = {
     leastWords: 1,

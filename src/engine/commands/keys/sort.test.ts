@@ -19,7 +19,7 @@ test("SORT orders numbers, texts, and elements by the values of other keys", () 
   assert.equal(c.run("SORT", "l", "BY", "nosort"), '["3", "10", "1", "2"]');
 });
 
-test("SORT … STORE writes a list in the place of any value, and removes the key without elements", () => {
+test("SORT … STORE replaces any value with a list, and deletes the key if the result is empty", () => {
   const c = new EngineClient();
   c.run("SADD", "s", "b", "a", "c");
   c.run("SET", "to", "v");

@@ -11,14 +11,14 @@ beforeEach(() => {
   c = new EngineClient();
 });
 
-/** Runs commands in the words of a shell, and compares each reply. */
+/** Runs commands written as shell lines, and compares each reply. */
 function says(...lines: readonly (readonly [command: string, reply: string])[]): void {
   for (const [command, reply] of lines) assert.equal(c.run(...command.split(" ")), reply, command);
 }
 
 const all = (key = "l"): string => c.run("LRANGE", key, 0, -1);
 
-test("elements are added and taken at both ends", () => {
+test("elements are pushed and popped at both ends", () => {
   says(
     ["LPUSHX l a", "0"],
     ["RPUSH l a b c", "3"],
@@ -84,7 +84,7 @@ test("LINSERT, LREM and LPOS look for equal elements", () => {
   );
 });
 
-test("an element moves to another list, or turns round in its own", () => {
+test("an element moves to another list, or rotates within its own", () => {
   says(
     ["RPUSH l a b c", "3"],
     ["LMOVE l m LEFT RIGHT", '"a"'],
@@ -104,7 +104,7 @@ test("an element moves to another list, or turns round in its own", () => {
   assert.equal(all("m"), '["b", "a", "c"]');
 });
 
-test("LMPOP takes elements out of the first list that has any", () => {
+test("LMPOP pops from the first non-empty list", () => {
   says(
     ["RPUSH l a b c", "3"],
     ["LMPOP 2 absent l RIGHT COUNT 2", '["l", ["c", "b"]]'],
@@ -117,7 +117,7 @@ test("LMPOP takes elements out of the first list that has any", () => {
   );
 });
 
-test("a key that holds something else is left alone", () => {
+test("a key of another type is left unchanged", () => {
   c.run("SET", "s", "v");
   c.run("RPUSH", "l", "a");
   const commands = [
@@ -139,7 +139,7 @@ test("a key that holds something else is left alone", () => {
   assert.equal(all(), '["a"]');
 });
 
-test("elements that are too many for one reply stay where they are", () => {
+test("elements are not popped if they do not fit in one reply", () => {
   const element = Buffer.alloc(limits.elementBytesMax);
   for (let i = 0; i < 17; i++) c.run("RPUSH", "l", element);
   const wouldAnswer = `would answer more than ${limits.listingBytesMax} bytes`;
@@ -154,7 +154,7 @@ test("elements that are too many for one reply stay where they are", () => {
   assert.equal(c.run("LLEN", "l"), "2");
 });
 
-test("OBJECT ENCODING tells the form that a list of this length has in Redis", () => {
+test("OBJECT ENCODING reports the encoding that Redis uses for a list of this length", () => {
   c.run("RPUSH", "l", ...Array.from({ length: 1600 }, (_, i) => i + 200));
   assert.equal(c.run("OBJECT", "ENCODING", "l"), '"listpack"');
   c.run("RPUSH", "l", "x".repeat(4000));
@@ -163,7 +163,7 @@ test("OBJECT ENCODING tells the form that a list of this length has in Redis", (
   assert.equal(c.run("OBJECT", "ENCODING", "one"), '"quicklist"');
 });
 
-test("long lists do the same as an array", () => {
+test("long lists behave like an array", () => {
   const model: string[] = [];
   let state = 7;
   const below = (end: number): number => {

@@ -43,7 +43,7 @@ const operations: Readonly<Record<string, (sources: readonly Source[]) => string
 
 const list = (reply: unknown): string[] => (reply as Buffer[]).map(String);
 
-test("sets of all sizes are united, intersected and subtracted as a model does", () => {
+test("union, intersection and difference of sets of all sizes match a model", () => {
   const chance = new Chance(7);
   const client = new EngineClient();
   for (let round = 0; round < 12; round++) {
@@ -61,7 +61,7 @@ test("sets of all sizes are united, intersected and subtracted as a model does",
       assert.deepEqual(list(client.reply("SMEMBERS", "t")).sort(), expected);
       assert.equal(client.run("SMEMBERS", "t"), client.run("SMEMBERS", "at once"));
       assert.equal(client.run("OBJECT", "ENCODING", "t"), client.run("OBJECT", "ENCODING", "at once"));
-      // The new set is searched and changed as any other.
+      // The new set can be searched and modified like any other.
       for (const member of expected.slice(0, 20)) assert.equal(client.run("SREM", "t", member), "1");
       assert.equal(client.run("SCARD", "t"), `${Math.max(0, expected.length - 20)}`);
       if (name === "inter")
@@ -76,7 +76,7 @@ const aggregates = {
   MAX: (a: number, b: number) => Math.max(a, b),
 };
 
-test("sorted sets of all sizes are united, intersected and subtracted as a model does", () => {
+test("union, intersection and difference of sorted sets of all sizes match a model", () => {
   const chance = new Chance(9);
   const client = new EngineClient();
   for (let round = 0; round < 12; round++) {
@@ -115,7 +115,7 @@ test("sorted sets of all sizes are united, intersected and subtracted as a model
   }
 });
 
-test("the result of a long command may take the place of one of its sets", () => {
+test("the result of a long command may overwrite one of its source sets", () => {
   const [one, other] = [new EngineClient(), new EngineClient()];
   for (const client of [one, other]) {
     const chance = new Chance(1);

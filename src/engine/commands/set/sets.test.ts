@@ -10,12 +10,12 @@ beforeEach(() => {
   c = new EngineClient();
 });
 
-/** Runs commands in the words of a shell, and compares each reply. */
+/** Runs commands written as shell lines, and compares each reply. */
 function says(...lines: readonly (readonly [command: string, reply: string])[]): void {
   for (const [command, reply] of lines) assert.equal(c.run(...command.split(" ")), reply, command);
 }
 
-/** The texts of a reply that is an array, or a set. */
+/** The strings in an array or set reply. */
 function textsOf(...words: readonly (string | number)[]): string[] {
   return (c.reply(...words) as Buffer[]).map(String);
 }
@@ -40,7 +40,7 @@ test("members are added, found and removed", () => {
   );
 });
 
-test("whole numbers stand by their value, until another member comes", () => {
+test("integers are ordered by value until a non-integer member is added", () => {
   says(
     ["SADD s 10 9 -5 -10 9223372036854775807 0 9", "6"],
     ["SMEMBERS s", '["-10", "-5", "0", "9", "10", "9223372036854775807"]'],
@@ -58,7 +58,7 @@ test("whole numbers stand by their value, until another member comes", () => {
   assert.deepEqual(textsOf("SMEMBERS", "numbers").sort(), members("", 512).sort());
 });
 
-test("SMOVE moves a member, if it is there", () => {
+test("SMOVE moves a member if it exists", () => {
   says(
     ["SADD s a b", "2"],
     ["SADD t b", "1"],
@@ -74,7 +74,7 @@ test("SMOVE moves a member, if it is there", () => {
   );
 });
 
-test("several sets make one", () => {
+test("several sets are combined into one", () => {
   says(
     ["SADD a 1 2 3 4", "4"],
     ["SADD b 2 3 5", "3"],
@@ -97,7 +97,7 @@ test("several sets make one", () => {
   );
 });
 
-test("a result takes the place of what its key held, also of one of its sets", () => {
+test("a stored result overwrites the destination, even if that is a source set", () => {
   says(
     ["SADD a 1 2 3", "3"],
     ["SADD b 2 3 4", "3"],
@@ -122,7 +122,7 @@ test("a result takes the place of what its key held, also of one of its sets", (
   assert.equal(c.run("SCARD", "half"), "1500");
 });
 
-test("sets of any size make the same as those of JavaScript", () => {
+test("operations on sets of any size match JavaScript sets", () => {
   const sizes = [3, 70, 900, 5000];
   const sets = sizes.map((size, i) => new Set(members("m", size, i + 1)));
   const keys = sizes.map((size, i) => {
@@ -139,14 +139,14 @@ test("sets of any size make the same as those of JavaScript", () => {
       assert.deepEqual(textsOf("SUNION", a, b).sort(), [...new Set([...one, ...other])].sort());
       assert.deepEqual(textsOf("SDIFF", a, b).sort(), [...one].filter((member) => !other.has(member)).sort());
     }
-  // Many small sets are gathered before the large one is looked at.
+  // Many small sets are collected before the large one is read.
   const many = members("m", 100);
   for (const member of many) c.run("SADD", `one:${member}`, member);
   const left = textsOf("SDIFF", "s5000", ...many.map((member) => `one:${member}`));
   assert.deepEqual(left.sort(), [...sets[3]!].filter((member) => !many.includes(member)).sort());
 });
 
-test("SSCAN answers a small set at once, and never misses a member that stays", () => {
+test("SSCAN returns a small set in one call, and never misses a member that stays", () => {
   c.run("SADD", "s", "a", "b", "ab");
   assert.equal(c.run("SSCAN", "s", 0, "MATCH", "a*", "COUNT", 1), '["0", ["a", "ab"]]');
   assert.equal(c.run("SSCAN", "absent", 0, "NONSENSE"), '["0", []]');
@@ -169,11 +169,11 @@ test("SSCAN answers a small set at once, and never misses a member that stays", 
   for (const member of staying) assert.ok(found.has(member), member);
 });
 
-test("SPOP takes random members out, the same on every member of a cluster", () => {
+test("SPOP removes random members, the same ones on every cluster member", () => {
   const replies = [0, 1].map((reads) => {
     const client = new EngineClient();
     client.run("SADD", "s", ...members("m", 1000));
-    // What was read before differs between members.
+    // Earlier reads differ between cluster members.
     for (let i = 0; i < reads; i++) client.run("SRANDMEMBER", "s");
     return [
       client.run("SPOP", "s"),
@@ -216,11 +216,12 @@ for (const [name, count] of [
     }
     const expected = (rounds * Math.abs(count)) / names.length;
     const off = [...drawn.values()].reduce((sum, times) => sum + (times - expected) ** 2 / expected, 0);
-    // Chi-squared with 9 degrees of freedom is above 33.7 once in 10,000 times; the draws are always the same here.
+    // Chi-squared with 9 degrees of freedom exceeds 33.7 with probability 1 in 10,000. The draws here are
+    // deterministic.
     assert.ok(off < 33.7, `${off}: ${[...drawn.values()].join(" ")}`);
   });
 
-test("SRANDMEMBER answers different members, or with a negative count also the same again", () => {
+test("SRANDMEMBER returns distinct members, and allows repeats with a negative count", () => {
   c.run("SADD", "s", ...members("m", 500));
   const all = new Set(members("m", 500));
   for (const [count, length] of [

@@ -45,7 +45,7 @@ function filledFor(words: readonly string[]): EngineClient {
   return client;
 }
 
-/** Carries out a command in small slices, with `between` in front of each. */
+/** Executes a command in small slices, calling `between` before each. */
 function inSlices({ engine }: EngineClient, words: readonly string[], between: () => void): string {
   return withLimits(small, () => {
     const out = new ReplyWriter();
@@ -98,7 +98,7 @@ const writes = [
 ];
 
 for (const line of writes) {
-  test(`a write does in slices what it does at once, and reads see nothing before its end: ${line}`, () => {
+  test(`a write has the same effect in slices as at once, and is invisible until it completes: ${line}`, () => {
     const words = line.split(" ");
     const [one, other] = [filledFor(words), filledFor(words)];
     const [events, expectedEvents] = [eventsOf(one), eventsOf(other)];
@@ -150,7 +150,7 @@ const reads = [
 ];
 
 for (const line of reads) {
-  test(`a read in slices shows the collection as it was at its beginning: ${line}`, () => {
+  test(`a read in slices returns the collection as it was when the read began: ${line}`, () => {
     const words = line.split(" ");
     const key = words[1]!;
     const client = filledFor(words);
@@ -164,7 +164,7 @@ for (const line of reads) {
   });
 }
 
-test("a reply that proves too long in a later slice is one error, and nothing is taken", () => {
+test("a reply that proves too long in a later slice becomes one error, and nothing is removed", () => {
   for (const line of ["ZMPOP 1 zset MIN COUNT 1500", "LPOP list 1500", "SPOP set 1500"]) {
     const words = line.split(" ");
     const client = filledFor(words);
@@ -175,7 +175,7 @@ test("a reply that proves too long in a later slice is one error, and nothing is
   }
 });
 
-test("a walk stops where its transaction or script has no work left, and is undone", () => {
+test("an iteration stops and is rolled back when its transaction or script reaches the work limit", () => {
   for (const line of ["ZREMRANGEBYRANK zset 1 -1", "LREM list 0 again", "COPY zset copy"]) {
     const words = line.split(" ");
     const client = withLimits({ scriptMs: 0.09 }, () => filledFor(words));
@@ -198,7 +198,7 @@ test("removing all members, or an element near an end, is little work", () => {
   });
 });
 
-test("a long pop has the same reply under a number, and as a command that may wait", () => {
+test("a long pop has the same reply as a numbered write and as a blocking command", () => {
   const pop = ["1", "list", "LEFT", "COUNT", "1500"];
   const expected = filledFor(pop).run("LMPOP", ...pop);
   withLimits({ ...small, sessionReplyBytesMax: 1_000 }, () => {
@@ -211,7 +211,7 @@ test("a long pop has the same reply under a number, and as a command that may wa
   });
 });
 
-test("a script that runs as a read gets whole replies of long commands", () => {
+test("a read-only script gets complete replies from long commands", () => {
   const { engine, now } = filledFor(["list"]);
   const script = "return {redis.call('LPOS', 'list', 'member:2999'), #redis.call('LRANGE', 'list', 0, -1)}";
   const words = ["EVAL_RO", script, "0"];
@@ -225,7 +225,7 @@ test("a script that runs as a read gets whole replies of long commands", () => {
 });
 
 for (const line of ["XRANGE copy - +", "XREVRANGE copy 900 (7", "XRANGE copy 5 + COUNT 600"]) {
-  test(`a range of a stream shows the entries of its beginning: ${line}`, () => {
+  test(`a stream range returns the entries present when it began: ${line}`, () => {
     const client = newestClient();
     for (let id = 1; id <= 950; id++) client.run("XADD", "copy", id, "field", id);
     const words = line.split(" ");
@@ -242,7 +242,7 @@ for (const line of ["XRANGE copy - +", "XREVRANGE copy 900 (7", "XRANGE copy 5 +
   });
 }
 
-test("listeners hear a long write from its own client, not from one that read in between", () => {
+test("listeners see a long write attributed to its own client, not to one that read in between", () => {
   const words = ["SPOP", "set", "1234"];
   const client = filledFor(words);
   const reader = new ReplyWriter();

@@ -35,7 +35,7 @@ const commands: readonly (readonly Word[])[] = [
   ["ZRANGEBYSCORE", "z", 5, 60, "WITHSCORES", "LIMIT", 20, 400],
 ];
 
-/** Carries out a read, with a call of `between` before each slice. */
+/** Executes a read, calling `between` before each slice. */
 function readWhile(c: EngineClient, words: readonly Word[], between: () => void): unknown {
   const out = new ReplyWriter();
   out.protocol = c.protocol;
@@ -50,7 +50,7 @@ function readWhile(c: EngineClient, words: readonly Word[], between: () => void)
 
 for (const words of commands)
   for (const protocol of [2, 3])
-    test(`${words.join(" ")} shows one context while others change everything, in RESP${protocol}`, () => {
+    test(`${words.join(" ")} returns a consistent view while other commands change everything, in RESP${protocol}`, () => {
       const c = filled();
       c.protocol = protocol;
       const [atOnce] = c.transaction(words);
@@ -83,14 +83,15 @@ for (const words of commands)
       assert.equal(c.engine.keyspaces[0]!.nodes.usedBytes, 0, "no node is left behind");
     });
 
-test("nodes wait for the reads that need them, and no longer", () => {
+test("tree nodes are retained only as long as reads need them", () => {
   const c = filled();
   const begin = (): ((isGone?: boolean) => boolean) => {
     const args = encodeArguments(["SMEMBERS", "s"].map((word) => Buffer.from(word)));
     return c.engine.executor.execute(commandNamed("smembers")!, args, 0, new ReplyWriter())!;
   };
   const { nodes } = c.engine.keyspaces[0]!;
-  // Reads that always overlap, of clients that leave early: what the first ones needed is freed all the same.
+  // Reads always overlap and their clients disconnect early. What the first reads retained must still be
+  // freed.
   let reading = begin();
   let most = 0;
   for (let i = 0; i < 100; i++) {
@@ -106,7 +107,7 @@ test("nodes wait for the reads that need them, and no longer", () => {
   reading(true);
 });
 
-test("a reply that would be too long is refused, however much of the hash it leaves out", () => {
+test("a reply that would be too long is rejected, however much of the hash it omits", () => {
   Object.assign(limits, { listingBytesMax: 100_000 });
   const c = new EngineClient();
   c.run("HSET", "h", ...numbers.flatMap((i) => [`f${i}`, "v".repeat(100)]));

@@ -27,7 +27,7 @@ function withLimits(other: Partial<Record<keyof typeof limits, number>>, run: ()
 
 const little = { transactionWorkMax: 1_000_000 };
 
-test("each command that passes a collection stops where its transaction has no work left", () => {
+test("each command that iterates over a collection stops at its transaction's work limit", () => {
   const restore = ["RESTORE", "to", 0, c.reply("DUMP", "many:list") as Buffer, "REPLACE"];
   const commands: Word[][] = [...passingCommands.map((line) => line.split(" ")), restore];
   const before = stateHash(c.engine);
@@ -38,7 +38,7 @@ test("each command that passes a collection stops where its transaction has no w
   assert.equal(stateHash(c.engine), before);
 });
 
-test("a command stops in a script that only reads, too", () => {
+test("a command also stops in a read-only script", () => {
   const words = [
     "EVAL_RO",
     "return redis.call('SORT_RO', 'many:set', 'ALPHA', 'GET', 'k*', 'GET', 'l*')",
@@ -73,7 +73,7 @@ test("a member that writes no reply counts the bytes of long elements, too", () 
   assert.equal(c.run("GET", "k"), "nil");
 });
 
-test("a few long elements take slices, and give what a transaction gives at once", () => {
+test("a few long elements are processed in slices, with the same result as in a transaction", () => {
   const lines = passingCommands.filter((line) => line.includes("long:") && !/^(DUMP|ZRAND)/.test(line));
   const removals = ["ZREMRANGEBYRANK to 1 -1", "ZPOPMAX to 7"].map((line) => ["COPY long:zset to", line]);
   for (const steps of [...lines.map((line) => [line]), ...removals, ["COPY long:list to", "RPOP to 7"]]) {
@@ -90,19 +90,19 @@ test("a few long elements take slices, and give what a transaction gives at once
   }
 });
 
-test("short elements beside long ones take no slices", () => {
+test("short elements next to long ones need no slices", () => {
   c.run("COPY", "long:list", "mixed");
   c.run("LPUSH", "mixed", 1, 2, 3);
   assert.deepEqual([c.run("LRANGE", "mixed", 0, 2), c.turns], ['["3", "2", "1"]', 1]);
   assert.deepEqual([c.run("LPOP", "mixed", 3), c.turns], ['["3", "2", "1"]', 1]);
 });
 
-test("the difference of one large set takes slices", () => {
+test("the difference of one large set runs in slices", () => {
   assert.equal(c.run("SDIFFSTORE", "to", "many:set"), "40000");
   assert.ok(c.turns > 4, `${c.turns} turns`);
 });
 
-test("SORT_RO reads only so many other keys, and SORT reads them in slices", () => {
+test("SORT_RO reads a limited number of other keys, and SORT reads them in slices", () => {
   const sorting = ["many:list", "BY", "weight:*", "LIMIT", 0, 1];
   withLimits({ sortAtOnceWorkMax: 1_000_000 }, () => {
     assert.match(c.run("SORT_RO", ...sorting), /^-TOO_LARGE SORT_RO .* use SORT/);
@@ -111,7 +111,7 @@ test("SORT_RO reads only so many other keys, and SORT reads them in slices", () 
   });
 });
 
-test("pops that may wait take a bounded number of elements", () => {
+test("blocking pops remove a limited number of elements", () => {
   const taken = (...words: Word[]): number => (c.reply(...words) as unknown[][])[1]!.length;
   assert.equal(taken("BLMPOP", 0, 1, "many:list", "LEFT", "COUNT", 20_000), limits.waitingPopMax);
   assert.equal(taken("BZMPOP", 0, 1, "many:zset", "MIN", "COUNT", 20_000), limits.waitingPopMax);

@@ -21,7 +21,7 @@ function add(key: string, from: number, count: number): void {
   c.run("SADD", key, ...Array.from({ length: count }, (_, i) => `m${from + i}`));
 }
 
-/** A read that is on its way, one slice after the other. */
+/** A read in progress, executed one slice at a time. */
 class Reading {
   readonly #out = new ReplyWriter();
   readonly #slice: (() => boolean) | undefined;
@@ -45,7 +45,7 @@ class Reading {
     this.isDone = this.#slice!();
   }
 
-  /** Goes on to the end, with a call of `between` before each slice. Returns the reply. */
+  /** Runs to completion, calling `between` before each slice. Returns the reply. */
   end(between: () => void = () => {}): Reply {
     while (!this.isDone) {
       between();
@@ -75,13 +75,13 @@ const commands: readonly (readonly (string | number)[])[] = [
 ];
 
 for (const words of commands) {
-  test(`a large read answers in slices what a transaction answers at once: ${words.join(" ")}`, () => {
+  test(`a large read returns the same in slices as in a transaction: ${words.join(" ")}`, () => {
     const [atOnce] = c.transaction(words);
     assert.equal(c.run(...words), atOnce);
     assert.ok(c.turns >= 3, `${c.turns} turns`);
   });
 
-  test(`commands between the slices disturb nothing: ${words.join(" ")}`, () => {
+  test(`commands between slices do not affect the reply: ${words.join(" ")}`, () => {
     const expected = c.reply(...words);
     const reading = new Reading(...words);
     let i = 0;
@@ -96,7 +96,7 @@ for (const words of commands) {
   });
 }
 
-test("a reply shows all keys at one moment, and comes although they change all the time", () => {
+test("a read sees all keys at one point in time, and completes although they keep changing", () => {
   let moved = 0;
   const reading = new Reading("SUNION", "a", "b");
   const found = reading.end(() => {
@@ -108,7 +108,7 @@ test("a reply shows all keys at one moment, and comes although they change all t
   assert.equal(found.filter((member) => String(member) === "x").length, 1);
 });
 
-test("a key that goes, or becomes something else, is seen as it is then", () => {
+test("a key that is deleted or changes type is seen in its new state", () => {
   for (const words of [
     ["SINTER", "a", "b"],
     ["ZUNION", 2, "a", "b"],

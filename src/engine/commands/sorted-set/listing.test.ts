@@ -19,7 +19,7 @@ function textsOf(reply: unknown): string[] {
   return (reply as Buffer[]).map(String);
 }
 
-test("ZSCAN finds every member that stays, while others come and go", () => {
+test("ZSCAN returns every remaining member while others are added and removed", () => {
   fill(c);
   const found = new Map<string, string>();
   let cursor = "0";
@@ -29,7 +29,7 @@ test("ZSCAN finds every member that stays, while others come and go", () => {
     const texts = textsOf(part);
     for (let i = 0; i < texts.length; i += 2) found.set(texts[i]!, texts[i + 1]!);
     cursor = String(next);
-    // Odd members go, and new ones come.
+    // Remove odd members and add new ones.
     c.run("ZREM", "z", `m${calls * 2 + 1}`);
     c.run("ZADD", "z", calls, `new${calls++}`);
   } while (cursor !== "0");
@@ -38,7 +38,7 @@ test("ZSCAN finds every member that stays, while others come and go", () => {
   assert.equal(c.run("ZSCAN", "z", 0, "COUNT", 10_000, "MATCH", "m200"), '["0", ["m200", "100"]]');
 });
 
-test("ZRANDMEMBER draws different members, or with a negative count any", () => {
+test("ZRANDMEMBER picks distinct members, and allows repeats with a negative count", () => {
   fill(c);
   const drawn = textsOf(c.reply("ZRANDMEMBER", "z", 100));
   assert.equal(new Set(drawn).size, 100);
@@ -53,7 +53,7 @@ test("ZRANDMEMBER draws different members, or with a negative count any", () => 
   );
 });
 
-test("in a transaction ZRANDMEMBER draws the same on every member", () => {
+test("ZRANDMEMBER in a transaction picks the same on every cluster member", () => {
   const other = new EngineClient();
   const draws = [c, other].map((client) => {
     fill(client);
@@ -63,7 +63,7 @@ test("in a transaction ZRANDMEMBER draws the same on every member", () => {
   assert.deepEqual(draws[0], draws[1]);
 });
 
-test("a reply that would be too long is refused, and takes no members out", () => {
+test("a reply that would be too long is rejected, and no members are removed", () => {
   Object.assign(limits, { listingBytesMax: 1_000_000 });
   const long = "x".repeat(100_000);
   const count = Math.ceil(limits.listingBytesMax / long.length) + 1;

@@ -26,7 +26,7 @@ test("ZADD adds members and changes scores, as its options allow", () => {
   assert.equal(c.run("EXISTS", "absent"), "0");
 });
 
-test("a request that is wrong anywhere changes nothing", () => {
+test("a request with any invalid argument changes nothing", () => {
   assert.equal(c.run("ZADD", "z", 1, "a", "x", "b"), "-ERR value is not a valid float");
   assert.equal(c.run("ZADD", "z", "nan", "a"), "-ERR value is not a valid float");
   c.run("ZADD", "z", "inf", "a");
@@ -34,7 +34,7 @@ test("a request that is wrong anywhere changes nothing", () => {
   assert.equal(c.run("ZRANGE", "z", 0, -1, "WITHSCORES"), '["a", "inf"]');
 });
 
-test("a score that stays the same is no change", () => {
+test("setting the same score does not count as a change", () => {
   assert.ok(c.changes("ZADD", "z", 1, "a"));
   assert.ok(!c.changes("ZADD", "z", 1, "a"));
   assert.ok(!c.changes("ZINCRBY", "z", 0, "a"));
@@ -42,7 +42,7 @@ test("a score that stays the same is no change", () => {
   assert.ok(c.changes("ZADD", "z", 2, "a"));
 });
 
-test("the last member that is removed takes the key along", () => {
+test("removing the last member deletes the key", () => {
   for (const remove of [
     ["ZREM", "z", "a", "b"],
     ["ZREMRANGEBYRANK", "z", 0, -1],
@@ -57,7 +57,7 @@ test("the last member that is removed takes the key along", () => {
   }
 });
 
-test("scores have the digits that Redis 7.2 gives them", () => {
+test("scores are formatted as in Redis 7.2", () => {
   c.run("ZADD", "z", 0.1, "a", "1e17", "b", "0x10", "c", "-inf", "d", "123456789.123", "e", "1e300", "f");
   assert.equal(
     c.run("ZMSCORE", "z", "a", "b", "c", "d", "e", "f", "g"),
@@ -67,7 +67,7 @@ test("scores have the digits that Redis 7.2 gives them", () => {
   assert.equal(c.run("ZSCORE", "z", "a"), "0.1");
 });
 
-test("a large sorted set answers ranks, ranges and members as a small one does", () => {
+test("a large sorted set returns the same ranks, ranges and members as a small one", () => {
   const members = Array.from({ length: 5_000 }, (_, i) => [i % 100, `member:${String(i).padStart(4, "0")}`]);
   c.run("ZADD", "z", ...members.flat());
   members.sort(([a, one], [b, other]) => (a as number) - (b as number) || (one! < other! ? -1 : 1));

@@ -13,7 +13,7 @@ function withEntries(value = "v"): { readonly client: EngineClient; run(line: st
 
 const countIds = (reply: string): number => reply.match(/\d-0"/g)?.length ?? 0;
 
-test("new entries and claims come in bounded parts, and pending ones all at once or not at all", () => {
+test("new entries and claims are returned in limited batches, and pending entries all at once or not at all", () => {
   const { run } = withEntries();
   withLimits({ deliveredMax: 100, streamListingMax: 200 }, () => {
     const readNew = (): number => countIds(run("XREADGROUP GROUP g ann STREAMS s >"));
@@ -47,7 +47,7 @@ for (const line of [
   `XCLAIM s g bob 0${" 1".repeat(250)}`,
   "XINFO STREAM s FULL COUNT 0",
 ])
-  test(`${line.slice(0, 36)} stops when the bytes of its entries have used up the transaction`, () => {
+  test(`${line.slice(0, 36)} stops when the bytes of its entries exhaust the transaction's work limit`, () => {
     const { client, run } = withEntries("v".repeat(5_000));
     run("XGROUP CREATE s h 0");
     run("XREADGROUP GROUP g ann STREAMS s >");
@@ -79,7 +79,7 @@ for (const [line, expected] of trimmings)
     assert.match(run("XINFO STREAM s"), /"max-deleted-entry-id", "0-0"/);
   });
 
-test("only entries from the first pending one on count for the bound of a trimming", () => {
+test("only entries from the first pending one on count towards the trim limit", () => {
   const { run } = withEntries();
   run("XREADGROUP GROUP g ann COUNT 200 NOACK STREAMS s >");
   run("XREADGROUP GROUP g ann STREAMS s >");

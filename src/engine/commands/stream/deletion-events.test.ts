@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { EngineClient } from "../../../../test/support/engine/harness.ts";
 import { engineVersionMax } from "../../version.ts";
 
-test("XACKDEL and XDELEX regard other groups, and report a deletion only where an entry goes", () => {
+test("XACKDEL and XDELEX respect other groups, and report a deletion only if an entry is deleted", () => {
   const client = new EngineClient();
   client.engine.raiseVersion(engineVersionMax);
   const events: string[] = [];

@@ -10,14 +10,14 @@ beforeEach(() => {
 
 const notAnInteger = "-ERR value is not an integer or out of range";
 
-/** The revision that GETREV answers for a key. */
+/** The revision that GETREV returns for a key. */
 function revisionOf(key: string): number {
   const reply = c.reply("GETREV", key);
   assert.ok(Array.isArray(reply) && typeof reply[1] === "number");
   return reply[1];
 }
 
-test("GETREV answers the value with the revision of the last write to its key", () => {
+test("GETREV returns the value and the revision of the key's last write", () => {
   assert.equal(c.run("GETREV", "k"), "nil");
   c.run("SET", "k", "v");
   assert.equal(c.run("GETREV", "k"), '["v", 1]');
@@ -30,7 +30,7 @@ test("GETREV answers the value with the revision of the last write to its key", 
   assert.equal(c.run("GETREV", "k"), "nil");
 });
 
-test("SET IFREV sets a key only if it was not written meanwhile, and answers the next revision", () => {
+test("SET IFREV sets a key only if it was not modified meanwhile, and returns the next revision", () => {
   c.run("SET", "k", "v");
   const seen = revisionOf("k");
   assert.equal(c.run("SET", "k", "w", "IFREV", seen + 1), "nil");
@@ -42,7 +42,7 @@ test("SET IFREV sets a key only if it was not written meanwhile, and answers the
   assert.equal(c.run("PTTL", "k"), "5");
 });
 
-test("SET IFREV 0 sets what is absent, or has expired", () => {
+test("SET IFREV 0 sets a missing or expired key", () => {
   assert.equal(c.run("SET", "k", "v", "IFREV", 7), "nil");
   assert.equal(c.run("EXISTS", "k"), "0");
   assert.equal(c.run("SET", "k", "v", "IFREV", 0, "PX", 10), "1");
@@ -52,7 +52,7 @@ test("SET IFREV 0 sets what is absent, or has expired", () => {
   assert.equal(c.run("GET", "k"), '"w"');
 });
 
-test("a key that was deleted and created again, with the same value, is another one", () => {
+test("a key deleted and recreated with the same value counts as modified", () => {
   c.run("SET", "k", "v");
   const seen = revisionOf("k");
   c.run("DEL", "k");
@@ -62,14 +62,14 @@ test("a key that was deleted and created again, with the same value, is another 
   assert.equal(c.run("GET", "k"), '"v"');
 });
 
-test("with GET, SET IFREV answers the old value, whether it sets or not", () => {
+test("with GET, SET IFREV returns the old value, whether or not it sets the key", () => {
   assert.equal(c.run("SET", "k", "v", "IFREV", 0, "GET"), "nil");
   assert.equal(c.run("SET", "k", "w", "GET", "IFREV", 9), '"v"');
   assert.equal(c.run("SET", "k", "w", "GET", "IFREV", 1), '"v"');
   assert.equal(c.run("GET", "k"), '"w"');
 });
 
-test("SET IFREV with a deadline that has passed leaves no key, and answers 0", () => {
+test("SET IFREV with a past deadline leaves no key, and returns 0", () => {
   c.run("SET", "k", "v");
   assert.equal(c.run("SET", "k", "w", "PXAT", 1, "IFREV", 2), "nil");
   assert.equal(c.run("EXISTS", "k"), "1");
@@ -78,13 +78,13 @@ test("SET IFREV with a deadline that has passed leaves no key, and answers 0", (
   assert.equal(c.changes("SET", "k", "w", "PXAT", 1, "IFREV", 0), false);
 });
 
-test("KEEPTTL keeps the deadline behind IFREV too", () => {
+test("KEEPTTL also keeps the deadline with IFREV", () => {
   c.run("SET", "k", "v", "PX", 50);
   assert.equal(c.run("SET", "k", "w", "KEEPTTL", "IFREV", 1), "2");
   assert.equal(c.run("PTTL", "k"), "50");
 });
 
-test("what is no revision is refused, after the syntax and before the time", () => {
+test("an invalid revision is rejected after the syntax check and before the time check", () => {
   c.run("SET", "k", "v");
   for (const revision of ["", "x", "-1", "1.5", "01", "9223372036854775808"]) {
     assert.equal(c.run("SET", "k", "w", "IFREV", revision), notAnInteger, revision);
@@ -96,14 +96,14 @@ test("what is no revision is refused, after the syntax and before the time", () 
   assert.equal(c.run("GET", "k"), '"v"');
 });
 
-test("revisions of 48 bits are compared exactly", () => {
+test("48-bit revisions are compared exactly", () => {
   c.engine.beginLoading(2 ** 48 - 3, c.now, []);
   assert.equal(c.run("SET", "k", "v", "IFREV", 0), String(2 ** 48 - 2));
   assert.equal(c.run("SET", "k", "w", "IFREV", 2 ** 48 - 3), "nil");
   assert.equal(c.run("SET", "k", "w", "IFREV", 2 ** 48 - 2), String(2 ** 48 - 1));
 });
 
-test("the writes of a transaction have one revision, which it can tell", () => {
+test("the writes of a transaction share one revision, which it can return", () => {
   const replies = c.transaction(
     ["SET", "a", 1, "IFREV", 0],
     ["SET", "b", 2],
@@ -114,7 +114,7 @@ test("the writes of a transaction have one revision, which it can tell", () => {
   assert.equal(c.run("GETREV", "a"), '["3", 1]');
 });
 
-test("DELEX deletes what is as it is expected", () => {
+test("DELEX deletes a key that meets its condition", () => {
   for (const condition of [[], ["IFEQ", "v"], ["ifne", "w"], ["IFREV", 0]]) {
     assert.equal(c.run("DELEX", "k", ...condition), "0", "there is nothing to delete");
   }
@@ -132,7 +132,7 @@ test("DELEX deletes what is as it is expected", () => {
   assert.equal(c.run("DELEX", "k", "IFREV", revisionOf("k")), "1");
 });
 
-test("DELEX says what it does not understand, whether the key is there or not", () => {
+test("DELEX reports invalid arguments, whether or not the key exists", () => {
   const count = "-ERR wrong number of arguments for 'delex' command";
   assert.equal(c.run("DELEX", "k", "IFEQ"), count);
   assert.equal(c.run("DELEX", "k", "IFEQ", "a", "IFEQ", "b"), count);

@@ -26,7 +26,7 @@ test("INCR, DECR, INCRBY and DECRBY count from 0", () => {
   assert.equal(c.run("GET", "zero"), '"0"');
 });
 
-test("counting keeps the deadline and takes one revision", () => {
+test("incrementing keeps the deadline and uses one revision", () => {
   c.run("SET", "k", 9, "PX", 100);
   assert.equal(c.changes("INCR", "k"), true);
   assert.equal(c.run("PTTL", "k"), "100");
@@ -48,7 +48,7 @@ test("counts are exact to 64 bits", () => {
   assert.equal(c.run("DECR", "k"), smallest);
 });
 
-test("past 64 bits nothing changes", () => {
+test("a 64-bit overflow changes nothing", () => {
   c.run("SET", "k", largest);
   assert.equal(c.run("INCR", "k"), overflow);
   assert.equal(c.run("INCRBY", "k", largest), overflow);
@@ -62,7 +62,7 @@ test("past 64 bits nothing changes", () => {
   assert.equal(c.run("DECRBY", "absent", smallest), "-ERR decrement would overflow");
 });
 
-test("what is no whole number is not counted", () => {
+test("a non-integer value cannot be incremented", () => {
   for (const value of ["", "a", " 1", "1 ", "1.0", "01", "-0", "+1", "9223372036854775808", "1e3"]) {
     c.run("SET", "k", value);
     assert.equal(c.run("INCR", "k"), notAnInteger, value);
@@ -84,7 +84,7 @@ test("INCRBYFLOAT adds as Redis on x86 does", () => {
   assert.equal(c.run("INCR", "k"), "5201");
 });
 
-test("INCRBYFLOAT refuses what is no number and what becomes none", () => {
+test("INCRBYFLOAT rejects operands and results that are not valid numbers", () => {
   const noFloat = "-ERR value is not a valid float";
   c.run("SET", "text", "abc");
   assert.equal(c.run("INCRBYFLOAT", "text", 1), noFloat);

@@ -11,7 +11,7 @@ beforeEach(() => {
 
 const tooLong = "-ERR string exceeds maximum allowed size (proto-max-bulk-len)";
 
-test("APPEND makes the key, then adds to it, and answers the length", () => {
+test("APPEND creates the key, then appends to it, and returns the length", () => {
   assert.equal(c.run("APPEND", "k", "Hello"), "5");
   assert.equal(c.run("APPEND", "k", " World"), "11");
   assert.equal(c.run("APPEND", "k", ""), "11");
@@ -50,14 +50,14 @@ test("SETRANGE overwrites, and pads with zeros", () => {
   assert.equal(c.run("GET", "new"), '"\0\0\0v"');
 });
 
-test("bytes that a value once had do not come back as padding", () => {
+test("a value's former bytes do not reappear as padding", () => {
   c.run("SET", "k", "x".repeat(60));
   c.run("SET", "k", "y");
   c.run("SETRANGE", "k", 50, "z");
   assert.equal(c.run("GET", "k"), `"y${"\0".repeat(49)}z"`);
 });
 
-test("SETRANGE with nothing to write answers the length and makes no key", () => {
+test("SETRANGE with an empty string returns the length and creates no key", () => {
   assert.equal(c.run("SETRANGE", "absent", 5, ""), "0");
   assert.equal(c.run("EXISTS", "absent"), "0");
   c.run("SET", "k", "abc");
@@ -65,7 +65,7 @@ test("SETRANGE with nothing to write answers the length and makes no key", () =>
   assert.equal(c.changes("SETRANGE", "k", 100, ""), false);
 });
 
-test("SETRANGE refuses an offset that is negative or no number", () => {
+test("SETRANGE rejects a negative or non-numeric offset", () => {
   assert.equal(c.run("SETRANGE", "k", -1, "v"), "-ERR offset is out of range");
   assert.equal(c.run("SETRANGE", "k", -1, ""), "-ERR offset is out of range");
   assert.equal(c.run("SETRANGE", "k", "a", "v"), "-ERR value is not an integer or out of range");
@@ -75,7 +75,7 @@ test("SETRANGE refuses an offset that is negative or no number", () => {
   );
 });
 
-test("a value does not grow beyond the limit, and is as it was when it would", () => {
+test("a write that would grow a value beyond the limit leaves it unchanged", () => {
   const largest = limits.elementBytesMax;
   for (const offset of [largest, "9007199254740993", "9223372036854775807"]) {
     assert.equal(c.run("SETRANGE", "k", offset, "v"), tooLong);

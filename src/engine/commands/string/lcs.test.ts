@@ -10,19 +10,19 @@ beforeEach(() => {
   c.run("MSET", "a", "ohmytext", "b", "mynewtext");
 });
 
-test("LCS answers the common bytes, or how many they are", () => {
+test("LCS returns the common subsequence or its length", () => {
   assert.equal(c.run("LCS", "a", "b"), '"mytext"');
   assert.equal(c.run("LCS", "a", "b", "LEN"), "6");
   assert.equal(c.run("LCS", "a", "a"), '"ohmytext"');
 });
 
-test("an absent key is an empty value", () => {
+test("a missing key is treated as an empty value", () => {
   assert.equal(c.run("LCS", "a", "absent"), '""');
   assert.equal(c.run("LCS", "absent", "absent", "LEN"), "0");
   assert.equal(c.run("LCS", "absent", "b", "IDX"), '["matches", [], "len", 0]');
 });
 
-test("IDX answers the places, the last one first", () => {
+test("IDX returns the match positions, last one first", () => {
   const all = '["matches", [[[4, 7], [5, 8]], [[2, 3], [0, 1]]], "len", 6]';
   assert.equal(c.run("LCS", "a", "b", "IDX"), all);
   assert.equal(c.run("LCS", "a", "b", "idx", "minmatchlen", -5), all);
@@ -37,19 +37,19 @@ test("IDX answers the places, the last one first", () => {
   );
 });
 
-test("over RESP3 IDX answers a map", () => {
+test("in RESP3, IDX returns a map", () => {
   c.protocol = 3;
   assert.equal(c.run("LCS", "a", "b", "IDX", "MINMATCHLEN", 4), '{"matches": [[[4, 7], [5, 8]]], "len": 6}');
 });
 
-test("of equally long answers it gives the one that Redis gives", () => {
+test("among equally long results, LCS returns the same one as Redis", () => {
   c.run("MSET", "p", "abcbdab", "q", "bdcaba");
   assert.equal(c.run("LCS", "p", "q"), '"bdab"');
   assert.equal(c.run("LCS", "q", "p"), '"bcba"');
   assert.equal(c.run("LCS", "p", "q", "IDX"), '["matches", [[[5, 6], [3, 4]], [[3, 4], [0, 1]]], "len", 4]');
 });
 
-test("options that are none, or ask for two answers, are refused", () => {
+test("unknown or conflicting options are rejected", () => {
   const both = "-ERR If you want both the length and indexes, please just use IDX.";
   assert.equal(c.run("LCS", "a", "b", "LEN", "IDX"), both);
   assert.equal(c.run("LCS", "a", "b", "foo"), "-ERR syntax error");

@@ -31,7 +31,7 @@ test("keys and values may be empty, or hold any byte", () => {
   assert.equal(c.run("GET", odd), `"${odd.toString("latin1")}"`);
 });
 
-test("EX, PX, EXAT and PXAT set the deadline, in any case", () => {
+test("EX, PX, EXAT and PXAT set the deadline, and are case-insensitive", () => {
   for (const [option, time] of [
     ["EX", 7],
     ["px", 7000],
@@ -47,7 +47,7 @@ test("EX, PX, EXAT and PXAT set the deadline, in any case", () => {
   assert.equal(c.run("GET", "k"), "nil");
 });
 
-test("a time that is given twice counts as it was given last", () => {
+test("if a time is given twice, the last one wins", () => {
   assert.equal(c.run("SET", "k", "v", "EX", 1, "EX", 2), "OK");
   assert.equal(c.run("TTL", "k"), "2");
 });
@@ -62,7 +62,7 @@ test("a deadline that has passed already leaves no key", () => {
   assert.equal(c.changes("SET", "absent", "v", "PXAT", 1), false);
 });
 
-test("KEEPTTL keeps the deadline, and none where there was none", () => {
+test("KEEPTTL keeps the deadline, and adds none to a key without one", () => {
   c.run("SET", "k", "v", "PX", 500);
   assert.equal(c.run("SET", "k", "w", "KEEPTTL"), "OK");
   assert.equal(c.run("PTTL", "k"), "500");
@@ -70,7 +70,7 @@ test("KEEPTTL keeps the deadline, and none where there was none", () => {
   assert.equal(c.run("PTTL", "n"), "-1");
 });
 
-test("NX sets only an absent key, XX only one that is there", () => {
+test("NX sets only a missing key, and XX only an existing one", () => {
   assert.equal(c.run("SET", "k", "v", "XX"), "nil");
   assert.equal(c.run("SET", "k", "v", "NX"), "OK");
   assert.equal(c.run("SET", "k", "w", "NX"), "nil");
@@ -88,7 +88,7 @@ test("an expired key is absent to NX and XX", () => {
   assert.equal(c.run("TTL", "k"), "-1");
 });
 
-test("GET answers the old value, whether the new one was set or not", () => {
+test("GET returns the old value, whether or not the new one was set", () => {
   assert.equal(c.run("SET", "k", "v", "GET"), "nil");
   assert.equal(c.run("SET", "k", "w", "GET"), '"v"');
   assert.equal(c.run("SET", "k", "x", "GET", "NX"), '"w"');
@@ -100,7 +100,7 @@ test("GET answers the old value, whether the new one was set or not", () => {
   assert.equal(c.run("SET", "k", "", "GET"), `"${large}"`);
 });
 
-test("IFEQ sets only where the value is the given one", () => {
+test("IFEQ sets only if the current value matches", () => {
   assert.equal(c.run("SET", "k", "w", "IFEQ", "v"), "nil");
   assert.equal(c.run("EXISTS", "k"), "0");
   c.run("SET", "k", "v");
@@ -113,7 +113,7 @@ test("IFEQ sets only where the value is the given one", () => {
   assert.equal(c.run("SET", "k", "v", "IFEQ", ""), "OK");
 });
 
-test("options that contradict each other, or are none, are a syntax error", () => {
+test("conflicting or unknown options are a syntax error", () => {
   const wrong = ["NX XX", "XX NX", "NX IFEQ v", "IFEQ v XX", "IFEQ v IFEQ v", "EX 1 PX 1", "EXAT 1 EX 1"];
   wrong.push("NX IFREV 1", "IFREV 1 XX", "IFREV 1 IFEQ v", "IFREV 1 IFREV 1", "IFREV");
   wrong.push("PXAT 1 EXAT 1", "KEEPTTL EX 1", "PX 1 KEEPTTL", "PERSIST", "EX", "IFEQ", "NX EX", "nxx", "5");
@@ -123,7 +123,7 @@ test("options that contradict each other, or are none, are a syntax error", () =
   assert.equal(c.run("EXISTS", "k"), "0");
 });
 
-test("a time of 0, a negative one, one that is none, and one past 2^53 - 1 ms are refused", () => {
+test("a time that is zero, negative, non-numeric or beyond 2^53 - 1 ms is rejected", () => {
   for (const option of ["EX", "PX", "EXAT", "PXAT"]) {
     for (const time of ["0", "-1", "9223372036854775807", "9007199254740992"]) {
       assert.equal(c.run("SET", "k", "v", option, time), invalidTime("set"), `${option} ${time}`);
@@ -139,7 +139,7 @@ test("a time of 0, a negative one, one that is none, and one past 2^53 - 1 ms ar
   assert.equal(c.run("SET", "k", "v", "EXAT", "9007199254741"), invalidTime("set"));
 });
 
-test("the time is looked at before the condition", () => {
+test("the time is validated before the condition", () => {
   c.run("SET", "k", "v");
   assert.equal(c.run("SET", "k", "w", "NX", "EX", 0), invalidTime("set"));
 });
@@ -164,7 +164,7 @@ test("SETEX and PSETEX name themselves in their errors", () => {
   assert.equal(c.run("SETEX", "k", "9223372036854775807", "v"), invalidTime("setex"));
 });
 
-test("GETEX answers the value and changes the deadline alone", () => {
+test("GETEX returns the value and changes only the deadline", () => {
   c.run("SET", "k", "v");
   assert.equal(c.changes("GETEX", "k"), false);
   assert.equal(c.run("GETEX", "k", "EX", 10), '"v"');
@@ -178,7 +178,7 @@ test("GETEX answers the value and changes the deadline alone", () => {
   assert.equal(c.run("EXISTS", "k"), "0");
 });
 
-test("GETEX looks at the syntax, then for the key, then at the time", () => {
+test("GETEX checks the syntax, then the key, then the time", () => {
   assert.equal(c.run("GETEX", "absent", "EX", "0"), "nil");
   assert.equal(c.run("GETEX", "absent", "EX", "a"), "nil");
   assert.equal(c.run("GETEX", "absent", "EX"), syntax);
@@ -199,7 +199,7 @@ test("GETEX looks at the syntax, then for the key, then at the time", () => {
   assert.equal(c.run("GETEX", "k", "PX", "a"), notAnInteger);
 });
 
-test("MSET sets all keys, the last one where a key stands twice; MSETNX all or none", () => {
+test("MSET sets all keys and the last duplicate wins; MSETNX sets all or none", () => {
   assert.equal(c.run("MSET", "a", 1, "b", 2, "a", 3), "OK");
   assert.equal(c.run("MGET", "a", "b", "c"), '["3", "2", nil]');
   assert.equal(c.run("MSETNX", "c", 1, "b", 1), "0");

@@ -9,7 +9,7 @@ beforeEach(() => {
   c = new EngineClient();
 });
 
-test("GET, STRLEN and MGET answer what is there", () => {
+test("GET, STRLEN and MGET return the stored data", () => {
   assert.equal(c.run("GET", "k"), "nil");
   assert.equal(c.run("STRLEN", "k"), "0");
   c.run("SET", "k", "hello");
@@ -18,7 +18,7 @@ test("GET, STRLEN and MGET answer what is there", () => {
   assert.equal(c.run("MGET", "k", "absent", "k"), '["hello", nil, "hello"]');
 });
 
-test("MGET answers as many bytes as one value may have, and refuses more before it answers any", () => {
+test("MGET returns up to the maximum value size in total, and rejects more before it writes any reply", () => {
   const half = Buffer.alloc(limits.elementBytesMax / 2, "x");
   c.run("SET", "half", half);
   c.run("SET", "one", "1");
@@ -47,16 +47,16 @@ test("reads change nothing", () => {
   }
 });
 
-test("GETDEL answers the value and removes the key", () => {
+test("GETDEL returns the value and deletes the key", () => {
   c.run("SET", "k", "v", "EX", 5);
   assert.equal(c.run("GETDEL", "k"), '"v"');
   assert.equal(c.run("GETDEL", "k"), "nil");
   assert.equal(c.run("EXISTS", "k"), "0");
 });
 
-test("GETRANGE and SUBSTR cut as Redis does", () => {
+test("GETRANGE and SUBSTR slice as Redis does", () => {
   c.run("SET", "k", "This is a string");
-  /** From, to, what Redis 7.0.15 answers. */
+  /** Each case is start, end and the reply of Redis 7.0.15. */
   const cuts: readonly (readonly [string, string, string])[] = [
     ["0", "3", "This"],
     ["-3", "-1", "ing"],
@@ -84,7 +84,7 @@ test("GETRANGE and SUBSTR cut as Redis does", () => {
   assert.equal(c.run("GETRANGE", "empty", 0, 0), '""');
 });
 
-test("GETRANGE wants whole numbers, even where there is no key", () => {
+test("GETRANGE requires integers, even if the key is missing", () => {
   const error = "-ERR value is not an integer or out of range";
   assert.equal(c.run("GETRANGE", "absent", "a", 1), error);
   assert.equal(c.run("GETRANGE", "absent", 1, "1.5"), error);

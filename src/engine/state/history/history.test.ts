@@ -16,7 +16,7 @@ type Keys = Map<string, string>;
 
 const all: KeyRange = { from: Buffer.alloc(0), to: undefined };
 
-/** All keys of a range with what they are, in the order in which they are visited. */
+/** All keys in a range with their state, in visiting order. */
 function keysOf(visitAll: (visit: VisitKey) => void): Keys {
   const keys: Keys = new Map();
   visitAll((key, { kind, created, modified, version, value, lease }) => {
@@ -85,7 +85,7 @@ function write(client: EngineClient, chance: Chance): void {
 const tooMuch: readonly Words[] = Array.from({ length: 3 }, () => ["LCS", "long", "long"]);
 
 for (const seed of [1, 2, 3]) {
-  test(`each revision can be read until it is forgotten, seed ${seed}`, () => {
+  test(`each revision can be read until it is compacted, seed ${seed}`, () => {
     const chance = new Chance(seed);
     const client = new EngineClient();
     const { engine } = client;
@@ -105,7 +105,7 @@ for (const seed of [1, 2, 3]) {
         assert.match(reply, /^-EXECABORT/);
         assert.equal(stateHash(engine), before);
       } else write(client, chance);
-      // Expired keys are still there until an entry removes them, and are no more after that.
+      // Expired keys remain until an entry removes them, and are gone after that.
       while (engine.advance(client.now, 100) > 0);
       known.set(engine.revision, now(engine));
       const oldest = engine.history.oldest(0);
@@ -138,7 +138,7 @@ for (const seed of [1, 2, 3]) {
   });
 }
 
-test("the changes of each revision, in order", () => {
+test("the changes of each revision are listed in order", () => {
   const client = new EngineClient();
   const { engine } = client;
   engine.raiseVersion(engineVersionMax);

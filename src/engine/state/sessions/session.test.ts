@@ -19,7 +19,7 @@ test("a numbered write is applied once, and a client that repeats it gets its re
   assert.equal(client.run("GET", "n"), '"3"');
 });
 
-test("an error is a reply like any other: the write is not tried again when it would work", () => {
+test("an error reply is cached too: the write is not executed again even if it would now succeed", () => {
   const { client, id } = opened();
   client.run("SET", "n", "text");
   const error = "-ERR value is not an integer or out of range";
@@ -29,7 +29,7 @@ test("an error is a reply like any other: the write is not tried again when it w
   assert.equal(client.run("EXISTS", "n"), "0");
 });
 
-test("numbers may come in any order, and nothing below the lowest is ever applied", () => {
+test("sequence numbers may arrive in any order, and none below the lowest is ever applied", () => {
   const { client, id } = opened();
   assert.equal(client.run("SESSION", "ID", id, 5, 1, "APPEND", "k", "five"), "4");
   assert.equal(client.run("SESSION", "ID", id, 3, 1, "APPEND", "k", "three"), "9");
@@ -43,7 +43,7 @@ test("numbers may come in any order, and nothing below the lowest is ever applie
   assert.equal(client.run("GET", "k"), '"fivethreeseven"');
 });
 
-test("a session that is not used for its time is gone from that moment on, and never comes back", () => {
+test("a session unused for its TTL expires at that moment, permanently", () => {
   const { client, id } = opened(100);
   client.now += 99;
   assert.equal(client.run("SESSION", "ID", id, 1, 1, "INCR", "n"), "1");
@@ -62,7 +62,7 @@ test("a session that is not used for its time is gone from that moment on, and n
   assert.equal(client.run("GET", "n"), '"1"');
 });
 
-test("many sessions end a few at a time, in the order of their deadlines", () => {
+test("many sessions expire a few at a time, in deadline order", () => {
   const client = new EngineClient();
   const ids = Array.from({ length: 40 }, (_, i) => Number(client.run("SESSION", "OPEN", 1 + ((i * 7) % 20))));
   client.now += 1000;
@@ -79,7 +79,7 @@ test("many sessions end a few at a time, in the order of their deadlines", () =>
   }
 });
 
-test("a session that is closed is unknown, and its id is never given again", () => {
+test("a closed session is unknown, and its ID is never reused", () => {
   const { client, id } = opened();
   assert.equal(client.run("SESSION", "CLOSE", id), "1");
   assert.equal(client.run("SESSION", "CLOSE", id), "0");
@@ -115,7 +115,7 @@ test("a transaction has one number and one reply, and takes one revision", () =>
   assert.equal(client.run("GET", "n"), '"1"');
 });
 
-test("a transaction that was given up since a watched key had changed is not tried again", () => {
+test("a transaction aborted because a watched key changed is not executed again", () => {
   const { client, id } = opened();
   const set = { db: 0, bytes: Buffer.from("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1\r\nv\r\n") };
   const item = encodeTransaction([{ db: 0, key: Buffer.from("k"), revision: 0 }], [set]);
@@ -145,7 +145,7 @@ test("a command that cannot be numbered is refused by every member alike, as the
   );
 });
 
-test("numbers that are none are refused, and the session stays as it was", () => {
+test("invalid sequence numbers are rejected, and the session is unchanged", () => {
   const { client, id } = opened(50);
   client.now += 10;
   const order = "-ERR the sequence of a write is not below the lowest outstanding one, which is 1 at least";
@@ -167,7 +167,7 @@ test("numbers that are none are refused, and the session stays as it was", () =>
   assert.equal(client.run("SESSION", "ID", id, 2 ** 48 - 1, 1, "INCR", "n"), "1");
 });
 
-test("a session keeps so many replies, and goes on when the lowest number is raised", () => {
+test("a session keeps a limited number of replies, and continues when the lowest sequence number is raised", () => {
   const { client, id } = opened();
   const { sessionRepliesMax } = limits;
   for (let i = 1; i <= sessionRepliesMax; i++) client.run("SESSION", "ID", id, i, 1, "INCR", "n");
@@ -177,7 +177,7 @@ test("a session keeps so many replies, and goes on when the lowest number is rai
   assert.equal(client.run("SESSION", "ID", id, next, 2, "INCR", "n"), String(next));
 });
 
-test("replies take no more room than they may, in one session and in all, and none where they are gone", () => {
+test("cached replies stay within the per-session and total memory limits, and dropped ones use none", () => {
   const client = new EngineClient();
   const value = "v".repeat(limits.sessionReplyBytesMax - 20);
   client.run("SET", "k", value);
@@ -214,7 +214,7 @@ test("a reply that is too long is not kept: a client that repeats the write lear
   );
 });
 
-test("no more sessions are opened than may be", () => {
+test("the number of open sessions is limited", () => {
   const client = new EngineClient();
   for (let i = 0; i < limits.sessionsMax; i++) client.run("SESSION", "OPEN", 1000);
   assert.match(client.run("SESSION", "OPEN", 1000), /^-BUSY 32768 sessions are open/);
@@ -223,7 +223,7 @@ test("no more sessions are opened than may be", () => {
   assert.match(client.run("SESSION", "OPEN", 1000), /^\d+$/);
 });
 
-test("batches of a node are applied strictly in their order, each once, and its session lives by them", () => {
+test("a node's batches are applied strictly in order, each once, and keep its session alive", () => {
   const { client, id } = opened(100);
   const { sessions } = client.engine;
   assert.equal(sessions.admit(id, 2), "gap");

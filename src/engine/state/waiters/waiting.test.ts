@@ -7,12 +7,12 @@ import { loadChunk } from "../../snapshot/chunk.ts";
 import { Image } from "../../snapshot/image.ts";
 import { stateHash } from "../../snapshot/state-hash.ts";
 
-/** One engine with clients a, b, c … whose commands wait. */
+/** One engine with clients a, b, c … that run blocking commands. */
 function start(): WaitingClients {
   return new WaitingClients();
 }
 
-test("an element that is there is taken at once", () => {
+test("an available element is popped immediately", () => {
   const clients = start();
   clients.engine.run("RPUSH", "l", 1, 2, 3, 4);
   clients.engine.run("ZADD", "z", 1, "a", 2, "b", 3, "c");
@@ -28,7 +28,7 @@ test("an element that is there is taken at once", () => {
   assert.equal(clients.engine.engine.waiters.count, 0);
 });
 
-test("clients get elements in the order in which they began to wait, and the rest stays", () => {
+test("clients get elements in the order in which they blocked, and the rest stays", () => {
   const clients = start();
   for (const name of ["a", "b", "c"]) assert.equal(clients.call(name, ["BLPOP", "l", 0]), "waits");
   assert.equal(clients.engine.run("RPUSH", "l", 1, 2), "2");
@@ -38,7 +38,7 @@ test("clients get elements in the order in which they began to wait, and the res
   assert.equal(clients.engine.run("LRANGE", "l", 0, -1), '["4", "5"]');
 });
 
-test("each command that waits takes what it would have taken at once", () => {
+test("each blocked command pops what it would have popped without blocking", () => {
   const clients = start();
   const cases: readonly (readonly [readonly (string | number)[], string])[] = [
     [["BRPOP", "k", 0], '["k", "3"]'],
@@ -76,7 +76,7 @@ test("a client that waits for several keys, or for one key twice, gets one eleme
   assert.equal(clients.engine.engine.tables.count, 0, "nothing of it is left");
 });
 
-test("XREAD waits for entries behind the ones that were there, and one entry is for all", () => {
+test("XREAD waits for entries after the existing ones, and one entry serves all readers", () => {
   const clients = start();
   clients.engine.run("XADD", "s", "1-0", "a", 1);
   assert.equal(
@@ -161,7 +161,7 @@ test("consumers learn at once that their stream or group is gone", () => {
   }
 });
 
-test("a whole transaction is carried out before anybody is served", () => {
+test("a transaction is executed completely before any blocked client is served", () => {
   const clients = start();
   clients.call("a", ["BLPOP", "l", 0]);
   clients.engine.transaction(["LPUSH", "l", "a"], ["DEL", "l"]);
@@ -172,7 +172,7 @@ test("a whole transaction is carried out before anybody is served", () => {
   assert.equal(clients.replies.get("a"), '["l", "c"]');
 });
 
-test("in a transaction a command does not wait", () => {
+test("in a transaction a command does not block", () => {
   const { engine } = start();
   const words = [
     ["BLPOP", "l", 0],
@@ -183,7 +183,7 @@ test("in a transaction a command does not wait", () => {
   assert.equal(engine.engine.waiters.count, 0);
 });
 
-test("whatever puts elements under a key serves those who wait for it", () => {
+test("any command that adds elements to a key serves the clients blocked on it", () => {
   const clients = start();
   const { engine } = clients;
   engine.run("RPUSH", "other", "x");
@@ -207,7 +207,7 @@ test("whatever puts elements under a key serves those who wait for it", () => {
       engine.db = 0;
     },
     () => {
-      // Twice: then the place in memory is used again.
+      // Run twice, so that the memory slot is reused.
       for (let i = 0; i < 2; i++) engine.run("SET", "l", "a string");
       engine.run("RENAME", "other", "l");
     },
@@ -224,7 +224,7 @@ test("whatever puts elements under a key serves those who wait for it", () => {
   }
 });
 
-test("an element may go from one client that waits to the next", () => {
+test("an element may pass from one blocked client to the next", () => {
   const clients = start();
   clients.call("a", ["BRPOPLPUSH", "one", "two", 0]);
   clients.call("b", ["BLMOVE", "two", "three", "LEFT", "LEFT", 0]);
@@ -242,7 +242,7 @@ test("an element may go from one client that waits to the next", () => {
   assert.equal(clients.engine.run("LRANGE", "one", 0, -1), '["x"]');
 });
 
-test("a wrong type is an error at once, and no reason to stop waiting later", () => {
+test("a wrong type is an immediate error, but does not unblock a client later", () => {
   const clients = start();
   const wrong = "-WRONGTYPE Operation against a key holding the wrong kind of value";
   clients.engine.run("SET", "s", "x");
@@ -254,7 +254,7 @@ test("a wrong type is an error at once, and no reason to stop waiting later", ()
   clients.engine.run("DEL", "l");
   clients.engine.run("ZADD", "l", 1, "m");
   assert.deepEqual([...clients.replies.values()], ["waits", '["l", "m", "1"]']);
-  // The target of BLMOVE is looked at when there is an element, which then goes to the next client.
+  // The destination of BLMOVE is checked once there is an element, which then goes to the next client.
   clients.call("c", ["BLMOVE", "k", "s", "LEFT", "LEFT", 0]);
   clients.call("d", ["BLMOVE", "k", "t", "LEFT", "LEFT", 0]);
   clients.engine.run("RPUSH", "k", 1);
@@ -262,7 +262,7 @@ test("a wrong type is an error at once, and no reason to stop waiting later", ()
   assert.equal(clients.replies.get("d"), '"1"');
 });
 
-test("a timeout is in seconds, ends by cluster time and answers null", () => {
+test("a timeout is in seconds, expires by cluster time and returns null", () => {
   const clients = start();
   clients.call("a", ["BLPOP", "l", "0.07"]);
   clients.call("b", ["BLMOVE", "l", "m", "LEFT", "LEFT", "0.0001"]);
@@ -289,10 +289,11 @@ test("a timeout is in seconds, ends by cluster time and answers null", () => {
 });
 
 /**
- * Where the first end of a timeout was the first row of a leaf of the tables, it was not found. Commands waited on for ever, and a
- * member that had loaded a snapshot, with other leaves, ended them. Found by the simulator's applications (seed 11).
+ * Regression: the earliest timeout was missed if it was the first row of a leaf. Commands then blocked
+ * forever, while a member that had loaded a snapshot, and so had different leaves, timed them out. Found by
+ * the simulator's applications (seed 11).
  */
-test("timeouts end wherever their rows stand in the tables", () => {
+test("timeouts expire wherever their rows are in the tables", () => {
   const clients = start();
   const { engine } = clients.engine;
   for (let count = 1; count <= 60; count++) {
@@ -302,7 +303,7 @@ test("timeouts end wherever their rows stand in the tables", () => {
   }
 });
 
-test("CLIENT UNBLOCK, a client that leaves and a member that is gone end a waiter", () => {
+test("CLIENT UNBLOCK, a client disconnect and the loss of a member each remove a waiter", () => {
   const clients = start();
   for (const name of ["a", "b", "c"]) clients.call(name, ["BLPOP", "l", 5]);
   clients.call("d", ["BLPOP", "l", 5], "n2");
@@ -339,7 +340,7 @@ test("a numbered command takes one element, also if its client sends it again", 
   assert.equal(clients.replies.get("again"), '["l", "2"]');
   assert.equal(clients.call("late", numbered(1)), '["l", "2"]');
   assert.equal(clients.call("next", numbered(2)), '["l", "3"]');
-  // The session has done with what is below 4.
+  // The session has completed all sequence numbers below 4.
   clients.call("given up", numbered(3));
   clients.engine.run("SESSION", "ID", session, 4, 4, "SET", "k", "v");
   clients.engine.run("RPUSH", "l", 4);
@@ -369,7 +370,7 @@ test("waiters are part of a snapshot and of the state hash", () => {
   assert.equal(stateHash(other), stateHash(engine));
 });
 
-test("there are bounds for what waits", () => {
+test("waiters are subject to limits", () => {
   const clients = start();
   const long = "k".repeat(limits.waiterBytesMax);
   assert.match(clients.call("a", ["BLPOP", long, 0]), /^-TOO_LARGE a command that waits may have/);
@@ -377,7 +378,7 @@ test("there are bounds for what waits", () => {
   assert.match(clients.call("a", ["BLPOP", "l", 0]), /^-BUSY/);
 });
 
-test("of thousands that wait, only those are served whose key has an element", () => {
+test("of thousands of waiters, only those whose key has an element are served", () => {
   const clients = start();
   for (let i = 0; i < 3000; i++) clients.call(`${i}`, ["BLPOP", `queue ${i % 10}`, 0]);
   clients.engine.run("RPUSH", "queue 3", "x");

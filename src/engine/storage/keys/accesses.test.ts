@@ -13,7 +13,7 @@ function someKeys(): { db: number; uses: Index } {
   return { db: 0, uses };
 }
 
-test("a policy that is set before any time is known tells what is used from what is not", () => {
+test("a policy set before the time is known distinguishes used from unused keys", () => {
   const accesses = new Accesses();
   const keys = someKeys();
   accesses.begin("lru", Number.NEGATIVE_INFINITY);
@@ -28,7 +28,7 @@ test("a policy that is set before any time is known tells what is used from what
   assert.ok(accesses.coldness(keys, 1, startMs + 16_000) > accesses.coldness(keys, 2, startMs + 16_000));
 });
 
-test("a frequency falls with the minutes without use, also where no time was known at first", () => {
+test("a frequency decays with idle minutes, even if the time was unknown at first", () => {
   const accesses = new Accesses();
   const keys = someKeys();
   accesses.begin("lfu", Number.NEGATIVE_INFINITY);
@@ -55,7 +55,7 @@ test("each key keeps its own cell while the index grows and shrinks", () => {
 });
 
 for (const kind of ["lru", "lfu"] as const)
-  test(`another member hears of a key that is read without a rest: ${kind}`, () => {
+  test(`a key that is read continuously is reported to another member: ${kind}`, () => {
     const [reader, other] = [new Accesses(), new Accesses()];
     const [here, there] = [someKeys(), someKeys()];
     for (const accesses of [reader, other]) accesses.begin(kind, startMs);

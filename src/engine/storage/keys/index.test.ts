@@ -4,7 +4,7 @@ import fc from "fast-check";
 import { Index } from "./index.ts";
 import { SegmentPool } from "./index-table.ts";
 
-/** An index beside a plain list of its entries. */
+/** An index together with a plain list of its entries. */
 class Twin {
   readonly index: Index;
   readonly entries: Map<number, number> = new Map();
@@ -76,7 +76,7 @@ test("an index holds what was inserted and not removed, through growing and shri
   );
 });
 
-test("growing to 200,000 entries and back keeps the table between the loads it promises", () => {
+test("growing to 200,000 entries and back keeps the load factor within its limits", () => {
   const twin = new Twin(32);
   const handles: number[] = [];
   for (let i = 0; i < 200_000; i++) {
@@ -92,7 +92,7 @@ test("growing to 200,000 entries and back keeps the table between the loads it p
   assert.ok(twin.index.capacity < 1000, `${twin.index.capacity} slots for 100 entries`);
 });
 
-test("a scan visits every entry that stays, exactly once, while others come and go", () => {
+test("a scan visits every remaining entry exactly once while others are added and removed", () => {
   const twin = new Twin();
   const staying = new Set<number>();
   for (let i = 0; i < 3000; i++) staying.add(twin.insert(spread(i * 7)));
@@ -108,7 +108,7 @@ test("a scan visits every entry that stays, exactly once, while others come and 
   for (const handle of staying) assert.equal(visits.get(handle), 1);
 });
 
-test("entries with one hash are never parted by a scan", () => {
+test("a scan never splits entries with the same hash", () => {
   const twin = new Twin();
   for (let i = 0; i < 30; i++) for (let k = 0; k < 7; k++) twin.insert(spread(i));
   let cursor = 0;
@@ -121,7 +121,7 @@ test("entries with one hash are never parted by a scan", () => {
   assert.equal(seen, 210);
 });
 
-test("an index with room reserved for its entries never has to grow for them", () => {
+test("an index with reserved capacity never has to grow for those entries", () => {
   const twin = new Twin();
   twin.index.reserve(20_000);
   const { capacity } = twin.index;
@@ -131,7 +131,7 @@ test("an index with room reserved for its entries never has to grow for them", (
   twin.check();
 });
 
-test("where a scan stops does not depend on how far a change of size has come", () => {
+test("where a scan stops does not depend on the progress of a resize", () => {
   const stops = (entries: number, extra: number): number[] => {
     const twin = new Twin();
     for (let i = 0; i < entries; i++) twin.insert(spread(i));

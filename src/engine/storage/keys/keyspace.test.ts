@@ -94,7 +94,7 @@ test("a record keeps when it was created, when it was modified, and how often", 
   assert.deepEqual(facts(), [large + 9, large + 9, 1]);
 });
 
-test("a record's numbers stay right when they outgrow its header", () => {
+test("a record's counters stay correct when they outgrow its header", () => {
   for (const key of ["a", "k".repeat(255), "k".repeat(256)])
     for (const deadline of [0, 99])
       for (const created of [7, 2 ** 32 - 100, 2 ** 40]) {
@@ -113,7 +113,7 @@ test("a record's numbers stay right when they outgrow its header", () => {
       }
 });
 
-test("a header has room for the length of the longest value", () => {
+test("a header can hold the length of the longest value", () => {
   assert.ok(limits.valueBytesMax <= lengthMask);
 });
 
@@ -130,7 +130,7 @@ test("keys and values are any bytes, and an empty key is a key", () => {
   assert.equal(valueText(keyspace, find(keyspace, "")), "empty");
 });
 
-test("a key that is too long to be there is not even hashed", (t) => {
+test("a key over the length limit is not even hashed", (t) => {
   const keyspace = newKeyspace(context);
   put(keyspace, "a", "1");
   const words = t.mock.method(DataView.prototype, "getInt32");
@@ -156,7 +156,7 @@ test("a value that changes its size keeps its key, its deadline and its bytes", 
   assert.equal(keyspace.arena.usedBytes, 0);
 });
 
-test("bytes that a value grows by are zero, also where other records have been", () => {
+test("a growing value is padded with zeros, even in memory that other records used", () => {
   const keyspace = newKeyspace(context);
   put(keyspace, "b", Buffer.alloc(3000, "x"));
   keyspace.remove(find(keyspace, "b"));
@@ -176,7 +176,7 @@ test("a key is gone from its deadline on, before it is removed", () => {
   assert.equal(createdOf(keyspace.arena, find(keyspace, "a", 100)), 7);
 });
 
-test("keys leave in the order of their deadlines, equal ones in the order of their bytes", () => {
+test("keys expire in deadline order, with ties in byte order", () => {
   const keyspace = newKeyspace(context);
   const keys: [string, number][] = [];
   for (let i = 0; i < 2000; i++)
@@ -213,7 +213,7 @@ function liveKeys(keyspace: Keyspace): string[] {
   return keys;
 }
 
-test("memory of deleted keys is given back while writes go on, also from pages that are not empty", () => {
+test("memory of deleted keys is released while writes continue, also from partly used pages", () => {
   const keyspace = newKeyspace(context);
   for (let i = 0; i < 300_000; i++) put(keyspace, `key:${i}`, "x".repeat(60));
   for (let i = 0; i < 300_000; i++) {
@@ -221,14 +221,14 @@ test("memory of deleted keys is given back while writes go on, also from pages t
     keyspace.defragment();
   }
   const { residentBytes, usedBytes } = keyspace.arena;
-  // The tidier leaves a quarter of the memory, or 8 MiB, in free places.
+  // Defragmentation leaves a quarter of the memory, or 8 MiB, in free slots.
   assert.ok(residentBytes - usedBytes < 9e6, `${residentBytes} bytes are held for ${usedBytes}`);
   for (let i = 0; i < 300_000; i += 10)
     assert.equal(valueText(keyspace, find(keyspace, `key:${i}`)), "x".repeat(60));
   assert.equal(keyspace.records, 30_000);
 });
 
-test("tidying keeps deadlines in order", () => {
+test("defragmentation keeps deadlines in order", () => {
   const keyspace = newKeyspace(context);
   for (let i = 0; i < 200_000; i++) put(keyspace, `key:${i}`, "x".repeat(60), 1000 + i);
   for (let i = 0; i < 200_000; i++) {

@@ -5,7 +5,7 @@ import { Arena } from "./arena.ts";
 import { PagePool, pageBytes } from "./pages.ts";
 import { slabBytesMax } from "./size-classes.ts";
 
-/** Fills each place with a byte of its own, and checks later that no other record was written there. */
+/** Fills each slot with a distinct byte, and later checks that no other record overwrote it. */
 class Tenant {
   readonly handle: number;
   readonly size: number;
@@ -32,7 +32,7 @@ class Tenant {
   }
 }
 
-test("places do not overlap, whatever is taken and freed", () => {
+test("slots never overlap, for any sequence of allocations and frees", () => {
   const sizes = fc.oneof(
     fc.integer({ min: 16, max: 2000 }),
     fc.integer({ min: 16, max: slabBytesMax }),
@@ -58,7 +58,7 @@ test("places do not overlap, whatever is taken and freed", () => {
   );
 });
 
-test("a page whose last record goes is used for records of another size", () => {
+test("a page whose last record is freed is reused for records of another size", () => {
   const pool = new PagePool();
   const arena = new Arena(pool);
   const small = Array.from({ length: 50_000 }, () => arena.allocate(104));
@@ -71,7 +71,7 @@ test("a page whose last record goes is used for records of another size", () => 
   assert.ok(pool.spareBytes < spare, "spare pages were taken");
 });
 
-test("freed places are used again before new ones", () => {
+test("freed slots are reused before new ones", () => {
   const arena = new Arena(new PagePool());
   const handles = Array.from({ length: 10_000 }, () => arena.allocate(96));
   const before = arena.residentBytes;
@@ -82,7 +82,7 @@ test("freed places are used again before new ones", () => {
   assert.equal(arena.residentBytes, before);
 });
 
-test("freeing a place twice is a bug that stops the process", () => {
+test("freeing a slot twice is a bug that stops the process", () => {
   const arena = new Arena(new PagePool());
   const handle = arena.allocate(300_000);
   arena.free(handle);

@@ -11,7 +11,7 @@ function fill(c: EngineClient, db: number): void {
   for (let i = 0; i < many; i++) c.run("SET", `key:${i}`, "x".repeat(100), "PX", i % 10 === 0 ? 10_000 : 100);
 }
 
-/** Runs ticks without writes until free places are a small part of the memory. */
+/** Runs ticks without writes until free slots are a small part of the memory. */
 function rest(c: EngineClient, db: number): void {
   const { arena } = c.engine.keyspaces[db]!;
   const gaps = (): number => arena.residentBytes - arena.usedBytes;
@@ -25,7 +25,7 @@ function check(c: EngineClient, db: number): void {
   for (let i = 0; i < many; i += 10) assert.equal(c.run("STRLEN", `key:${i}`), "100");
 }
 
-test("memory of deleted keys is given back when no more writes come, in any database", () => {
+test("memory of deleted keys is released without further writes, in any database", () => {
   const c = new EngineClient();
   for (const db of [0, 5]) fill(c, db);
   const names = Array.from({ length: many }, (_, i) => `key:${i}`).filter((_, i) => i % 10 !== 0);
@@ -44,7 +44,7 @@ test("memory of deleted keys is given back when no more writes come, in any data
   for (const db of [0, 5]) check(c, db);
 });
 
-test("memory of keys that expired all at once is given back without a write", () => {
+test("memory of keys that expired all at once is released without a write", () => {
   const c = new EngineClient();
   fill(c, 3);
   c.now += 100;

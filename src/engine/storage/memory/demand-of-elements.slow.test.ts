@@ -18,7 +18,7 @@ function list<T>(length: number, make: (index: number) => T): T[] {
   return Array.from({ length }, (_, i) => make(i));
 }
 
-/** `longest`: bytes of an element; now and then one is large. */
+/** `longest` is the element size in bytes. Occasionally an element is large. */
 function makerOf(kind: string, longest: number, largest: number): Maker {
   const name = (chance: Chance): string =>
     `${chance.below(1e9)}`.padEnd(chance.percent(0.2) ? chance.below(largest) : chance.below(longest), "x");
@@ -57,7 +57,10 @@ function makerOf(kind: string, longest: number, largest: number): Maker {
 
 const kinds = ["set", "hash", "mortal", "zset", "list"];
 
-/** What each element took beyond the bytes of its command, in a collection of which a snapshot needs all nodes. */
+/**
+ * The memory that each element used beyond its command's bytes, in a collection whose nodes a snapshot all
+ * retains.
+ */
 function bytesForEach(chance: Chance): number {
   const maker = makerOf(
     chance.pick(kinds),
@@ -82,16 +85,16 @@ function bytesForEach(chance: Chance): number {
   return (taken - 6 * (to - from)) / elements;
 }
 
-test("no element takes more than the nodes that lead to it", () => {
+test("no element uses more memory than the nodes on its path", () => {
   const chance = new Chance(16);
   let worst = 0;
   for (let i = 0; i < 60; i++) worst = Math.max(worst, bytesForEach(chance));
   assert.ok(worst < pathBytesMax, `${worst} bytes`);
-  // The search has met copies of several nodes for one element.
+  // The search found a case in which one element caused several nodes to be copied.
   assert.ok(worst > 3_000, `${worst} bytes`);
 });
 
-test("commands on elements take no more pages than they demand", () => {
+test("commands on elements use no more pages than their estimated demand", () => {
   const chance = new Chance(17);
   const pool = new PagePool(4096);
   const client = new EngineClient(new Engine([1, 2], pool));

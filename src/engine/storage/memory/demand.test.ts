@@ -18,13 +18,13 @@ import { PagePool, pageBytes } from "./pages.ts";
 /** A number of pages that a test can fill. */
 const pages = 32;
 
-/** Proposes commands as a member does: asks whether there is room, and carries out a command only then. */
+/** Proposes commands as a member does: executes a command only if there is enough free memory. */
 class Proposer {
   readonly pool: PagePool = new PagePool(pages);
   readonly client: EngineClient = new EngineClient(new Engine([1, 2], this.pool));
   readonly #demand = new Demand();
 
-  /** Returns whether the command was carried out. */
+  /** Returns whether the command was executed. */
   propose(...words: readonly Word[]): boolean {
     const { client } = this;
     const args = encode(words);
@@ -89,7 +89,7 @@ function write(chance: Chance): Word[] {
   return chance.pick(makers)();
 }
 
-test("whatever is proposed where there is room finds its room, also when all the rest is taken", () => {
+test("an admitted command always gets its memory, even when all other memory is used", () => {
   const chance = new Chance(3);
   const proposer = new Proposer();
   let refused = 0;
@@ -108,7 +108,7 @@ test("whatever is proposed where there is room finds its room, also when all the
   assert.ok(least < 3, `${least} pages were left at least`);
 });
 
-test("when commands that add data are refused, EXPIRE and its like work, and deleting makes room", () => {
+test("when commands that add data are rejected, EXPIRE and similar commands work, and deleting frees memory", () => {
   const proposer = new Proposer();
   const large = Buffer.alloc(300_000, "v");
   let keys = 0;
@@ -127,7 +127,7 @@ test("when commands that add data are refused, EXPIRE and its like work, and del
   assert.equal(proposer.pool.leastLeft, pages - 1);
 });
 
-test("pages promised to proposed commands do not count as left", () => {
+test("pages reserved for proposed commands do not count as free", () => {
   const proposer = new Proposer();
   const args = encode(["SET", "k", "v"]);
   const set = commandNamed("set")!;
@@ -149,7 +149,7 @@ test("many small records demand as many pages as they fill, and one for each cla
   assert.equal(demand.grows, true);
 });
 
-test("a command that stores a result is carried out only where the largest one has room", () => {
+test("a command that stores a result is executed only if the largest possible result fits", () => {
   const store = ["SUNIONSTORE", "d", "s"];
   const proposer = new Proposer();
   proposer.client.run("SADD", "s", "m");
@@ -163,7 +163,7 @@ test("a command that stores a result is carried out only where the largest one h
   assert.equal(demand.pages, alone + 1);
 });
 
-test("every write is known to demand something, or to add nothing", () => {
+test("every write either declares a memory demand or is known to add nothing", () => {
   const removes = [
     "del",
     "delex",

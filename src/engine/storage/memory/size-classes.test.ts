@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { classBytes, classOf, slabBytesMax } from "./size-classes.ts";
 
-test("the class of a size is the smallest one with room for it", () => {
+test("a size maps to the smallest class that fits it", () => {
   for (let size = 1; size <= slabBytesMax; size += size < 5000 ? 1 : 13) {
     const found = classOf(size);
     assert.ok(classBytes[found]! >= size, `${size} fits`);
@@ -11,7 +11,7 @@ test("the class of a size is the smallest one with room for it", () => {
   assert.equal(classBytes[classOf(slabBytesMax)], slabBytesMax);
 });
 
-test("at most an eighth of a place is wasted above 64 bytes, and every size is a whole number of words", () => {
+test("above 64 bytes at most an eighth of a slot is wasted, and every size is word-aligned", () => {
   for (let size = 65; size <= slabBytesMax; size += 7) {
     assert.ok(classBytes[classOf(size)]! <= size * 1.125 + 8);
   }

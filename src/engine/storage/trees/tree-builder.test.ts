@@ -35,7 +35,7 @@ function itemOf({ score, key }: Element): Item {
   return item;
 }
 
-test("a tree that is built from front to back is searched and changed as any other", () => {
+test("a bulk-loaded tree can be searched and modified like any other", () => {
   const chance = new Chance(5);
   const found = new Span();
   for (let round = 0; round < 60; round++) {
@@ -48,7 +48,7 @@ test("a tree that is built from front to back is searched and changed as any oth
     assert.equal(builder.count, elements.length);
     const tree = new Tree();
     tree.open(nodes, shape, builder.root, builder.height, builder.count);
-    // Change it here and there: all nodes must be as the tree expects them.
+    // Modify it at scattered positions: all nodes must satisfy the tree's invariants.
     for (let i = 0; i < 300; i++) {
       const at = chance.below(elements.length + 1);
       const [element] = elementsOf(chance, 1, 0);

@@ -10,7 +10,7 @@ import { List } from "./list.ts";
 import { MemberSet } from "./member-set.ts";
 import { SortedSet } from "./sorted-set.ts";
 
-/** PROBE key: runs the function that the test has set, in the place of a handler. */
+/** PROBE key: runs the function that the test has set, instead of a handler. */
 const row: CommandRow = {
   name: "probe",
   arity: 2,
@@ -56,14 +56,14 @@ function chance(seed: number): Random {
   };
 }
 
-/** Texts that share beginnings, and now and then are long. */
+/** Strings with shared prefixes, occasionally long. */
 function text(random: Random, many: number): string {
   const long = random(60) === 0 ? "x".repeat(random(3000)) : "";
   return `${"k".repeat(random(3) * 4)}${random(many)}${long}`;
 }
 const scores = [0, -0, 1, 1, 2.5, -7, Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY, 1e300];
 
-/** Does one random thing to one of four collections, and to its model. */
+/** Applies one random operation to one of four collections and to its model. */
 function step(x: Execution, random: Random, model: Model, growth: number): void {
   const grows = random(10) < growth;
   const word = text(random, 900);
@@ -177,7 +177,7 @@ function goOn(taken: Taken, engine: Engine, steps: number): Taken | undefined {
   return undefined;
 }
 
-test("random changes, undone transactions and images leave what a simple model has", () => {
+test("random changes, rolled-back transactions and images match a simple model", () => {
   for (let seed = 1; seed <= 4; seed++) {
     const random = chance(seed * 7919);
     const client = new EngineClient();
@@ -243,7 +243,7 @@ test("a large collection keeps its elements when its key is renamed, copied or m
   for (const { nodes } of client.engine.keyspaces) assert.equal(nodes.usedBytes, 0, "no node is left behind");
 });
 
-test("a new collection takes the place of whatever its key held, in one change", () => {
+test("a new collection replaces the key's previous value in one change", () => {
   const client = new EngineClient();
   const events: string[] = [];
   client.engine.changes.listen((changes) => events.push(...changes.map(({ event }) => event)));
@@ -291,7 +291,7 @@ test("a score that changes a little or much keeps a sorted set in order", () => 
   assert.deepEqual(contents(client), expected({ ...empty, zset: model }));
 });
 
-test("the elements of a small collection are found by their places, one after the other", () => {
+test("the elements of a small collection can be read sequentially by position", () => {
   const client = new EngineClient();
   task = (x) => {
     assert.ok(list.open(x, 1));

@@ -11,16 +11,16 @@ import { stateHash } from "../../snapshot/state-hash.ts";
 
 interface Field {
   readonly value: string;
-  /** In ms since 1970; Infinity: none. */
+  /** Unix time in ms, or Infinity for no deadline. */
   readonly end: number;
-  /** Whether the end is a point of the calendar, which follows the wall clock. */
+  /** Whether the deadline is absolute, and so follows the wall clock. */
   readonly isPoint: boolean;
 }
 type Model = Map<string, Map<string, Field>>;
 
 const names = ["h0", "h1", "h2"];
 
-/** Does what commands on hashes do, in the simplest way. */
+/** A minimal reference implementation of the hash commands. */
 class Reference {
   hashes: Model = new Map(names.map((name) => [name, new Map()]));
   wallAheadMs = 0;
@@ -29,7 +29,7 @@ class Reference {
     return end - (isPoint ? this.wallAheadMs : 0) > now;
   }
 
-  /** Forgets what has expired, as the engine does some time after a deadline. */
+  /** Removes expired fields, as the engine does some time after a deadline. */
   purge(now: number): void {
     for (const hash of this.hashes.values())
       for (const [name, field] of hash) if (!this.isLive(field, now)) hash.delete(name);
@@ -83,7 +83,7 @@ function loaded(engine: Engine): Engine {
   return other;
 }
 
-/** Some commands on a hash, which the reference also carries out. */
+/** Runs some commands on a hash and on the reference. */
 function change(chance: Chance, reference: Reference, now: number): Word[][] {
   const name = chance.pick(names);
   const hash = reference.hashes.get(name)!;
@@ -130,7 +130,7 @@ function change(chance: Chance, reference: Reference, now: number): Word[][] {
   return [["RENAME", name, other]];
 }
 
-test("fields expire as in a simple model: in hashes of all sizes, through renames, undone transactions and snapshots", () => {
+test("fields expire as in a simple model: in hashes of all sizes, across renames, rollbacks and snapshots", () => {
   for (let seed = 1; seed <= 2; seed++) {
     const chance = new Chance(seed);
     const reference = new Reference();
@@ -197,7 +197,7 @@ test("members remove the same expired fields with each entry, and leave nothing 
   }
 });
 
-test("wall time does not go back while a field that has expired by the calendar waits to be removed", () => {
+test("wall time does not go back while a field past its absolute deadline awaits removal", () => {
   const client = new EngineClient();
   client.engine.raiseVersion(4);
   client.run("HSETEX", "h", "PXAT", client.now + 100, "FIELDS", 1, "a", 1);
@@ -207,7 +207,7 @@ test("wall time does not go back while a field that has expired by the calendar 
   assert.equal(client.engine.setWallAhead(-50), true);
 });
 
-test("a read at an estimated time is repeated where a field may have expired by then", () => {
+test("a read at an estimated time is repeated if a field may have expired by then", () => {
   for (const size of [3, 1_000]) {
     const client = new EngineClient();
     const { engine, now } = client;

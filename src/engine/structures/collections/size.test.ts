@@ -29,7 +29,7 @@ test("MEMORY USAGE of a large collection is near the memory that it took, whatev
   }
 });
 
-test("a member that begins with a snapshot counts the bytes that the others have kept through all changes", () => {
+test("a member that starts from a snapshot computes the same byte count that the others tracked incrementally", () => {
   const chance = new Chance(7);
   const c = newestClient();
   const lines = [
@@ -77,7 +77,7 @@ test("a member that begins with a snapshot counts the bytes that the others have
   }
 });
 
-test("the memory of an evicted collection that a snapshot still needs is no reason to evict more", () => {
+test("memory of an evicted collection that a snapshot retains does not cause further eviction", () => {
   const c = newestClient();
   for (let i = 0; i < 100; i++) c.run("HSET", "k", i, "x".repeat(2_000));
   const image = new Image(c.engine);

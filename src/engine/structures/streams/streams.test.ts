@@ -5,7 +5,7 @@ import type { CommandRow } from "../../../protocol/commands/row.ts";
 import { stringCommands } from "../../commands/string/strings.ts";
 import type { Execution } from "../../executor/execution.ts";
 
-/** TIRE: takes so much work that the transaction around it is undone. */
+/** TIRE: does so much work that the enclosing transaction is rolled back. */
 const row: CommandRow = {
   name: "tire",
   arity: 1,
@@ -48,7 +48,9 @@ function shown(model: Model): string {
   return `[${[...model].map(([sequence, texts]) => `["1-${sequence}", ${texts}]`).join(", ")}]`;
 }
 
-/** Changes a stream and its model by a random command. Returns the words, for a caller that carries them out. */
+/**
+ * Applies a random command to a stream and its model. Returns the arguments, for a caller that executes them.
+ */
 function step(random: Random, model: Model, last: { id: number }, growth: number): (string | number)[] {
   const share = random(20);
   if (share < growth) {
@@ -101,7 +103,7 @@ function check(client: Client, model: Model): void {
   assert.equal(client.run("XREVRANGE", "s", "+", "-"), shown(new Map([...model].reverse())));
 }
 
-test("random changes, undone transactions and images leave what a simple model has", () => {
+test("random changes, rolled-back transactions and images match a simple model", () => {
   for (let seed = 1; seed <= 4; seed++) {
     const random = chance(seed * 7919);
     const client = new EngineClient();
@@ -136,7 +138,7 @@ test("random changes, undone transactions and images leave what a simple model h
   }
 });
 
-test("a long stream is trimmed and deleted at once, and its memory is given back later", () => {
+test("a long stream is trimmed and deleted immediately, and its memory is released later", () => {
   const client = new EngineClient();
   const add = (count: number): void => {
     for (let i = 0; i < count; i++) client.run("XADD", "s", "*", "field", "some value", "n", i);
@@ -167,5 +169,5 @@ test("entries take no more memory than in Redis", () => {
   assert.ok(Math.abs(told - usedBytes) < usedBytes / 10, `MEMORY USAGE tells ${told} of ${usedBytes} bytes`);
 });
 
-/** What MEMORY USAGE of Redis 7.2 tells of the same entries. */
+/** MEMORY USAGE in Redis 7.2 for the same entries. */
 const redisBytes = 318_068;
